@@ -93,6 +93,7 @@ const runsOf = {
       agents: at % 2 === 0 ? 'each' : 'one',
       faults: [],
       company: true,
+      probes: at % 4 < 2 ? 'default' : 'quick',
       quietFor: HOUR_MS,
     })),
 };

@@ -62,7 +62,7 @@ export class HealingCluster {
             machine: patient.member.machine,
             inCare: [patient],
           }));
-    this.company = needsCompany(options) ? new Company(this.world, cares[0]!.machine) : undefined;
+    this.company = needsCompany(options) ? new Company(this.world, cares[0]!.machine, options.probes) : undefined;
     this.agents = cares.map((care, at) => this.#newAgent({ ...care, company: at === 0 ? this.company : undefined }));
     this.workload = this.#newWorkload();
   }

@@ -20,6 +20,8 @@ export interface HealingOptions {
   readonly agents?: 'each' | 'one';
   /** Whether declared components run beside the members, in the first agent's care. Default: where a fault is theirs. */
   readonly company?: boolean;
+  /** How those components are probed: five times a second (the default here), or as reknit.yaml does by default. */
+  readonly probes?: 'quick' | 'default';
   /** Strike one after another, each once the one before is mended. */
   readonly faults: readonly Strike[];
   /** Without faults: how long nothing is to happen. Default none. */

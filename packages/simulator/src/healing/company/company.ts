@@ -2,7 +2,7 @@
 // front that needs it. They are processes of their machine, and outlive the agent that started them.
 import type { Millis } from '@reknit/base';
 import { LOG_DEFAULTS, type MarkedProcess, type ProcessComponent } from '@reknit/drivers';
-import type { DetectSpec, ProbeOutcome } from '@reknit/recovery';
+import type { Cadence, ProbeOutcome, ProbeSpec } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Machine, SimulatedProcess, World } from '@reknit/runtime/simulated';
 
@@ -36,7 +36,7 @@ interface Launched {
 }
 
 export class Company {
-  #components: readonly ProcessComponent[] = [declare(DATABASE, []), declare(FRONT, [DATABASE.name])];
+  #components: readonly ProcessComponent[];
   readonly #world: World;
   readonly #machine: Machine;
   /** By port. */
@@ -45,7 +45,8 @@ export class Company {
   readonly #taken: Set<number> = new Set();
   readonly #launched: Map<ProcessIdentity, Launched> = new Map();
 
-  constructor(world: World, machine: Machine) {
+  constructor(world: World, machine: Machine, probes: keyof typeof CADENCES = 'quick') {
+    this.#components = [declare(DATABASE, [], CADENCES[probes]), declare(FRONT, [DATABASE.name], CADENCES[probes])];
     this.#world = world;
     this.#machine = machine;
     for (const { name, opensAfter } of [DATABASE, FRONT])
@@ -128,7 +129,7 @@ export class Company {
   }
 }
 
-const declare = ({ name, ports }: Staff, dependsOn: readonly string[]): ProcessComponent => ({
+const declare = ({ name, ports }: Staff, dependsOn: readonly string[], cadence: Cadence): ProcessComponent => ({
   driver: 'process',
   name,
   instances: 1,
@@ -140,23 +141,23 @@ const declare = ({ name, ports }: Staff, dependsOn: readonly string[]): ProcessC
   stop: { signal: 'SIGTERM' },
   log: LOG_DEFAULTS,
   config: [],
-  detect: [HEALTH],
+  detect: [{ kind: 'probe', probe: HEALTH, ...cadence }],
   verify: { probes: [] },
   policy: { mode: 'active', dependsOn, maxConcurrent: 1, group: name, soakMs: 1000 },
 });
 
-const HEALTH: DetectSpec = {
-  kind: 'probe',
-  probe: {
-    kind: 'http',
-    name: 'health',
-    // biome-ignore lint/suspicious/noTemplateCurlyInString: it is what stands in a declaration
-    url: 'http://127.0.0.1:${port}/health',
-    method: 'GET',
-    headers: {},
-    expectStatus: [{ from: 200, to: 299 }],
-  },
-  everyMs: 200,
-  timeoutMs: 400,
-  failures: 3,
+const HEALTH: ProbeSpec = {
+  kind: 'http',
+  name: 'health',
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: it is what stands in a declaration
+  url: 'http://127.0.0.1:${port}/health',
+  method: 'GET',
+  headers: {},
+  expectStatus: [{ from: 200, to: 299 }],
+};
+
+const CADENCES: Readonly<Record<'quick' | 'default', Cadence>> = {
+  quick: { everyMs: 200, timeoutMs: 400, failures: 3 },
+  /** What a probe in reknit.yaml gets if it declares nothing. */
+  default: { everyMs: 1000, timeoutMs: 5000, slowMs: 500, failures: 3, window: { share: 0.8, overMs: 10_000 } },
 };
