@@ -64,6 +64,8 @@ export function combineDrivers(drivers: readonly Driver[], witnesses?: Witnesses
       (await of(subject).act?.(subject, action, order)) ?? { kind: 'nowhere', detail: `${subject} knows no ${action}` },
     settle: async (subject, order) =>
       (await of(subject).settle?.(subject, order)) ?? { kind: 'done', detail: `${subject} needs nothing before it starts here` },
+    hook: async (subject, hook, incident) =>
+      (await of(subject).hook?.(subject, hook, incident)) ?? { ok: true, detail: `${subject} has no such hook` },
     lackWithout: async (subject) => await of(subject).lackWithout?.(subject),
     roomFor: async (subject) => await of(subject).roomFor?.(subject),
     foresee: async (subject, action) => of(subject).foresee?.(subject, action),

@@ -71,7 +71,18 @@ export type { Diagnosis, Finding, Hypothesis } from './diagnose/diagnose.js';
 export { diagnose } from './diagnose/diagnose.js';
 export { explain } from './diagnose/explain.js';
 export type { Missing } from './diagnose/missing.js';
-export type { Driver, FenceOutcome, Probe, ProcessEnd, Seen, StopOutcome } from './driver.js';
+export type {
+  Actions,
+  Driver,
+  FenceOutcome,
+  HookOutcome,
+  Observation,
+  Probe,
+  ProcessControl,
+  ProcessEnd,
+  Seen,
+  StopOutcome,
+} from './driver.js';
 export type { Answering } from './engine/asking.js';
 export { Engine, type MendRequest, type ModeRequest, type PauseRequest } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';

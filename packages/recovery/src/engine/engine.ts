@@ -28,7 +28,7 @@ import { type Why, whyOf } from './why.js';
 
 export class Engine {
   readonly #desk: Desk;
-  readonly #guards: ReadonlyMap<string, Guard>;
+  readonly #guards: Map<string, Guard>;
   readonly #shutdown: Shutdown;
   readonly #since: number;
   readonly #candidacy: Candidacy;
@@ -42,7 +42,7 @@ export class Engine {
     this.#placement = this.#newPlacement(options);
     this.#duties = this.#newDuties();
     this.#guards = new Map(options.driver.subjects.map((subject) => [subject, new Guard(this.#desk, subject)]));
-    this.#shutdown = new Shutdown(this.#desk, [...this.#guards.values()]);
+    this.#shutdown = new Shutdown(this.#desk, this.#guards);
     this.#since = this.#desk.stamp();
     // How it is elsewhere is not known here, and no reason to hold anything back.
     this.#desk.kin = () =>
@@ -191,6 +191,31 @@ export class Engine {
   plannedStop(subject: string, forMs: number, by: string): Promise<StopOutcome> | undefined {
     assert(forMs > 0, 'a planned stop has a length', () => forMs);
     return this.#guards.get(subject)?.stopAsPlanned({ until: this.#desk.stamp() + forMs, by, endsWithAgent: false });
+  }
+
+  /**
+   * Follows a change of `driver.subjects` or of their policies. New subjects are looked for and started. Those that the driver
+   * names no more are forgotten: stop them first, with `remove`.
+   */
+  async refreshSubjects(): Promise<void> {
+    const { driver, journal } = this.#desk;
+    for (const [subject, guard] of this.#guards) {
+      if (driver.subjects.includes(subject)) continue;
+      guard.release();
+      this.#guards.delete(subject);
+      journal.note({ kind: 'mark', at: this.#desk.stamp(), subject, mark: null });
+      journal.note({ kind: 'sound', at: this.#desk.stamp(), subject });
+    }
+    const added = driver.subjects
+      .filter((subject) => !this.#guards.has(subject))
+      .map((subject) => new Guard(this.#desk, subject));
+    for (const guard of added) this.#guards.set(guard.subject, guard);
+    await Promise.all(added.map((guard) => guard.begin(this.#leftOpen(guard.subject))));
+  }
+
+  /** Stops these subjects, dependants first, and leaves them down until they are forgotten or an agent starts again. */
+  remove(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {
+    return this.#shutdown.stop(subjects, by);
   }
 
   /** Stops every subject, dependants first; they start again when an agent does. */

@@ -22,13 +22,17 @@ const EXIT_POLL_MS = 50;
 
 export class Shutdown {
   readonly #desk: Desk;
-  readonly #guards: readonly Guard[];
+  readonly #bySubject: ReadonlyMap<string, Guard>;
   #areSignalled = false;
   #underWay: Promise<ReadonlyMap<string, StopOutcome>> | undefined;
 
-  constructor(desk: Desk, guards: readonly Guard[]) {
+  constructor(desk: Desk, guards: ReadonlyMap<string, Guard>) {
     this.#desk = desk;
-    this.#guards = guards;
+    this.#bySubject = guards;
+  }
+
+  get #guards(): readonly Guard[] {
+    return [...this.#bySubject.values()];
   }
 
   /** Called before the guards begin. */
@@ -47,18 +51,19 @@ export class Shutdown {
 
   /** A second request joins the one that is under way. */
   stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
-    this.#underWay ??= this.#stopAll(by).finally(() => {
+    this.#underWay ??= this.stop([...this.#bySubject.keys()], by).finally(() => {
       this.#underWay = undefined;
     });
     return this.#underWay;
   }
 
-  async #stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
+  async stop(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {
     const desk = this.#desk;
     const mark = this.#mark(by);
-    for (const { plannedStops } of this.#guards) plannedStops.announce(mark);
+    const guards = this.#guards.filter(({ subject }) => subjects.includes(subject));
+    for (const { plannedStops } of guards) plannedStops.announce(mark);
     if (this.#areSignalled) await this.#awaitExits();
-    const all = this.#guards.map(({ subject, plannedStops }) => ({
+    const all = guards.map(({ subject, plannedStops }) => ({
       ...desk.policy(subject),
       subject,
       isMember: desk.isMember(subject),

@@ -39,6 +39,10 @@ export const ACTIONS = [
   'unsafe-recover',
   /** What this observer accuses others of is left, because it is sick itself. */
   'suspend-accusations',
+  /** A declared command is run. */
+  'run',
+  /** It reads its configuration again, and goes on serving. */
+  'reload',
   /** A human is asked. */
   'page',
 ] as const;
@@ -59,6 +63,17 @@ export type Mode =
   | 'active'
   /** Nothing is done and nobody is paged until then (wall-clock milliseconds); what is seen is said. */
   | { readonly kind: 'maintenance'; readonly until: number };
+
+/** When a declared command is run. */
+export type Hook =
+  /** Before each start. If it fails, the start has failed. */
+  | 'before-start'
+  /** After each end of the process, asked for or not. The next start waits for it. */
+  | 'after-stop'
+  /** Once an incident has its first diagnosis. Nothing waits for it. */
+  | 'on-incident'
+  /** Before a process that still serves is stopped for a restart, or reloaded. If it fails, the process is left alone. */
+  | 'check';
 
 /** What is declared for one subject. */
 export interface Policy {
@@ -93,6 +108,14 @@ export interface Policy {
   readonly state?: 'volatile';
   /** The group goes on by majority: voluntary acts leave it one. */
   readonly voters?: true;
+  /** Which exits are followed by a start: all (the default), those with another code than 0, or none. */
+  readonly restart?: 'always' | 'on-failure' | 'never';
+  /** It runs to its end instead of serving. Its dependants wait until it has exited with code 0. */
+  readonly oneShot?: true;
+  /** The hooks for which the driver has a command. */
+  readonly hooks?: readonly Hook[];
+  /** Names its declaration. It moves only to a host that states the same digest, or none. */
+  readonly digest?: string;
 }
 
 /** One action asked of a driver. The same order may come twice: after an unknown outcome, or a death of the agent. */
@@ -108,6 +131,10 @@ export interface Order {
   readonly process: ProcessIdentity | undefined;
   /** What the approved plan rests on, as the driver has named it: where that has changed it is not carried out. */
   readonly grounds?: string;
+  /** Of `run`: which `run` of the declared ladder is meant, counted from 0. The command itself is known to the driver alone. */
+  readonly command?: number;
+  /** Of `run` and `reload`: the incident as JSON, for the command's input. */
+  readonly input?: string;
 }
 
 /** What an act that cannot be undone would come to, found out before anybody is asked to approve it. */

@@ -38,6 +38,8 @@ const MEANINGS: Readonly<Record<Action, Meaning>> = {
     expectedMs: 30_000,
   },
   'suspend-accusations': { text: () => 'accuse nobody while this observer is sick itself', expectedMs: 0 },
+  run: { text: (subject) => `run a command that is declared for ${subject}`, expectedMs: 1000 },
+  reload: { text: (subject) => `let ${subject} read its configuration again`, expectedMs: 1000 },
   page: { text: () => 'ask a human', expectedMs: 0 },
 };
 
