@@ -116,6 +116,7 @@ function movablesOf(desk: Desk): readonly Movable[] {
         subject,
         hosts,
         whenCutOff,
+        digest: desk.policy(subject).digest,
         moves: mode === 'active' ? 'by itself' : 'when asked',
         ...(moveAfterMs === undefined ? {} : { moveAfterMs }),
         ...(desk.isMember(subject) ? { endpoint: desk.driver.endpoint(subject) } : {}),

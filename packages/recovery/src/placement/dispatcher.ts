@@ -13,10 +13,11 @@ import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident, encodeIncident } from '../incidents/merge.js';
 import type { Policy } from '../recover/actions.js';
 import type { CallOptions, Condition, KeyValue, StoreClient, Write } from '../store-client.js';
-import { incidentOfLoss } from './host-gone.js';
+import { declarationsAmong, lastHostOf } from './declarations.js';
+import { incidentOfLoss, incidentOfStranding, type Loss } from './host-gone.js';
 import { restraintsAmong } from './host-restraint.js';
 import { decodeHost, decodePlace, encodePlace, hostKey, PLACEMENT_PREFIX, type Place, placeKey } from './place.js';
-import { ORDER_MS, type PlannedMove, planMoves } from './plan-moves.js';
+import { ORDER_MS, type PlannedMove, planMoves, type Stranded, strandedAmong } from './plan-moves.js';
 import { type Records, readRecords } from './read-records.js';
 
 const ROUND_EVERY_MS: Millis = 1000;
@@ -36,9 +37,24 @@ export interface DispatcherOptions {
   readonly objectionTo: (subject: string) => string | undefined;
   readonly onWritten: (incident: Incident, text: string) => void;
   readonly tell: (subject: string, text: string) => void;
+  /** Tells a human that an instance runs nowhere. Called again for the same incident by each new controller. */
+  readonly page?: (incident: Incident, text: string, next: string) => void;
 }
 
 type Read<Value> = { readonly value: Value; readonly modRevision: number };
+
+interface WrittenDown {
+  readonly incident: Incident;
+  readonly when: readonly Condition[];
+  readonly writes: readonly Write[];
+}
+
+const putPlace = (place: Place): Write => ({ kind: 'put', key: placeKey(place.subject), value: encodePlace(place) });
+const putIncident = (incident: Incident): Write => ({
+  kind: 'put',
+  key: incidentKey(incident.id),
+  value: encodeIncident(incident),
+});
 
 export class Dispatcher {
   readonly term: Term;
@@ -49,6 +65,9 @@ export class Dispatcher {
   readonly #readAt: WeakMap<KeyValue, Millis> = new WeakMap();
   /** Monotonic, by host: when a round first found its hold gone. */
   readonly #missingSince: Map<string, Millis> = new Map();
+
+  /** By subject: the incident for which this agent has paged. */
+  readonly #paged: Map<string, string> = new Map();
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
@@ -78,9 +97,51 @@ export class Dispatcher {
       ageMs,
       missingMs,
       restraints: restraintsAmong(this.#read),
+      declarations: declarationsAmong(this.#read),
     };
-    for (const move of planMoves(question))
-      if (objectionTo(move.place.subject) === undefined && !(await this.#livesOn(move))) await this.#order(move, epoch);
+    const isDue = async (place: Place): Promise<boolean> =>
+      objectionTo(place.subject) === undefined && !(await this.#livesOn(place));
+    for (const move of planMoves(question)) if (await isDue(move.place)) await this.#order(move, epoch);
+    for (const stranded of strandedAmong(question)) if (await isDue(stranded.place)) await this.#report(stranded, epoch);
+    for (const place of places)
+      if (place.where.kind === 'at' && held.includes(place.where.host)) await this.#closeReport(place, place.where.host, epoch);
+  }
+
+  /** The place names the incident, so that it is written once. The page follows the write, and a controller may die between them. */
+  async #report({ place, differing }: Stranded, epoch: number): Promise<void> {
+    const { candidacy, onWritten, page } = this.#options;
+    const { subject, where, stranded } = place;
+    if (stranded !== undefined && this.#paged.get(subject) === stranded) return;
+    const from = lastHostOf(where);
+    const next = `reknit resume ${subject}`;
+    const cure = `On one of them, apply the file that ${from} had with  reknit apply -f FILE , or start it as declared there with  ${next}`;
+    const reason = `it runs nowhere: the hosts that could take it (${differing.join(', ')}) declare it otherwise than ${from} did. ${cure}`;
+    let incident = stranded === undefined ? undefined : (await this.#open(incidentKey(stranded)))?.value;
+    if (incident === undefined) {
+      const written = await this.#writeDown({ place, from }, epoch, (loss) => incidentOfStranding(loss, reason));
+      const writes = [putPlace({ ...place, stranded: written.incident.id }), ...written.writes];
+      if (!(await candidacy.commit(epoch, [this.#unchanged(place), ...written.when], writes)).committed) return;
+      incident = written.incident;
+      onWritten(incident, `${subject}: ${reason}`);
+    }
+    page?.(incident, `${subject}: ${reason}`, next);
+    this.#paged.set(subject, incident.id);
+  }
+
+  /** A move has closed the incident already; the return of its host has not. */
+  async #closeReport({ stranded, ...place }: Place, host: string, epoch: number): Promise<void> {
+    if (stranded === undefined) return;
+    const { candidacy, stamp } = this.#options;
+    const open = await this.#open(incidentKey(stranded));
+    const closed = open && enter(open.value, { kind: 'expired', at: stamp(), reason: `it is to run on ${host} again` });
+    const when = [this.#unchanged(place), ...(open ? [{ key: incidentKey(stranded), modRevision: open.modRevision }] : [])];
+    await candidacy.commit(epoch, when, [putPlace(place), ...(closed ? [putIncident(closed)] : [])]);
+    this.#paged.delete(place.subject);
+  }
+
+  #unchanged({ subject }: Place): Condition {
+    const key = placeKey(subject);
+    return { key, modRevision: this.#read.get(key)?.modRevision ?? 0 };
   }
 
   #noteMissing(hosts: ReadonlySet<string>, held: ReadonlySet<string>): void {
@@ -89,8 +150,8 @@ export class Dispatcher {
       if (!held.has(host) && !this.#missingSince.has(host)) this.#missingSince.set(host, this.#options.clock.now());
   }
 
-  async #livesOn({ place: { subject, endpoint }, isHostGone }: PlannedMove): Promise<boolean> {
-    return isHostGone && endpoint !== undefined && (await this.#options.answers(subject, endpoint));
+  async #livesOn({ subject, endpoint, where }: Place): Promise<boolean> {
+    return where.kind === 'at' && endpoint !== undefined && (await this.#options.answers(subject, endpoint));
   }
 
   async #look(): Promise<void> {
@@ -113,16 +174,15 @@ export class Dispatcher {
   async #order(move: PlannedMove, epoch: number): Promise<void> {
     const { place, from, to, isHostGone } = move;
     const { clock, candidacy, tell, onWritten } = this.#options;
-    const key = placeKey(place.subject);
-    const lost = isHostGone ? await this.#writeDown(move, epoch) : undefined;
+    const lost = isHostGone ? await this.#writeDown(move, epoch, incidentOfLoss) : undefined;
     const where = { kind: 'ordered', to, from, epoch, expiresAt: clock.wall() + ORDER_MS } as const;
     const order = lost === undefined ? {} : { order: { incident: lost.incident.id, step: 0, attempt: 1 }, refused: [from] };
     const when: readonly Condition[] = [
-      { key, modRevision: this.#read.get(key)?.modRevision ?? 0 },
+      this.#unchanged(place),
       ...(isHostGone ? [{ key: hostKey(from), createRevision: 0 }] : []),
       ...(lost?.when ?? []),
     ];
-    const put: Write = { kind: 'put', key, value: encodePlace({ ...place, ...order, where }) };
+    const put = putPlace({ ...place, ...order, where });
     const outcome = await candidacy.commit(epoch, when, [put, ...(lost?.writes ?? [])]);
     if (!outcome.committed) return;
     const text = `${place.subject}: ordered from ${from} to ${to}`;
@@ -131,22 +191,25 @@ export class Dispatcher {
   }
 
   /** In the same transaction as the order: whoever takes the instance finds what it is about. */
-  async #writeDown(move: PlannedMove, epoch: number) {
+  async #writeDown(
+    move: Pick<PlannedMove, 'place' | 'from'>,
+    epoch: number,
+    describe: (loss: Loss) => Incident,
+  ): Promise<WrittenDown> {
     const { stamp, observer } = this.#options;
     const { subject } = move.place;
     const before = await this.#lastOpen(subject);
     const policy = this.#options.policyOf(subject);
-    const incident = incidentOfLoss({ move, subject, policy, at: stamp(), epoch, observer, before: before?.value });
+    const incident = describe({ move, subject, policy, at: stamp(), epoch, observer, before: before?.value });
     const key = incidentKey(incident.id);
-    const write = (each: Incident): Write => ({ kind: 'put', key: incidentKey(each.id), value: encodeIncident(each) });
-    if (before === undefined) return { incident, when: [{ key, modRevision: 0 }], writes: [write(incident)] };
+    if (before === undefined) return { incident, when: [{ key, modRevision: 0 }], writes: [putIncident(incident)] };
     const reason = `its host ${move.from} is gone: it goes on as incident ${incident.id}`;
     const closed = enter(before.value, { kind: 'expired', at: stamp(), reason });
     const when = [
       { key, modRevision: 0 },
       { key: incidentKey(closed.id), modRevision: before.modRevision },
     ];
-    return { incident, when, writes: [write(incident), write(closed)] };
+    return { incident, when, writes: [putIncident(incident), putIncident(closed)] };
   }
 
   /** What its host had begun and cannot finish. */
@@ -154,9 +217,15 @@ export class Dispatcher {
     const { store } = this.#options;
     const marks = await store.listKeys('_system', incidentKey(`${subject}-`), this.#call());
     const newest = [...marks].sort((a, b) => b.modRevision - a.modRevision)[0];
-    const found = newest === undefined ? undefined : await store.get('_system', newest.key, this.#call());
+    const open = newest === undefined ? undefined : await this.#open(newest.key);
+    return open?.value.subject === subject ? open : undefined;
+  }
+
+  /** Undefined unless the key holds an incident that is not final. */
+  async #open(key: string): Promise<Read<Incident> | undefined> {
+    const found = await this.#options.store.get('_system', key, this.#call());
     const incident = found === undefined ? undefined : decodeIncident(found.value);
-    if (found === undefined || incident === undefined || isFinal(incident) || incident.subject !== subject) return undefined;
+    if (found === undefined || incident === undefined || isFinal(incident)) return undefined;
     return { value: incident, modRevision: found.modRevision };
   }
 

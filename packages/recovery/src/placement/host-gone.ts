@@ -8,7 +8,7 @@ import { HOLD_MS } from './host-hold.js';
 import type { PlannedMove } from './plan-moves.js';
 
 export interface Loss {
-  readonly move: Pick<PlannedMove, 'from' | 'to'>;
+  readonly move: Pick<PlannedMove, 'from'>;
   readonly subject: string;
   /** Wall-clock milliseconds. */
   readonly at: number;
@@ -20,11 +20,11 @@ export interface Loss {
   readonly before: Incident | undefined;
 }
 
-export function incidentOfLoss({ move: { from }, subject, at, epoch, observer, before, policy }: Loss): Incident {
+function opened({ move: { from }, subject, at, observer, before }: Loss): Incident {
   // The last keep-alive was at least so long ago.
   const onset = at - HOLD_MS;
   const evidence = `${subject}: its host ${from} is gone: no agent there has reached the store for ${HOLD_MS / 1000} s`;
-  const opened = openIncident(
+  const incident = openIncident(
     {
       subject,
       phase: { kind: 'planned', at },
@@ -36,13 +36,20 @@ export function incidentOfLoss({ move: { from }, subject, at, epoch, observer, b
     },
     incidentId(subject, from, onset),
   );
-  const plan = { ...planFor({ subject, policy, ladder: [['relocate'], ['restart'], ['page']] }), since: 0, number: 1 };
-  const run = { step: 0, action: 'relocate', attempt: 1, delayMs: 0, startedAt: at, epoch } as const;
-  const planned = amend(opened, {
-    plan,
-    runs: [run],
-    moments: { detected: at, firstAction: at },
+  return amend(incident, {
+    moments: { detected: at },
     ...(before === undefined ? {} : { cause: { kind: 'incident', id: before.id } }),
   });
+}
+
+/** No host may take it, so it is a human's from the start. */
+export const incidentOfStranding = (loss: Loss, reason: string): Incident =>
+  enter(opened(loss), { kind: 'escalated', at: loss.at, reason });
+
+export function incidentOfLoss(loss: Loss): Incident {
+  const { subject, at, epoch, policy } = loss;
+  const plan = { ...planFor({ subject, policy, ladder: [['relocate'], ['restart'], ['page']] }), since: 0, number: 1 };
+  const run = { step: 0, action: 'relocate', attempt: 1, delayMs: 0, startedAt: at, epoch } as const;
+  const planned = amend(opened(loss), { plan, runs: [run], moments: { detected: at, firstAction: at } });
   return enter(planned, { kind: 'recovering', at, step: 0, attempt: 1 });
 }

@@ -8,7 +8,7 @@
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { CallOptions, LeaseId, StoreClient } from '../store-client.js';
-import { decodeHost, type HostRecord, hostKey } from './place.js';
+import { type Declaration, decodeHost, type HostRecord, hostKey } from './place.js';
 
 /** Longer than all members of a store take to come back; as long as the instances of a lost host are down. */
 export const HOLD_MS: Millis = 15_000;
@@ -28,6 +28,8 @@ interface Session {
   readonly lease: LeaseId;
   /** Of the host's key: whoever compares it knows that this session has not ended. */
   readonly modRevision: number;
+  /** What the key holds; undefined after a write whose outcome is unknown. */
+  readonly value: string | undefined;
   readonly sentAt: Millis;
   readonly ttlMs: Millis;
 }
@@ -37,6 +39,8 @@ export class HostHold {
   #session: Session | undefined;
   /** Who else claims this host's name. */
   namesake: string | undefined;
+  /** Reaches the host's record with the next `renew`. */
+  declares: Declaration | undefined;
 
   constructor(options: HostHoldOptions) {
     this.#options = options;
@@ -72,25 +76,59 @@ export class HostHold {
     if (session === undefined) return this.#open();
     const sentAt = clock.now();
     const ttlMs = await store.keepLease('_system', session.lease, this.#call());
+    if (this.#session !== session) return;
     this.#session = ttlMs === undefined ? undefined : { ...session, sentAt, ttlMs };
+    if (this.#session !== undefined && this.#session.value !== this.#value()) await this.#restate(this.#session);
+  }
+
+  /** Under the same lease, so that the hold never lapses. */
+  async #restate(before: Session): Promise<void> {
+    const { store, host } = this.#options;
+    const [key, value] = [hostKey(host), this.#value()];
+    const session = { ...before, value: undefined };
+    this.#session = session;
+    const when = [{ key, modRevision: await this.#revisionOf(before) }];
+    if (this.#session !== session) return;
+    const outcome = await store.transact(
+      '_system',
+      { when, writes: [{ kind: 'put', key, value, lease: session.lease }] },
+      this.#call(),
+    );
+    if (outcome.committed && this.#session === session) this.#session = { ...session, modRevision: outcome.revision, value };
+  }
+
+  /** A write whose answer was lost may have changed it. */
+  async #revisionOf({ value, modRevision }: Session): Promise<number> {
+    if (value !== undefined) return modRevision;
+    const { store, host, agentId } = this.#options;
+    const found = await store.get('_system', hostKey(host), this.#call());
+    const holder = found === undefined ? undefined : decodeHost(found.value);
+    return found !== undefined && holder?.agentId === agentId && holder.left === undefined ? found.modRevision : modRevision;
+  }
+
+  #value(left?: readonly string[]): string {
+    const { agentId, observer } = this.#options;
+    const { declares } = this;
+    const record: HostRecord = { agentId, observer, ...(declares && { declares }), ...(left && { left }) };
+    return JSON.stringify(record);
   }
 
   /** True when instances are left as they are, and nobody takes them: the next agent of this host goes on with them. */
   async leave(living: readonly string[]): Promise<boolean> {
-    const { store, host, agentId, observer } = this.#options;
+    const { store, host } = this.#options;
     const session = this.#session;
     this.#session = undefined;
     if (session === undefined) return false;
-    const value = JSON.stringify({ agentId, observer, left: living } satisfies HostRecord);
+    const value = this.#value(living);
     const key = hostKey(host);
-    const when = [{ key, modRevision: session.modRevision }];
+    const when = [{ key, modRevision: await this.#revisionOf(session) }];
     const { committed } = await store.transact('_system', { when, writes: [{ kind: 'put', key, value }] }, this.#call());
     if (committed) void store.revokeLease('_system', session.lease, this.#call()).catch(() => undefined);
     return committed;
   }
 
   async #open(): Promise<void> {
-    const { clock, store, host, agentId, observer } = this.#options;
+    const { clock, store, host, agentId } = this.#options;
     const key = hostKey(host);
     const found = await store.get('_system', key, this.#call());
     const holder = found === undefined ? undefined : decodeHost(found.value);
@@ -98,10 +136,10 @@ export class HostHold {
     if (this.namesake !== undefined) return;
     const sentAt = clock.now();
     const { id, ttlMs } = await store.grantLease('_system', HOLD_MS, this.#call());
-    const value = JSON.stringify({ agentId, observer } satisfies HostRecord);
+    const value = this.#value();
     const when = [{ key, modRevision: found?.modRevision ?? 0 }];
     const outcome = await store.transact('_system', { when, writes: [{ kind: 'put', key, value, lease: id }] }, this.#call());
-    if (outcome.committed) this.#session = { lease: id, modRevision: outcome.revision, sentAt, ttlMs };
+    if (outcome.committed) this.#session = { lease: id, modRevision: outcome.revision, value, sentAt, ttlMs };
   }
 
   #after(share: number): Millis {

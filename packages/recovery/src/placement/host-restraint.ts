@@ -8,6 +8,7 @@ import { DEFAULT_POLICY } from '../recover/brakes.js';
 import type { SwitchReading } from '../recover/kill-switch.js';
 import type { Restraint } from '../recover/restraint.js';
 import { type Asker, type HostView, type Intent, type Reason, whyNot } from '../recover/why-not.js';
+import { type Declarations, mismatchOf } from './declarations.js';
 import { PLACEMENT_PREFIX, type Place } from './place.js';
 
 /** Exactly one of `restraint`, `killSwitch` and `plannedStop` is there. */
@@ -47,12 +48,21 @@ interface Question {
   readonly subject: string;
   readonly asker: Asker;
   readonly host: string;
+  /** What the place and the host's declaration add to its restraints. */
+  readonly facts?: Pick<HostView, 'mismatch' | 'movesOnlyWhenAsked'>;
+}
+
+/** What the store holds about all hosts. */
+export interface Hosts {
+  readonly restraints: readonly HostRestraint[];
+  readonly declarations: Declarations;
 }
 
 /** What the agent of that host would answer, as far as the store knows. */
-export function whyNotOn(action: Intent, { subject, asker, host }: Question, all: readonly HostRestraint[]): readonly Reason[] {
+function whyNotOn(action: Intent, { subject, asker, host, facts }: Question, all: readonly HostRestraint[]): readonly Reason[] {
   const records = all.filter((each) => each.host === host && (each.scope === subject || each.scope === EVERYTHING));
   const view: HostView = {
+    ...facts,
     at: 0,
     policy: DEFAULT_POLICY,
     condition: 'down',
@@ -63,12 +73,21 @@ export function whyNotOn(action: Intent, { subject, asker, host }: Question, all
   return whyNot(action, { subject, asker, view }).map((reason) => ({ ...reason, text: `on host ${host}: ${reason.text}` }));
 }
 
+/** Why this host would not start the instance. The controller asks before it orders, and the host before it takes the order. */
+export function whyNotTake(place: Place, { host, asker }: Pick<Question, 'host' | 'asker'>, hosts: Hosts): readonly Reason[] {
+  const facts = { mismatch: mismatchOf(place, hosts.declarations.get(host)) };
+  return whyNotOn('start', { subject: place.subject, asker, host, facts }, hosts.restraints);
+}
+
 /** Why the controller must not take an instance from its lost host. One that is on its way already is down, and must arrive. */
-export function whyNotLeave({ subject, where }: Place, all: readonly HostRestraint[]): readonly Reason[] {
+export function whyNotLeave({ subject, where, moves }: Place, all: readonly HostRestraint[]): readonly Reason[] {
   if (where.kind !== 'at' || where.resumedBy !== undefined) return [];
   const binding = all.filter(({ host, scope }) => host === where.host || scope === subject);
-  return [...new Set(binding.map(({ host }) => host))]
-    .flatMap((host) => whyNotOn('relocate', { subject, asker: 'controller', host }, binding))
+  const factsOf = (host: string): Pick<HostView, 'movesOnlyWhenAsked'> => ({
+    movesOnlyWhenAsked: host === where.host && moves === 'when asked',
+  });
+  return [...new Set([where.host, ...binding.map(({ host }) => host)])]
+    .flatMap((host) => whyNotOn('relocate', { subject, asker: 'controller', host, facts: factsOf(host) }, binding))
     .map((reason) => ({ ...reason, next: `reknit resume ${subject}` }));
 }
 

@@ -1,6 +1,7 @@
 // The places in the store as one agent reads and writes them: a look at the keys each round, a read of what has changed, and
 // writes that win or lose as a whole against whoever writes at the same time.
 import type { CallOptions, Condition, LeaseId, StoreClient, Write } from '../store-client.js';
+import { type Declarations, declarationsAmong } from './declarations.js';
 import type { HostHold } from './host-hold.js';
 import { type HostRestraint, restraintsAmong } from './host-restraint.js';
 import {
@@ -36,6 +37,7 @@ export class PlaceBook {
   /** Of hosts and their restraints, as the last look found them. */
   records: Records = new Map();
   restraints: readonly HostRestraint[] = [];
+  declarations: Declarations = new Map();
   #left: ReadonlyMap<string, HostRecord['left']> = new Map();
 
   constructor(options: PlaceBookOptions, hold: HostHold) {
@@ -67,8 +69,16 @@ export class PlaceBook {
     const ofHosts = marks.filter(({ key }) => !key.startsWith(placeKey('')));
     this.records = await readRecords(this.#options, ofHosts, this.records);
     this.restraints = restraintsAmong(this.records);
+    this.declarations = declarationsAmong(this.records);
     this.#left = new Map([...this.records].map(([key, { value }]) => [key, decodeHost(value)?.left]));
     this.#revisions = new Map(marks.map(({ key, modRevision }) => [key, modRevision]));
+    for (const subject of this.#known.keys()) if (!this.#revisions.has(placeKey(subject))) this.#known.delete(subject);
+  }
+
+  /** All that have a place, as the last look found them. */
+  get subjects(): readonly string[] {
+    const prefix = placeKey('');
+    return [...this.#revisions.keys()].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
   }
 
   /** As it is now; undefined when nobody has said yet where the subject runs. */
@@ -107,6 +117,13 @@ export class PlaceBook {
     const outcome = await this.#options.store.transact('_system', transaction, this.#call());
     if (outcome.committed) this.#keep({ place, modRevision: outcome.revision, session });
     return outcome.committed;
+  }
+
+  /** Does nothing when the place has changed since it was read. */
+  async remove(subject: string, modRevision: number): Promise<void> {
+    const key = placeKey(subject);
+    const transaction = { when: [{ key, modRevision }], writes: [{ kind: 'delete', key } as const] };
+    if ((await this.#options.store.transact('_system', transaction, this.#call())).committed) this.#known.delete(subject);
   }
 
   #keep(known: KnownPlace): KnownPlace {

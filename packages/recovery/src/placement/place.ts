@@ -58,7 +58,11 @@ export interface Place {
   readonly moveAfterMs?: Millis;
   /** Where it proves who it is to anybody who asks: one that answers is not lost with its agent. */
   readonly endpoint?: string;
+  /** The digest of its declaration, and the host for which it stands. Read it with `digestOf`. */
+  readonly declared?: { readonly host: string; readonly digest: string };
   readonly where: Whereabouts;
+  /** The incident that reports that every host that could take it declares it otherwise. */
+  readonly stranded?: string;
   /** What it was last moved for. */
   readonly order?: MoveOrder;
   /** Hosts that could not take it for this order. */
@@ -75,7 +79,12 @@ export interface Movable {
   readonly moveAfterMs?: Millis;
   /** Of it on this host, if others can ask it there who it is. */
   readonly endpoint?: string;
+  /** Of its declaration on this host. It moves only between hosts that state the same, or none. */
+  readonly digest?: string | undefined;
 }
+
+/** The movable instances of one host: for each its digest, or null. */
+export type Declaration = Readonly<Record<string, string | null>>;
 
 export const sameOrder = (a: MoveOrder | undefined, b: MoveOrder): boolean =>
   a !== undefined && a.incident === b.incident && a.step === b.step && a.attempt === b.attempt;
@@ -99,6 +108,8 @@ export function decodePlace(text: string): Place | undefined {
 export interface HostRecord {
   readonly agentId: string;
   readonly observer: string;
+  /** Absent from the record of an agent of version 0.1. */
+  readonly declares?: Declaration;
   /** The agent has ended in order; these live on without it. */
   readonly left?: readonly string[];
 }

@@ -14,8 +14,10 @@ import type { Journal } from '../journal/journal.js';
 import type { ActOutcome } from '../recover/actions.js';
 import type { Asker, Reason } from '../recover/why-not.js';
 import type { Write } from '../store-client.js';
+import { declarationOf, digestOf, mayDeclare, withDigest } from './declarations.js';
 import { HostHold, type HostHoldOptions } from './host-hold.js';
-import { askerOf, whyNotLeave, whyNotOn } from './host-restraint.js';
+import { askerOf, whyNotLeave, whyNotTake } from './host-restraint.js';
+import { Leftovers } from './leftovers.js';
 import {
   encodePlace,
   hostKey,
@@ -51,6 +53,11 @@ export interface PlacesCallbacks {
   readonly tell: (subject: string | undefined, text: string) => void;
   /** These must end by then (monotonic) unless it is told again, whether the agent lives or not. Told before anything begins. */
   readonly onHold: (subjects: readonly string[], until: Millis) => void;
+  /**
+   * Whether the engine looks after it, movable or not. The place of what is not movable here is passed on unless it does. Without this
+   * callback the journal is asked, which misses an instance that was stopped while no agent ran, and one between two restarts.
+   */
+  readonly supervises?: (subject: string) => boolean;
 }
 
 export class Places implements PlaceKeeper {
@@ -58,27 +65,78 @@ export class Places implements PlaceKeeper {
   readonly publisher: RestraintPublisher;
   readonly #options: PlacesOptions;
   readonly #callbacks: PlacesCallbacks;
-  readonly #movables: ReadonlyMap<string, Movable>;
+  #movables: ReadonlyMap<string, Movable> = new Map();
   readonly #book: PlaceBook;
+  readonly #leftovers: Leftovers;
   /** Whom the engine was told to run, so that it is told of changes only. */
   readonly #here: Set<string> = new Set();
   /** By subject: who lets it move from its lost host, until the store has that. */
   readonly #resumed: Map<string, string> = new Map();
+  /** Those that an operator wants to run as this host declares them, whatever their last host declared, until the store has that. */
+  readonly #accepted: Set<string> = new Set();
   #timer: Timer | undefined;
   #deadline: Timer | undefined;
-  #ended = false;
+  /** `idle`: begun, but nothing has ever been movable here, so the store is left alone. */
+  #state: 'new' | 'idle' | 'looking' | 'ended' = 'new';
 
   constructor(options: PlacesOptions, callbacks: PlacesCallbacks) {
     this.#options = options;
     this.#callbacks = callbacks;
-    this.#movables = new Map(options.movables.map((movable) => [movable.subject, movable]));
     this.hold = new HostHold(options);
     this.publisher = new RestraintPublisher(options);
     this.#book = new PlaceBook(options, this.hold);
+    this.#leftovers = new Leftovers({
+      ...options,
+      book: this.#book,
+      now: () => options.clock.now(),
+      mayLiveHere: (subject) => this.#mayLiveHere(subject),
+      tell: callbacks.tell,
+    });
+    this.declare(options.movables);
   }
 
   begin(): void {
-    if (this.#movables.size > 0) void this.#round();
+    this.#state = 'idle';
+    this.#beginLooking();
+  }
+
+  /**
+   * Replaces what this host declares. Call it before new subjects begin, and after removed ones have been stopped: from here on no
+   * callback names a removed one, and its place goes to a host that still declares it, or is deleted.
+   */
+  declare(movables: readonly Movable[]): void {
+    const before = this.#movables;
+    this.#movables = new Map(movables.map((movable) => [movable.subject, movable]));
+    this.hold.declares = declarationOf(movables);
+    for (const subject of before.keys()) if (!this.isMovable(subject)) this.#forget(subject);
+    // A file that is applied while an instance is down is newer than what its last host knew.
+    for (const { subject, digest } of movables) if (digest !== before.get(subject)?.digest) this.#accept(subject);
+    this.#tellHold();
+    this.#beginLooking();
+  }
+
+  /** A host that has run an instance before may still have its place to pass on. */
+  #beginLooking(): void {
+    const hasRunAny = (): boolean => [...this.#options.journal.memory.subjects.values()].some(({ isHere }) => isHere === true);
+    if (this.#state !== 'idle' || (this.#movables.size === 0 && !hasRunAny())) return;
+    this.#state = 'looking';
+    void this.#round();
+  }
+
+  #forget(subject: string): void {
+    this.#here.delete(subject);
+    this.#resumed.delete(subject);
+    this.#accepted.delete(subject);
+  }
+
+  #mayLiveHere(subject: string): boolean {
+    const { process, intent } = recall(this.#options.journal.memory, subject);
+    return this.#callbacks.supervises?.(subject) ?? (process ?? intent) !== undefined;
+  }
+
+  /** Undefined for what is not movable here, whatever other hosts say of it. */
+  #placeOf(subject: string): Place | undefined {
+    return this.isMovable(subject) ? this.#book.get(subject)?.place : undefined;
   }
 
   /**
@@ -86,7 +144,7 @@ export class Places implements PlaceKeeper {
    * @returns whether nobody takes it: the next agent of this host goes on with it. Never rejects.
    */
   async end(living: readonly string[]): Promise<boolean> {
-    this.#ended = true;
+    this.#state = 'ended';
     this.#timer?.cancel();
     this.#deadline?.cancel();
     return await this.hold.leave(living.filter((subject) => this.isMovable(subject))).catch(() => false);
@@ -97,7 +155,7 @@ export class Places implements PlaceKeeper {
   }
 
   elsewhere(subject: string): string | undefined {
-    const { where } = this.#book.get(subject)?.place ?? {};
+    const { where } = this.#placeOf(subject) ?? {};
     if (where === undefined || this.#isOwn(where)) return undefined;
     const text = this.#spokenPlace(subject, where);
     return this.hold.isValid ? text : `${text} (when a quorum last answered)`;
@@ -108,41 +166,56 @@ export class Places implements PlaceKeeper {
     if (where.kind === 'given-up') return `is given up by ${where.from}, and another host is looked for`;
     if (where.expected === true) return `is to run on ${where.host}`;
     if (!this.#book.isHeld(where.host)) return `was last on ${where.host}, whose agent is lost`;
+    if (!mayDeclare(this.#book.declarations.get(where.host), subject))
+      return `was last on ${where.host}, whose file no longer lets it move`;
     return this.#book.leftOn(where.host)?.includes(subject) === false ? `is stopped on ${where.host}` : `runs on ${where.host}`;
   }
 
   whyNotMoved(subject: string): readonly Reason[] {
-    const place = this.#book.get(subject)?.place;
-    if (place === undefined || (place.where.kind === 'at' && !this.#isOnLostHost(place))) return [];
+    const place = this.#placeOf(subject);
+    if (place === undefined || !this.#runsNowhere(place)) return [];
     const { restraints } = this.#book;
     const ofTargets = place.hosts
       .filter((host) => this.#book.isOpen(host))
-      .map((host) => whyNotOn('start', { subject, asker: askerOf(place), host }, restraints));
+      .map((host) => whyNotTake(place, { host, asker: askerOf(place) }, this.#book));
     const all = [...whyNotLeave(place, restraints), ...(ofTargets.some(({ length }) => length === 0) ? [] : ofTargets.flat())];
     return [...new Map(all.map((reason) => [reason.text, reason])).values()];
   }
 
-  /** Nobody can lift the restraints of a lost host there, so an operator may let its instance go from here. */
+  /** Nobody can lift the restraints of a lost host there, nor apply a file there, so an operator may let its instance go from here. */
   resume(subject: string, by: string): void {
-    const place = this.#book.get(subject)?.place;
+    const place = this.#placeOf(subject);
     if (place !== undefined && this.#isOnLostHost(place)) this.#resumed.set(subject, by);
+    this.#accept(subject);
+  }
+
+  #accept(subject: string): void {
+    const place = this.#placeOf(subject);
+    if (place !== undefined && this.#runsNowhere(place)) this.#accepted.add(subject);
+  }
+
+  #runsNowhere(place: Place): boolean {
+    return place.where.kind !== 'at' || this.#isOnLostHost(place);
   }
 
   /** Never rejects. */
   async shareRestraints(): Promise<void> {
-    if (this.#movables.size > 0) await this.publisher.publish();
+    if (this.#state === 'looking') await this.publisher.publish();
   }
 
   #isOnLostHost({ where }: Place): boolean {
     return where.kind === 'at' && !this.#book.isHeld(where.host);
   }
 
-  async #writeResumed({ place, modRevision }: KnownPlace): Promise<void> {
+  /** Tried again in the next round when somebody else has changed the place meanwhile. */
+  async #writeRelease({ place, modRevision }: KnownPlace, { digest }: Movable): Promise<void> {
     const { subject, where } = place;
     const resumedBy = this.#resumed.get(subject);
-    if (resumedBy !== undefined && where.kind === 'at' && this.#isOnLostHost(place))
-      await this.#book.write({ ...place, where: { ...where, resumedBy } }, modRevision);
+    const resumed = resumedBy !== undefined && where.kind === 'at' ? { ...place, where: { ...where, resumedBy } } : place;
+    const next = digestOf(place) === undefined ? resumed : withDigest(resumed, digest);
+    if (this.#runsNowhere(place) && !(await this.#book.write(next, modRevision))) return;
     this.#resumed.delete(subject);
+    this.#accepted.delete(subject);
   }
 
   objectionTo(subject: string): string | undefined {
@@ -154,22 +227,24 @@ export class Places implements PlaceKeeper {
   }
 
   movedFor(subject: string): string | undefined {
-    return this.#book.get(subject)?.place.order?.incident;
+    return this.#placeOf(subject)?.order?.incident;
   }
 
   canMove(subject: string, incident: string | undefined, asker: Asker): boolean {
-    const { hosts = [] } = this.#movables.get(subject) ?? {};
-    const place = this.#book.get(subject)?.place;
-    const refused = incident !== undefined && place?.order?.incident === incident ? (place.refused ?? []) : [];
+    const { hosts = [], digest } = this.#movables.get(subject) ?? {};
+    const stored = this.#placeOf(subject);
+    if (stored === undefined) return false;
+    const place = this.#isOwn(stored.where) ? withDigest(stored, digest) : stored;
+    const refused = incident !== undefined && place.order?.incident === incident ? (place.refused ?? []) : [];
     return hosts
       .filter((host) => host !== this.#options.host && !refused.includes(host) && this.#book.isOpen(host))
-      .some((host) => whyNotOn('start', { subject, asker, host }, this.#book.restraints).length === 0);
+      .some((host) => whyNotTake(place, { host, asker }, this.#book).length === 0);
   }
 
   async giveUp(subject: string, order: MoveOrder, incident: Incident): Promise<ActOutcome> {
     const { clock } = this.#options;
     const deadline = clock.now() + KNOWN_WITHIN_MS;
-    while (!this.#ended && clock.now() < deadline) {
+    while (this.#state !== 'ended' && clock.now() < deadline) {
       const known = this.#book.get(subject);
       if (known?.session !== undefined && known.session === this.hold.session) {
         const outcome = await this.#giveUpOnce(known, order, incident);
@@ -190,7 +265,8 @@ export class Places implements PlaceKeeper {
     const tried = withHost(place.order?.incident === order.incident ? place.refused : [], host);
     if (!this.canMove(subject, order.incident, order.isRequested === true ? 'operator' : 'controller'))
       return { kind: 'not-here', detail: `no other host that may run it is there: ${tried.join(', ')} tried` };
-    const next: Place = { ...place, order, refused: tried, where: { kind: 'given-up', from: host, since: stamp() } };
+    const where: Whereabouts = { kind: 'given-up', from: host, since: stamp() };
+    const next = withDigest({ ...place, order, refused: tried, where }, this.#movables.get(subject)?.digest);
     const record: Write = { kind: 'put', key: incidentKey(incident.id), value: encodeIncident(incident) };
     if (!(await this.#book.write(next, modRevision, { writes: [record] }).catch(() => false))) return undefined;
     this.#here.delete(subject);
@@ -214,7 +290,7 @@ export class Places implements PlaceKeeper {
 
   async #round(): Promise<void> {
     await this.#look().catch(() => undefined);
-    if (this.#ended) return;
+    if (this.#state === 'ended') return;
     this.#endInTime();
     this.#tellHold();
     this.publisher.review(this.#book.records);
@@ -243,21 +319,30 @@ export class Places implements PlaceKeeper {
     await this.hold.renew();
     if (this.hold.session === undefined) return;
     await this.#book.look();
-    for (const movable of this.#movables.values()) {
-      const known = await this.#book.refresh(movable.subject);
-      if (known === undefined) await this.#settle(movable);
-      else await this.#follow(known, movable);
+    for (const subject of new Set([...this.#movables.keys(), ...this.#book.subjects])) {
+      const known = await this.#book.refresh(subject);
+      const movable = this.#movables.get(subject);
+      if (movable !== undefined) await (known === undefined ? this.#settle(movable) : this.#follow(known, movable));
+      else if (known !== undefined) await this.#clear(known);
     }
   }
 
-  /** Nobody has said yet where it runs: at its first host. */
+  async #clear(known: KnownPlace): Promise<void> {
+    const { subject } = known.place;
+    await this.#leftovers.clear(known);
+    const where = this.#book.get(subject)?.place.where;
+    const wasHere = recall(this.#options.journal.memory, subject).isHere === true;
+    if (wasHere && (where === undefined || !this.#isOwn(where))) this.#remember(subject, false);
+  }
+
+  /** Nobody has said yet where it runs: at its first host, unless it runs here already because it was not movable before. */
   async #settle(movable: Movable): Promise<void> {
-    const { host, stamp } = this.#options;
+    const { host, stamp, journal } = this.#options;
     const { subject, hosts } = movable;
-    const home = hosts[0] ?? host;
+    const home = recall(journal.memory, subject).process === undefined ? (hosts[0] ?? host) : host;
     const where: Whereabouts = { kind: 'at', host: home, since: stamp(), ...(home === host ? {} : { expected: true }) };
-    await this.#book.write(this.#declared({ format: PLACE_FORMAT, subject, hosts, moves: movable.moves, where }, movable), 0);
-    if (home === host) this.#arrive(subject);
+    const place = this.#declared({ format: PLACE_FORMAT, subject, hosts, moves: movable.moves, where }, movable);
+    if ((await this.#book.write(place, 0)) && home === host) this.#arrive(subject);
   }
 
   /** What stands in the store leads to what is done here. */
@@ -265,10 +350,12 @@ export class Places implements PlaceKeeper {
     const { place, modRevision } = known;
     const { where, subject } = place;
     const { host, stamp } = this.#options;
-    if (this.#resumed.has(subject)) return this.#writeResumed(known);
+    if (this.#accepted.has(subject)) return this.#writeRelease(known, movable);
     if (where.kind === 'ordered' && where.to === host) return this.#take(known, movable);
     if (!this.#isOwn(where)) {
       this.#leave(subject);
+      const isOutdated = where.kind === 'given-up' && where.from === host && digestOf(place) !== movable.digest;
+      if (isOutdated) return void (await this.#book.write(withDigest(place, movable.digest), modRevision));
       return where.kind === 'at' && !movable.hosts.includes(where.host) ? this.#takeBack(known, movable, where.host) : undefined;
     }
     // Whoever runs it says what is declared of it now.
@@ -287,16 +374,17 @@ export class Places implements PlaceKeeper {
     await this.#book.write(this.#declared({ ...place, where }, movable), modRevision, { when: [unchanged] });
   }
 
-  /** With what is declared of it here; where it answers is for the host to say that runs it. */
+  /** With what is declared of it here; where it answers, and its digest, are for the host to say that runs it. */
   #declared({ moveAfterMs: _, endpoint: earlier, ...place }: Place, movable: Movable): Place {
     const { hosts, moves, moveAfterMs } = movable;
     const endpoint = this.#isOwn(place.where) ? movable.endpoint : earlier;
     const patience = moveAfterMs === undefined ? {} : { moveAfterMs };
-    return { ...place, hosts, moves, ...patience, ...(endpoint === undefined ? {} : { endpoint }) };
+    const next = { ...place, hosts, moves, ...patience, ...(endpoint === undefined ? {} : { endpoint }) };
+    return withDigest(next, this.#isOwn(place.where) ? movable.digest : undefined);
   }
 
   #arrive(subject: string): void {
-    if (this.#here.has(subject) || this.objectionTo(subject) !== undefined) return;
+    if (!this.isMovable(subject) || this.#here.has(subject) || this.objectionTo(subject) !== undefined) return;
     this.#here.add(subject);
     this.#remember(subject, true);
     this.#tellHold();
@@ -325,8 +413,10 @@ export class Places implements PlaceKeeper {
     if (where.kind !== 'ordered') return;
     const { epoch, from } = where;
     const noRoom = await this.#callbacks.roomFor(subject);
-    // A restraint may be newer than the order, and a controller of version 0.1 reads none.
-    const [restraint] = whyNotOn('start', { subject, asker: askerOf(place), host }, this.#options.ownRestraints());
+    if (this.#movables.get(subject) !== movable) return;
+    // A restraint or a file may be newer than the order, and a controller of version 0.1 reads neither.
+    const own = { restraints: this.#options.ownRestraints(), declarations: new Map([[host, declarationOf([movable])]]) };
+    const [restraint] = whyNotTake(place, { host, asker: askerOf(place) }, own);
     const why = noRoom === undefined ? restraint && `is not taken ${restraint.text}` : `there is no room: ${noRoom}`;
     if (why !== undefined) {
       this.#callbacks.tell(subject, `${subject} is ordered here, and ${why}`);

@@ -1,11 +1,12 @@
 // Which instances have to run on another host, and on which: computed from what stands in the store, and nothing else.
 import type { Millis } from '@reknit/base';
 import type { Asker } from '../recover/why-not.js';
-import { askerOf, type HostRestraint, whyNotLeave, whyNotOn } from './host-restraint.js';
+import type { Declarations } from './declarations.js';
+import { askerOf, type HostRestraint, whyNotLeave, whyNotTake } from './host-restraint.js';
 import type { Place } from './place.js';
 
 /** A host that was never there is given the time in which a person starts the next machine. */
-const FIRST_SEEN_WITHIN_MS: Millis = 60_000;
+export const FIRST_SEEN_WITHIN_MS: Millis = 60_000;
 /** Where no host has room, they are asked again after that. */
 const ASK_AGAIN_AFTER_MS: Millis = 30_000;
 /** A host looks once a second; what it has not taken by then it does not take. */
@@ -25,6 +26,8 @@ export interface MovesQuestion {
   readonly at?: number;
   /** Of all hosts, lost ones too. Default: none. */
   readonly restraints?: readonly HostRestraint[];
+  /** Of the hosts that state one. Default: none does. */
+  readonly declarations?: Declarations;
   /** For how long the controller has seen nothing of it. Default: long enough for anything. */
   readonly missingMs?: (host: string) => Millis;
 }
@@ -37,14 +40,19 @@ export interface PlannedMove {
   readonly isHostGone: boolean;
 }
 
+export interface Stranded {
+  readonly place: Place;
+  /** The hosts that declare it otherwise. */
+  readonly differing: readonly string[];
+}
+
 export function planMoves(question: MovesQuestion): readonly PlannedMove[] {
   const load = new Map<string, number>();
   const carry = (host: string): void => void load.set(host, (load.get(host) ?? 0) + 1);
   for (const { where } of question.places) carry(where.kind === 'ordered' ? where.to : where.kind === 'at' ? where.host : '');
   return question.places.flatMap((place) => {
-    const { restraints = [] } = question;
     const open = hostsFor(place, askerOf(place), question);
-    const from = whyNotLeave(place, restraints).length > 0 ? undefined : hostToLeave(place, { ...question, open });
+    const from = hostToLeave(place, { ...question, open });
     const to =
       from === undefined ? undefined : choose(place, from, { open, unrestrained: hostsFor(place, 'controller', question), load });
     if (from === undefined || to === undefined) return [];
@@ -53,17 +61,38 @@ export function planMoves(question: MovesQuestion): readonly PlannedMove[] {
   });
 }
 
-/** Those that would start it. */
-function hostsFor({ subject }: Place, asker: Asker, { open, restraints = [] }: MovesQuestion): ReadonlySet<string> {
-  return new Set([...open].filter((host) => whyNotOn('start', { subject, asker, host }, restraints).length === 0));
+/** Instances that have to move, and that some host would take but for its other declaration, while none takes them. */
+export function strandedAmong(question: MovesQuestion): readonly Stranded[] {
+  const { places, open, restraints = [], declarations = new Map() } = question;
+  return places.flatMap((place) => {
+    const from = hostToLeave(place, question);
+    const reasons = place.hosts
+      .filter((host) => open.has(host))
+      .map((host) => ({ host, all: whyNotTake(place, { host, asker: askerOf(place) }, { restraints, declarations }) }));
+    const differing = reasons
+      .filter(({ all }) => all.length === 1 && all[0]?.kind === 'other-declaration')
+      .map(({ host }) => host);
+    const isStranded = differing.length > 0 && reasons.every(({ all }) => all.length > 0);
+    return isStranded && (from !== undefined || place.where.kind === 'given-up') ? [{ place, differing }] : [];
+  });
 }
 
-/** Undefined: it is where it should be, or on its way. */
+/** Those that would start it. */
+function hostsFor(
+  place: Place,
+  asker: Asker,
+  { open, restraints = [], declarations = new Map() }: MovesQuestion,
+): ReadonlySet<string> {
+  return new Set([...open].filter((host) => whyNotTake(place, { host, asker }, { restraints, declarations }).length === 0));
+}
+
+/** Undefined: it is where it should be, on its way, or must not be moved. */
 function hostToLeave(
   place: Place,
-  { held, open, epoch, at = 0, ageMs, missingMs = () => Number.POSITIVE_INFINITY }: MovesQuestion,
+  { held, open, epoch, at = 0, ageMs, restraints = [], missingMs = () => Number.POSITIVE_INFINITY }: MovesQuestion,
 ): string | undefined {
-  const { where, moves, hosts, refused = [], moveAfterMs = 0 } = place;
+  if (whyNotLeave(place, restraints).length > 0) return undefined;
+  const { where, hosts, refused = [], moveAfterMs = 0 } = place;
   const age = ageMs?.(place) ?? at - (where.kind === 'ordered' ? where.expiresAt - ORDER_MS : where.since);
   switch (where.kind) {
     case 'given-up': {
@@ -74,7 +103,7 @@ function hostToLeave(
       return where.epoch !== epoch || age > ORDER_MS || !held.has(where.to) ? where.from : undefined;
     case 'at': {
       const isComing = where.expected === true && age < FIRST_SEEN_WITHIN_MS;
-      const isWaitedFor = isComing || moves === 'when asked' || missingMs(where.host) < moveAfterMs;
+      const isWaitedFor = isComing || missingMs(where.host) < moveAfterMs;
       return held.has(where.host) || isWaitedFor ? undefined : where.host;
     }
   }

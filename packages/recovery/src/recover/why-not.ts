@@ -38,6 +38,10 @@ export interface HostView {
   readonly elsewhere?: string | undefined;
   /** Why it is not certain that no other host runs it. */
   readonly unconfirmed?: string | undefined;
+  /** The file of this host lacks the instance, or declares it otherwise than that of the host that it comes from. */
+  readonly mismatch?: { readonly kind: 'undeclared' } | { readonly kind: 'differs'; readonly from: string } | undefined;
+  /** Its declared mode is not `active`, so it is not taken from a lost host unasked. */
+  readonly movesOnlyWhenAsked?: boolean;
   readonly plannedStop?: { readonly by: string; readonly until?: number } | undefined;
   /** Why the cost of an irreversible action cannot be put before an operator yet. */
   readonly unforeseen?: string | undefined;
@@ -74,6 +78,8 @@ export type ReasonKind =
   | 'kill-switch'
   | 'place'
   | 'unconfirmed'
+  | 'undeclared'
+  | 'other-declaration'
   | 'planned-stop'
   | 'maintenance'
   | 'observe'
@@ -129,10 +135,12 @@ const EVERYBODY: readonly Asker[] = [...UNFORCED, 'operator-with-force'];
 const RULES: readonly { readonly rule: Rule; readonly binds: readonly Asker[] }[] = [
   { rule: killSwitch, binds: EVERYBODY },
   { rule: place, binds: EVERYBODY },
+  { rule: declaration, binds: EVERYBODY },
   { rule: plannedStop, binds: AUTOMATIC },
   { rule: maintenance, binds: AUTOMATIC },
   { rule: observe, binds: AUTOMATIC },
   { rule: approval, binds: AUTOMATIC },
+  { rule: unaskedMove, binds: AUTOMATIC },
   { rule: dependencies, binds: AUTOMATIC },
   { rule: quorum, binds: EVERYBODY },
   { rule: majority, binds: UNFORCED },
@@ -169,6 +177,14 @@ function place(action: Intent, question: WhyNotQuestion): readonly Reason[] {
     ...reasonIf('place', retired, `reknit replace ${subject}`),
     ...reasonIf('unconfirmed', needsStart(action, question) ? view.unconfirmed : undefined, 'reknit status'),
   ];
+}
+
+function declaration(_action: Intent, { subject, view: { mismatch } }: WhyNotQuestion): readonly Reason[] {
+  if (mismatch === undefined) return [];
+  const next = 'reknit apply -f FILE';
+  if (mismatch.kind === 'undeclared') return reasonIf('undeclared', `${subject} is not declared there`, next);
+  const cure = `apply the same file there with  ${next} , or accept the difference there with  reknit resume ${subject}`;
+  return reasonIf('other-declaration', `${subject} is declared otherwise than on ${mismatch.from}; ${cure}`, next);
 }
 
 /** What still serves is not stopped for a restart while the start that follows would be held back. */
@@ -230,6 +246,15 @@ function approval(action: Intent, question: WhyNotQuestion): readonly Reason[] {
     );
   const command = approveCommand(incident);
   return reasonIf('approval', `mode passive: its plan waits for an approval, ${command}`, command);
+}
+
+function unaskedMove(action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
+  if (action !== 'relocate' || view.movesOnlyWhenAsked !== true) return [];
+  return reasonIf(
+    'approval',
+    'its declared mode is not active: it is moved only when an operator asks',
+    `reknit resume ${subject}`,
+  );
 }
 
 export const approveCommand = (incident: Incident): string => `reknit approve ${incident.id} --plan ${fingerprintOf(incident)}`;

@@ -1,0 +1,43 @@
+// What each host declares, as far as other hosts may know it: the names of its movable instances and a digest of each. Commands and
+// environment stay in the host's own file.
+//
+// Surprising: whoever states nothing agrees with everybody. An agent of version 0.1 states nothing, and must not stop moves during an upgrade.
+import type { HostView } from '../recover/why-not.js';
+import { type Declaration, decodeHost, hostKey, type Movable, type Place, type Whereabouts } from './place.js';
+
+/** By host; those that state nothing are absent. */
+export type Declarations = ReadonlyMap<string, Declaration>;
+
+export const declarationOf = (movables: Iterable<Movable>): Declaration =>
+  Object.fromEntries([...movables].map(({ subject, digest }) => [subject, digest ?? null]));
+
+export function declarationsAmong(records: ReadonlyMap<string, { readonly value: string }>): Declarations {
+  const prefix = hostKey('');
+  return new Map(
+    [...records].flatMap(([key, { value }]) => {
+      const declares = key.startsWith(prefix) ? decodeHost(value)?.declares : undefined;
+      return typeof declares === 'object' && declares !== null ? [[key.slice(prefix.length), declares] as const] : [];
+    }),
+  );
+}
+
+export const mayDeclare = (declaration: Declaration | undefined, subject: string): boolean =>
+  declaration === undefined || Object.hasOwn(declaration, subject);
+
+/** The host that runs it, or ran it last. */
+export const lastHostOf = (where: Whereabouts): string => (where.kind === 'at' ? where.host : where.from);
+
+/** An agent of version 0.1 copies the digest of the previous host along, so a digest counts only for the host that it names. */
+export const digestOf = ({ declared, where }: Place): string | undefined =>
+  declared?.host === lastHostOf(where) ? declared.digest : undefined;
+
+export const withDigest = ({ declared: _, ...place }: Place, digest: string | undefined): Place =>
+  digest === undefined ? place : { ...place, declared: { host: lastHostOf(place.where), digest } };
+
+/** Undefined: the declaration of this host lets it take the instance. */
+export function mismatchOf(place: Place, declaration: Declaration | undefined): HostView['mismatch'] {
+  if (!mayDeclare(declaration, place.subject)) return { kind: 'undeclared' };
+  const [here, there] = [declaration?.[place.subject] ?? undefined, digestOf(place)];
+  if (here === undefined || there === undefined || here === there) return undefined;
+  return { kind: 'differs', from: lastHostOf(place.where) };
+}

@@ -1,0 +1,57 @@
+// What a host does with the place of an instance that it does not declare. An instance runs as long as any of its hosts declares it:
+// the place is passed on while one does, and deleted once none does.
+import type { Millis } from '@reknit/base';
+import { mayDeclare, withDigest } from './declarations.js';
+import type { KnownPlace, PlaceBook } from './place-book.js';
+import { FIRST_SEEN_WITHIN_MS } from './plan-moves.js';
+
+export interface LeftoversOptions {
+  readonly book: PlaceBook;
+  readonly host: string;
+  readonly now: () => Millis;
+  readonly stamp: () => number;
+  /** A process of it may live on this host, or be started here. */
+  readonly mayLiveHere: (subject: string) => boolean;
+  readonly tell: (subject: string, text: string) => void;
+}
+
+export class Leftovers {
+  readonly #options: LeftoversOptions;
+  /** Monotonic: when this host first saw that a place expects it. */
+  readonly #expectedSince: WeakMap<KnownPlace['place'], Millis> = new WeakMap();
+
+  constructor(options: LeftoversOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects when the store does not answer. */
+  async clear({ place, modRevision }: KnownPlace): Promise<void> {
+    const { book, host, stamp, mayLiveHere, tell } = this.#options;
+    const { subject, where, hosts, refused = [] } = place;
+    const isHere = where.kind === 'at' && where.host === host;
+    const isOrderedHere = where.kind === 'ordered' && where.to === host;
+    if (isHere ? mayLiveHere(subject) : !isOrderedHere && where.kind !== 'given-up') return;
+    const isWanted = hosts.some(
+      (other) => other !== host && book.isHeld(other) && mayDeclare(book.declarations.get(other), subject),
+    );
+    if (!isWanted) return book.remove(subject, modRevision);
+    if (where.kind === 'ordered') {
+      const givenUp = { kind: 'given-up', from: where.from, since: stamp() } as const;
+      await book.write({ ...place, refused: [...new Set([...refused, host])], where: givenUp }, modRevision);
+    } else if (isHere && !this.#waitsForFile(place)) {
+      // This host has no declaration left that another one could differ from.
+      const next = withDigest({ ...place, refused: [host], where: { kind: 'given-up', from: host, since: stamp() } }, undefined);
+      if (await book.write(next, modRevision))
+        tell(subject, `${subject} is not declared here: it goes to a host that declares it`);
+    }
+  }
+
+  /** A changed file reaches the hosts one after the other. Without this wait, the first of them would get all new instances. */
+  #waitsForFile(place: KnownPlace['place']): boolean {
+    if (place.where.kind !== 'at' || place.where.expected !== true) return false;
+    const now = this.#options.now();
+    const since = this.#expectedSince.get(place) ?? now;
+    this.#expectedSince.set(place, since);
+    return now - since < FIRST_SEEN_WITHIN_MS;
+  }
+}
