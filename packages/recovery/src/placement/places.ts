@@ -12,7 +12,7 @@ import { encodeIncident } from '../incidents/merge.js';
 import { recall } from '../journal/entries.js';
 import type { Journal } from '../journal/journal.js';
 import type { ActOutcome } from '../recover/actions.js';
-import type { Asker, Reason } from '../recover/why-not.js';
+import { type Asker, type Reason, reasonOf } from '../recover/why-not.js';
 import type { Write } from '../store-client.js';
 import { declarationOf, digestOf, mayDeclare, withDigest } from './declarations.js';
 import { HostHold, type HostHoldOptions } from './host-hold.js';
@@ -174,12 +174,16 @@ export class Places implements PlaceKeeper {
   whyNotMoved(subject: string): readonly Reason[] {
     const place = this.#placeOf(subject);
     if (place === undefined || !this.#runsNowhere(place)) return [];
-    const { restraints } = this.#book;
+    const all = [...whyNotLeave(place, this.#book.restraints), ...this.#whyNobodyTakes(place)];
+    return [...new Map(all.map((reason) => [reason.text, reason])).values()];
+  }
+
+  /** Empty when one of the hosts would take it. */
+  #whyNobodyTakes(place: Place): readonly Reason[] {
     const ofTargets = place.hosts
       .filter((host) => this.#book.isOpen(host))
       .map((host) => whyNotTake(place, { host, asker: askerOf(place) }, this.#book));
-    const all = [...whyNotLeave(place, restraints), ...(ofTargets.some(({ length }) => length === 0) ? [] : ofTargets.flat())];
-    return [...new Map(all.map((reason) => [reason.text, reason])).values()];
+    return ofTargets.some(({ length }) => length === 0) ? [] : ofTargets.flat();
   }
 
   /** Nobody can lift the restraints of a lost host there, nor apply a file there, so an operator may let its instance go from here. */
@@ -212,7 +216,8 @@ export class Places implements PlaceKeeper {
     const { subject, where } = place;
     const resumedBy = this.#resumed.get(subject);
     const resumed = resumedBy !== undefined && where.kind === 'at' ? { ...place, where: { ...where, resumedBy } } : place;
-    const next = digestOf(place) === undefined ? resumed : withDigest(resumed, digest);
+    const isStranded = reasonOf(this.#whyNobodyTakes(place), 'other-declaration') !== undefined;
+    const next = isStranded ? withDigest(resumed, digest) : resumed;
     if (this.#runsNowhere(place) && !(await this.#book.write(next, modRevision))) return;
     this.#resumed.delete(subject);
     this.#accepted.delete(subject);

@@ -1,0 +1,127 @@
+// The placement side of several agents, without engines: what each is told to run is a set, so that a test can change what a host
+// declares at any moment.
+import type { Runtime } from '@reknit/runtime';
+import { Candidacy } from '../../src/controller/candidacy.js';
+import { type Incident, Journal, type Place, type StoreClient } from '../../src/index.js';
+import { Dispatcher } from '../../src/placement/dispatcher.js';
+import { decodePlace, type Movable, placeKey } from '../../src/placement/place.js';
+import { Places } from '../../src/placement/places.js';
+import { agentStore } from './agent-store.js';
+import { type Agent, World } from './world.js';
+
+export interface PlacementHost {
+  readonly places: Places;
+  readonly running: Set<string>;
+  /** Supervised here, though not movable. */
+  readonly pinned: Set<string>;
+  readonly told: string[];
+  /** What its leash holds. */
+  leashed: readonly string[];
+  /** As the engine does it: what is removed is stopped first. */
+  declare(movables: readonly Movable[]): void;
+  lose(): void;
+}
+
+export const movable = (subject: string, more: Partial<Movable> = {}): Movable => ({
+  subject,
+  hosts: ['a', 'b', 'c'],
+  moves: 'by itself',
+  whenCutOff: 'stop',
+  ...more,
+});
+
+export class PlacementHosts {
+  readonly world: World = new World({ recordsElsewhere: true });
+  readonly pages: { readonly incident: Incident; readonly text: string; readonly next: string }[] = [];
+  readonly #hosts: Map<string, PlacementHost> = new Map();
+
+  on(host: string): PlacementHost {
+    return this.#hosts.get(host)!;
+  }
+
+  hostsOf(subject: string): readonly string[] {
+    return [...this.#hosts].filter(([, { running }]) => running.has(subject)).map(([host]) => host);
+  }
+
+  placeOf(subject: string): Place | undefined {
+    return decodePlace(this.world.store.get(`_system/${placeKey(subject)}`)?.value ?? '');
+  }
+
+  /** The first one that starts becomes the controller. @param through stands between the agent and the store */
+  start(host: string, movables: readonly Movable[], through = (store: StoreClient): StoreClient => store): PlacementHost {
+    const { world } = this;
+    const agent = { alive: true, name: host };
+    const clock: Runtime['clock'] = {
+      now: () => world.clock.now(),
+      wall: () => world.clock.wall(),
+      after: (delay, callback) => world.clock.after(delay, () => agent.alive && callback()),
+      soon: (callback) => world.clock.soon(() => agent.alive && callback()),
+    };
+    const store = through(agentStore(world, agent as Agent));
+    const [running, pinned, told] = [new Set<string>(), new Set<string>(), [] as string[]];
+    const tell = (_subject: string | undefined, text: string): void => void told.push(text);
+    const common = { clock, store, observer: host, agentId: host, callTimeoutMs: 900, stamp: clock.wall };
+    const random = { next: () => 0.5, bytes: (length: number) => new Uint8Array(length) };
+    const journal = Journal.open({ clock, random, disk: world.disk } as Partial<Runtime> as Runtime, `/agent-${host}`);
+    const places = new Places(
+      { ...common, host, movables, journal, ownRestraints: () => [] },
+      {
+        onHere: (subject) => void running.add(subject),
+        onAway: (subject) => void running.delete(subject),
+        onHold: (subjects) => {
+          self.leashed = subjects;
+        },
+        roomFor: () => Promise.resolve(undefined),
+        supervises: (subject) => pinned.has(subject),
+        tell,
+      },
+    );
+    const candidacy = new Candidacy(
+      { ...common, host, subjects: [] },
+      { onOutdated: () => undefined, onElected: (epoch) => dispatcher.term.begin(epoch), onDeposed: () => dispatcher.term.end() },
+    );
+    const dispatcher: Dispatcher = new Dispatcher({
+      ...common,
+      candidacy,
+      tell,
+      policyOf: () => undefined,
+      answers: () => Promise.resolve(false),
+      objectionTo: () => undefined,
+      onWritten: (_incident, text) => void told.push(text),
+      page: (incident, text, next) => void this.pages.push({ incident, text, next }),
+    });
+    const self: PlacementHost = {
+      places,
+      running,
+      pinned,
+      told,
+      leashed: [],
+      declare: (next) => {
+        for (const subject of running) if (!next.some((each) => each.subject === subject)) running.delete(subject);
+        places.declare(next);
+      },
+      lose: () => {
+        agent.alive = false;
+        running.clear();
+      },
+    };
+    this.#hosts.set(host, self);
+    places.begin();
+    candidacy.begin();
+    return self;
+  }
+
+  /** Writes a record as an agent that is not here would. */
+  write(key: string, value: unknown): void {
+    const revision = ++this.world.revision;
+    this.world.store.set(`_system/${key}`, { value: JSON.stringify(value), modRevision: revision, createRevision: revision });
+  }
+}
+
+/** By host: what it declares. */
+export async function placementHosts(files: Readonly<Record<string, readonly Movable[]>>): Promise<PlacementHosts> {
+  const all = new PlacementHosts();
+  for (const [host, movables] of Object.entries(files)) all.start(host, movables);
+  await all.world.clock.advance(3000);
+  return all;
+}
