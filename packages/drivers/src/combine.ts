@@ -26,20 +26,26 @@ export interface Witnesses {
   readonly isAlone: boolean;
 }
 
-/** A subject that two of them claim is a mistake of whoever configured them: asserted. */
-export function combineDrivers(drivers: readonly Driver[], witnesses?: Witnesses): Driver {
-  const owners = ownersOf(drivers);
+/**
+ * It follows changes of their subjects. A subject that two of them claim is a mistake of whoever configured them: asserted.
+ * @param given a function where drivers are added later
+ */
+export function combineDrivers(given: readonly Driver[] | (() => readonly Driver[]), witnesses?: Witnesses): Driver {
+  const drivers = typeof given === 'function' ? given : () => given;
+  const current = followOwners(drivers);
   const of = (subject: string): Driver => {
-    const owner = owners.get(subject);
+    const owner = current().owners.get(subject);
     if (owner === undefined) throw new Error(`nobody here looks after "${subject}"`);
     return owner;
   };
-  const [only, second] = drivers;
-  if (only !== undefined && second === undefined && witnesses === undefined) return only;
+  const [only, second] = drivers();
+  if (typeof given !== 'function' && only !== undefined && second === undefined && witnesses === undefined) return only;
   return {
-    subjects: [...owners.keys()],
+    get subjects() {
+      return current().subjects;
+    },
     endpoint: (subject) => of(subject).endpoint(subject),
-    state: (process) => firstOf(drivers, (driver) => unlessGone(driver.state(process))) ?? 'gone',
+    state: (process) => firstOf(drivers(), (driver) => unlessGone(driver.state(process))) ?? 'gone',
     start: (subject, token, onEnd) => of(subject).start(subject, token, onEnd),
     watch: (subject, process, onEnd) => of(subject).watch(subject, process, onEnd),
     findLaunched: (subject, token) => of(subject).findLaunched(subject, token),
@@ -47,7 +53,7 @@ export function combineDrivers(drivers: readonly Driver[], witnesses?: Witnesses
     identify: (subject, timeoutMs) => of(subject).identify(subject, timeoutMs),
     whyNotReady: (subject) => of(subject).whyNotReady?.(subject),
     identifyAt: async (subject, endpoint, timeoutMs) => {
-      const answers = await Promise.all(drivers.map((driver) => driver.identifyAt(subject, endpoint, timeoutMs)));
+      const answers = await Promise.all(drivers().map((driver) => driver.identifyAt(subject, endpoint, timeoutMs)));
       return answers.find((boot) => boot !== undefined);
     },
     probe: (subject, timeoutMs) => of(subject).probe(subject, timeoutMs),
@@ -55,8 +61,8 @@ export function combineDrivers(drivers: readonly Driver[], witnesses?: Witnesses
     retired: (subject) => of(subject).retired(subject),
     lastWords: (subject) => of(subject).lastWords(subject),
     lastLines: (subject) => of(subject).lastLines?.(subject) ?? [],
-    effort: (process) => firstOf(drivers, (driver) => driver.effort(process)),
-    look: (process) => firstOf(drivers, (driver) => unlessEmpty(driver.look(process))) ?? [],
+    effort: (process) => firstOf(drivers(), (driver) => driver.effort(process)),
+    look: (process) => firstOf(drivers(), (driver) => unlessEmpty(driver.look(process))) ?? [],
     fence: (subject, process, withinMs) => of(subject).fence(subject, process, withinMs),
     stop: (subject, process, graceMs) => of(subject).stop(subject, process, graceMs),
     actions: (subject) => of(subject).actions?.(subject) ?? new Set(),
@@ -78,6 +84,25 @@ export function combineDrivers(drivers: readonly Driver[], witnesses?: Witnesses
       ...of(subject).surroundings?.(subject),
       ...(witnesses === undefined ? {} : { isAlone: witnesses.isAlone }),
     }),
+  };
+}
+
+interface Owners {
+  readonly owners: ReadonlyMap<string, Driver>;
+  readonly subjects: readonly string[];
+  /** The drivers' own lists. A driver whose subjects change has a new list. */
+  readonly lists: readonly (readonly string[])[];
+}
+
+function followOwners(drivers: () => readonly Driver[]): () => Owners {
+  const read = (): Owners => {
+    const owners = ownersOf(drivers());
+    return { owners, subjects: [...owners.keys()], lists: drivers().map(({ subjects }) => subjects) };
+  };
+  let known = read();
+  return () => {
+    if (drivers().some(({ subjects }, at) => subjects !== known.lists[at])) known = read();
+    return known;
   };
 }
 

@@ -12,6 +12,7 @@ export type { Holdings, LastResort } from './node/unsafe-recovery.js';
 export { askProbe } from './probes/ask-probe.js';
 export type { HttpAnswer, HttpQuestion } from './probes/http-ask.js';
 export { createInstruments } from './probes/instruments.js';
+export { changedFields } from './process/changed-fields.js';
 export {
   LOG_DEFAULTS,
   type OutputLog,
@@ -23,6 +24,7 @@ export {
 export { fillIn, instantiate, type ProcessInstance, variablesIn } from './process/instantiate.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/marks.js';
+export type { InstanceDrift } from './process/members.js';
 export { ProcessDriver, type ProcessDriverOptions } from './process/process-driver.js';
 export type { Group, MarkedProcess, ProcessGroups } from './process/process-group.js';
 export { ownerOfProcess, type ProcessPlatform } from './process/process-platform.js';

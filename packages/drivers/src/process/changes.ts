@@ -1,5 +1,5 @@
 // Since when a component runs as it does, and how it ran before: what a configuration error is known by, and what a roll-back
-// goes back to. Kept over the agent's life, because a change comes with a new one.
+// goes back to. Kept over the agent's life.
 //
 // Surprising: only what has once been ready is worth going back to. A declaration that never ran well is forgotten by the
 // next one, so that two mistakes in a row still end at what worked.
@@ -64,10 +64,15 @@ export class Changes {
 
   /** As it is to be run now. */
   get component(): ProcessComponent {
-    const { isRolledBack, sound } = this.#kept;
-    return isRolledBack === true && sound !== undefined && this.#component.rollBack !== false
-      ? { ...this.#component, ...sound }
-      : this.#component;
+    return this.inForce(this.#component);
+  }
+
+  /** How this declaration would be run: a roll-back lasts until the command, the directory or the environment changes. */
+  inForce(component: ProcessComponent): ProcessComponent {
+    const { isRolledBack, sound, declared } = this.#kept;
+    return isRolledBack === true && sound !== undefined && component.rollBack !== false && digestOf(component) === declared
+      ? { ...component, ...sound }
+      : component;
   }
 
   /** The last change of how it runs, or of a file that it was declared to read. */
@@ -120,7 +125,7 @@ export class Changes {
 }
 
 const wayOf = ({ command, cwd, env }: Way): Way => ({ command, cwd, env });
-const digestOf = (way: Way): string =>
+export const digestOf = (way: Way): string =>
   createHash('sha256')
     .update(JSON.stringify(wayOf(way)))
     .digest('hex');

@@ -22,7 +22,8 @@ export interface Life {
 export interface LivesOptions {
   /** Unique to the agent on this machine: its directory. */
   readonly scope: string;
-  readonly subjects: readonly string[];
+  /** Whether the driver looks after this subject. */
+  readonly isHeld: (subject: string) => boolean;
   readonly trees: ProcessTrees | undefined;
   /** Something runs that an earlier agent started, and that is declared no more. */
   readonly onStray: (subject: string, pid: number) => void;
@@ -32,19 +33,19 @@ export class Lives {
   readonly #processes: Processes;
   readonly #groups: ProcessGroups;
   readonly #scope: string;
-  readonly #subjects: ReadonlySet<string>;
+  readonly #isHeld: (subject: string) => boolean;
   readonly #onStray: (subject: string, pid: number) => void;
   readonly #known: Map<string, Life> = new Map();
   readonly #trees: ProcessTrees | undefined;
   readonly #clearing: Map<string, Promise<unknown>> = new Map();
   #hasLooked = false;
 
-  constructor(processes: Processes, groups: ProcessGroups, { scope, subjects, trees, onStray }: LivesOptions) {
+  constructor(processes: Processes, groups: ProcessGroups, { scope, isHeld, trees, onStray }: LivesOptions) {
     this.#trees = trees;
     this.#processes = processes;
     this.#groups = groups;
     this.#scope = scope;
-    this.#subjects = new Set(subjects);
+    this.#isHeld = isHeld;
     this.#onStray = onStray;
   }
 
@@ -55,6 +56,12 @@ export class Lives {
 
   groupOf(subject: string, leader: ProcessIdentity): InstanceGroup {
     return { subject, leader, mark: ownerMark(subject, this.#scope) };
+  }
+
+  /** Of a subject that was added after the first look: an earlier agent may have left it running. */
+  adoptRecorded(subject: string): void {
+    const leader = this.#trees?.known.get(subject)?.leader;
+    if (leader !== undefined && this.#processes.state(leader) !== 'gone') this.adopt(subject, leader);
   }
 
   begin(subject: string, life: Life): void {
@@ -128,14 +135,14 @@ export class Lives {
   /** @returns the pids that this record accounts for */
   #recorded(subject: string, { leader, token }: Tree): readonly number[] {
     if (this.#processes.state(leader) === 'gone') return this.endRest(subject, { process: leader, bootId: token });
-    if (!this.#subjects.has(subject)) this.#onStray(subject, leader.pid);
+    if (!this.#isHeld(subject)) this.#onStray(subject, leader.pid);
     else if (!this.#known.has(subject)) this.adopt(subject, leader);
     return this.#trees?.members(subject, leader).map(({ pid }) => pid) ?? [];
   }
 
   #found(subject: string, members: readonly MarkedProcess[]): void {
     const leaders = members.filter(({ pid, group }) => pid === group).map(({ pid }) => pid);
-    if (!this.#subjects.has(subject)) {
+    if (!this.#isHeld(subject)) {
       for (const pid of leaders) this.#onStray(subject, pid);
       return;
     }

@@ -3,8 +3,7 @@
 import type { Millis } from '@reknit/base';
 import type { Action, ActOutcome, FenceOutcome, Instruments, Order } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { instantiate } from './instantiate.js';
-import type { Member } from './member.js';
+import { type Member, takeNextDeclaration } from './member.js';
 
 const FENCE_BEFORE_MOVE_MS: Millis = 5000;
 /** A port of this machine accepts or refuses at once. */
@@ -24,7 +23,8 @@ export class MemberActs {
   }
 
   possible(subject: string): ReadonlySet<Action> {
-    const { places, changes } = this.#member(subject);
+    const { places, changes, isSurplus } = this.#member(subject);
+    if (isSurplus) return new Set();
     return new Set<Action>([
       ...(places.free.length > 0 ? (['relocate'] as const) : []),
       ...(changes.canRollBack ? (['roll-back'] as const) : []),
@@ -54,7 +54,7 @@ export class MemberActs {
     if (port === undefined) return { kind: 'not-here', detail: `no port of ${member.changes.component.name} is free` };
     const { port: before } = member.instance;
     member.places.move(subject, { port, order });
-    member.instance = instantiate(member.changes.component, member.places.of(subject));
+    takeNextDeclaration(member);
     return { kind: 'done', detail: `${subject} moves from port ${before} to ${port}` };
   }
 
@@ -64,8 +64,6 @@ export class MemberActs {
     if (!changes.canRollBack && changes.component === changes.declared)
       return { kind: 'nowhere', detail: 'nothing is known that it ran well with before' };
     changes.rollBack();
-    for (const [name, member] of this.#members)
-      if (member.changes === changes) member.instance = instantiate(changes.component, member.places.of(name));
     const { name, command } = changes.component;
     return { kind: 'done', detail: `${name} runs as before its last change: ${command.join(' ')}` };
   }

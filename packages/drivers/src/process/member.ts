@@ -1,19 +1,24 @@
-// One instance as the driver holds it: what is declared, where it runs, and how far its present life has come.
-import { join } from 'node:path';
+// One instance as the driver holds it: what is declared, what it was started with, and how far its present life has come.
 import type { TailPosition } from '@reknit/recovery';
-import type { Runtime } from '@reknit/runtime';
-import { Changes } from './changes.js';
-import { type ProcessComponent, subjectsOf } from './component.js';
-import { instantiate, type ProcessInstance } from './instantiate.js';
-import { Places } from './places.js';
-import type { ProcessPlatform } from './process-platform.js';
+import type { ProcessIdentity } from '@reknit/runtime';
+import type { Changes } from './changes.js';
+import type { ProcessComponent } from './component.js';
+import { instantiate, type Place, type ProcessInstance } from './instantiate.js';
+import type { Places } from './places.js';
 
 export interface Member {
-  /** Shared by all instances of a component, as the places are. */
-  readonly changes: Changes;
-  readonly places: Places;
-  /** As it is to be run now; another after a move or a roll-back. */
+  /** The newest declaration. Shared by all instances of a component, as the places are. */
+  changes: Changes;
+  places: Places;
+  /** The declaration of its present or last life. It may be older than that of `changes`, until the next start. */
+  component: ProcessComponent;
+  place: Place;
+  /** `component` at `place`. */
   instance: ProcessInstance;
+  /** It is declared no more, and keeps its last declaration until it is forgotten. */
+  isSurplus: boolean;
+  /** Its latest process, and the digests of the `config` files as that process has read them, by path. */
+  started?: { readonly process: ProcessIdentity; readonly files: Readonly<Record<string, string>> };
   /** Whose boot the detectors look after. */
   watched: string | undefined;
   /** Where the present life's output begins. */
@@ -26,20 +31,20 @@ export interface Member {
   hasDaemonised?: boolean;
 }
 
-export interface MembersOptions {
-  readonly runtime: Pick<Runtime, 'clock' | 'disk'>;
-  readonly modifiedAt: ProcessPlatform['modifiedAt'];
-  /** Where their places and changes are remembered. */
-  readonly directory: string;
+export type Declaration = Pick<Member, 'component' | 'place' | 'instance'>;
+
+export const declarationAt = (component: ProcessComponent, place: Place): Declaration => ({
+  component,
+  place,
+  instance: instantiate(component, place),
+});
+
+/** What its next start will run. */
+export function nextDeclaration(member: Member): Declaration {
+  const { component, place, instance, changes, places } = member;
+  return member.isSurplus ? { component, place, instance } : declarationAt(changes.component, places.of(instance.subject));
 }
 
-export function membersOf(component: ProcessComponent, { runtime, modifiedAt, directory }: MembersOptions): [string, Member][] {
-  const { disk, clock } = runtime;
-  const places = new Places(component, disk, join(directory, `${component.name}.places.json`));
-  const file = join(directory, `${component.name}.changes.json`);
-  const changes = new Changes(component, { disk, file, modifiedAt, clock });
-  return subjectsOf(component).map((subject) => {
-    const instance = instantiate(changes.component, places.of(subject));
-    return [subject, { changes, places, instance, watched: undefined, outputFrom: undefined }];
-  });
+export function takeNextDeclaration(member: Member): void {
+  Object.assign(member, nextDeclaration(member));
 }

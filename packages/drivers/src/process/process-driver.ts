@@ -26,6 +26,8 @@ import type {
 } from '@reknit/recovery';
 import { DiskError, type ProcessIdentity, type ProcessState, type Runtime, type SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
+import { changedFields } from './changed-fields.js';
+import { digestOf } from './changes.js';
 import type { ProcessComponent } from './component.js';
 import { endByForce, endInOrder, type GroupHost } from './end-process.js';
 import { Heartbeat, probedPort, signOfLife, silenceBorne, withoutProbe } from './heartbeat.js';
@@ -34,8 +36,9 @@ import { lastLines, tellingLine } from './last-output.js';
 import { type Life, Lives } from './lives.js';
 import { Logs } from './logs.js';
 import { OWNER_VARIABLE, WAY_VARIABLE } from './marks.js';
-import { type Member, membersOf } from './member.js';
+import { type Member, nextDeclaration, takeNextDeclaration } from './member.js';
 import { MemberActs } from './member-acts.js';
+import { type InstanceDrift, Members } from './members.js';
 import { createProcessPlatform, type ProcessPlatform } from './process-platform.js';
 import { Servers } from './servers.js';
 import { verifyDeclared } from './verify.js';
@@ -43,6 +46,8 @@ import { verifyDeclared } from './verify.js';
 export interface ProcessDriverOptions {
   readonly runtime: Runtime;
   readonly components: readonly ProcessComponent[];
+  /** Subjects that are declared no more. Those that still run are looked after until `forget`. */
+  readonly surplus?: readonly string[];
   /** Absolute, this agent's own: logs without a path of their own, and where instances were moved to. */
   readonly directory: string;
   readonly instruments: Instruments;
@@ -57,13 +62,12 @@ type Ended = Pick<Life, 'process' | 'bootId'> & { readonly code?: number | undef
 const DAEMONISED = 'reknit: it exited and left processes in the background, which were ended; make it stay in the foreground';
 
 export class ProcessDriver implements Driver {
-  readonly subjects: readonly string[];
   readonly #runtime: Runtime;
   readonly #platform: ProcessPlatform;
   readonly #host: GroupHost;
   readonly #instruments: Instruments;
   readonly #detectors: Detectors | undefined;
-  readonly #members: ReadonlyMap<string, Member>;
+  readonly #members: Members;
   readonly #lives: Lives;
   readonly #heartbeat: Heartbeat;
   readonly #acts: MemberActs;
@@ -73,33 +77,70 @@ export class ProcessDriver implements Driver {
   /** Subjects that were asked to end, and have not all ended yet. */
   readonly #stopping: Map<string, Promise<StopOutcome>> = new Map();
 
-  constructor({ runtime, components, directory, instruments, detectors, platform }: ProcessDriverOptions) {
+  constructor({ runtime, components, surplus = [], directory, instruments, detectors, platform }: ProcessDriverOptions) {
     this.#runtime = runtime;
     this.#platform = platform ?? createProcessPlatform(runtime.processes);
     this.#instruments = instruments;
     this.#detectors = detectors;
-    const { groups, modifiedAt, rotate } = this.#platform;
+    const { groups, rotate } = this.#platform;
     const trees = this.#platform.trees?.(runtime, directory);
     this.#host = { clock: runtime.clock, groups, trees };
-    this.#members = new Map(components.flatMap((component) => membersOf(component, { runtime, modifiedAt, directory })));
-    this.subjects = [...this.#members.keys()];
+    this.#members = new Members({ runtime, platform: this.#platform, directory }, components, surplus);
+    const members = this.#members.bySubject;
     this.#lives = new Lives(runtime.processes, groups, {
       scope: directory,
       trees,
-      subjects: this.subjects,
+      isHeld: (subject) => members.has(subject),
       onStray: (subject, pid) =>
         runtime.log.log('warn', `${subject} still runs (pid ${pid}), and is declared no more: end it with  kill ${pid}`, {
           subject,
         }),
     });
     this.#heartbeat = new Heartbeat(runtime.clock, instruments);
-    this.#acts = new MemberActs(this.#members, instruments, (subject, process, withinMs) =>
-      this.fence(subject, process, withinMs),
-    );
-    const instances = () => [...this.#members.values()].map(({ instance }) => instance);
+    this.#acts = new MemberActs(members, instruments, (subject, process, withinMs) => this.fence(subject, process, withinMs));
+    const instances = () => [...members.values()].map(({ instance }) => instance);
     const pidOf = (subject: string): number | undefined => this.#lives.current(subject)?.process.pid;
     this.#logs = new Logs({ runtime, rotate, directory, instances, pidOf });
-    for (const [subject, { changes }] of this.#members) this.#observe(subject, changes.component);
+    for (const [subject, { changes }] of members) this.#observe(subject, changes.component);
+  }
+
+  get subjects(): readonly string[] {
+    return this.#members.subjects;
+  }
+
+  /**
+   * Takes a new declaration, and starts and stops nothing. A running instance keeps its old one until its next start, unless only the
+   * agent reads what has changed. Instances that are declared no more stay among the subjects until `forget`.
+   * @throws DiskError, and then nothing has changed
+   */
+  declare(components: readonly ProcessComponent[]): void {
+    const before = new Map([...this.#members.bySubject].map(([subject, { component }]) => [subject, component]));
+    this.#members.declare(components);
+    for (const [subject, member] of this.#members.bySubject) {
+      const old = before.get(subject);
+      if (old === undefined) this.#lives.adoptRecorded(subject);
+      else if (changedFields(old, member.component).some(({ name }) => name === 'detect')) this.#detectAnew(subject, member);
+    }
+  }
+
+  /** Drops those of these subjects that are declared no more. Stop them first. */
+  forget(subjects: readonly string[]): void {
+    this.#members.forget(subjects);
+    for (const subject of subjects.filter((each) => !this.subjects.includes(each))) {
+      this.#detectors?.unwatch(subject);
+      this.#heartbeat.forget(subject);
+    }
+  }
+
+  /** How each instance stands to these components, whether they were declared or not. Changes nothing. */
+  drift(components: readonly ProcessComponent[]): readonly InstanceDrift[] {
+    return this.#members.drift(components);
+  }
+
+  /** Its process has read its `config` files again. */
+  noteReloaded(subject: string): void {
+    const member = this.#member(subject);
+    if (member.started !== undefined) this.#members.noteStarted(member, member.started.process);
   }
 
   endpoint(subject: string): string {
@@ -115,13 +156,15 @@ export class ProcessDriver implements Driver {
 
   start(subject: string, token: string, onEnd: (end: ProcessEnd) => void): ProcessIdentity {
     const member = this.#member(subject);
+    takeNextDeclaration(member);
     const { command, args, env, cwd } = member.instance;
     if (member.changes.component.observe !== undefined)
       throw new Error(`${subject} is only observed: whoever started it starts it again`);
     if (!this.#runtime.disk.exists(cwd)) throw new Error(`its working directory ${cwd} is not there`);
     const logFile = this.#logs.fileOf(member.instance);
     const from = this.#platform.endOf(logFile);
-    const way = member.changes.wayDigest;
+    const way = digestOf(member.component);
+    const files = this.#members.filesOf(member.component);
     const marks = { [LAUNCH_VARIABLE]: token, [OWNER_VARIABLE]: this.#lives.ownerOf(subject), [WAY_VARIABLE]: way };
     member.earlierListeners = this.#listenersOf(member);
     member.hasDaemonised = false;
@@ -135,13 +178,16 @@ export class ProcessDriver implements Driver {
     const created = this.#platform.endOf(logFile);
     member.outputFrom = from ?? (created === undefined ? undefined : { ...created, offset: 0 });
     this.#lives.begin(subject, { process, bootId: token, way });
+    this.#members.noteStarted(member, process, files);
     this.#heartbeat.forget(subject);
     return process;
   }
 
   watch(subject: string, process: ProcessIdentity, onEnd: (end: ProcessEnd) => void): () => void {
     const life = this.#lives.adopt(subject, process);
-    if (this.#member(subject).changes.component.observe === undefined) this.#host.trees?.adopt(subject, process, life.bootId);
+    const member = this.#member(subject);
+    if (member.started?.process.pid !== process.pid) this.#members.noteStarted(member, process);
+    if (member.component.observe === undefined) this.#host.trees?.adopt(subject, process, life.bootId);
     return this.#runtime.processes.watch(process, () =>
       this.#ended(subject, life, () => onEnd({ exit: undefined, source: 'kernel exit notice' })),
     );
@@ -233,7 +279,7 @@ export class ProcessDriver implements Driver {
   }
 
   async stop(subject: string, process: ProcessIdentity, graceMs: Millis): Promise<StopOutcome> {
-    const { signal, graceMs: ownGraceMs = graceMs } = this.#member(subject).changes.component.stop;
+    const { signal, graceMs: ownGraceMs = graceMs } = this.#member(subject).component.stop;
     const group = this.#lives.groupOf(subject, process);
     const stopping = this.#untouchable(subject) ?? endInOrder(this.#host, group, { signal, graceMs: ownGraceMs });
     this.#stopping.set(subject, stopping);
@@ -250,7 +296,7 @@ export class ProcessDriver implements Driver {
 
   async roomFor(subject: string): Promise<string | undefined> {
     if (this.#lives.current(subject) !== undefined) return undefined;
-    const { cwd, port } = this.#member(subject).instance;
+    const { cwd, port } = nextDeclaration(this.#member(subject)).instance;
     if (!this.#runtime.disk.exists(cwd)) return `its working directory ${cwd} is not there`;
     return port === undefined || (await this.#acts.isFree(port)) ? undefined : `port ${port} is taken`;
   }
@@ -267,11 +313,11 @@ export class ProcessDriver implements Driver {
   }
 
   policy(subject: string): Policy {
-    const { changes, places, instance } = this.#member(subject);
-    const { hosts = [], ...declared } = changes.component.policy;
+    const { changes, component, place, instance, isSurplus } = this.#member(subject);
+    const { hosts = [], ...declared } = (isSurplus ? component : changes.component).policy;
     const policy = { ...declared, silenceMs: silenceBorne(instance.detect) };
     // Instances begin one after the other on the hosts of their component.
-    const first = (places.of(subject).instance - 1) % Math.max(1, hosts.length);
+    const first = (place.instance - 1) % Math.max(1, hosts.length);
     return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
   }
 
@@ -292,7 +338,7 @@ export class ProcessDriver implements Driver {
   }
 
   #member(subject: string): Member {
-    const member = this.#members.get(subject);
+    const member = this.#members.bySubject.get(subject);
     if (member === undefined) throw new Error(`no component has an instance "${subject}" here`);
     return member;
   }
@@ -333,22 +379,32 @@ export class ProcessDriver implements Driver {
   }
 
   /** From its first good answer on: while it starts, it is excused. */
-  #detect(subject: string, { bootId }: Life): void {
+  #detect(subject: string, { bootId }: Life, from?: 'end'): void {
     const member = this.#member(subject);
     if (member.watched === bootId || this.#detectors === undefined) return;
     const path = this.#logs.fileOf(member.instance);
     this.#detectors.watch(subject, {
       specs: member.instance.detect,
-      output: { path, from: member.outputFrom ?? 'end' },
+      output: { path, from: from ?? member.outputFrom ?? 'end' },
       secrets: secretsOf(member.instance),
     });
     member.watched = bootId;
   }
 
+  /** With its new detectors. They read its log from here on: older lines were judged already. */
+  #detectAnew(subject: string, member: Member): void {
+    const life = member.watched === undefined ? undefined : this.#lives.current(subject);
+    this.#heartbeat.forget(subject);
+    if (life === undefined) return;
+    member.watched = undefined;
+    this.#detect(subject, life, 'end');
+  }
+
   /** A full disk must not make a component seem ill: the way back to what works is written down once there is room. */
   #noteSound(subject: string, { way }: Life): void {
     try {
-      this.#member(subject).changes.ready(way);
+      const { changes, isSurplus } = this.#member(subject);
+      if (!isSurplus) changes.ready(way);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#runtime.log.log('warn', `how ${subject} runs well cannot be written down: ${error.message}`, { subject });
@@ -367,6 +423,8 @@ export class ProcessDriver implements Driver {
   }
 
   #cleared(subject: string, life: Ended, tell: () => void): void {
+    // The notice of an exit may come after the instance was stopped and forgotten.
+    if (!this.#members.bySubject.has(subject)) return tell();
     if (this.#member(subject).changes.component.observe === undefined) {
       const left = this.#lives.endRest(subject, life);
       this.#member(subject).hasDaemonised = life.code === 0 && left.length > 0;

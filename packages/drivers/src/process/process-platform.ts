@@ -1,11 +1,13 @@
 // What the driver of components asks of the machine beyond `Runtime`: process groups and their marks, /proc, and files that others
 // write. The simulator has one of its own, so that everything else of the driver is the same there.
-import { statSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
 import type { Effort, Seen, TailPosition } from '@reknit/recovery';
 import type { Processes } from '@reknit/runtime';
 import { lookAt, readEffort } from '../node/proc-look.js';
 import { holdsSocket, listenersOn } from './listeners.js';
 import { OWNER_VARIABLE } from './marks.js';
+import { attempt } from './proc-table.js';
 import { createProcessGroups, type ProcessGroups, variableOf } from './process-group.js';
 import { ProcessTrees, type TreesRuntime } from './process-trees.js';
 import { type Rotation, type RotationOptions, rotate } from './rotate.js';
@@ -20,6 +22,8 @@ export interface ProcessPlatform {
   holdsSocket?(pid: number, sockets: readonly string[]): boolean;
   /** When a file was last written, wall-clock milliseconds; 0 while there is none. */
   modifiedAt(path: string): number;
+  /** Of a file's content. Absent or undefined: the time of its last write stands in for it. */
+  digestOf?(path: string): string | undefined;
   /** Where what is written from now on will begin; undefined while there is no file. */
   endOf(path: string): TailPosition | undefined;
   /** Sets the output aside if it is too large, and brings it back if it was removed. */
@@ -29,12 +33,21 @@ export interface ProcessPlatform {
   lookAt(pid: number): readonly Seen[];
 }
 
+/** A file is read on the agent's event loop, at each start. */
+const DIGESTED_BYTES_MAX = 4 * 1024 * 1024;
+
 export const createProcessPlatform = (processes: Processes): ProcessPlatform => ({
   groups: createProcessGroups(processes),
   trees: (runtime, directory) => new ProcessTrees(runtime, directory),
   listenersOn,
   holdsSocket,
   modifiedAt: (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0,
+  digestOf: (path) =>
+    attempt(() => {
+      const found = statSync(path);
+      if (!found.isFile() || found.size > DIGESTED_BYTES_MAX) return undefined;
+      return createHash('sha256').update(readFileSync(path)).digest('hex');
+    }),
   endOf: (path) => {
     const found = statSync(path, { throwIfNoEntry: false });
     return found === undefined ? undefined : { file: found.ino, offset: found.size };

@@ -1,0 +1,63 @@
+// Which fields of a component differ between two declarations, and what each of them costs a running instance. Pure.
+import type { ProcessComponent } from './component.js';
+
+/** `restart`: the process got it at its start. `refresh`: only the agent reads it. */
+export type Cost = 'restart' | 'refresh';
+
+export interface ChangedField {
+  /** As in reknit.yaml, for example `command` or `env.NODE_ENV`. Never a value: values may be secrets. */
+  readonly name: string;
+  readonly cost: Cost;
+}
+
+type Compare = (before: ProcessComponent, after: ProcessComponent) => readonly ChangedField[];
+
+const differs = (name: string, cost: Cost, before: unknown, after: unknown): readonly ChangedField[] =>
+  canonical(before) === canonical(after) ? [] : [{ name, cost }];
+
+const whole =
+  (key: keyof ProcessComponent, cost: Cost, name: string = key): Compare =>
+  (before, after) =>
+    differs(name, cost, before[key], after[key]);
+
+const ignored: Compare = () => [];
+
+/** One entry for each key, so that a new field of `ProcessComponent` does not compile until its cost is stated here. */
+const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
+  driver: ignored,
+  name: ignored,
+  // Adds or removes instances, and changes none.
+  instances: ignored,
+  command: whole('command', 'restart'),
+  cwd: whole('cwd', 'restart'),
+  env: (before, after) =>
+    Object.keys({ ...before.env, ...after.env }).flatMap((name) =>
+      differs(`env.${name}`, 'restart', before.env[name], after.env[name]),
+    ),
+  // An instance is restarted only if its own port changes, which its place tells.
+  ports: whole('ports', 'refresh'),
+  stop: whole('stop', 'refresh'),
+  log: ({ log: { file: oldFile, ...oldLimits } }, { log: { file, ...limits } }) => [
+    ...differs('log.file', 'restart', oldFile, file),
+    ...differs('log', 'refresh', oldLimits, limits),
+  ],
+  // The list. What the files contain is compared by their digests.
+  config: whole('config', 'refresh'),
+  detect: whole('detect', 'refresh'),
+  verify: whole('verify', 'refresh'),
+  // The digest follows from the other fields.
+  policy: (before, after) => differs('recover', 'refresh', { ...before.policy, digest: '' }, { ...after.policy, digest: '' }),
+  observe: whole('observe', 'restart'),
+  rollBack: whole('rollBack', 'refresh'),
+};
+
+export const changedFields = (before: ProcessComponent, after: ProcessComponent): readonly ChangedField[] =>
+  Object.values(FIELDS).flatMap((compare) => compare(before, after));
+
+/** The order of keys does not count, and neither does a key whose value is undefined. */
+const canonical = (value: unknown): string | undefined =>
+  JSON.stringify(value, (_key, each: unknown) =>
+    typeof each === 'object' && each !== null && !Array.isArray(each)
+      ? Object.fromEntries(Object.entries(each).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+      : each,
+  );

@@ -1,0 +1,209 @@
+// The instances of all components, and how they follow a new declaration. An instance keeps the declaration that it was started with
+// until its next start, unless only the agent reads what has changed. A file for each instance carries that over the agent's end.
+//
+// Surprising: a running instance without such a file, as version 0.1 leaves them, is taken to run what is declared now.
+import { join } from 'node:path';
+import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
+import { changedFields } from './changed-fields.js';
+import { Changes } from './changes.js';
+import { type ProcessComponent, subjectsOf } from './component.js';
+import type { Place } from './instantiate.js';
+import { keep, readKept } from './kept-file.js';
+import { type Declaration, declarationAt, type Member, nextDeclaration } from './member.js';
+import { Places } from './places.js';
+import type { ProcessPlatform } from './process-platform.js';
+
+/** How one instance stands to a declaration. */
+export interface InstanceDrift {
+  readonly subject: string;
+  readonly component: string;
+  /** `added`: only the declaration has it. `surplus`: only the driver has it. */
+  readonly presence: 'added' | 'kept' | 'surplus';
+  /** The fields that it takes up only by a restart. */
+  readonly outdatedFields: readonly string[];
+  /** The `config` files that have changed since it has read them. */
+  readonly outdatedFiles: readonly string[];
+  /** Of its present or last life. */
+  readonly port: number | undefined;
+  /** Of its next start. */
+  readonly nextPort: number | undefined;
+  /** The engine has undone the declared command, and an earlier one runs in its place. */
+  readonly isRolledBack: boolean;
+}
+
+export interface MembersOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log' | 'processes'>;
+  readonly platform: Pick<ProcessPlatform, 'modifiedAt' | 'digestOf'>;
+  /** Where places, changes and starts are remembered. */
+  readonly directory: string;
+}
+
+type StartRecord = Pick<Member, 'component' | 'place'> & NonNullable<Member['started']>;
+
+export class Members {
+  readonly #options: MembersOptions;
+  readonly #members: Map<string, Member> = new Map();
+  #subjects: readonly string[] = [];
+
+  /** @param surplus subjects that are declared no more; those that still run are held until they are forgotten */
+  constructor(options: MembersOptions, components: readonly ProcessComponent[], surplus: readonly string[]) {
+    this.#options = options;
+    this.declare(components);
+    for (const subject of surplus) if (!this.#members.has(subject)) this.#addSurplus(subject);
+    this.#subjects = [...this.#members.keys()];
+  }
+
+  get bySubject(): ReadonlyMap<string, Member> {
+    return this.#members;
+  }
+
+  /** Another array after each change. */
+  get subjects(): readonly string[] {
+    return this.#subjects;
+  }
+
+  /** @throws DiskError, and then no instance has changed */
+  declare(components: readonly ProcessComponent[]): void {
+    const declared = components.map((component) => ({ component, shared: this.#sharedBy(component) }));
+    for (const member of this.#members.values()) member.isSurplus = true;
+    for (const { component, shared } of declared)
+      for (const subject of subjectsOf(component)) {
+        const member = this.#members.get(subject) ?? this.#add(subject, shared);
+        Object.assign(member, shared, { isSurplus: false });
+        const next = nextDeclaration(member);
+        if (member.started === undefined || outdatedFields(member, next).length === 0) Object.assign(member, next);
+        this.#record(member);
+      }
+    this.#subjects = [...this.#members.keys()];
+  }
+
+  /** Drops those of these subjects that are declared no more. */
+  forget(subjects: readonly string[]): void {
+    const { disk } = this.#options.runtime;
+    for (const subject of subjects.filter((each) => this.#members.get(each)?.isSurplus)) {
+      this.#members.delete(subject);
+      const path = this.#recordPath(subject);
+      this.#bestEffort(subject, () => disk.exists(path) && disk.remove(path));
+    }
+    this.#subjects = [...this.#members.keys()];
+  }
+
+  /** Of every instance that is held or that these components declare. Changes nothing. */
+  drift(components: readonly ProcessComponent[]): readonly InstanceDrift[] {
+    const declared = components.flatMap((component) => this.#driftOf(component));
+    const surplus = [...this.#members]
+      .filter(([subject]) => !declared.some((each) => each.subject === subject))
+      .map(([subject, { component, place }]): InstanceDrift => {
+        return { ...NO_DRIFT, subject, component: component.name, presence: 'surplus', port: place.port };
+      });
+    return [...declared, ...surplus];
+  }
+
+  /** The digests of its `config` files as they are now, by path. */
+  filesOf({ config }: ProcessComponent): Readonly<Record<string, string>> {
+    const { digestOf, modifiedAt } = this.#options.platform;
+    return Object.fromEntries(config.map((path) => [path, digestOf?.(path) ?? `${modifiedAt(path)}`]));
+  }
+
+  /** This process runs the member's declaration, and has read these files. */
+  noteStarted(member: Member, process: ProcessIdentity, files: StartRecord['files'] = this.filesOf(member.component)): void {
+    member.started = { process, files };
+    this.#record(member);
+  }
+
+  #driftOf(component: ProcessComponent): readonly InstanceDrift[] {
+    const places = this.#placesOf(component);
+    const files = this.filesOf(component);
+    return subjectsOf(component).map((subject): InstanceDrift => {
+      const member = this.#members.get(subject);
+      const place = places.of(subject);
+      const names = { subject, component: component.name, nextPort: place.port };
+      if (member === undefined) return { ...NO_DRIFT, ...names, presence: 'added' };
+      const next = member.changes.inForce(component);
+      const read = member.started?.files ?? {};
+      return {
+        ...names,
+        presence: 'kept',
+        outdatedFields: outdatedFields(member, { component: next, place }),
+        // A file that was not listed at its start counts as read.
+        outdatedFiles: component.config.filter((path) => (read[path] ?? files[path]) !== files[path]),
+        port: member.place.port,
+        isRolledBack: next !== component,
+      };
+    });
+  }
+
+  #placesOf(component: ProcessComponent): Places {
+    const { runtime, directory } = this.#options;
+    return new Places(component, runtime.disk, join(directory, `${component.name}.places.json`));
+  }
+
+  #sharedBy(component: ProcessComponent): Pick<Member, 'changes' | 'places'> {
+    const { runtime, platform, directory } = this.#options;
+    const { disk, clock } = runtime;
+    const file = join(directory, `${component.name}.changes.json`);
+    const places = this.#placesOf(component);
+    return { places, changes: new Changes(component, { disk, file, modifiedAt: platform.modifiedAt, clock }) };
+  }
+
+  #add(subject: string, shared: Pick<Member, 'changes' | 'places'>, record = this.#livingRecord(subject)): Member {
+    const member: Member = {
+      ...shared,
+      ...declarationAt(record?.component ?? shared.changes.component, record?.place ?? shared.places.of(subject)),
+      ...(record === undefined ? {} : { started: { process: record.process, files: record.files } }),
+      isSurplus: false,
+      watched: undefined,
+      outputFrom: undefined,
+    };
+    this.#members.set(subject, member);
+    return member;
+  }
+
+  #addSurplus(subject: string): void {
+    const record = this.#livingRecord(subject);
+    if (record === undefined) return;
+    const sibling = [...this.#members.values()].find(({ component }) => component.name === record.component.name);
+    const { changes, places } = sibling ?? this.#sharedBy(record.component);
+    this.#add(subject, { changes, places }, record).isSurplus = true;
+  }
+
+  #recordPath(subject: string): string {
+    return join(this.#options.directory, `${subject}.started.json`);
+  }
+
+  #livingRecord(subject: string): StartRecord | undefined {
+    const { disk, processes } = this.#options.runtime;
+    const record = readKept(disk, this.#recordPath(subject));
+    return isStartRecord(record) && processes.state(record.process) !== 'gone' ? record : undefined;
+  }
+
+  #record(member: Member): void {
+    const { started, component, place, instance } = member;
+    if (started === undefined) return;
+    const unlisted = component.config.filter((path) => started.files[path] === undefined);
+    member.started = { ...started, files: { ...this.filesOf({ ...component, config: unlisted }), ...started.files } };
+    const record: StartRecord = { ...member.started, component, place };
+    this.#bestEffort(instance.subject, () => keep(this.#options.runtime.disk, this.#recordPath(instance.subject), record));
+  }
+
+  /** A full disk must not prevent a start. */
+  #bestEffort(subject: string, write: () => unknown): void {
+    try {
+      write();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#options.runtime.log.log('debug', `the declaration that ${subject} runs cannot be written down: ${error.message}`);
+    }
+  }
+}
+
+const NO_DRIFT = { outdatedFields: [], outdatedFiles: [], port: undefined, nextPort: undefined, isRolledBack: false } as const;
+
+function outdatedFields(member: Member, next: Pick<Declaration, 'component'> & { readonly place: Place }): readonly string[] {
+  const fields = changedFields(member.component, next.component).flatMap(({ name, cost }) => (cost === 'restart' ? [name] : []));
+  return member.place.port === next.place.port ? fields : [...fields, 'ports'];
+}
+
+/** Written by `Members` alone, whole. */
+const isStartRecord = (value: unknown): value is StartRecord =>
+  typeof value === 'object' && value !== null && ['component', 'place', 'process', 'files'].every((key) => key in value);
