@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -70,6 +70,47 @@ test('a data directory that holds another cluster, or cannot be made, is told', 
   await check('cluster: { nodes: 5 }');
   await check(web('command: sh'), { data: join(directory, 'reknit.yaml', 'data') });
   expect(errors).toEqual([expect.stringMatching(/--nodes 1, not 5/), expect.stringMatching(/cannot write to/)]);
+});
+
+const ONE_NODE = 'cluster: { nodes: 1, clientPort: 4 }';
+
+/** With an empty directory of this name in it. */
+function existingData(name: string): string {
+  writeLayout(join(directory, 'data'), planLayout({ ...LAYOUT_DEFAULTS, nodes: 1, clientPort: 4 }, 'cluster'));
+  mkdirSync(join(directory, 'data', name));
+  return join(directory, 'data', name);
+}
+
+test.each(['agent', 'n1'])(
+  'a link in the directory of %s is told, and a link to the whole data directory is not',
+  async (name) => {
+    const inner = existingData(name);
+    const data = join(directory, 'linked');
+    symlinkSync(join(directory, 'data'), data);
+    expect(await check(ONE_NODE, { data, strict: true })).toBe(0);
+    symlinkSync(directory, join(inner, 'outside'));
+    expect(await check(ONE_NODE, { data, strict: true })).toBe(2);
+    expect(errors).toEqual([
+      expect.stringMatching(`holds a symbolic link, .*/${name}/outside: .*; put what it names in its place`),
+    ]);
+  },
+);
+
+test.each(['agent', 'n1'])('a directory of %s that another user owns is told', async (name) => {
+  const inner = existingData(name);
+  const user = process.getuid!();
+  // Root may use anybody's files, and anybody may use root's.
+  if (user === 0) chownSync(inner, 1234, 1234);
+  vi.spyOn(process, 'getuid').mockReturnValue(user + 1);
+  await check(ONE_NODE);
+  expect(errors).toEqual([expect.stringMatching(`/${name} belongs to user \\d+; .*chown -R`)]);
+});
+
+test('a data directory that has lost its secret is told', async () => {
+  existingData('n1');
+  rmSync(join(directory, 'data', 'secret'));
+  await check(ONE_NODE);
+  expect(errors).toEqual([expect.stringMatching(/cannot read the secret file/)]);
 });
 
 test('a right file passes a strict check, in UTF-8 and in UTF-16', async () => {

@@ -1,5 +1,6 @@
 // A question to the agent from a command that must answer even if the agent hangs.
 import { type AgentConnection, readAgentFile } from '@reknit/host/agent';
+import { createNodeProcesses } from '@reknit/runtime/node';
 import { findAgent, unlessSilent } from './agent-keeper.js';
 
 export interface AgentReply<Answer> {
@@ -9,8 +10,18 @@ export interface AgentReply<Answer> {
   readonly silentPid?: number | undefined;
 }
 
-/** `reknit status` answers within 3 s, its own start included. */
-const ANSWER_WITHIN_MS = 2000;
+/** Counted from the start of the command, so that `reknit status` answers within 3 s after a slow start, too. */
+const ANSWER_BY_MS = 2000;
+/** On a machine that is so slow, a healthy agent needs time as well. */
+const WAIT_MIN_MS = 1000;
+/** Where the kernel says that the agent is stopped, only its continuation at this very moment could bring an answer. */
+const WAIT_FOR_STOPPED_MS = 100;
+
+function patienceFor(dataDir: string): number {
+  const agent = readAgentFile(dataDir)?.process;
+  if (agent !== undefined && createNodeProcesses().state(agent) === 'stopped') return WAIT_FOR_STOPPED_MS;
+  return Math.max(WAIT_MIN_MS, ANSWER_BY_MS - performance.now());
+}
 
 export async function queryAgent<Answer>(
   dataDir: string | undefined,
@@ -20,7 +31,7 @@ export async function queryAgent<Answer>(
   const asked = findAgent(dataDir).then(async (agent) =>
     agent === undefined ? {} : { answer: await ask(agent).finally(() => agent.close()) },
   );
-  const reply = await unlessSilent(asked, ANSWER_WITHIN_MS);
+  const reply = await unlessSilent(asked, patienceFor(dataDir));
   return reply === 'silent' ? { silentPid: readAgentFile(dataDir)?.process.pid } : reply;
 }
 

@@ -1,12 +1,15 @@
 // What would keep `reknit up` from running a well-formed file on this machine, found by the checks that `up` itself makes.
 // Nothing is written or started, and no free port is bound: a program may be about to take it.
+import { dirname } from 'node:path';
 import { instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
 import { AgentError, componentsDirectory, readSecret } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
+import { objectionTo } from '@reknit/host/own-directory';
 import { isCliError } from '../cli-error.js';
+import { agentConfigPath } from '../cluster/agent-files.js';
 import { journalledInstances } from '../cluster/earlier-runs.js';
 import { refuseMissing, requireExecutables } from '../cluster/executables.js';
-import { readLayout, requireUsableDirectory } from '../cluster/layout.js';
+import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from '../cluster/layout.js';
 import { holderOf, isListenedOn, requireFreeForComponents, requireFreePorts } from '../cluster/ports.js';
 import { planUp, type UpOptions, type UpPlan } from './up.js';
 
@@ -29,7 +32,8 @@ export async function startObstacles(file: ReknitFile, options: Pick<UpOptions, 
   const { dataDir, layout, host, components } = plan;
   const checks: readonly Check[] = [
     () => readLayout(dataDir) ?? requireUsableDirectory(dataDir, layout),
-    () => host !== undefined && readSecret(host.secretFile),
+    // A new directory gets a new secret, unless it is that of a fleet.
+    () => (host !== undefined || readLayout(dataDir) !== undefined) && readSecret(host?.secretFile ?? secretPath(dataDir)),
     ...components.flatMap(programChecks),
     ...(file.pages ?? []).map(
       (page) => () => 'command' in page && refuseMissing('a page command', { command: page.command[0], cwd: '.', env: {} }),
@@ -37,8 +41,14 @@ export async function startObstacles(file: ReknitFile, options: Pick<UpOptions, 
     ...portChecks(plan),
   ];
   for (const check of checks) await attempt(check);
-  return [...obstacles, ...portsOfNodesTaken(plan)];
+  return [...obstacles, ...untrustedFiles(plan), ...portsOfNodesTaken(plan)];
 }
+
+/** The agent and each node refuse a directory of theirs that holds a link, or a file of another user. */
+const untrustedFiles = ({ dataDir, layout }: UpPlan): readonly string[] =>
+  [dirname(agentConfigPath(dataDir)), ...layout.nodes.map(({ name }) => nodeDirectory(dataDir, name))]
+    .flatMap((directory) => objectionTo(directory) ?? [])
+    .map(({ cause, cure }) => `${cause}; ${cure}`);
 
 /** A component that only may come to this host needs its program here, too. */
 function programChecks(component: ProcessComponent): readonly Check[] {
