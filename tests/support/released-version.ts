@@ -4,6 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { withLock } from '../../packages/cli/bin/build-if-stale.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -11,12 +12,19 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 export function releasedLauncher(commit: string): string | undefined {
   const home = join(ROOT, 'tmp', 'released', commit);
   const launcher = join(home, 'packages/cli/bin/reknit.mjs');
-  if (existsSync(launcher)) return launcher;
   const { status } = spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT });
   if (status !== 0) {
     console.warn(`not tried beside version ${commit}: this checkout has no history that goes back so far (a shallow clone?)`);
     return undefined;
   }
+  // Test files run side by side, and more than one of them needs it.
+  withLock(join(ROOT, 'tmp', 'released'), () => existsSync(launcher) || unpack(commit, home));
+  // The launcher builds what is not built, under a lock of its own.
+  execFileSync(process.execPath, [launcher, '--version'], { stdio: ['ignore', 'ignore', 'inherit'] });
+  return launcher;
+}
+
+function unpack(commit: string, home: string): void {
   const unfinished = `${home}.${process.pid}`;
   rmSync(unfinished, { recursive: true, force: true });
   mkdirSync(unfinished, { recursive: true });
@@ -24,9 +32,6 @@ export function releasedLauncher(commit: string): string | undefined {
   execFileSync('tar', ['-x', '-C', unfinished], { input: archive });
   linkDependencies(unfinished);
   renameSync(unfinished, home);
-  // The launcher builds what is not built.
-  execFileSync(process.execPath, [launcher, '--version'], { stdio: ['ignore', 'ignore', 'inherit'] });
-  return launcher;
 }
 
 /** Its own packages are its own; all others are the ones installed here. */

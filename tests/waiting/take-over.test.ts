@@ -1,0 +1,133 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a reknit.yaml
+// Agents of this version go on with the journals, incidents and places of the first release, on two hosts, one after the other.
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { utf8Decode } from '@reknit/base';
+import { createClient } from '@reknit/client';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { freePortBlock } from '../support/ports.js';
+import { killQuietly, LAUNCHER, type Running, Workbench } from '../support/reknit-command.js';
+import { releasedLauncher } from '../support/released-version.js';
+
+const RELEASED = releasedLauncher('a98d1f5');
+type Host = 'a' | 'b';
+
+const SERVER = `
+import http from 'node:http';
+process.on('SIGTERM', () => process.exit(0));
+http.createServer((_, response) => response.end()).listen(Number(process.env.PORT), '127.0.0.1');
+`;
+const PRIVATE = { argument: 'argument-for-this-host-only', value: 'value-for-this-host-only' };
+
+let bench: Workbench;
+let port: number;
+const running = new Map<Host, { readonly up: Running; readonly launcher: string }>();
+beforeEach(async () => {
+  bench = new Workbench();
+  port = await freePortBlock(60);
+  writeFileSync(bench.path('server.mjs'), SERVER);
+  writeFileSync(bench.path('secret'), randomBytes(32));
+  const server = (ports: number, more: object): object => ({
+    driver: 'process',
+    command: [process.execPath, bench.path('server.mjs'), PRIVATE.argument],
+    env: { TOKEN: PRIVATE.value },
+    ports,
+    detect: [{ http: 'http://127.0.0.1:${port}/', every: '200ms' }],
+    verify: [{ soak: '500ms' }],
+    ...more,
+  });
+  const hosts = { a: `127.0.0.1:${port + 40}`, b: `127.0.0.1:${port + 41}` };
+  const components = {
+    web: server(port + 50, { instances: 2 }),
+    paused: server(port + 52, { hosts: ['a'] }),
+    passive: server(port + 53, { hosts: ['a'], recover: { mode: 'passive' } }),
+    spent: server(port + 54, { hosts: ['a'], recover: { ladder: ['page'] } }),
+  };
+  const fleet = { name: 'shop', hosts, secret: 'secret', store: [`127.0.0.1:${port}`] };
+  writeFileSync(bench.path('reknit.yaml'), JSON.stringify({ fleet, components }));
+});
+afterEach(() => bench.close());
+
+async function start(host: Host, launcher: string): Promise<void> {
+  const up = bench.startScript(launcher, 'up', '-f', 'reknit.yaml', '--host', host, '--data', host);
+  running.set(host, { up, launcher });
+  await up.said(/Ctrl-C stops/);
+}
+
+/** The agent ends in order, which leaves its programs running. */
+async function endAgent(host: Host): Promise<void> {
+  await running.get(host)!.up.kill();
+  process.kill(JSON.parse(readFileSync(bench.path(host, 'agent/agent.json'), 'utf8')).process.pid, 'SIGTERM');
+  await expect.poll(() => bench.processes(`/${host}/agent/config.json`)).toEqual([]);
+}
+
+/** In the version that runs on that host. */
+function begin(host: Host, ...words: readonly string[]): Running {
+  bench.environment = { REKNIT_DATA: bench.path(host) };
+  return bench.startScript(running.get(host)!.launcher, ...words);
+}
+
+interface Status {
+  readonly instances: readonly { readonly name: string; readonly state: string; readonly pid: number | null }[];
+  readonly openIncidents: readonly { readonly id: string; readonly subject: string; readonly phase: string }[];
+  readonly pauses: readonly { readonly subject: string; readonly until: number }[];
+}
+
+const status = async (host: Host): Promise<Status> => JSON.parse((await begin(host, 'status', '--json').ended()).output);
+
+const pidsIn = ({ instances }: Status): Readonly<Record<string, number | null>> =>
+  Object.fromEntries(instances.filter(({ state }) => state === 'living').map(({ name, pid }) => [name, pid]));
+
+async function storedPlacement(): Promise<string> {
+  const client = createClient({ endpoints: [`http://127.0.0.1:${port}`] });
+  const { kvs } = await client.kv.range({ key: '', prefix: true }).finally(() => client.close());
+  const records = kvs.map(({ key, value }) => `${utf8Decode(key)} ${utf8Decode(value)}`);
+  return records.filter((record) => record.includes('reknit/placement/')).join('\n');
+}
+
+test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of the first release are taken over', async () => {
+  await bench.start('up', '--nodes', '1', '--client-port', `${port}`, '--data', 'store').said(/Ctrl-C stops/);
+  await Promise.all([start('a', RELEASED!), start('b', RELEASED!)]);
+  const old = running.get('a')!.up;
+  const first = pidsIn(await status('a'));
+  // Away from the host on which a new place would begin.
+  const move = begin('b', 'replace', 'web-2');
+  await old.said(/resolved +web-2/);
+  await move.kill();
+  expect(await begin('a', 'pause', 'paused-1', '--for', '1h').ended()).toMatchObject({ code: 0 });
+  for (const name of ['passive-1', 'spent-1']) killQuietly(first[name]!);
+  const [approval] = await Promise.all([old.said(/reknit (approve \S+ --plan \w+)/), old.said(/escalated +spent-1/)]);
+  const before = await status('a');
+  expect(Object.keys(pidsIn(before))).toEqual(['web-1', 'web-2', 'paused-1']);
+  expect(before.pauses).toHaveLength(1);
+  expect(before.openIncidents.map(({ phase }) => phase).sort()).toEqual(['awaiting-approval', 'escalated']);
+
+  // The agent alone, with the old configuration: `up` would also start what has been given up.
+  await endAgent('a');
+  bench.start('agent', '--config', bench.path('a/agent/config.json'));
+  running.set('a', { up: old, launcher: LAUNCHER });
+  await expect.poll(async () => pidsIn(await status('a')), { interval: 500 }).toEqual(pidsIn(before));
+  const after = await status('a');
+  expect(after.openIncidents).toEqual(before.openIncidents);
+  expect(after.pauses).toMatchObject([{ subject: 'paused-1' }]);
+  // The command that the old agent has printed.
+  expect(await begin('a', ...approval.split(' ')).ended()).toMatchObject({ code: 0 });
+  await endAgent('a');
+  await start('a', LAUNCHER);
+  await expect.poll(async () => (await status('a')).openIncidents, { interval: 500 }).toEqual([]);
+
+  // The old agent states no digest, and reads the records of the new one.
+  expect(await begin('a', 'replace', 'web-1').ended()).toMatchObject({ code: 0 });
+  const moved = pidsIn(await status('b'));
+  expect(Object.keys(moved)).toEqual(['web-1']);
+  await endAgent('b');
+  await start('b', LAUNCHER);
+  await expect.poll(storedPlacement).toMatch(/hosts\/b .*"declares"/);
+  expect(pidsIn(await status('b'))).toEqual(moved);
+  const { 'web-1': _, ...stayed } = pidsIn(before);
+  expect(pidsIn(await status('a'))).toEqual({ ...stayed, 'passive-1': expect.any(Number), 'spent-1': expect.any(Number) });
+
+  const stored = await storedPlacement();
+  expect(stored).toMatch(/places\/web-2 .*"host":"a"/);
+  for (const word of [PRIVATE.argument, PRIVATE.value, 'server.mjs', 'TOKEN']) expect(stored).not.toContain(word);
+});
