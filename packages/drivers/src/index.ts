@@ -14,9 +14,13 @@ export type { HttpAnswer, HttpQuestion } from './probes/http-ask.js';
 export { createInstruments } from './probes/instruments.js';
 export { changedFields } from './process/changed-fields.js';
 export {
+  type DeclaredCommand,
+  type Limits,
   LOG_DEFAULTS,
   type OutputLog,
   type ProcessComponent,
+  type ProcessOptions,
+  type ReloadSignal,
   type StopSignal,
   subjectsOf,
   VARIABLES,

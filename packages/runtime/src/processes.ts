@@ -32,6 +32,10 @@ export interface SpawnOptions {
    * If it cannot be created, the process starts without it.
    */
   readonly markerFile?: string;
+  /** Its standard input. Absent: none. */
+  readonly input?: string;
+  /** Whom it runs as, without supplementary groups. That user gets the log file, so that `/dev/stdout` can be opened. */
+  readonly ids?: { readonly uid: number; readonly gid: number };
 }
 
 /** Above the numbers that shell scripts and socket activation use. */

@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
+import { resolveAccount } from '../process/accounts.js';
 
 type CommandProbe = Extract<ProbeSpec, { readonly kind: 'command' }>;
 
@@ -12,11 +13,13 @@ const SHOWN_CHARACTERS_MAX = 200;
 /** A pipe of this machine is read within that. */
 const LAST_WORDS_MS: Millis = 50;
 
-export function askCommand({ command, args, cwd, env }: CommandProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
+export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
   return new Promise((resolve) => {
+    const account = resolveAccount(runAs);
     const child = spawn(command, args, {
       ...(cwd === undefined ? {} : { cwd }),
-      env: { ...process.env, ...env },
+      ...account.ids,
+      env: { ...process.env, ...account.env, ...env },
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

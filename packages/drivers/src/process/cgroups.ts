@@ -1,40 +1,59 @@
-// One cgroup (version 2) for each life of an instance, below the agent's own. It only records membership: no controller is enabled.
+// One cgroup (version 2) for each life of an instance, below the agent's own. It records membership, and carries its limits.
 //
 // Surprising: the agent enters the cgroup itself while it starts the program. Node.js cannot start a child in another cgroup, and a
 // child that is moved afterwards may have forked already.
 import { mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { attempt, entryOf, listDirectory, readText } from './proc-table.js';
 
-/** The directory of a process's cgroup; undefined where version 2 is not mounted. */
-export function cgroupOf(pid: number): string | undefined {
-  const path = /^0::(.*)$/m.exec(readText(`/proc/${pid}/cgroup`))?.[1];
+/** Where the agent waits once controllers are enabled: a cgroup of version 2 has either processes or controlled children. */
+export const AGENT_LEAF = 'reknit-agent';
+
+/** The controllers that limits need. In version 1 each has a hierarchy of its own. */
+export const CONTROLLERS = ['memory', 'cpu'] as const;
+export type Controller = (typeof CONTROLLERS)[number];
+
+/** The directory of a process's cgroup in version 2, or in the version 1 hierarchy of a controller. Undefined if that is not mounted. */
+export function cgroupOf(pid: number, controller?: Controller): string | undefined {
+  const names = (list: string | undefined): boolean => list?.split(',').includes(controller ?? '') === true;
+  const path = [...readText(`/proc/${pid}/cgroup`).matchAll(/^\d+:([^:]*):(.*)$/gm)].find(([, list]) => names(list))?.[2];
   const mount = readText('/proc/self/mountinfo')
     .split('\n')
-    .find((line) => line.includes(' - cgroup2 '));
+    .find((line) =>
+      controller === undefined ? line.includes(' - cgroup2 ') : line.includes(' - cgroup ') && names(line.split(' ').at(-1)),
+    );
   const [, , , root, mountPoint] = mount?.split(' ') ?? [];
   if (path === undefined || root === undefined || mountPoint === undefined || path.startsWith('/..')) return undefined;
   const below = relative(root, path);
   return below.startsWith('..') ? undefined : join(mountPoint, below);
 }
 
-/** Creates a cgroup and moves this process into it. Undefined where that is not allowed. */
-export function enterCgroup(name: string): string | undefined {
-  const home = cgroupOf(process.pid);
-  if (home === undefined) return undefined;
-  const cgroup = join(home, `${name}.${process.pid}`);
-  const entered = attempt(() => {
-    mkdirSync(cgroup);
-    // The way back is tried first.
-    moveTo(home);
-    moveTo(cgroup);
-    return cgroup;
-  });
-  if (entered === undefined) removeCgroup(cgroup);
-  return entered;
+/** The cgroup below which this process creates others. */
+export function homeCgroup(controller?: Controller): string | undefined {
+  const own = cgroupOf(process.pid, controller);
+  return own !== undefined && basename(own) === AGENT_LEAF ? dirname(own) : own;
 }
 
-export const leaveCgroup = (cgroup: string): void => attempt(() => moveTo(dirname(cgroup)));
+export interface EnteredCgroup {
+  readonly path: string;
+  leave(): void;
+}
+
+/** Creates a cgroup and moves this process into it. Undefined where that is not allowed. */
+export function enterCgroup(name: string, controller?: Controller): EnteredCgroup | undefined {
+  const [own, home] = [cgroupOf(process.pid, controller), homeCgroup(controller)];
+  if (own === undefined || home === undefined) return undefined;
+  const path = join(home, `${name}.${process.pid}`);
+  const entered = attempt(() => {
+    mkdirSync(path);
+    // The way back is tried first.
+    moveTo(own);
+    moveTo(path);
+    return { path, leave: () => attempt(() => moveTo(own)) };
+  });
+  if (entered === undefined) removeCgroup(path);
+  return entered;
+}
 
 /** Empty if this process could not leave it: what it has started since then is in there too, and belongs to others. */
 export function pidsIn(cgroup: string): readonly number[] {
@@ -51,11 +70,11 @@ export function removeCgroup(cgroup: string): void {
 
 /** Removes the empty cgroups that killed agents have left beside those of this one. */
 export function removeAbandonedCgroups(): void {
-  const home = cgroupOf(process.pid);
-  if (home === undefined) return;
-  for (const name of listDirectory(home)) {
-    const creator = /^reknit-[0-9a-f]{16}-[0-9a-f]{16}\.(\d+)$/.exec(name)?.[1];
-    if (creator !== undefined && entryOf(Number(creator)) === undefined) removeCgroup(join(home, name));
+  for (const home of [homeCgroup(), ...CONTROLLERS.map(homeCgroup)].filter((each) => each !== undefined)) {
+    for (const name of listDirectory(home)) {
+      const creator = /^reknit-[0-9a-f]{16}-[0-9a-f]{16}\.(\d+)$/.exec(name)?.[1];
+      if (creator !== undefined && entryOf(Number(creator)) === undefined) removeCgroup(join(home, name));
+    }
   }
 }
 

@@ -2,11 +2,45 @@
 // templates: `${port}`, `${instance}`, `${subject}` and `${component}` are filled in for each instance when it starts,
 // so that an instance that moves to another port takes everything with it.
 import type { Millis } from '@reknit/base';
-import type { DetectSpec, Policy, VerifySpec } from '@reknit/recovery';
+import type { DetectSpec, Hook, Policy, VerifySpec } from '@reknit/recovery';
 
 export type StopSignal = 'SIGTERM' | 'SIGINT' | 'SIGHUP' | 'SIGQUIT' | 'SIGUSR1' | 'SIGUSR2';
 
-export interface ProcessComponent {
+export type ReloadSignal = StopSignal | 'SIGWINCH';
+
+/** A command beside the program. It runs with the instance's directory, environment and user. */
+export interface DeclaredCommand {
+  /** The program and its arguments. */
+  readonly command: readonly string[];
+  /** Then its process group is killed. */
+  readonly timeoutMs: Millis;
+}
+
+export interface Limits {
+  readonly memoryBytes?: number;
+  /** Processors: 0.5 is half of one. */
+  readonly cpu?: number;
+  /** Open files of each process. */
+  readonly files?: number;
+}
+
+/** Each of these is absent unless it is declared, so that a declaration without them equals that of an older version. */
+export interface ProcessOptions {
+  /** A name or a number. Absent: the agent's. */
+  readonly user?: string;
+  /** A name or a number. Absent: the primary group of `user`. */
+  readonly group?: string;
+  /** Absolute; read at each start. A later file wins over an earlier one, and `env` over all of them. */
+  readonly envFiles?: readonly string[];
+  /** Of each instance. */
+  readonly limits?: Limits;
+  readonly hooks?: Readonly<Partial<Record<Hook, DeclaredCommand>>>;
+  readonly reload?: { readonly signal: ReloadSignal } | DeclaredCommand;
+  /** The command of each `run` in the ladder, in its order. */
+  readonly runs?: readonly DeclaredCommand[];
+}
+
+export interface ProcessComponent extends ProcessOptions {
   readonly driver: 'process';
   /** Its instances are `NAME-1`, `NAME-2`, … */
   readonly name: string;

@@ -2,11 +2,11 @@
 //
 // Surprising: a variable that is not known stays as it stands. Whoever reads a declaration refuses it before.
 import { ownValue } from '@reknit/base';
-import type { DetectSpec, VerifySpec } from '@reknit/recovery';
-import { type OutputLog, type ProcessComponent, subjectsOf } from './component.js';
+import type { DetectSpec, ProbeSpec, VerifySpec } from '@reknit/recovery';
+import { type OutputLog, type ProcessComponent, type ProcessOptions, subjectsOf } from './component.js';
 
 /** All that one instance needs to be run, watched and verified. */
-export interface ProcessInstance {
+export interface ProcessInstance extends ProcessOptions {
   readonly subject: string;
   readonly command: string;
   readonly args: readonly string[];
@@ -37,7 +37,10 @@ export function instantiate(component: ProcessComponent, { instance, port }: Pla
   };
   const fill = <Value>(value: Value): Value => fillIn(value, values);
   const [command = '', ...args] = fill(component.command);
+  const options = fill(optionsOf(component));
+  const verify = fill(component.verify);
   return {
+    ...options,
     subject,
     command,
     args,
@@ -45,9 +48,20 @@ export function instantiate(component: ProcessComponent, { instance, port }: Pla
     env: { ...(port === undefined ? {} : { PORT: `${port}` }), ...fill(component.env) },
     port,
     log: fill(component.log),
-    detect: fill(component.detect),
-    verify: fill(component.verify),
+    detect: fill(component.detect).map((spec) => (spec.kind === 'probe' ? asUser(spec, options) : spec)),
+    verify: { ...verify, probes: verify.probes.map((spec) => asUser(spec, options)) },
   };
+}
+
+function optionsOf({ user, group, envFiles, limits, hooks, reload, runs }: ProcessOptions): ProcessOptions {
+  const all: Record<keyof ProcessOptions, unknown> = { user, group, envFiles, limits, hooks, reload, runs };
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
+}
+
+/** A probe's command runs as the program does: the program's user may be able to change it. */
+function asUser<Spec extends { readonly probe: ProbeSpec }>(spec: Spec, { user, group }: ProcessOptions): Spec {
+  if (spec.probe.kind !== 'command' || (user === undefined && group === undefined)) return spec;
+  return { ...spec, probe: { ...spec.probe, runAs: { user, group } } };
 }
 
 /** Every text in it, however deep. */

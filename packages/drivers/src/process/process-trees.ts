@@ -7,8 +7,10 @@ import { basename, join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { type ProcessIdentity, type Runtime, type SpawnOptions, sleep, type Timer } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
-import { cgroupOf, enterCgroup, leaveCgroup, removeAbandonedCgroups, removeCgroup } from './cgroups.js';
-import type { StopSignal } from './component.js';
+import { hadOomKill } from './cgroup-limits.js';
+import { cgroupOf, removeAbandonedCgroups, removeCgroup } from './cgroups.js';
+import type { Limits, StopSignal } from './component.js';
+import { InstanceCgroups } from './instance-cgroups.js';
 import { ownerMark } from './marks.js';
 import { attempt, entryOf, isLiving, listPids, type ProcessEntry } from './proc-table.js';
 import { findMembers, ownerTag, type Tree, treeName, withDescendants } from './tree-members.js';
@@ -21,7 +23,7 @@ const JUST_SEEN_MS: Millis = 3000;
 /** Each look reads all of /proc. */
 const STOP_POLL_MS: Millis = 50;
 
-export type TreesRuntime = Pick<Runtime, 'clock' | 'disk'>;
+export type TreesRuntime = Pick<Runtime, 'clock' | 'disk' | 'log'>;
 
 export class ProcessTrees {
   readonly #runtime: TreesRuntime;
@@ -29,6 +31,8 @@ export class ProcessTrees {
   /** The latest life of each subject, until all of its processes have ended. */
   readonly #trees: Map<string, Tree>;
   readonly #leaderSeenAt: Map<string, Millis> = new Map();
+  /** The last life that had an OOM kill, kept when its cgroups are removed. */
+  readonly #oomKilled: Map<string, ProcessIdentity> = new Map();
   #counted: ReadonlySet<number> = new Set();
   #timer: Timer | undefined;
 
@@ -44,22 +48,34 @@ export class ProcessTrees {
     return this.#trees;
   }
 
-  start(subject: string, token: string, spawn: (options: Pick<SpawnOptions, 'markerFile'>) => ProcessIdentity): ProcessIdentity {
+  /** @param spawn starts the leader, in a session of its own */
+  start(
+    subject: string,
+    token: string,
+    spawn: (options: Pick<SpawnOptions, 'markerFile'>) => ProcessIdentity,
+    limits: Limits = {},
+  ): ProcessIdentity {
     const mark = ownerMark(subject, this.#directory);
     const name = treeName({ mark, token });
     attempt(() => this.#runtime.disk.exists(this.#directory) || this.#runtime.disk.makeDirectory(this.#directory));
-    const cgroup = process.env.REKNIT_CGROUPS === 'off' ? undefined : enterCgroup(name);
+    const cgroups = new InstanceCgroups(name, limits);
     try {
-      const leader = spawn(cgroup === undefined ? { markerFile: join(this.#directory, name) } : {});
-      this.#track(subject, { mark, token, leader, cgroup, seen: [] });
+      const leader = spawn(cgroups.unified === undefined ? { markerFile: join(this.#directory, name) } : {});
+      for (const warning of cgroups.confine(leader)) this.#runtime.log.log('warn', `${subject}: ${warning}`, { subject });
+      this.#track(subject, { mark, token, leader, cgroup: cgroups.unified, legacyCgroups: cgroups.legacy, seen: [] });
       return leader;
-    } finally {
-      if (cgroup !== undefined) {
-        leaveCgroup(cgroup);
-        // This only has an effect if nothing was started.
-        removeCgroup(cgroup);
-      }
+    } catch (error) {
+      cgroups.abandon();
+      throw error;
     }
+  }
+
+  /** Whether the kernel has killed a process of this life for lack of memory. */
+  hadOomKill(subject: string, leader: ProcessIdentity): boolean {
+    const tree = this.#treeOf(subject, leader);
+    if (tree !== undefined) return cgroupsOf(tree).some(hadOomKill);
+    const killed = this.#oomKilled.get(subject);
+    return killed?.pid === leader.pid && killed.startTime === leader.startTime;
   }
 
   /** Tracks a life that an earlier agent started. */
@@ -154,12 +170,16 @@ export class ProcessTrees {
     writeTree(this.#runtime.disk, this.#directory, subject, tree);
   }
 
-  #forget(subject: string, { cgroup }: Tree): void {
-    if (cgroup !== undefined) removeCgroup(cgroup);
+  #forget(subject: string, tree: Tree): void {
+    if (cgroupsOf(tree).some(hadOomKill)) this.#oomKilled.set(subject, tree.leader);
+    for (const cgroup of cgroupsOf(tree)) removeCgroup(cgroup);
     this.#trees.delete(subject);
     writeTree(this.#runtime.disk, this.#directory, subject, undefined);
   }
 }
+
+const cgroupsOf = ({ cgroup, legacyCgroups = [] }: Tree): readonly string[] =>
+  cgroup === undefined ? legacyCgroups : [cgroup, ...legacyCgroups];
 
 /** A process that may not be signalled shows up as a survivor. */
 function send(member: ProcessIdentity, signal: NodeJS.Signals): void {

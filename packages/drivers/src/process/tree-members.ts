@@ -12,6 +12,8 @@ export interface Tree {
   readonly token: string;
   readonly leader: ProcessIdentity;
   readonly cgroup: string | undefined;
+  /** Cgroups of version 1 that carry its limits. */
+  readonly legacyCgroups?: readonly string[];
   /** The members that were seen last. They stay members when their parent ends. */
   readonly seen: readonly ProcessIdentity[];
 }

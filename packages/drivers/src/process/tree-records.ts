@@ -30,10 +30,11 @@ export function writeTree(disk: Disk, directory: string, subject: string, tree: 
 }
 
 function isTreeOf(expectedMark: string, record: unknown): record is Tree {
-  const { boot, mark, token, leader, cgroup, seen }: Readonly<Record<string, unknown>> = Object(record);
+  const { boot, mark, token, leader, cgroup, legacyCgroups = [], seen }: Readonly<Record<string, unknown>> = Object(record);
   if (boot !== machineBoot() || mark !== expectedMark || typeof token !== 'string') return false;
-  const isOwnCgroup = cgroup === undefined || (typeof cgroup === 'string' && cgroup.includes(ownerTag(expectedMark)));
-  return isOwnCgroup && Array.isArray(seen) && [leader, ...seen].every(isIdentity);
+  const isOwn = (path: unknown): boolean => typeof path === 'string' && path.includes(ownerTag(expectedMark));
+  const hasOwnCgroups = (cgroup === undefined || isOwn(cgroup)) && Array.isArray(legacyCgroups) && legacyCgroups.every(isOwn);
+  return hasOwnCgroups && Array.isArray(seen) && [leader, ...seen].every(isIdentity);
 }
 
 function isIdentity(value: unknown): value is ProcessIdentity {

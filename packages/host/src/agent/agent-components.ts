@@ -17,11 +17,18 @@ const isText = (value: unknown): boolean => typeof value === 'string' && value !
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 1;
 const isRecord = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value);
 
+const isWords = (value: unknown): boolean => Array.isArray(value) && value.every((word) => typeof word === 'string');
+const isCommand = (value: unknown): boolean => isWords(Object(value).command) && Object(value).timeoutMs > 0;
+const optional =
+  (isRight: (value: unknown) => boolean) =>
+  (value: unknown): boolean =>
+    value === undefined || isRight(value);
+
 /** One for each part that the driver reads. */
 const SHAPE: Readonly<Record<Exclude<keyof ProcessComponent, 'driver' | 'observe' | 'rollBack'>, (value: unknown) => boolean>> = {
   name: isText,
   instances: isCount,
-  command: (value) => Array.isArray(value) && value.every((word) => typeof word === 'string'),
+  command: isWords,
   cwd: isText,
   env: isRecord,
   ports: (value) => Array.isArray(value) && value.every(isCount),
@@ -31,4 +38,11 @@ const SHAPE: Readonly<Record<Exclude<keyof ProcessComponent, 'driver' | 'observe
   detect: Array.isArray,
   verify: isRecord,
   policy: isRecord,
+  user: optional(isText),
+  group: optional(isText),
+  envFiles: optional(isWords),
+  limits: optional(isRecord),
+  hooks: optional((value) => isRecord(value) && Object.values(Object(value)).every(isCommand)),
+  reload: optional((value) => isText(Object(value).signal) || isCommand(value)),
+  runs: optional((value) => Array.isArray(value) && value.every(isCommand)),
 };

@@ -1,7 +1,10 @@
 // One entry of `components:`.
 import { resolve } from 'node:path';
 import { LOG_DEFAULTS, type OutputLog, type ProcessComponent, type StopSignal } from '@reknit/drivers';
+import { readCommands } from './commands.js';
 import { readDetect, readVerify } from './detect.js';
+import { digestOf } from './digest.js';
+import { readExecution } from './execution.js';
 import { type Fleet, readComponentHosts } from './fleet.js';
 import { readPorts } from './ports.js';
 import { readTexts, readWords } from './probes.js';
@@ -45,7 +48,12 @@ export function readComponent(name: string, field: Field, around: Surroundings):
   if (driver === undefined) return undefined;
   const declared = readProcess(name, fields, around);
   fields.close();
-  return declared === undefined ? undefined : { ...declared, field };
+  if (declared === undefined) return undefined;
+  const { component } = declared;
+  // Only the hosts of a fleet compare digests, and computing one is slow on purpose.
+  if (around.fleet === undefined || field.isInWrongFile) return { ...declared, field };
+  const digest = digestOf(name, fields);
+  return { ...declared, field, component: { ...component, policy: { ...component.policy, digest } } };
 }
 
 function readProcess(
@@ -60,6 +68,9 @@ function readProcess(
   if (!fields.get('command').isPresent) fields.get('command').wrong('the program to run, such as node server.js');
   const cwd = template(fields.get('cwd'), 'a directory', scope) ?? '.';
   const env = readTexts(fields.get('env'), 'a map of variables', scope);
+  const execution = readExecution(fields, scope);
+  const commands = readCommands(fields, scope);
+  const restart = readRestart(fields);
   const start = readStart(fields.get('start'));
   const state = fields.get('state').oneOf(['volatile']);
   const stop = readStop(fields.get('stop'));
@@ -68,7 +79,9 @@ function readProcess(
   const detect = readDetect(fields.get('detect'), scope);
   const hosts = readComponentHosts(fields.get('hosts'), fleet);
   const whenCutOff = readWhenCutOff(fields.get('whenCutOff'), hosts);
-  const { dependencies, ...policy } = readPolicy(fields.get('recover'), {
+  const { dependencies, runs, ...policy } = readPolicy(fields.get('recover'), {
+    ...scope,
+    canReload: fields.get('reload').isPresent,
     component: name,
     instances,
     placesToMoveTo: Math.max(0, ports.length - instances) + Math.max(0, hosts.length - 1),
@@ -78,7 +91,7 @@ function readProcess(
   const soak = verify.soakMs === undefined ? {} : { soakMs: verify.soakMs };
   const where = hosts.length === 0 ? {} : { hosts, whenCutOff };
   return {
-    policy: { ...policy, dependencies },
+    policy: { ...policy, dependencies, runs },
     component: {
       driver: 'process',
       name,
@@ -92,9 +105,22 @@ function readProcess(
       config,
       detect: detect.map((spec) => withPath(spec, directory)),
       verify,
-      policy: { ...policy, ...soak, ...start, ...(state === undefined ? {} : { state }), ...where },
+      ...execution,
+      ...commands,
+      ...(runs.length === 0 ? {} : { runs }),
+      policy: { ...policy, ...soak, ...start, ...restart, ...(state === undefined ? {} : { state }), ...where },
     },
   };
+}
+
+function readRestart(fields: Fields): Pick<ProcessComponent['policy'], 'restart' | 'oneShot'> {
+  const field = fields.get('restart');
+  // `no` is the word of systemd and Compose.
+  const restart = /^(?:no|false)$/i.test(field.source ?? '') ? 'never' : field.oneOf(['always', 'on-failure', 'never']);
+  const oneShot = fields.get('oneShot').flag();
+  if (oneShot === true && restart === 'always')
+    field.fail('is "always", so this one-shot job would never be finished: expected on-failure or never');
+  return { ...(restart === undefined ? {} : { restart }), ...(oneShot === true ? { oneShot } : {}) };
 }
 
 function readWhenCutOff(field: Field, hosts: readonly string[]): 'stop' | 'run' {

@@ -1,17 +1,30 @@
 // `recover:`, what may be done about a component: how far (mode), in which order (ladder), how often (budget, cooldown), and
 // after whom (dependsOn).
 import { parseLenientDuration } from '@reknit/base';
+import type { DeclaredCommand } from '@reknit/drivers';
 import { ACTIONS, type Action, type Ladder, type Policy, type Rung } from '@reknit/recovery';
+import { readCommand } from './commands.js';
 import { nearest } from './nearest.js';
 import type { Field, Fields } from './sheet.js';
+import type { Scope } from './templates.js';
 
 const MODES = ['observe', 'passive', 'active'] as const;
 /** What can be done to processes that are declared; the others are about a store. */
-
-const CAN: ReadonlySet<Action> = new Set<Action>(['wait', 'stop', 'fence', 'restart', 'relocate', 'roll-back', 'page']);
+const CAN: ReadonlySet<Action> = new Set<Action>([
+  'wait',
+  'stop',
+  'fence',
+  'restart',
+  'relocate',
+  'roll-back',
+  'reload',
+  'run',
+  'page',
+]);
 const RUNGS_MAX = 16;
 
-export interface PolicyScope {
+export interface PolicyScope extends Scope {
+  readonly canReload: boolean;
   readonly component: string;
   readonly instances: number;
   /** Ports and hosts beside those that are taken from the start. */
@@ -21,14 +34,29 @@ export interface PolicyScope {
 export type DeclaredPolicy = Policy & {
   /** Where it stands in the file, to be held against the other components. */
   readonly dependencies: readonly { readonly name: string; readonly field: Field }[];
+  /** The command of each `run` in the ladder. */
+  readonly runs: readonly DeclaredCommand[];
 };
+
+interface LadderScope extends PolicyScope {
+  /** Collects the commands as they are read. */
+  readonly runs: DeclaredCommand[];
+}
 
 export function readPolicy(field: Field, scope: PolicyScope): DeclaredPolicy {
   const fields = field.fields('a map such as { mode: active, ladder: [restart, page], budget: 3 per 10m }');
-  const bare: DeclaredPolicy = { mode: 'active', dependsOn: [], maxConcurrent: 1, group: scope.component, dependencies: [] };
+  const runs: DeclaredCommand[] = [];
+  const bare: DeclaredPolicy = {
+    mode: 'active',
+    dependsOn: [],
+    maxConcurrent: 1,
+    group: scope.component,
+    dependencies: [],
+    runs,
+  };
   if (fields === undefined) return bare;
   const mode = fields.get('mode').oneOf(MODES) ?? 'active';
-  const ladder = readLadder(fields.get('ladder'), scope);
+  const ladder = readLadder(fields.get('ladder'), { ...scope, runs });
   const budget = readBudget(fields.get('budget'));
   const cooldownMs = fields.get('cooldown').duration({ minMs: 0 });
   const maxConcurrent = fields.get('maxConcurrent').whole(1, scope.instances) ?? 1;
@@ -55,7 +83,7 @@ function readNames(fields: Fields): DeclaredPolicy['dependencies'] {
   });
 }
 
-function readLadder(field: Field, scope: PolicyScope): Ladder | undefined {
+function readLadder(field: Field, scope: LadderScope): Ladder | undefined {
   if (!field.isPresent) return undefined;
   const items = field.list('a list of actions, mildest first, such as [restart, relocate, page]');
   if (items.length > RUNGS_MAX) field.fail(`has ${items.length} rungs: expected ${RUNGS_MAX} at the most`);
@@ -74,14 +102,21 @@ function refuseEndless(field: Field, ladder: Ladder): void {
   else if (pages > 1) field.fail('goes on after page: expected page as its last rung only');
 }
 
-function readRung(field: Field, scope: PolicyScope): Rung | undefined {
+function readRung(field: Field, scope: LadderScope): Rung | undefined {
   const items = field.isList ? field.list('a list') : [field];
-  const actions = items.map((item) => readAction(item, scope));
+  const actions = items.map((item) => (item.isMap ? readRun(item, scope) : readAction(item, scope)));
   if (actions.length === 0) return field.wrong('an action, or a list of actions');
   return actions.every((action) => action !== undefined) ? actions : undefined;
 }
 
-function readAction(field: Field, { placesToMoveTo }: PolicyScope): Action | undefined {
+function readRun(field: Field, scope: LadderScope): Action | undefined {
+  const command = readCommand(field, scope);
+  if (command === undefined) return undefined;
+  scope.runs.push(command);
+  return 'run';
+}
+
+function readAction(field: Field, { placesToMoveTo, canReload }: PolicyScope): Action | undefined {
   const text = field.source?.toLowerCase().replace(/^rollback$/, 'roll-back');
   const action = ACTIONS.find((known) => known === text);
   if (action === undefined) {
@@ -89,6 +124,9 @@ function readAction(field: Field, { placesToMoveTo }: PolicyScope): Action | und
     return field.wrong(`${[...CAN].join(', ')}${near === undefined ? '' : ` (did you mean "${near}"?)`}`);
   }
   if (!CAN.has(action)) return field.fail(`is "${action}", which cannot be done to a process: expected ${[...CAN].join(', ')}`);
+  if (action === 'run') return field.fail('is "run" without a command: write  { run: [./repair.sh, --now] }');
+  if (action === 'reload' && !canReload)
+    return field.fail('is "reload", but the component does not say how: add  reload: SIGHUP  or a command beside its  command:');
   if (action === 'relocate' && placesToMoveTo === 0)
     return field.fail(
       'is "relocate", but there is nowhere to move to: list more ports than instances, add  spare: 1 , or more hosts',

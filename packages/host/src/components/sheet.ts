@@ -162,6 +162,11 @@ export class Field {
     return isSeq(this.#node);
   }
 
+  /** Whether a mistake was found so far, anywhere in the file. */
+  get isInWrongFile(): boolean {
+    return this.#sheet.problems.length > 0;
+  }
+
   /** A mistake here. @param behind characters into the value, where they are known */
   fail(text: string, behind = 0): undefined {
     this.#sheet.fail(this.#offset + behind, this.path, text);
@@ -247,6 +252,14 @@ export class Field {
     if (!this.isPresent) return undefined;
     if (isMap(this.#node)) return new Fields(this.#sheet, this.#node, { path: this.path, offset: this.#offset });
     return this.wrong(expected);
+  }
+
+  /** As texts, lists and sorted entries: without comments, quotes, aliases and the order of keys. Only for what was read without a mistake. */
+  plain(): unknown {
+    if (this.isList) return this.list('a list').map((item) => item.plain());
+    const fields = this.isMap ? this.fields('a map') : undefined;
+    if (fields === undefined) return this.source ?? null;
+    return Object.fromEntries(fields.names.toSorted().map((name) => [name, fields.get(name).plain()]));
   }
 
   #scalar(): unknown {

@@ -23,6 +23,8 @@ export interface ExitStatus {
   /** Both undefined: the kernel told nobody, because this process was not the parent. */
   readonly code?: number;
   readonly signal?: string;
+  /** The kernel killed it, or the program behind its wrapper, for lack of memory. */
+  readonly oomKilled?: true;
 }
 
 /** How a process's main thread has spent its time, in ms since its start. */
@@ -243,6 +245,7 @@ export const bareFacts = (subject: string, at: number): Facts => ({
 });
 
 export const describeExit = (exit: ExitStatus | undefined): string => {
+  if (exit?.oomKilled === true) return 'killed by the kernel: out of memory';
   if (exit?.signal !== undefined) return `ended by ${exit.signal}`;
   if (exit?.code !== undefined) return `exit code ${exit.code}`;
   return 'ended, exit status unknown (not our child)';

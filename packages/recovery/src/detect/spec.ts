@@ -49,6 +49,8 @@ export type ProbeSpec =
       readonly args: readonly string[];
       readonly cwd?: string;
       readonly env: Readonly<Record<string, string>>;
+      /** Names or numbers. Absent: as the agent. */
+      readonly runAs?: { readonly user?: string | undefined; readonly group?: string | undefined };
     };
 
 /** How much of a window of time must have failed. */

@@ -32,14 +32,14 @@ export const CRASH: FaultClass = {
       from: 'exit status',
       means: 'a signal ended it',
       weight: 2,
-      finding: (f) => (f.exit?.signal === undefined ? undefined : describeExit(f.exit)),
+      finding: (f) => (f.exit?.signal === undefined && f.exit?.oomKilled !== true ? undefined : describeExit(f.exit)),
     },
     {
       id: 'exit-code',
       from: 'exit status',
       means: 'its exit code is not 0',
       weight: 2,
-      finding: (f) => ((f.exit?.code ?? 0) === 0 ? undefined : describeExit(f.exit)),
+      finding: (f) => ((f.exit?.code ?? 0) === 0 || f.exit?.oomKilled === true ? undefined : describeExit(f.exit)),
     },
     FATAL_MARK,
     {

@@ -2,7 +2,10 @@
 // signal never reaches a later holder of the pid. Children get a session and files of their own and do not keep this
 // process's event loop alive: it may end while they live on.
 import { type ChildProcess, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import {
   MARKER_DESCRIPTOR,
   type ProcessExit,
@@ -30,17 +33,51 @@ function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => voi
   const output = fs.openSync(options.logFile, 'a', 0o600);
   const marker = options.markerFile === undefined ? undefined : openMarker(options.markerFile);
   const beyondStreams = marker === undefined ? [] : [...new Array<'ignore'>(MARKER_DESCRIPTOR - 3).fill('ignore'), marker];
+  const input = options.input === undefined ? 'ignore' : openInput(options.input, options.ids);
   try {
+    if (options.ids !== undefined) giveLog(output, options.logFile, options.ids);
     const child = spawn(options.command, options.args, {
       detached: true,
+      ...options.ids,
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
-      stdio: ['ignore', output, output, ...beyondStreams],
+      stdio: [input, output, output, ...beyondStreams],
       env: { ...process.env, ...options.env },
     });
+    // The process need not read its input.
+    child.stdin?.on('error', () => {}).end(options.input);
     return observe(child, options.command, onExit);
   } finally {
     fs.closeSync(output);
     if (marker !== undefined) fs.closeSync(marker);
+    if (typeof input === 'number') fs.closeSync(input);
+  }
+}
+
+/** A file without a name: unlike the socket that Node.js calls a pipe, it can be opened as `/dev/stdin`, and outlives this process. */
+function openInput(text: string, ids: SpawnOptions['ids']): number | 'pipe' {
+  const path = join(tmpdir(), `reknit-input-${randomUUID()}`);
+  let input: number | undefined;
+  try {
+    input = fs.openSync(path, 'wx+', 0o600);
+    fs.unlinkSync(path);
+    if (ids !== undefined) fs.fchownSync(input, ids.uid, ids.gid);
+    // A write at a position leaves the descriptor at the beginning.
+    if (fs.writeSync(input, text, 0) === Buffer.byteLength(text)) return input;
+  } catch {
+    // A full disk must not prevent the start.
+  }
+  if (input !== undefined) fs.closeSync(input);
+  return 'pipe';
+}
+
+/** Never through a link: the user may have made it, to be given another's file. */
+function giveLog(output: number, path: string, { uid, gid }: NonNullable<SpawnOptions['ids']>): void {
+  try {
+    const [opened, named] = [fs.fstatSync(output), fs.lstatSync(path)];
+    if (named.isFile() && named.nlink === 1 && named.ino === opened.ino && named.dev === opened.dev)
+      fs.fchownSync(output, uid, gid);
+  } catch {
+    // The process can still write through the descriptor.
   }
 }
 

@@ -1,0 +1,43 @@
+// What an instance and its commands are started with: directory, user and environment, as they are on this machine at this moment.
+import { existsSync } from 'node:fs';
+import type { SpawnOptions } from '@reknit/runtime';
+import { resolveAccount } from './accounts.js';
+import { controllersOf, findController, notEnforced } from './cgroup-limits.js';
+import type { Limits } from './component.js';
+import { readEnvFile, type Variables } from './env-file.js';
+import { fileLimitWarning } from './file-limit.js';
+import type { ProcessInstance } from './instantiate.js';
+import { attempt } from './proc-table.js';
+
+export interface Launch {
+  readonly options: Required<Pick<SpawnOptions, 'cwd' | 'env'>> & Pick<SpawnOptions, 'ids'>;
+  /** What the env files say. */
+  readonly fromFiles: Variables;
+}
+
+/**
+ * @param envFiles `if present` is for the hook that runs before a start, which may be what writes them
+ * @throws with cause and cure, when the user or an env file is not usable
+ */
+export function prepareLaunch(instance: ProcessInstance, envFiles: 'required' | 'if present' = 'required'): Launch {
+  const { ids, env } = resolveAccount(instance);
+  const paths = (instance.envFiles ?? []).filter((path) => envFiles === 'required' || existsSync(path));
+  const fromFiles = Object.fromEntries(paths.flatMap((path) => Object.entries(readEnvFile(path))));
+  return {
+    options: { cwd: instance.cwd, env: { ...env, ...fromFiles, ...instance.env }, ...(ids === undefined ? {} : { ids }) },
+    fromFiles,
+  };
+}
+
+/** Each name and value in those of its env files that can be read now. */
+export const envFileEntries = ({ envFiles = [] }: Pick<ProcessInstance, 'envFiles'>): readonly (readonly [string, string])[] =>
+  envFiles.flatMap((path) => Object.entries(attempt(() => readEnvFile(path)) ?? {}));
+
+/** One sentence for each limit that this process could not enforce. Changes nothing. */
+export function limitWarnings(limits: Limits = {}): readonly string[] {
+  const ofCgroups = controllersOf(limits).map((controller) => {
+    const found = findController(controller);
+    return 'obstacle' in found ? notEnforced(controller, found.obstacle) : undefined;
+  });
+  return [...ofCgroups, fileLimitWarning(limits.files)].filter((warning) => warning !== undefined);
+}
