@@ -14,16 +14,18 @@ export function readKept(disk: Disk, path: string): unknown {
   }
 }
 
-/** In the page cache when it returns: survives the agent. Readable by this user only, for it may hold secrets. */
-export function keep(disk: Disk, path: string, value: object): void {
+/** `cached` survives the agent, `synced` a power failure too. Readable by this user only, for it may hold secrets. */
+export function keep(disk: Disk, path: string, value: object, durability: 'cached' | 'synced' = 'cached'): void {
   const draft = `${path}.new`;
   disk.makeDirectory(dirname(path));
   if (disk.exists(draft)) disk.remove(draft);
   const file = disk.open(draft, 'create');
   try {
     file.write(0, utf8Encode(`${JSON.stringify(value)}\n`));
+    if (durability === 'synced') file.sync();
   } finally {
     file.close();
   }
   disk.rename(draft, path);
+  if (durability === 'synced') disk.syncDirectory(dirname(path));
 }

@@ -27,3 +27,9 @@ export function lastLines(disk: Disk, path: string, bytes: number, redact: (text
 /** The one that says why it ended; else the last. */
 export const tellingLine = (lines: readonly string[]): string | undefined =>
   lines.findLast((line) => TELLS_WHY.test(line))?.trim() ?? lines.at(-1);
+
+/** Of a command. Two lines, because checks such as `nginx -t` name the mistake first and then only say that they failed. */
+export function tellingLines(lines: readonly string[]): string | undefined {
+  if (lines.length === 0) return undefined;
+  return lines.findLast((line) => TELLS_WHY.test(line))?.trim() ?? lines.slice(-2).join(' | ');
+}

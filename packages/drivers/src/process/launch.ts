@@ -1,6 +1,6 @@
 // What an instance and its commands are started with: directory, user and environment, as they are on this machine at this moment.
 import { existsSync } from 'node:fs';
-import type { SpawnOptions } from '@reknit/runtime';
+import type { ProcessExit, Processes, ProcessIdentity, SpawnOptions } from '@reknit/runtime';
 import { resolveAccount } from './accounts.js';
 import { controllersOf, findController, notEnforced } from './cgroup-limits.js';
 import type { Limits } from './component.js';
@@ -27,6 +27,20 @@ export function prepareLaunch(instance: ProcessInstance, envFiles: 'required' | 
     options: { cwd: instance.cwd, env: { ...env, ...fromFiles, ...instance.env }, ...(ids === undefined ? {} : { ids }) },
     fromFiles,
   };
+}
+
+/** As `Processes.spawn`; an error says which user it is about. */
+export function spawnAs(processes: Processes, options: SpawnOptions, onExit: (exit: ProcessExit) => void): ProcessIdentity {
+  try {
+    return processes.spawn(options, onExit);
+  } catch (cause) {
+    if (options.ids === undefined) throw cause;
+    const { message, code, syscall } = cause as NodeJS.ErrnoException;
+    const who = `uid ${options.ids.uid} and gid ${options.ids.gid}`;
+    if (syscall !== 'spawn' || (code !== 'EPERM' && code !== 'EINVAL')) throw new Error(`${message} (as ${who})`, { cause });
+    const cure = 'give the agent CAP_SETUID and CAP_SETGID and map these ids in its container, or remove  user:  and  group:';
+    throw new Error(`the kernel refuses to switch to ${who} (${code}): ${cure}`, { cause });
+  }
 }
 
 /** Each name and value in those of its env files that can be read now. */

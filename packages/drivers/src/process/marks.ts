@@ -8,3 +8,6 @@ export const WAY_VARIABLE = 'REKNIT_WAY';
 
 /** As it stands in the environment of all processes of a subject. */
 export const ownerMark = (subject: string, scope: string): string => `${OWNER_VARIABLE}=${subject}@${scope}`;
+
+/** Marks the processes of one run of a declared command. They carry no OWNER_VARIABLE, so they are never adopted as the instance. */
+export const COMMAND_VARIABLE = 'REKNIT_COMMAND';

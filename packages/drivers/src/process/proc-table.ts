@@ -24,6 +24,9 @@ export const listPids = (): number[] => listDirectory('/proc').map(Number).filte
 
 export const environmentOf = (pid: number): readonly string[] => readText(`/proc/${pid}/environ`).split('\0');
 
+/** Another after each reboot. */
+export const machineBoot = (): string => readText('/proc/sys/kernel/random/boot_id').trim();
+
 export const listDirectory = (path: string): readonly string[] => attempt(() => readdirSync(path)) ?? [];
 
 export const readText = (path: string): string => attempt(() => readFileSync(path, 'utf8')) ?? '';

@@ -5,12 +5,10 @@ import { join } from 'node:path';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
 import { keep, readKept } from './kept-file.js';
 import { ownerMark } from './marks.js';
-import { attempt, listDirectory, readText } from './proc-table.js';
+import { attempt, listDirectory, machineBoot } from './proc-table.js';
 import { ownerTag, type Tree } from './tree-members.js';
 
 const SUFFIX = '.processes.json';
-
-const machineBoot = (): string => readText('/proc/sys/kernel/random/boot_id').trim();
 
 /** By subject. */
 export function readTrees(disk: Disk, directory: string): Map<string, Tree> {

@@ -1,0 +1,73 @@
+// What is remembered of an instance's commands over the agent's end: which one is running, and which orders have been carried out.
+import { join } from 'node:path';
+import type { Millis } from '@reknit/base';
+import type { HookOutcome } from '@reknit/recovery';
+import type { Disk, ProcessIdentity } from '@reknit/runtime';
+import { keep, readKept } from './kept-file.js';
+import { listDirectory, machineBoot } from './proc-table.js';
+
+const SUFFIX = '.command.json';
+/** The engine repeats only the order that was under way, so a few are plenty. */
+const ORDERS_MAX = 16;
+
+export interface RunningCommand {
+  readonly process: ProcessIdentity;
+  readonly token: string;
+  /** Counted from the start of the machine. */
+  readonly deadline: Millis;
+}
+
+export interface CommandOrder {
+  readonly key: string;
+  /** Absent: it was begun, and no agent saw it end. */
+  readonly outcome?: HookOutcome;
+}
+
+interface CommandRecord {
+  readonly boot?: string;
+  readonly running?: RunningCommand | undefined;
+  readonly orders?: readonly CommandOrder[];
+}
+
+/** One file for each slot. A method that writes throws DiskError. */
+export class CommandRecords {
+  readonly #disk: Disk;
+  readonly #directory: string;
+
+  constructor(disk: Disk, directory: string) {
+    this.#disk = disk;
+    this.#directory = directory;
+  }
+
+  /** By slot. After a reboot there are none: their pids belong to somebody else. */
+  running(): readonly (readonly [string, RunningCommand])[] {
+    const slots = listDirectory(this.#directory).flatMap((name) => (name.endsWith(SUFFIX) ? [name.slice(0, -SUFFIX.length)] : []));
+    return slots.flatMap((slot) => {
+      const { boot, running } = this.#read(slot);
+      return running === undefined || boot !== machineBoot() ? [] : [[slot, running] as const];
+    });
+  }
+
+  order(slot: string, key: string): CommandOrder | undefined {
+    return this.#read(slot).orders?.find((order) => order.key === key);
+  }
+
+  noteOrder(slot: string, order: CommandOrder): void {
+    const record = this.#read(slot);
+    const others = record.orders?.filter(({ key }) => key !== order.key) ?? [];
+    this.#write(slot, { ...record, orders: [...others, order].slice(-ORDERS_MAX) });
+  }
+
+  noteRunning(slot: string, running: RunningCommand | undefined): void {
+    this.#write(slot, { ...this.#read(slot), boot: machineBoot(), running });
+  }
+
+  #read(slot: string): CommandRecord {
+    return Object(readKept(this.#disk, join(this.#directory, slot + SUFFIX)));
+  }
+
+  /** Orders must survive a power failure, as the engine's journal does that would repeat them. */
+  #write(slot: string, record: CommandRecord): void {
+    keep(this.#disk, join(this.#directory, slot + SUFFIX), record, record.orders === undefined ? 'cached' : 'synced');
+  }
+}
