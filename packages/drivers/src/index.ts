@@ -26,6 +26,7 @@ export {
   VARIABLES,
 } from './process/component.js';
 export { fillIn, instantiate, type ProcessInstance, variablesIn } from './process/instantiate.js';
+export { envFileEntries, launchObstacle, limitWarnings } from './process/launch.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/marks.js';
 export type { InstanceDrift } from './process/members.js';

@@ -41,6 +41,8 @@ export interface SpawnOptions {
 /** Above the numbers that shell scripts and socket activation use. */
 export const MARKER_DESCRIPTOR = 29;
 
+type SignalName = `SIG${'TERM' | 'KILL' | 'STOP' | 'CONT' | 'INT' | 'HUP' | 'QUIT' | 'USR1' | 'USR2' | 'WINCH'}`;
+
 export interface Processes {
   /** The own process. */
   readonly self: ProcessIdentity;
@@ -50,7 +52,7 @@ export interface Processes {
   identify(pid: number): ProcessIdentity | undefined;
   state(identity: ProcessIdentity): ProcessState;
   /** Sends to exactly this process, never to a later holder of its pid; false when it is gone. */
-  signal(identity: ProcessIdentity, signal: 'SIGTERM' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT' | 'SIGINT'): boolean;
+  signal(identity: ProcessIdentity, signal: SignalName): boolean;
   /** For a process that is not this one's child: calls back once it is gone. The returned function ends the watch. */
   watch(identity: ProcessIdentity, onGone: () => void): () => void;
 }

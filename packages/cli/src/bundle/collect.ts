@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import type { AgentConnection, AgentStatus } from '@reknit/host/agent';
-import { agentConfigPath, configuredSecret } from '../cluster/agent-files.js';
+import { agentConfigPath, configuredComponents, configuredSecret } from '../cluster/agent-files.js';
 import { findAgent } from '../cluster/agent-keeper.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { readIncidents } from '../cluster/incident-source.js';
@@ -13,7 +13,7 @@ import { type Layout, nodeDirectory, readLayout, secretPath } from '../cluster/l
 import { readMembers } from '../cluster/members.js';
 import { Collection } from './collection.js';
 import { machineFacts, processFacts, versions } from './machine.js';
-import { secretValues, spellingsOf, withoutSecrets } from './redact.js';
+import { envFileValues, secretValues, spellingsOf, withoutSecrets } from './redact.js';
 
 /** About 8 kB each. */
 const INCIDENTS_MAX = 200;
@@ -56,6 +56,7 @@ function redactorFor(dataDir: string | undefined): Redactor {
   return createRedactor([
     ...(secret === undefined ? [] : spellingsOf(secret)),
     ...secretValues(config),
+    ...envFileValues(configuredComponents(dataDir)),
     ...(token === undefined ? [] : [token]),
   ]);
 }

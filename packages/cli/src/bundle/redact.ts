@@ -3,6 +3,7 @@
 // Surprising: values of the environment count as secret, all of them, and so do headers and queries. What a variable is called stays.
 import { createHash } from 'node:crypto';
 import { LEFT_OUT } from '@reknit/base';
+import { envFileEntries, fillIn, type ProcessComponent, subjectsOf } from '@reknit/drivers';
 
 /** In all the ways in which the bytes of a key may have been written down. */
 export function spellingsOf(secret: Uint8Array): readonly string[] {
@@ -47,6 +48,17 @@ export function secretValues(value: unknown): readonly string[] {
     return (value.match(WORD) ?? []).map((word) => word.slice(queryIn(word))).filter((query) => query !== '');
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([name, part]) => (SECRET_PARTS.has(name) ? textsIn(part) : secretValues(part)));
+}
+
+/** What the env files of all instances hold now. An instance may have moved to a spare port. */
+export function envFileValues(components: readonly ProcessComponent[]): readonly string[] {
+  const paths = components.flatMap(({ name, instances, ports, envFiles }) => {
+    if (envFiles === undefined) return [];
+    return subjectsOf({ name, instances }).flatMap((subject, at) =>
+      [0, ...ports].flatMap((port) => fillIn(envFiles, { component: name, subject, instance: `${at + 1}`, port: `${port}` })),
+    );
+  });
+  return envFileEntries({ envFiles: [...new Set(paths)] }).map(([, value]) => value);
 }
 
 const textsIn = (value: unknown): readonly string[] =>

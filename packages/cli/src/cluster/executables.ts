@@ -2,7 +2,7 @@
 // found out by restarts.
 import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
-import { instantiate, type ProcessComponent, type ProcessInstance } from '@reknit/drivers';
+import { envFileEntries, instantiate, launchObstacle, type ProcessComponent, type ProcessInstance } from '@reknit/drivers';
 import { CliError } from '../cli-error.js';
 import { isFixed } from './fleet-host.js';
 
@@ -12,9 +12,18 @@ export function requireExecutables(components: readonly ProcessComponent[]): voi
     const instance = instantiate(component, { instance: 1, port: component.ports[0] });
     if (kindOf(instance.cwd) !== 'directory')
       throw new CliError(`the working directory of ${component.name} is not there: ${instance.cwd}`, 'make it, or name another');
-    refuseMissing(component.name, instance);
+    const obstacle = launchObstacle(instance);
+    if (obstacle !== undefined) throw new CliError(`cannot run ${component.name}: ${obstacle}`, 'then try again');
+    // The hook may be what builds or fetches the program.
+    if (instance.hooks?.['before-start'] === undefined) refuseMissing(component.name, withEnvFiles(instance));
   }
 }
+
+/** An env file may set the PATH. */
+export const withEnvFiles = (instance: ProcessInstance): ProcessInstance => ({
+  ...instance,
+  env: { ...Object.fromEntries(envFileEntries(instance)), ...instance.env },
+});
 
 /** @throws CliError when the command names no program that can be run */
 export function refuseMissing(name: string, { command, cwd, env }: Pick<ProcessInstance, 'command' | 'cwd' | 'env'>): void {

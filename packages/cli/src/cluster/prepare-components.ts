@@ -8,6 +8,7 @@ import { configuredComponents } from './agent-files.js';
 import { leftInstances } from './earlier-runs.js';
 import { requireExecutables } from './executables.js';
 import { requireFreeForComponents } from './ports.js';
+import { unenforcedLimits } from './unenforced-limits.js';
 
 export interface Preparation {
   readonly dataDir: string;
@@ -40,6 +41,7 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
   }
   if (!hasNodes && obstacles.length > 0 && obstacles.length === components.length) throw obstacles[0];
   for (const { message } of obstacles) tell(`${message}. Everything else is started.`);
+  for (const warning of unenforcedLimits(components)) tell(warning);
   const declared = new Set(components.flatMap(subjectsOf));
   await stopSurplus(
     running.filter(({ subject }) => !declared.has(subject)),

@@ -8,11 +8,17 @@ const TIMEOUT_MS = { old: 500, current: 5000 };
 export function areSameComponents(configured: readonly ProcessComponent[], declared: readonly ProcessComponent[]): boolean {
   const mayBeOld = configured.every(({ detect }) => detect.every((spec) => !('slowMs' in spec)));
   const comparable = (components: readonly ProcessComponent[]): unknown =>
-    JSON.parse(JSON.stringify(mayBeOld ? components.map(withoutChangedDefaults) : components));
+    JSON.parse(JSON.stringify((mayBeOld ? components.map(withoutChangedDefaults) : components).map(withoutDigest)));
   return isDeepStrictEqual(comparable(configured), comparable(declared));
 }
 
-const withoutChangedDefaults = (component: ProcessComponent): object => ({
+/** It follows from the rest, and older versions wrote none. */
+const withoutDigest = (component: Pick<ProcessComponent, 'policy'>): object => ({
+  ...component,
+  policy: { ...component.policy, digest: undefined },
+});
+
+const withoutChangedDefaults = (component: ProcessComponent): Pick<ProcessComponent, 'policy'> & Record<string, unknown> => ({
   ...component,
   detect: component.detect.map(asOldSpec),
   verify: { ...component.verify, probes: component.verify.probes.map(asOldSpec) },

@@ -1,5 +1,6 @@
 // `reknit config check`: what is wrong with a reknit.yaml, all of it, before anything is started from it.
 import { lineOf, readReknit } from '../cluster/settings.js';
+import { unenforcedLimits } from '../cluster/unenforced-limits.js';
 import { EXIT } from '../exit-codes.js';
 import { describeComponents } from '../output/components.js';
 import { harmless } from '../output/harmless.js';
@@ -27,7 +28,12 @@ export async function configCheck(
   const problems = read.ok ? [] : read.problems;
   const obstacles = read.ok ? await startObstacles(read.file, where) : [];
   const warnings = read.ok
-    ? [...(read.warnings ?? []).map((each) => lineOf(file, each)), ...expressionWarnings(read.file.components), ...obstacles]
+    ? [
+        ...(read.warnings ?? []).map((each) => lineOf(file, each)),
+        ...expressionWarnings(read.file.components),
+        ...unenforcedLimits(read.file.components),
+        ...obstacles,
+      ]
     : [];
   const ok = read.ok && !(strict && warnings.length > 0);
   if (json) jsonDocument({ format: 1, file, ok, problems, ...(warnings.length === 0 ? {} : { warnings }) });

@@ -8,7 +8,7 @@ import { objectionTo } from '@reknit/host/own-directory';
 import { isCliError } from '../cli-error.js';
 import { agentConfigPath } from '../cluster/agent-files.js';
 import { journalledInstances } from '../cluster/earlier-runs.js';
-import { refuseMissing, requireExecutables } from '../cluster/executables.js';
+import { refuseMissing, requireExecutables, withEnvFiles } from '../cluster/executables.js';
 import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from '../cluster/layout.js';
 import { holderOf, isListenedOn, requireFreeForComponents, requireFreePorts } from '../cluster/ports.js';
 import { planUp, type UpOptions, type UpPlan } from './up.js';
@@ -52,10 +52,17 @@ const untrustedFiles = ({ dataDir, layout }: UpPlan): readonly string[] =>
 
 /** A component that only may come to this host needs its program here, too. */
 function programChecks(component: ProcessComponent): readonly Check[] {
-  const { detect, verify } = instantiate(component, { instance: 1, port: component.ports[0] });
+  const instance = withEnvFiles(instantiate(component, { instance: 1, port: component.ports[0] }));
+  const { detect, verify, hooks = {}, runs = [], reload } = instance;
+  const commands = [...Object.values(hooks), ...runs, ...(reload !== undefined && 'command' in reload ? [reload] : [])];
   const probes = [...detect.filter((spec) => spec.kind === 'probe'), ...verify.probes].map(({ probe }) => probe);
   return [
     () => requireExecutables([{ ...component, policy: { ...component.policy, hosts: [] } }]),
+    ...commands.map(
+      ({ command: [command = ''] }) =>
+        () =>
+          refuseMissing(`a command of ${component.name}`, { ...instance, command }),
+    ),
     ...probes
       .filter((probe) => probe.kind === 'command')
       .map(

@@ -46,7 +46,22 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   detect: whole('detect', 'refresh'),
   verify: whole('verify', 'refresh'),
   // The digest follows from the other fields.
-  policy: (before, after) => differs('recover', 'refresh', { ...before.policy, digest: '' }, { ...after.policy, digest: '' }),
+  policy: ({ policy: { restart: oldRestart, oneShot: wasOneShot, ...before } }, { policy: { restart, oneShot, ...after } }) => [
+    ...differs('recover', 'refresh', { ...before, digest: '' }, { ...after, digest: '' }),
+    ...differs('restart', 'refresh', oldRestart, restart),
+    ...differs('oneShot', 'refresh', wasOneShot, oneShot),
+  ],
+  user: whole('user', 'restart'),
+  group: whole('group', 'restart'),
+  // The list. What the files contain is compared by their digests.
+  envFiles: whole('envFiles', 'restart', 'envFile'),
+  limits: whole('limits', 'restart'),
+  hooks: ({ hooks: { check: oldCheck, ...oldHooks } = {} }, { hooks: { check, ...hooks } = {} }) => [
+    ...differs('hooks', 'refresh', oldHooks, hooks),
+    ...differs('check', 'refresh', oldCheck, check),
+  ],
+  reload: whole('reload', 'refresh'),
+  runs: whole('runs', 'refresh', 'recover.ladder'),
   observe: whole('observe', 'restart'),
   rollBack: whole('rollBack', 'refresh'),
 };

@@ -52,7 +52,7 @@ export class Changes {
       return;
     }
     const sound = kept?.sound === undefined ? {} : { sound: kept.sound };
-    const files = Object.fromEntries(component.config.map((path) => [path, modifiedAt(path)]));
+    const files = Object.fromEntries(filesReadBy(component).map((path) => [path, modifiedAt(path)]));
     this.#kept = { declared, files, ...sound, ...(kept === undefined ? {} : { changedAt: steadyStamp(clock)() }) };
     keep(disk, file, this.#kept);
   }
@@ -79,7 +79,7 @@ export class Changes {
   get changedAt(): number | undefined {
     const { modifiedAt } = this.#options;
     const { changedAt, files } = this.#kept;
-    const written = this.#component.config
+    const written = filesReadBy(this.#component)
       .filter((path) => modifiedAt(path) !== files[path])
       .map((path) => this.#writtenAt(path));
     const moments = changedAt === undefined ? written : [changedAt, ...written];
@@ -123,6 +123,8 @@ export class Changes {
     this.#kept = kept;
   }
 }
+
+const filesReadBy = ({ config, envFiles = [] }: ProcessComponent): readonly string[] => [...config, ...envFiles];
 
 const wayOf = ({ command, cwd, env }: Way): Way => ({ command, cwd, env });
 export const digestOf = (way: Way): string =>

@@ -4,7 +4,8 @@
 import { closeSync, openSync, statSync, truncateSync } from 'node:fs';
 import { devNull } from 'node:os';
 import type { Disk } from '@reknit/runtime';
-import { lastLines } from './last-output.js';
+import { readEnd } from '../node/traces.js';
+import { LAST_BYTES_MAX, linesOf } from './last-output.js';
 import { attempt } from './proc-table.js';
 
 const BYTES_MAX = 1024 * 1024;
@@ -13,8 +14,8 @@ export class CommandOutput {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #redact: (text: string) => string;
-  /** From before the file was last emptied. */
-  #earlierLines: readonly string[] | undefined;
+  /** What the file held before it was emptied. */
+  #dropped: { readonly bytes: number; readonly end: string } = { bytes: 0, end: '' };
 
   constructor(disk: Disk, path: string, redact: (text: string) => string) {
     this.#disk = disk;
@@ -30,20 +31,23 @@ export class CommandOutput {
     return this.#path;
   }
 
+  /** What is written between reading the end and emptying the file is lost. */
   trim(): void {
-    if (this.#size() <= BYTES_MAX) return;
-    // The last line may be incomplete, and half a secret is not recognised.
-    this.#earlierLines = this.#lines().slice(0, -1);
+    const size = this.#size();
+    if (size <= BYTES_MAX) return;
+    this.#dropped = { bytes: this.#dropped.bytes + size, end: this.#end() };
     attempt(() => truncateSync(this.#path));
   }
 
   /** Without secrets. */
   lastLines(): readonly string[] {
-    return this.#earlierLines === undefined ? this.#lines() : [...this.#earlierLines, ...this.#lines().slice(1)];
+    const size = this.#size();
+    const before = size < LAST_BYTES_MAX ? this.#dropped.end : '';
+    return linesOf(before + this.#end(), this.#dropped.bytes + size, this.#redact);
   }
 
-  #lines(): readonly string[] {
-    return lastLines(this.#disk, this.#path, this.#size(), this.#redact);
+  #end(): string {
+    return readEnd(this.#disk, this.#path, LAST_BYTES_MAX) ?? '';
   }
 
   #size(): number {

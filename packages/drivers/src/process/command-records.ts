@@ -41,7 +41,9 @@ export class CommandRecords {
 
   /** By slot. After a reboot there are none: their pids belong to somebody else. */
   running(): readonly (readonly [string, RunningCommand])[] {
-    const slots = listDirectory(this.#directory).flatMap((name) => (name.endsWith(SUFFIX) ? [name.slice(0, -SUFFIX.length)] : []));
+    const slots = listDirectory(this.#directory).flatMap((name) =>
+      name.endsWith(SUFFIX) ? [name.slice(0, -SUFFIX.length)] : [],
+    );
     return slots.flatMap((slot) => {
       const { boot, running } = this.#read(slot);
       return running === undefined || boot !== machineBoot() ? [] : [[slot, running] as const];

@@ -1,6 +1,6 @@
 // Ends all processes of an instance and waits until the kernel confirms it: a worker that is left would keep the port.
 import type { Millis } from '@reknit/base';
-import type { FenceOutcome, StopOutcome } from '@reknit/recovery';
+import type { ExitStatus, FenceOutcome, StopOutcome } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
 import type { StopSignal } from './component.js';
@@ -50,3 +50,10 @@ export async function endInOrder(
 
 const groupGoneWithin = ({ clock, groups }: GroupHost, group: Group, timeoutMs: Millis): Promise<boolean> =>
   goneWithin(clock, timeoutMs, () => !groups.isAlive(group));
+
+/** As a shell or npm reports a child that got SIGKILL. */
+const KILLED_CHILD_CODE = 128 + 9;
+
+/** Whether SIGKILL may have caused this exit. That of an adopted process is unknown. */
+export const mayBeKill = (exit: ExitStatus | undefined): boolean =>
+  exit === undefined || exit.signal === 'SIGKILL' || exit.code === KILLED_CHILD_CODE;

@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { Disk } from '@reknit/runtime';
 import { readEnd } from '../node/traces.js';
 
-const BYTES_MAX = 8192;
+export const LAST_BYTES_MAX = 8192;
 /** An uncaught error of Node.js is a dozen lines, without the frames of its stack. */
 const LINES_MAX = 12;
 const LINE_CHARACTERS_MAX = 240;
@@ -14,9 +14,13 @@ const TELLS_WHY = /^\s*(?:[\w.]*(?:Error|Exception)\b|error\b|fatal\b|panic\b)/i
 
 /** @param bytes how much of it is about the life in question */
 export function lastLines(disk: Disk, path: string, bytes: number, redact: (text: string) => string): readonly string[] {
-  const end = readEnd(disk, path, Math.min(bytes, BYTES_MAX)) ?? '';
+  return linesOf(readEnd(disk, path, Math.min(bytes, LAST_BYTES_MAX)) ?? '', bytes, redact);
+}
+
+/** @param bytes of the whole output, of which this is the end */
+export function linesOf(end: string, bytes: number, redact: (text: string) => string): readonly string[] {
   // Where it begins in the middle of a word, that may be half a secret.
-  const text = bytes > BYTES_MAX ? end.slice(end.search(/\s/) + 1) : end;
+  const text = bytes > LAST_BYTES_MAX ? end.slice(end.search(/\s/) + 1) : end;
   return redact(stripVTControlCharacters(text))
     .split(/[\r\n]+/)
     .filter((line) => line.trim() !== '' && !STACK_FRAME.test(line))

@@ -29,6 +29,16 @@ export function prepareLaunch(instance: ProcessInstance, envFiles: 'required' | 
   };
 }
 
+/** Why its user or its env files would keep it from starting on this machine now. */
+export function launchObstacle(instance: ProcessInstance): string | undefined {
+  try {
+    prepareLaunch(instance, instance.hooks?.['before-start'] === undefined ? 'required' : 'if present');
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
 /** As `Processes.spawn`; an error says which user it is about. */
 export function spawnAs(processes: Processes, options: SpawnOptions, onExit: (exit: ProcessExit) => void): ProcessIdentity {
   try {

@@ -18,7 +18,12 @@ export interface Member {
   /** It is declared no more, and keeps its last declaration until it is forgotten. */
   isSurplus: boolean;
   /** Its latest process, and the digests of the `config` files as that process has read them, by path. */
-  started?: { readonly process: ProcessIdentity; readonly files: Readonly<Record<string, string>> };
+  started?: {
+    readonly process: ProcessIdentity;
+    readonly files: Readonly<Record<string, string>>;
+    /** Likewise of its env files, which a reload does not read again. */
+    readonly envFiles?: Readonly<Record<string, string>> | undefined;
+  };
   /** Whose boot the detectors look after. */
   watched: string | undefined;
   /** Where the present life's output begins. */

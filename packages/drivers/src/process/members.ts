@@ -100,14 +100,16 @@ export class Members {
   }
 
   /** The digests of its `config` files as they are now, by path. */
-  filesOf({ config }: ProcessComponent): Readonly<Record<string, string>> {
+  filesOf({ config }: Pick<ProcessComponent, 'config'>): Readonly<Record<string, string>> {
     const { digestOf, modifiedAt } = this.#options.platform;
     return Object.fromEntries(config.map((path) => [path, digestOf?.(path) ?? `${modifiedAt(path)}`]));
   }
 
   /** This process runs the member's declaration, and has read these files. */
   noteStarted(member: Member, process: ProcessIdentity, files: StartRecord['files'] = this.filesOf(member.component)): void {
-    member.started = { process, files };
+    const { started, instance } = member;
+    const isSame = started?.process.pid === process.pid && started.process.startTime === process.startTime;
+    member.started = { process, files, envFiles: isSame ? started.envFiles : this.filesOf({ config: instance.envFiles ?? [] }) };
     this.#record(member);
   }
 
@@ -124,13 +126,19 @@ export class Members {
       return {
         ...names,
         presence: 'kept',
-        outdatedFields: outdatedFields(member, { component: next, place }),
+        outdatedFields: [...new Set([...outdatedFields(member, { component: next, place }), ...this.#outdatedEnvFiles(member)])],
         // A file that was not listed at its start counts as read.
         outdatedFiles: component.config.filter((path) => (read[path] ?? files[path]) !== files[path]),
         port: member.place.port,
         isRolledBack: next !== component,
       };
     });
+  }
+
+  #outdatedEnvFiles({ started }: Member): readonly string[] {
+    const read = started?.envFiles ?? {};
+    const now = this.filesOf({ config: Object.keys(read) });
+    return Object.keys(read).some((path) => read[path] !== now[path]) ? ['envFile'] : [];
   }
 
   #placesOf(component: ProcessComponent): Places {
@@ -150,7 +158,7 @@ export class Members {
     const member: Member = {
       ...shared,
       ...declarationAt(record?.component ?? shared.changes.component, record?.place ?? shared.places.of(subject)),
-      ...(record === undefined ? {} : { started: { process: record.process, files: record.files } }),
+      ...(record === undefined ? {} : { started: { process: record.process, files: record.files, envFiles: record.envFiles } }),
       isSurplus: false,
       watched: undefined,
       outputFrom: undefined,

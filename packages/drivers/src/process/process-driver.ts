@@ -3,7 +3,7 @@
 //
 // Surprising: nothing is asked of the program. One without a probe counts as ready as soon as it lives, and one that a
 // new agent finds is adopted without a word from it: the kernel vouches for who it is, a probe only for how it is.
-import { createRedactor, type Millis, type Redactor } from '@reknit/base';
+import type { Millis } from '@reknit/base';
 import type {
   Action,
   ActOutcome,
@@ -13,7 +13,11 @@ import type {
   Detectors,
   Driver,
   Effort,
+  ExitStatus,
   FenceOutcome,
+  Hook,
+  HookOutcome,
+  Incident,
   Instruments,
   Order,
   Policy,
@@ -29,17 +33,20 @@ import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { changedFields } from './changed-fields.js';
 import { digestOf } from './changes.js';
 import type { ProcessComponent } from './component.js';
-import { endByForce, endInOrder, type GroupHost } from './end-process.js';
+import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
+import { fileLimitWarning, withFileLimit } from './file-limit.js';
 import { Heartbeat, probedPort, signOfLife, silenceBorne, withoutProbe } from './heartbeat.js';
-import type { ProcessInstance } from './instantiate.js';
 import { lastLines, tellingLine } from './last-output.js';
+import { launchObstacle, prepareLaunch, spawnAs } from './launch.js';
 import { type Life, Lives } from './lives.js';
 import { Logs } from './logs.js';
 import { OWNER_VARIABLE, WAY_VARIABLE } from './marks.js';
 import { type Member, nextDeclaration, takeNextDeclaration } from './member.js';
 import { MemberActs } from './member-acts.js';
+import { MemberCommands } from './member-commands.js';
 import { type InstanceDrift, Members } from './members.js';
 import { createProcessPlatform, type ProcessPlatform } from './process-platform.js';
+import { Secrets } from './secrets.js';
 import { Servers } from './servers.js';
 import { verifyDeclared } from './verify.js';
 
@@ -71,6 +78,8 @@ export class ProcessDriver implements Driver {
   readonly #lives: Lives;
   readonly #heartbeat: Heartbeat;
   readonly #acts: MemberActs;
+  readonly #commands: MemberCommands;
+  readonly #secrets: Secrets = new Secrets();
   readonly #logs: Logs;
   /** By the pid of a life that has been ready. */
   readonly #servers: Map<number, Servers> = new Map();
@@ -100,6 +109,8 @@ export class ProcessDriver implements Driver {
     this.#acts = new MemberActs(members, instruments, (subject, process, withinMs) => this.fence(subject, process, withinMs));
     const instances = () => [...members.values()].map(({ instance }) => instance);
     const pidOf = (subject: string): number | undefined => this.#lives.current(subject)?.process.pid;
+    const processOf = (subject: string): ProcessIdentity | undefined => this.#lives.current(subject)?.process;
+    this.#commands = new MemberCommands({ runtime, groups, directory, secrets: this.#secrets, processOf });
     this.#logs = new Logs({ runtime, rotate, directory, instances, pidOf });
     for (const [subject, { changes }] of members) this.#observe(subject, changes.component);
   }
@@ -157,11 +168,17 @@ export class ProcessDriver implements Driver {
   start(subject: string, token: string, onEnd: (end: ProcessEnd) => void): ProcessIdentity {
     const member = this.#member(subject);
     takeNextDeclaration(member);
-    const { command, args, env, cwd } = member.instance;
+    const { instance } = member;
+    const { cwd, limits } = instance;
     if (member.changes.component.observe !== undefined)
       throw new Error(`${subject} is only observed: whoever started it starts it again`);
     if (!this.#runtime.disk.exists(cwd)) throw new Error(`its working directory ${cwd} is not there`);
-    const logFile = this.#logs.fileOf(member.instance);
+    const { options, fromFiles } = prepareLaunch(instance);
+    this.#secrets.add(subject, Object.values(fromFiles));
+    const [command = '', ...args] = withFileLimit([instance.command, ...instance.args], limits?.files);
+    const warning = fileLimitWarning(limits?.files);
+    if (warning !== undefined) this.#runtime.log.log('warn', `${subject}: ${warning}`, { subject });
+    const logFile = this.#logs.fileOf(instance);
     const from = this.#platform.endOf(logFile);
     const way = digestOf(member.component);
     const files = this.#members.filesOf(member.component);
@@ -169,12 +186,13 @@ export class ProcessDriver implements Driver {
     member.earlierListeners = this.#listenersOf(member);
     member.hasDaemonised = false;
     member.notReady = undefined;
+    const env = { ...options.env, ...marks };
     const spawn = (marker: Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
-      this.#runtime.processes.spawn({ command, args, cwd, env: { ...env, ...marks }, logFile, ...marker }, ({ code, signal }) => {
+      spawnAs(this.#runtime.processes, { ...options, command, args, env, logFile, ...marker }, ({ code, signal }) => {
         const exit = { ...(code === undefined ? {} : { code }), ...(signal === undefined ? {} : { signal }) };
-        this.#ended(subject, { process, bootId: token, code }, () => onEnd({ exit, source: 'kernel exit notice' }));
+        this.#ended(subject, { process, bootId: token, code }, () => onEnd(this.#endOf(subject, process, exit)));
       });
-    const process = this.#host.trees?.start(subject, token, spawn) ?? spawn({});
+    const process = this.#host.trees?.start(subject, token, spawn, limits) ?? spawn({});
     const created = this.#platform.endOf(logFile);
     member.outputFrom = from ?? (created === undefined ? undefined : { ...created, offset: 0 });
     this.#lives.begin(subject, { process, bootId: token, way });
@@ -186,10 +204,11 @@ export class ProcessDriver implements Driver {
   watch(subject: string, process: ProcessIdentity, onEnd: (end: ProcessEnd) => void): () => void {
     const life = this.#lives.adopt(subject, process);
     const member = this.#member(subject);
+    this.#secrets.addAdopted(member.instance, (name) => this.#platform.groups.variableOf(process.pid, name));
     if (member.started?.process.pid !== process.pid) this.#members.noteStarted(member, process);
     if (member.component.observe === undefined) this.#host.trees?.adopt(subject, process, life.bootId);
     return this.#runtime.processes.watch(process, () =>
-      this.#ended(subject, life, () => onEnd({ exit: undefined, source: 'kernel exit notice' })),
+      this.#ended(subject, life, () => onEnd(this.#endOf(subject, process, undefined))),
     );
   }
 
@@ -227,7 +246,7 @@ export class ProcessDriver implements Driver {
 
   whyNotReady(subject: string): string | undefined {
     const { notReady, instance } = this.#member(subject);
-    return notReady === undefined ? undefined : redactorOf(instance)(notReady);
+    return notReady === undefined ? undefined : this.#secrets.redactorOf(instance)(notReady);
   }
 
   /** Nobody but the owner of a process can tell who it is. */
@@ -262,7 +281,12 @@ export class ProcessDriver implements Driver {
     const end = this.#platform.endOf(file);
     if (end === undefined) return [];
     const ofThisLife = end.file === outputFrom?.file ? end.offset - outputFrom.offset : end.offset;
-    const lines = lastLines(this.#runtime.disk, file, ofThisLife < 0 ? end.offset : ofThisLife, redactorOf(instance));
+    const lines = lastLines(
+      this.#runtime.disk,
+      file,
+      ofThisLife < 0 ? end.offset : ofThisLife,
+      this.#secrets.redactorOf(instance),
+    );
     return hasDaemonised === true ? [...lines, DAEMONISED] : lines;
   }
 
@@ -287,16 +311,24 @@ export class ProcessDriver implements Driver {
   }
 
   actions(subject: string): ReadonlySet<Action> {
-    return this.#acts.possible(subject);
+    return new Set([...this.#acts.possible(subject), ...this.#commands.actions(this.#member(subject))]);
   }
 
   async act(subject: string, action: Action, order: Order): Promise<ActOutcome> {
+    if (action === 'run' || action === 'reload') return await this.#commands[action](this.#member(subject), order);
     return this.#tellable(subject, await this.#acts.carryOut(subject, action, order));
+  }
+
+  hook(subject: string, hook: Hook, incident: Incident | undefined): Promise<HookOutcome> {
+    return this.#commands.hook(this.#member(subject), hook, incident);
   }
 
   async roomFor(subject: string): Promise<string | undefined> {
     if (this.#lives.current(subject) !== undefined) return undefined;
-    const { cwd, port } = nextDeclaration(this.#member(subject)).instance;
+    const { instance } = nextDeclaration(this.#member(subject));
+    const { cwd, port } = instance;
+    const obstacle = launchObstacle(instance);
+    if (obstacle !== undefined) return obstacle;
     if (!this.#runtime.disk.exists(cwd)) return `its working directory ${cwd} is not there`;
     return port === undefined || (await this.#acts.isFree(port)) ? undefined : `port ${port} is taken`;
   }
@@ -315,7 +347,8 @@ export class ProcessDriver implements Driver {
   policy(subject: string): Policy {
     const { changes, component, place, instance, isSurplus } = this.#member(subject);
     const { hosts = [], ...declared } = (isSurplus ? component : changes.component).policy;
-    const policy = { ...declared, silenceMs: silenceBorne(instance.detect) };
+    const hooks = this.#commands.hooks(this.#member(subject));
+    const policy = { ...declared, silenceMs: silenceBorne(instance.detect), ...(hooks.length === 0 ? {} : { hooks }) };
     // Instances begin one after the other on the hosts of their component.
     const first = (place.instance - 1) % Math.max(1, hosts.length);
     return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
@@ -333,6 +366,7 @@ export class ProcessDriver implements Driver {
   /** Lets go of everything; the processes live on. */
   end(): void {
     this.#logs.end();
+    this.#commands.end();
     this.#host.trees?.end();
     for (const subject of this.subjects) this.#detectors?.unwatch(subject);
   }
@@ -341,6 +375,11 @@ export class ProcessDriver implements Driver {
     const member = this.#members.bySubject.get(subject);
     if (member === undefined) throw new Error(`no component has an instance "${subject}" here`);
     return member;
+  }
+
+  #endOf(subject: string, process: ProcessIdentity, exit: ExitStatus | undefined): ProcessEnd {
+    const isOom = mayBeKill(exit) && this.#host.trees?.hadOomKill(subject, process) === true;
+    return { exit: isOom ? { ...exit, oomKilled: true } : exit, source: 'kernel exit notice' };
   }
 
   #listenersOf({ instance: { port } }: Member): readonly string[] {
@@ -365,7 +404,7 @@ export class ProcessDriver implements Driver {
 
   /** Commands and URLs stand in it as they are declared, with their passwords. */
   #tellable<Said extends { readonly detail: string }>(subject: string, said: Said): Said {
-    return { ...said, detail: redactorOf(this.#member(subject).instance)(said.detail) };
+    return { ...said, detail: this.#secrets.redactorOf(this.#member(subject).instance)(said.detail) };
   }
 
   #observe(subject: string, { observe }: ProcessComponent): void {
@@ -386,7 +425,7 @@ export class ProcessDriver implements Driver {
     this.#detectors.watch(subject, {
       specs: member.instance.detect,
       output: { path, from: from ?? member.outputFrom ?? 'end' },
-      secrets: secretsOf(member.instance),
+      secrets: this.#secrets.of(member.instance),
     });
     member.watched = bootId;
   }
@@ -437,7 +476,3 @@ export class ProcessDriver implements Driver {
     else void clearing.then(tell);
   }
 }
-
-/** What a program is given in its environment is nobody else's business. */
-const secretsOf = ({ env }: ProcessInstance): readonly string[] => Object.values(env);
-const redactorOf = (instance: ProcessInstance): Redactor => createRedactor(secretsOf(instance));

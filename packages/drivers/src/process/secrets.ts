@@ -1,6 +1,7 @@
 // The values that must not be shown of each instance: those of its `env`, and those that its env files held whenever they were read.
 import { createRedactor, type Redactor } from '@reknit/base';
 import type { ProcessInstance } from './instantiate.js';
+import { envFileEntries } from './launch.js';
 
 /** Of one instance. Only files whose values keep changing reach this; then the values that were read longest ago are forgotten. */
 const VALUES_MAX = 10_000;
@@ -14,7 +15,18 @@ export class Secrets {
     this.#fromFiles.set(subject, [...fresh, ...older].slice(0, Math.max(fresh.size, VALUES_MAX)));
   }
 
-  of({ subject, env }: ProcessInstance): readonly string[] {
+  /** Of a process that an earlier agent started. Its files may have changed since, so its own values count too. */
+  addAdopted(instance: ProcessInstance, variableOf: (name: string) => string | undefined): void {
+    this.add(
+      instance.subject,
+      envFileEntries(instance).flatMap(([name, value]) => [value, variableOf(name) ?? value]),
+    );
+  }
+
+  of(instance: ProcessInstance): readonly string[] {
+    const { subject, env } = instance;
+    // The log of a process that ended before this agent began is read too.
+    if (!this.#fromFiles.has(subject)) this.addAdopted(instance, () => undefined);
     return [...Object.values(env), ...(this.#fromFiles.get(subject) ?? [])];
   }
 

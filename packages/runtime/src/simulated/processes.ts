@@ -55,6 +55,13 @@ export class SimulatedProcesses implements Processes {
       case 'SIGCONT':
         target.resume();
         return true;
+      // A simulated program has no handlers, so each signal has its default effect.
+      case 'SIGWINCH':
+        return true;
+      case 'SIGHUP':
+      case 'SIGQUIT':
+      case 'SIGUSR1':
+      case 'SIGUSR2':
       case 'SIGTERM':
       case 'SIGINT':
       case 'SIGKILL':

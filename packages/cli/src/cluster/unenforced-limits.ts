@@ -1,0 +1,5 @@
+// The limits of a file that this machine would not enforce. The programs run all the same.
+import { limitWarnings, type ProcessComponent } from '@reknit/drivers';
+
+export const unenforcedLimits = (components: readonly ProcessComponent[]): readonly string[] =>
+  components.flatMap(({ name, limits }) => limitWarnings(limits).map((warning) => `${name}: ${warning}`));
