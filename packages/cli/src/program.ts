@@ -4,6 +4,7 @@ import { parseEndpoints } from './cluster/find-cluster.js';
 import { LAYOUT_DEFAULTS, PROTOCOLS } from './cluster/layout.js';
 import { addConfig, addRun } from './commands/components.js';
 import { addMember, addProtocol, addUpgrade } from './commands/configuration.js';
+import { addDesiredState } from './commands/desired-state.js';
 import { addOperators } from './commands/operators.js';
 import { addRing } from './commands/ring.js';
 import { DRILL_WORDS, parseSubject } from './drill/subjects.js';
@@ -59,6 +60,7 @@ function createProgram(done: Done): Command {
   addConfig(program, done);
   addNode(program);
   addAgent(program);
+  addDesiredState(program, done);
   addStatus(program, done);
   addIncidents(program, done);
   addWhy(program, done);

@@ -1,10 +1,11 @@
 // What the agent of a local cluster is told: its configuration, written anew at each `up`, because the command that starts a
 // node is this installation's.
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isDeepStrictEqual } from 'node:util';
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import type { AgentConfig } from '@reknit/host/agent';
+import { type AgentConfig, agentConfigPath, writeConfigFile } from '@reknit/host/agent';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import {
   cannotWrite,
@@ -18,8 +19,6 @@ import {
   secretPath,
 } from './layout.js';
 import { areSameComponents } from './same-components.js';
-
-export const agentConfigPath = (dataDir: string): string => join(dataDir, 'agent', 'config.json');
 
 /** The built entry point: what runs all the time has no business with building. */
 export const MAIN: string = fileURLToPath(new URL('../main.js', import.meta.url));
@@ -36,10 +35,35 @@ export interface AgentSettings {
   readonly faultSwitches?: boolean;
 }
 
+/** No agent may be running in the directory. */
 export function writeAgentConfig(dataDir: string, layout: Layout, settings: AgentSettings): void {
+  const config = agentConfigOf(dataDir, layout, settings);
+  const directory = join(config.dataDir, 'agent');
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    writeConfigFile(agentConfigPath(dataDir), { ...config, ...revisionAfter(readAgentConfig(dataDir), config) });
+  } catch (error) {
+    throw cannotWrite(directory, error);
+  }
+}
+
+/** The same declaration keeps its revision and its rollout. For another one the agent restarts the instances that run the old one. */
+function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<AgentConfig, 'revision' | 'previous' | 'rollout'> {
+  if (last === undefined) return { revision: 1 };
+  const { revision = 1, components = [], pages = [], previous, rollout } = last;
+  if (areSameComponents(components, next.components ?? []) && isDeepStrictEqual(pages, next.pages ?? []))
+    return { revision, ...(previous && { previous }), ...(rollout && rollout.phase !== 'failed' && { rollout }) };
+  return {
+    revision: revision + 1,
+    previous: { revision, components, pages },
+    rollout: { revision: revision + 1, by: 'reknit up', phase: 'applying', onFailure: 'stop', changes: [] },
+  };
+}
+
+export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSettings): AgentConfig {
   const { soakMs, components = [], pages, host } = settings;
   const root = resolve(dataDir);
-  const config: AgentConfig = {
+  return {
     dataDir: root,
     nodes: nodesOn(host, layout).map((node) => specOf(root, layout, node, settings)),
     ...(components.length === 0 ? {} : { components }),
@@ -50,14 +74,6 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
     ...(soakMs === undefined ? {} : { soakMs }),
     ...(pages === undefined ? {} : { pages }),
   };
-  const path = agentConfigPath(root);
-  try {
-    mkdirSync(join(root, 'agent'), { recursive: true, mode: 0o700 });
-    writeFileSync(`${path}.new`, `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 });
-    renameSync(`${path}.new`, path);
-  } catch (error) {
-    throw cannotWrite(join(root, 'agent'), error);
-  }
 }
 
 /** Whether an agent that runs was told of other components than these. */
@@ -80,7 +96,7 @@ export function configuredSubjects(dataDir: string): readonly string[] | undefin
 
 export function readAgentConfig(dataDir: string): AgentConfig | undefined {
   try {
-    // Written by `writeAgentConfig` alone, whole.
+    // Written whole, by `writeAgentConfig` or by the agent.
     return JSON.parse(readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig;
   } catch {
     return undefined;

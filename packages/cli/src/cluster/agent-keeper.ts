@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import {
   type AgentConnection,
   AgentError,
+  agentConfigPath,
   agentLogPath,
   connectAgent,
   isStopping,
@@ -17,7 +18,7 @@ import { createNodeProcesses } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';
-import { agentConfigPath, MAIN } from './agent-files.js';
+import { MAIN } from './agent-files.js';
 import { ONLY_NEW_EVENTS } from './follow-incident.js';
 
 export interface KeeperWatcher {

@@ -3,9 +3,9 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join, resolve } from 'node:path';
 import { findRunningInstances, type RunningInstance, subjectsOf } from '@reknit/drivers';
-import { componentsDirectory, readLastKnown } from '@reknit/host/agent';
+import { agentConfigPath, componentsDirectory, readLastKnown } from '@reknit/host/agent';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
-import { agentConfigPath, readAgentConfig } from './agent-files.js';
+import { readAgentConfig } from './agent-files.js';
 
 /** No agent may be running in the directory. */
 export const leftInstances = (dataDir: string, runtime: Runtime): readonly RunningInstance[] =>

@@ -19,13 +19,14 @@ import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';
 import { type AgentSettings, hasOtherComponents, specOf, writeAgentConfig } from './agent-files.js';
 import { AgentKeeper, findAgent } from './agent-keeper.js';
-import { recordEverReady } from './earlier-runs.js';
+import type { Deployment } from './deployment.js';
+import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { rememberUp } from './last-up.js';
 import { isSpread, type Layout, nodeDirectory, nodeLog, readLayout, secretPath, writeLayout } from './layout.js';
 import { isLed, type MemberView, readMembers } from './members.js';
 import { requireFreePorts } from './ports.js';
-import { prepareComponents } from './prepare-components.js';
+import { prepareComponents, stopSurplus } from './prepare-components.js';
 
 export interface ClusterWatcher {
   readonly onEvent: (event: EngineEvent) => void;
@@ -128,6 +129,25 @@ export class LocalCluster {
     const how = await cluster.#keeper.begin();
     if (settings.remember !== false) rememberUp({ dataDir, endpoints: cluster.endpoints });
     return { cluster, agent: how, hadLife };
+  }
+
+  /** Stops all that runs in a directory. If the agent is dead, one is started for the stop. @returns whether anything ran */
+  static async shutDown({ dataDir, layout, config }: Deployment, by: string, tell: (text: string) => void): Promise<boolean> {
+    const runtime = createNodeRuntime({ log: { log: () => undefined } });
+    const agent = await findAgent(dataDir);
+    agent?.close();
+    // In a copy of the directory, the journal's processes are somebody else's.
+    const canStartAgent = config.dataDir === dataDir && config.nodes.length + (config.components?.length ?? 0) > 0;
+    const needsAgent = agent !== undefined || (canStartAgent && isAnyLeft(dataDir, runtime));
+    const ignore = (): void => undefined;
+    const watcher = { onEvent: ignore, onNote: tell, onStoppedElsewhere: ignore, onFailed: ignore };
+    if (needsAgent) {
+      tell(`stopping everything in ${dataDir} in order`);
+      await new LocalCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by);
+    } else markStopping(dataDir);
+    const left = leftInstances(dataDir, runtime);
+    await stopSurplus(left, { dataDir, tell });
+    return needsAgent || left.length > 0;
   }
 
   /** All that is here was started by others, and goes on without this command. */
@@ -403,10 +423,10 @@ function refuseOtherComponents(dataDir: string, components: readonly ProcessComp
   if (components.length === 0 || !hasOtherComponents(dataDir, components)) return;
   throw new CliError(
     `${dataDir} is at work, and not with these components`,
-    'choose another directory for them with --data, or stop what runs there and start both together',
+    'choose another directory for them with --data, or change what runs there with  reknit apply -f FILE',
     EXIT.usage,
   );
 }
 
 export const livesOn = (dataDir: string): string =>
-  `the nodes and their agent live on: to stop them, run  reknit up --data ${dataDir}  and press Ctrl-C`;
+  `the nodes and their agent live on: to stop them, run  reknit down --data ${dataDir}`;

@@ -41,7 +41,7 @@ export async function requireFreeForComponents(
   }
 }
 
-function inUse(port: number, cure: string): CliError {
+export function inUse(port: number, cure: string): CliError {
   const holder = holderOf(port);
   const by = holder === undefined ? '' : ` by ${holder.name} (pid ${holder.pid})`;
   return new CliError(`port ${port} is already in use${by}`, cure);

@@ -4,7 +4,7 @@ import { type ProcessComponent, type RunningInstance, subjectsOf } from '@reknit
 import { stopDependantsFirst } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { CliError } from '../cli-error.js';
-import { configuredComponents } from './agent-files.js';
+import { readAgentConfig } from './agent-files.js';
 import { leftInstances } from './earlier-runs.js';
 import { requireExecutables } from './executables.js';
 import { requireFreeForComponents } from './ports.js';
@@ -50,8 +50,12 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
 }
 
 /** With the signal, the grace and the order of their last declaration. */
-async function stopSurplus(surplus: readonly RunningInstance[], { dataDir, tell }: Preparation): Promise<void> {
-  const previous = configuredComponents(dataDir);
+export async function stopSurplus(
+  surplus: readonly RunningInstance[],
+  { dataDir, tell }: Pick<Preparation, 'dataDir' | 'tell'>,
+): Promise<void> {
+  const config = readAgentConfig(dataDir);
+  const previous = [...(config?.components ?? []), ...(config?.previous?.components ?? [])];
   const all = surplus.map((instance) => {
     const component = previous.find((each) => subjectsOf(each).includes(instance.subject));
     return { group: instance.subject, dependsOn: [], ...component?.policy, ...instance, how: component?.stop };

@@ -9,8 +9,11 @@ export function areSameComponents(configured: readonly ProcessComponent[], decla
   const mayBeOld = configured.every(({ detect }) => detect.every((spec) => !('slowMs' in spec)));
   const comparable = (components: readonly ProcessComponent[]): unknown =>
     JSON.parse(JSON.stringify((mayBeOld ? components.map(withoutChangedDefaults) : components).map(withoutDigest)));
-  return isDeepStrictEqual(comparable(configured), comparable(declared));
+  return isDeepStrictEqual(comparable(byName(configured)), comparable(byName(declared)));
 }
+
+const byName = (components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
+  components.toSorted((a, b) => a.name.localeCompare(b.name));
 
 /** It follows from the rest, and older versions wrote none. */
 const withoutDigest = (component: Pick<ProcessComponent, 'policy'>): object => ({

@@ -6,9 +6,9 @@ import { harmless } from '../output/harmless.js';
 import { LAYOUT_DEFAULTS, type LayoutSettings } from './layout.js';
 
 /** Prints its warnings. @throws CliError with every mistake that it has */
-export async function readSettingsFile(path: string): Promise<ReknitFile> {
+export async function readSettingsFile(path: string, consequence: string = 'nothing was started'): Promise<ReknitFile> {
   const read = await readReknit(path);
-  if (!read.ok) throw new CliError(told(path, read.problems), 'nothing was started', EXIT.usage);
+  if (!read.ok) throw new CliError(told(path, read.problems), consequence, EXIT.usage);
   for (const warning of read.warnings ?? []) console.error(harmless(`warning: ${lineOf(path, warning)}`));
   return read.file;
 }

@@ -28,7 +28,7 @@ export async function requireSoleProgram(dataDir: string, component: ProcessComp
   const agent = await findAgent(dataDir);
   agent?.close();
   if (agent !== undefined && !areSameComponents([told], [component]))
-    throw new CliError(other, `${otherwise}, or stop that one:  reknit up --data ${dataDir}  and Ctrl-C`, EXIT.usage);
+    throw new CliError(other, `${otherwise}, or stop that one:  reknit down --data ${dataDir}`, EXIT.usage);
   const left = agent === undefined && wayOf(told) !== wayOf(component) ? leftOf(dataDir) : undefined;
   if (left !== undefined) throw new CliError(other, `${otherwise}, or end that one:  kill ${left}`, EXIT.usage);
 }

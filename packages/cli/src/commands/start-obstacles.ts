@@ -2,11 +2,10 @@
 // Nothing is written or started, and no free port is bound: a program may be about to take it.
 import { dirname } from 'node:path';
 import { instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
-import { AgentError, componentsDirectory, readSecret } from '@reknit/host/agent';
+import { AgentError, agentConfigPath, componentsDirectory, readSecret } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { objectionTo } from '@reknit/host/own-directory';
 import { isCliError } from '../cli-error.js';
-import { agentConfigPath } from '../cluster/agent-files.js';
 import { journalledInstances } from '../cluster/earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from '../cluster/executables.js';
 import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from '../cluster/layout.js';

@@ -11,6 +11,7 @@ import { EXIT, type ExitCode } from '../exit-codes.js';
 import { type InstanceRow, instanceRows, instanceTable, subjectLines } from '../output/components.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
+import { rolloutSentence } from '../output/rollout.js';
 import { adviceOf, whyUnreachable } from '../output/status-advice.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Paint, type Terminal } from '../output/terminal.js';
@@ -158,6 +159,8 @@ function reportJson({ health, cluster, members, agent, silentPid, plan, upgrade 
     ...(silentPid === undefined ? {} : { silentAgent: { pid: silentPid } }),
     plan: plan ?? null,
     upgrade: upgrade ?? null,
+    revision: agent?.declaration?.revision ?? null,
+    rollout: agent?.declaration?.rollout ?? null,
     pauses: agent?.pauses ?? [],
     modes: agent?.modes ?? [],
     killSwitch: agent?.killSwitch ?? null,
@@ -232,6 +235,8 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject)) terminal.line(line);
   for (const { id, subject, phase } of agent?.open ?? [])
     terminal.line(`  ${paint.yellow('open')}  ${subject}  ${phase.kind}  ${id}`);
+  const change = rolloutSentence(agent?.declaration?.rollout, agent?.declaration?.restraint);
+  if (change !== undefined) terminal.line(`  ${paint.yellow('change')}  ${change}`);
   for (const pause of agent?.pauses ?? []) terminal.line(`  ${paint.yellow('paused')}  ${pauseSentence(pause, Date.now())}`);
   for (const mark of agent?.modes ?? []) terminal.line(`  ${paint.yellow('mode')}  ${modeSentence(mark)}`);
   if (agent?.unsharedRestraints !== undefined) terminal.line(`  ${paint.red('warning')}  ${agent.unsharedRestraints}`);

@@ -5,6 +5,7 @@ import type { ProcessComponent } from '@reknit/drivers';
 import type { Fleet, ReknitFile } from '@reknit/host/components';
 import { CliError } from '../cli-error.js';
 import { findAgent } from '../cluster/agent-keeper.js';
+import { DATA_DEFAULT } from '../cluster/deployment.js';
 import { componentsOn, type FleetHost, hostIn, seatsOf } from '../cluster/fleet-host.js';
 import { type Layout, type LayoutSettings, planLayout, readLayout, refuseContradiction, type Seat } from '../cluster/layout.js';
 import { completeSettings, readSettingsFile } from '../cluster/settings.js';
@@ -21,7 +22,6 @@ export interface UpOptions extends Partial<LayoutSettings> {
   readonly json?: boolean;
 }
 
-const DATA_DEFAULT = '.reknit';
 const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 /** Without a file there are only nodes. */
 const NO_FILE: ReknitFile = { cluster: {}, components: [] };

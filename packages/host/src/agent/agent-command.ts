@@ -20,10 +20,11 @@ export async function runAgentCommand(configFile: string, { json = false }: Agen
   try {
     const config = parseAgentConfig(readConfig(configFile));
     const runtime = createNodeRuntime({ log: stderrLogger() });
-    const agent = await runAgent(config, runtime, undefined, () => {
+    const onLocked = (): void => {
       const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
       endWatchdog = startWatchdog({ runtime, dataDir: config.dataDir, command, environment: process.env });
-    });
+    };
+    const agent = await runAgent(config, runtime, undefined, onLocked, configFile);
     for (const signal of ['SIGTERM', 'SIGINT'] as const)
       process.on(signal, () => {
         isSignalled = true;

@@ -4,6 +4,10 @@ import type { ExistingEtcd, NodeSpec, ProcessComponent } from '@reknit/drivers';
 import { isLoopback } from '../member/loopback.js';
 import { isComponent, objectionTo } from './agent-components.js';
 import { AgentError } from './agent-error.js';
+import type { Declaration, Rollout } from './desired/rollout.js';
+import type { PageSpec } from './page-spec.js';
+
+export type { PageSpec };
 
 export interface AgentConfig {
   /** The agent keeps its lock, journal and control socket in `agent/` below it. */
@@ -31,13 +35,13 @@ export interface AgentConfig {
   readonly pages?: readonly PageSpec[];
   /** Absent: this agent is the only one. */
   readonly gossip?: GossipConfig;
+  /** Rises with each change of `components` or `pages`. Default 1. */
+  readonly revision?: number;
+  /** What was declared before this revision. */
+  readonly previous?: Declaration & { readonly revision: number };
+  /** The latest change, and how far it has come. */
+  readonly rollout?: Rollout;
 }
-
-/** A POST of JSON with an `Idempotency-Key`, taken with a 2xx; or a command with the JSON on its input, taken with exit code 0. */
-export type PageSpec = ({ readonly webhook: string } | { readonly command: readonly [string, ...string[]] }) & {
-  /** It also hears when the incident is resolved. */
-  readonly resolved?: true;
-};
 
 /** How agents of several machines find each other. */
 export interface GossipConfig {
@@ -80,7 +84,36 @@ export function parseAgentConfig(text: string): AgentConfig {
     ...optional('pages', root.pages === undefined ? undefined : list(root, 'pages').map(parsePage)),
     ...optional('gossip', root.gossip === undefined ? undefined : parseGossip(asObject(root.gossip, 'gossip'))),
     ...optional('metricsListen', root.metricsListen === undefined ? undefined : loopbackOf(root, 'metricsListen')),
+    ...optional('revision', root.revision === undefined ? undefined : revisionOf(root)),
+    ...optional('previous', root.previous === undefined ? undefined : parsePrevious(asObject(root.previous, 'previous'))),
+    ...optional('rollout', root.rollout === undefined ? undefined : parseRollout(asObject(root.rollout, 'rollout'))),
   };
+}
+
+/** @throws AgentError 'bad-config' */
+export function parseDeclaration(value: unknown): Declaration {
+  const declaration = asObject(value, 'the declaration');
+  const components = list(declaration, 'components').map(parseComponent);
+  if (new Set(components.map(({ name }) => name)).size < components.length) throw bad('components', 'has a name twice');
+  return { components, pages: list(declaration, 'pages').map(parsePage) };
+}
+
+const parsePrevious = (previous: Json): AgentConfig['previous'] => ({
+  ...parseDeclaration(previous),
+  revision: revisionOf(previous),
+});
+
+function parseRollout(rollout: Json): Rollout {
+  revisionOf(rollout);
+  for (const field of ['by', 'phase', 'onFailure']) textOf(rollout, field, 'rollout');
+  for (const field of rollout.steps === undefined ? ['changes'] : ['changes', 'steps']) list(rollout, field, 'rollout');
+  // Only the agent and `reknit up` write it.
+  return rollout as unknown as Rollout;
+}
+
+function revisionOf({ revision }: Json): number {
+  if (typeof revision === 'number' && Number.isSafeInteger(revision) && revision >= 1) return revision;
+  throw bad('revision', `is ${JSON.stringify(revision)}: expected a whole number, 1 or more`);
 }
 
 function parsePage(value: unknown, at: number): PageSpec {

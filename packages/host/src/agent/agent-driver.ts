@@ -8,12 +8,15 @@ import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { componentsDirectory } from './agent-files.js';
+import { leavingSubjects } from './desired/rollout.js';
 import { Gossip } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
 import { createLeash } from './leash.js';
 
 export interface AgentDriver {
   readonly driver: Driver;
+  /** The part of `driver` that runs components. */
+  readonly processDriver: () => ProcessDriver;
   /** Undefined: this agent is the only one. */
   readonly gossip: Gossip | undefined;
   /** Ends what may run once only, should this agent be unable to. */
@@ -39,12 +42,21 @@ export async function createAgentDriver(config: AgentConfig, { runtime, secret, 
     nodes.length === 0
       ? []
       : [createNodeDriver({ runtime, nodes, secret, otherUrls: otherUrlsOf(config), lastResort, otherClocks })];
-  // Only components declare what is to be detected: without them nothing ticks.
-  const detectors = components.length === 0 ? undefined : new Detectors({ runtime, instruments });
   const directory = componentsDirectory(dataDir);
-  const processes =
-    detectors === undefined ? [] : [new ProcessDriver({ runtime, components, directory, instruments, detectors })];
-  const own = combineDrivers([...nodeDrivers, ...processes]);
+  const drivers: Driver[] = [...nodeDrivers];
+  let programs: { readonly driver: ProcessDriver; readonly detectors: Detectors } | undefined;
+  // Made with the first component: without one nothing ticks.
+  const processDriver = (): ProcessDriver => {
+    if (programs === undefined) {
+      const detectors = new Detectors({ runtime, instruments });
+      programs = { detectors, driver: new ProcessDriver({ runtime, components, surplus, directory, instruments, detectors }) };
+      drivers.push(programs.driver);
+    }
+    return programs.driver;
+  };
+  const surplus = leavingSubjects(config.rollout);
+  if (components.length + surplus.length > 0) processDriver();
+  const own = combineDrivers(() => drivers);
   const gossip = createGossip(config, {
     runtime,
     instruments,
@@ -54,12 +66,13 @@ export async function createAgentDriver(config: AgentConfig, { runtime, secret, 
   await startGossip(gossip, config);
   return {
     driver: gossip === undefined ? own : combineDrivers([own], gossip),
+    processDriver,
     gossip,
     leash: createLeash({ runtime, directory, markOf: (subject) => ownerMark(subject, directory) }),
     end: () => {
       gossip?.stop();
-      for (const each of processes) each.end();
-      detectors?.end();
+      programs?.driver.end();
+      programs?.detectors.end();
     },
   };
 }

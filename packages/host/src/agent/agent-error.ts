@@ -1,4 +1,11 @@
-export type AgentErrorCode = 'bad-config' | 'already-running' | 'not-running' | 'not-authenticated' | 'refused' | 'lost';
+export type AgentErrorCode =
+  | 'bad-config'
+  | 'already-running'
+  | 'not-running'
+  | 'not-authenticated'
+  | 'refused'
+  | 'outdated'
+  | 'lost';
 
 /** An operational fault of the agent or of the way to it: what is wrong, and what to do. */
 export class AgentError extends Error {

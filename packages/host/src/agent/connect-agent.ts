@@ -16,7 +16,10 @@ import {
   proves,
   type Results,
   type ToAgent,
+  UNKNOWN_COMMAND,
 } from './control-protocol.js';
+import type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
+import type { RolloutReport } from './desired/specification.js';
 
 export interface AgentConnection {
   status(): Promise<AgentStatus>;
@@ -48,6 +51,12 @@ export interface AgentConnection {
   pause(forMs: number, scope?: PauseScope): Promise<readonly Pause[]>;
   /** Without a subject every pause ends. */
   resume(scope?: PauseScope): Promise<readonly Pause[]>;
+  /** The result is the incident as it begins. @throws AgentError 'refused' or 'outdated' */
+  reload(subject: string, by?: string): Promise<Incident>;
+  /** Answers once the declaration is durable; the agent then works towards it. @throws AgentError 'refused' or 'outdated' */
+  apply(request: ApplyRequest): Promise<ApplyAnswer>;
+  /** @param after resolves as soon as the report has another sequence than this one; 0: at once */
+  rollout(after: number): Promise<RolloutReport>;
   /** Stops all nodes in order; then the agent ends. */
   stopAll(by?: string): Promise<Readonly<Record<string, StopOutcome>>>;
   /** @param after only events after this sequence; 0: all that the agent still remembers */
@@ -96,6 +105,7 @@ class Connection implements AgentConnection, SessionHandlers {
   readonly closed: Promise<void>;
   readonly #session: Session;
   readonly #secret: Uint8Array;
+  readonly #pid: number;
   readonly #pending: Map<number, Settle<unknown>> = new Map();
   #state: State;
   #nextId = 1;
@@ -104,6 +114,7 @@ class Connection implements AgentConnection, SessionHandlers {
 
   constructor(network: Network, file: AgentFile, secret: Uint8Array, settle: Settle<AgentConnection>) {
     this.#secret = secret;
+    this.#pid = file.process.pid;
     this.#state = { kind: 'connecting', settle };
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
@@ -173,6 +184,18 @@ class Connection implements AgentConnection, SessionHandlers {
     return (await this.#call({ kind: 'resume', by, ...scope })).pauses;
   }
 
+  async reload(subject: string, by = 'operator'): Promise<Incident> {
+    return (await this.#namingOldAgent(this.#call({ kind: 'reload', subject, by }))).incident;
+  }
+
+  apply(request: ApplyRequest): Promise<ApplyAnswer> {
+    return this.#namingOldAgent(this.#call({ kind: 'apply', ...request }));
+  }
+
+  rollout(after: number): Promise<RolloutReport> {
+    return this.#namingOldAgent(this.#call({ kind: 'rollout', after }));
+  }
+
   async stopAll(by = 'operator'): Promise<Readonly<Record<string, StopOutcome>>> {
     return (await this.#call({ kind: 'stop-all', by })).outcomes;
   }
@@ -213,6 +236,15 @@ class Connection implements AgentConnection, SessionHandlers {
       reject(new AgentError('lost', 'the connection to the agent ended before its answer'));
     this.#pending.clear();
     this.#resolveClosed();
+  }
+
+  async #namingOldAgent<Result>(call: Promise<Result>): Promise<Result> {
+    try {
+      return await call;
+    } catch (error) {
+      if (!(error instanceof AgentError) || error.message !== UNKNOWN_COMMAND) throw error;
+      throw new AgentError('outdated', `the agent (pid ${this.#pid}) is of an older version, which does not know this command`);
+    }
   }
 
   #prove(settle: Settle<AgentConnection>, message: Readonly<Record<string, unknown>>): void {

@@ -8,6 +8,8 @@ import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Standing } from '@reknit/failure-detector';
 import type { EngineEvent, EngineStatus, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
+import type { RolloutReport } from './desired/specification.js';
 
 export type Command =
   | { readonly kind: 'status' }
@@ -42,6 +44,11 @@ export type Command =
   | { readonly kind: 'pause'; readonly subject?: string; readonly forMs: number; readonly by: string }
   /** Without a subject: ends every pause. */
   | { readonly kind: 'resume'; readonly subject?: string; readonly by: string }
+  /** It reads its configuration again, and is verified. */
+  | { readonly kind: 'reload'; readonly subject: string; readonly by: string }
+  | ({ readonly kind: 'apply' } & ApplyRequest)
+  /** Answered as soon as the report has another sequence than this one. */
+  | { readonly kind: 'rollout'; readonly after: number }
   | { readonly kind: 'stop-all'; readonly by: string }
   /** Events after this sequence, as far back as the agent remembers; then each as it happens. */
   | { readonly kind: 'subscribe'; readonly after: number };
@@ -60,6 +67,8 @@ export interface AgentStatus extends EngineStatus {
   readonly metricsUrl?: string;
   /** The etcd that holds its records; absent: the nodes' own keyspace `_system` does. */
   readonly store?: readonly string[];
+  /** Its revision and its latest rollout. Agents of version 0.1 do not send it. */
+  readonly declaration?: RolloutReport;
 }
 
 /** What each command answers. */
@@ -80,6 +89,9 @@ export interface Results {
   /** The pauses that hold now. */
   readonly pause: { readonly pauses: readonly Pause[] };
   readonly resume: { readonly pauses: readonly Pause[] };
+  readonly reload: { readonly incident: Incident };
+  readonly apply: ApplyAnswer;
+  readonly rollout: RolloutReport;
   readonly 'stop-all': { readonly outcomes: Readonly<Record<string, StopOutcome>> };
   readonly subscribe: { readonly subscribed: true };
 }
@@ -99,6 +111,9 @@ export interface FromAgent {
   readonly error?: string;
   readonly event?: EngineEvent;
 }
+
+/** The answer to a command that the agent does not know. Clients recognise an older agent by it, so it must not change. */
+export const UNKNOWN_COMMAND = 'unknown command, or one with wrong arguments';
 
 export type Role = 'agent' | 'client';
 
@@ -159,6 +174,16 @@ const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>
   },
   pause: { subject: isOptionalText, forMs: isDuration, by: isText },
   resume: { subject: isOptionalText, by: isText },
+  // The declaration is checked where it is used, so that the answer can say what is wrong with it.
+  apply: {
+    declaration: () => true,
+    by: isText,
+    scope: isOneOf('everything', 'instances'),
+    dryRun: isFlag,
+    basedOn: isOptionalNumber,
+  },
+  reload: { subject: isText, by: isText },
+  rollout: { after: isNumber },
   'stop-all': { by: isText },
   subscribe: { after: isNumber },
 };

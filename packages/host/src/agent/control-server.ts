@@ -21,6 +21,7 @@ import {
   prove,
   proves,
   type Results,
+  UNKNOWN_COMMAND,
 } from './control-protocol.js';
 import type { EventLog } from './event-log.js';
 
@@ -130,7 +131,7 @@ class ControlSession implements SessionHandlers {
     const id = message?.id;
     if (typeof id !== 'number') return this.close();
     const command = asCommand(message?.command);
-    if (command === undefined) return this.#send({ id, error: 'unknown command, or one with wrong arguments' });
+    if (command === undefined) return this.#send({ id, error: UNKNOWN_COMMAND });
     if (command.kind === 'subscribe') return this.#subscribe(id, command.after);
     this.#options.execute(command).then(
       (result) => this.#send({ id, result }),

@@ -2,18 +2,28 @@
 import { unreachable } from '@reknit/base';
 import type { Engine, Incident, Mode } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
+import { parseDeclaration } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import type { Command, Results } from './control-protocol.js';
+import type { DesiredState } from './desired/desired-state.js';
+import type { Specification } from './desired/specification.js';
+
+export interface AgentParts {
+  readonly engine: Engine;
+  readonly runtime: Runtime;
+  readonly desired: DesiredState;
+  readonly specification: Specification;
+  /** Ends the agent. */
+  readonly stop: () => void;
+}
 
 export async function executeCommand(
-  engine: Engine,
-  runtime: Runtime,
   command: Exclude<Command, { kind: 'subscribe' }>,
-  stop: () => void,
+  { engine, runtime, desired, specification, stop }: AgentParts,
 ): Promise<Results[keyof Results]> {
   switch (command.kind) {
     case 'status':
-      return { ...engine.status(), process: runtime.processes.self };
+      return { ...engine.status(), process: runtime.processes.self, declaration: specification.report };
     case 'incidents':
       return engine.incidents();
     case 'incident':
@@ -46,7 +56,15 @@ export async function executeCommand(
     case 'resume':
       requireSubject(engine, command.subject);
       return onceShared(engine, { pauses: engine.resume(command) });
+    case 'reload':
+      requireSubject(engine, command.subject);
+      return { incident: await engine.mend(command.subject, { action: 'reload' as never, by: command.by, force: false }) };
+    case 'apply':
+      return desired.apply({ ...command, declaration: parseDeclaration(command.declaration) });
+    case 'rollout':
+      return await specification.reportAfter(command.after);
     case 'stop-all': {
+      desired.interrupt();
       const outcomes = await engine.stopAll(command.by);
       // The answer leaves first.
       runtime.clock.after(STOP_AFTER_ANSWER_MS, stop);

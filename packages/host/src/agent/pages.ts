@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import type { Millis } from '@reknit/base';
 import type { HumanPage, PageChannel } from '@reknit/recovery';
-import type { PageSpec } from './agent-config.js';
+import type { PageSpec } from './page-spec.js';
 
 /** A pager service that takes longer is asked again. */
 const WEBHOOK_TIMEOUT_MS: Millis = 10_000;

@@ -1,5 +1,6 @@
 // The agent of one machine: lock, journal, driver, engine, control socket. It owns its nodes' processes but not their
 // lives: when it ends, by a signal or by force, they go on, and the next agent adopts them. Only `stop-all` ends them.
+import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '@reknit/drivers';
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
@@ -20,6 +21,10 @@ import {
 import { takeLock } from './agent-lock.js';
 import type { AgentStatus } from './control-protocol.js';
 import { startControlServer } from './control-server.js';
+import { agentConfigPath } from './desired/config-file.js';
+import { DesiredState } from './desired/desired-state.js';
+import { reportingExits } from './desired/exits.js';
+import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
 import { executeCommand } from './execute-command.js';
 import type { Gossip } from './gossip/gossip.js';
@@ -43,12 +48,14 @@ export interface RunningAgent {
 /**
  * @param store in place of a client to what `config` names; the caller closes it
  * @param onLocked called as soon as this is the only agent of its directory
+ * @param configFile where `config` was read; a declaration can be applied only if that is `agent/config.json` of the data directory
  */
 export async function runAgent(
   config: AgentConfig,
   runtime: Runtime,
   store?: StoreClient,
   onLocked?: () => void,
+  configFile?: string,
 ): Promise<RunningAgent> {
   const secret = readSecret(config.secretFile);
   const objection = objectionTo(agentDirectory(config.dataDir));
@@ -58,16 +65,18 @@ export async function runAgent(
   onLocked?.();
   const journal = Journal.open(runtime, journalDirectory(config.dataDir));
   const events = new EventLog();
-  const running: { engine?: Engine } = {};
+  const running: { engine?: Engine; desired?: DesiredState } = {};
   const etcd = store === undefined ? openStore(config) : undefined;
-  const { driver, gossip, leash, ...instruments } = await createAgentDriver(config, {
+  const { driver, processDriver, gossip, leash, ...instruments } = await createAgentDriver(config, {
     runtime,
     secret,
     runsHere: (subject) => running.engine?.runsHere(subject) ?? false,
   });
+  // The engine reads this list for each page, and `reknit apply` changes it.
+  const pages = (config.pages ?? []).map(channelOf);
   const engine = new Engine({
     runtime,
-    driver,
+    driver: reportingExits(driver, (subject, exit) => running.desired?.noteExit(subject, exit)),
     store: store ?? etcd ?? NO_STORE,
     journal,
     observer: config.observer ?? `agent of ${hostname()}`,
@@ -76,24 +85,36 @@ export async function runAgent(
     killSwitch: killSwitchFile(killSwitchPath(config.dataDir)),
     settings: settingsOf(config),
     hostName: hostname(),
-    pages: (config.pages ?? []).map(channelOf),
+    pages,
     onEvent: (event) => {
       runtime.log.log(levelOf(event), event.text, fieldsOf(event));
       events.add(event);
     },
   });
+  const specification = new Specification(config, ownFile(config, configFile), runtime.log);
+  const desired = new DesiredState({
+    runtime,
+    engine,
+    specification,
+    driver: processDriver,
+    setPages: (specs) => void pages.splice(0, pages.length, ...specs.map(channelOf)),
+    soakMs: config.soakMs ?? ENGINE_DEFAULTS.verification.soakMs,
+  });
   running.engine = engine;
+  running.desired = desired;
   let end: () => void = () => undefined;
   const ended = new Promise<void>((resolve) => {
     end = resolve;
   });
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
   await engine.start({ afterGroupStop, stoppingFor: stopRequest?.by });
+  if (stopRequest === undefined) desired.resume();
+  else desired.interrupt();
   const { metricsUrl, ...observation } = await startObservation({
     clock: runtime.clock,
     events,
     status: () => engine.status(),
-    subjects: driver.subjects,
+    subjects: () => driver.subjects,
     signals: (subject) => driver.signals?.(subject) ?? [],
     observer: engine.status().observer,
     wanted: metricsAddresses(config),
@@ -110,7 +131,7 @@ export async function runAgent(
     secret,
     events,
     execute: async (command) => {
-      const result = await executeCommand(engine, runtime, command, () => agent.stop());
+      const result = await executeCommand(command, { engine, runtime, desired, specification, stop: () => agent.stop() });
       if (command.kind === 'why' && gossip !== undefined) return withVotes(engine.why(command.subject), gossip, driver.subjects);
       return command.kind === 'status' ? { ...result, ...found, ...elsewhere, ...othersOf(gossip) } : result;
     },
@@ -124,6 +145,7 @@ export async function runAgent(
     stop: () => {
       if (stopped) return;
       stopped = true;
+      desired.end();
       const told = engine.stop();
       instruments.end();
       logs.end();
@@ -141,6 +163,12 @@ export async function runAgent(
       if (!stopped) void engine.stopAll(stopRequest.by).finally(agent.stop);
     });
   return agent;
+}
+
+/** Undefined for a file that somebody else has written: the agent does not overwrite that. */
+function ownFile({ dataDir }: AgentConfig, file: string | undefined): string | undefined {
+  const own = agentConfigPath(dataDir);
+  return file !== undefined && existsSync(own) && realpathSync(file) === realpathSync(own) ? own : undefined;
 }
 
 function othersOf(gossip: Gossip | undefined): Partial<Pick<AgentStatus, 'otherAgents'>> {

@@ -6,13 +6,13 @@ import { gauges } from './read-gauges.js';
 const MS_PER_SECOND = 1000;
 
 export interface SignalSource {
-  readonly subjects: readonly string[];
+  readonly subjects: () => readonly string[];
   readonly signals: (subject: string) => readonly Signal[];
 }
 
 export function addSignalGauges(registry: Registry, { subjects, signals }: SignalSource): void {
   const each = <Sample>(sampleOf: (subject: string, signal: Signal) => readonly Sample[]): readonly Sample[] =>
-    subjects.flatMap((subject) => signals(subject).flatMap((signal) => sampleOf(subject, signal)));
+    subjects().flatMap((subject) => signals(subject).flatMap((signal) => sampleOf(subject, signal)));
   gauges(
     registry,
     'reknit_signal_bad',

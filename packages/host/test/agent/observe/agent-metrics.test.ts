@@ -38,7 +38,7 @@ const probe: Signal = {
 const sourceOf = (events: EventLog): MetricsSource => ({
   events,
   status: () => status,
-  subjects: ['n1'],
+  subjects: () => ['n1'],
   signals: () => [probe],
 });
 

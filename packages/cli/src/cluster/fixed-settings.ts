@@ -1,0 +1,57 @@
+// The parts of reknit.yaml that a running agent cannot take up: `cluster` and `fleet`.
+import { isDeepStrictEqual } from 'node:util';
+import type { AgentConfig } from '@reknit/host/agent';
+import type { ReknitFile } from '@reknit/host/components';
+import { CliError } from '../cli-error.js';
+import { EXIT } from '../exit-codes.js';
+import { agentConfigOf } from './agent-files.js';
+import { type FleetHost, hostIn } from './fleet-host.js';
+import type { Layout } from './layout.js';
+
+const refusal = (what: string, cure: string): CliError =>
+  new CliError(`${what}, which cannot be applied in place`, cure, EXIT.usage);
+
+const NEW_DIRECTORY = 'start it in another directory with  reknit up -f FILE --data DIR';
+const DOWN_AND_UP = 'stop this host with  reknit down , and start it with  reknit up -f FILE';
+
+/** A file without `cluster` leaves the nodes as they are, as it does with `up`. @throws CliError */
+export function refuseOtherCluster({ cluster }: ReknitFile, layout: Layout): void {
+  if (cluster === undefined) return;
+  if (layout.nodes.length === 0) throw refusal('the file adds a cluster', NEW_DIRECTORY);
+  const present = { ...layout, nodes: layout.nodes.length };
+  const cures = {
+    nodes: 'change the members with  reknit member add  or  reknit member remove',
+    protocol: `switch it with  reknit protocol switch ${cluster.protocol}`,
+    clientPort: NEW_DIRECTORY,
+    portStep: NEW_DIRECTORY,
+  };
+  for (const field of ['nodes', 'protocol', 'clientPort', 'portStep'] as const)
+    if (cluster[field] !== undefined && cluster[field] !== present[field])
+      throw refusal(
+        `the file changes cluster.${field} from ${present[field]} to ${cluster[field]}`,
+        `leave it at ${present[field]} in the file, and ${cures[field]}`,
+      );
+}
+
+/** @returns this machine in the file's fleet @throws CliError */
+export function requireSameFleet({ fleet, cluster }: ReknitFile, layout: Layout, running: AgentConfig): FleetHost | undefined {
+  const name = running.gossip?.host;
+  if (fleet === undefined && name === undefined) return undefined;
+  if (fleet === undefined || name === undefined)
+    throw refusal(`the file ${fleet === undefined ? 'removes' : 'adds'} the fleet`, DOWN_AND_UP);
+  if (!Object.hasOwn(fleet.hosts, name))
+    throw refusal(`the file takes this host, ${name}, out of the fleet`, 'stop it with  reknit down');
+  if (fleet.name !== layout.token || (fleet.store !== undefined && fleet.store.join(',') !== layout.store))
+    throw refusal('the file changes fleet.name or fleet.store', NEW_DIRECTORY);
+  const host = hostIn(fleet, cluster, name);
+  if (!isDeepStrictEqual(fleetPartOf(agentConfigOf(running.dataDir, layout, { host })), fleetPartOf(running)))
+    throw refusal('the file changes the fleet or cluster.replaceAfter', DOWN_AND_UP);
+  return host;
+}
+
+/** Without the commands of the nodes: they name the installation, which an upgrade may have moved. */
+const fleetPartOf = ({ gossip, secretFile, nodes }: AgentConfig): unknown => ({
+  gossip,
+  secretFile,
+  nodes: nodes.map(({ name, hosts, moveAfterMs }) => ({ name, hosts, moveAfterMs })),
+});

@@ -1,0 +1,90 @@
+// The words of `reknit apply`, `scale`, `reload` and `down`; what they do is loaded when they run.
+import type { Command } from 'commander';
+import { ENDPOINTS, whole } from '../flag-values.js';
+
+type Done = (code: number) => void;
+
+/** As in reknit.yaml. */
+const INSTANCES_MAX = 100;
+const NEAREST_DATA = 'the data directory (default: REKNIT_DATA, else ./.reknit, else that of the last "reknit up")';
+
+const CHANGE_EXIT_CODES = `
+Exit codes:
+  0  applied and verified, nothing to do, or a dry run
+  1  an instance has failed, or the change was refused
+  2  the command line or the file is wrong, or the change cannot be made in place
+  3  no agent answers`;
+
+export function addDesiredState(program: Command, done: Done): void {
+  addApply(program, done);
+  addScale(program, done);
+  addReload(program, done);
+  addDown(program, done);
+}
+
+function addApply(program: Command, done: Done): void {
+  program
+    .command('apply')
+    .summary('apply a changed reknit.yaml to what runs, instance by instance')
+    .description(
+      'Shows how a file differs from what runs, and applies it in place. A changed component is restarted instance by instance, each verified before the next. If one fails, the previous declaration is restored. The agent does the work: Ctrl-C only ends the watching.',
+    )
+    .requiredOption('-f, --file <file>', 'the reknit.yaml')
+    .option('--dry-run', 'show the difference, and change nothing')
+    .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
+    .option('--json', 'as JSON: schemas/apply.schema.json')
+    .addHelpText(
+      'after',
+      `
+Examples:
+  $ reknit apply -f reknit.yaml --dry-run
+  $ reknit apply -f reknit.yaml
+  $ reknit apply -f deploy/reknit.yaml --data /srv/shop --json
+${CHANGE_EXIT_CODES}`,
+    )
+    .action(async (options) => done(await (await import('./apply.js')).apply(options)));
+}
+
+function addScale(program: Command, done: Done): void {
+  program
+    .command('scale')
+    .summary('run more or fewer instances of a component')
+    .description(
+      'Starts and verifies more instances, or stops those with the highest numbers. The component needs a port for each. The file is not changed, so the next "reknit apply" or "reknit up -f" goes back to the number in it.',
+    )
+    .argument('<component>', 'for example web')
+    .argument('<instances>', `from 1 to ${INSTANCES_MAX}`, whole('the number of instances', 1, INSTANCES_MAX))
+    .option('--dry-run', 'show the difference, and change nothing')
+    .option('--data <dir>', NEAREST_DATA)
+    .option('--json', 'as JSON: schemas/apply.schema.json')
+    .addHelpText('after', `\nExamples:\n  $ reknit scale web 5\n  $ reknit scale web 2 --json\n${CHANGE_EXIT_CODES}`)
+    .action(async (name, instances, options) => done(await (await import('./apply.js')).scale(name, instances, options)));
+}
+
+function addReload(program: Command, done: Done): void {
+  program
+    .command('reload')
+    .summary('let an instance read its configuration again')
+    .description(
+      'Sends the signal or runs the command that the component declares as "reload", and verifies the instance. It is refused if the declared "check" fails. Exit code 0: verified; 1: not, or refused; 3: no agent answers.',
+    )
+    .argument('<target>', 'for example web-1')
+    .option('--no-wait', 'end as soon as it has begun')
+    .option('--endpoints <list>', ENDPOINTS)
+    .option('--json', 'as JSON: schemas/restart.schema.json')
+    .addHelpText('after', '\nExamples:\n  $ reknit reload nginx-1\n  $ reknit reload nginx-1 --json')
+    .action(async (target, options) => done(await (await import('./reload.js')).reload(target, options)));
+}
+
+function addDown(program: Command, done: Done): void {
+  program
+    .command('down')
+    .summary('stop everything in order, and then the agent')
+    .description(
+      'Stops what Ctrl-C in "reknit up" would stop, also after that command or the agent was killed. The data stays. Exit code 0: nothing runs any more; 1: a process has not ended; 3: nothing was ever started there.',
+    )
+    .option('--data <dir>', NEAREST_DATA)
+    .option('--json', 'as JSON: schemas/down.schema.json')
+    .addHelpText('after', '\nExamples:\n  $ reknit down\n  $ reknit down --data /srv/shop --json')
+    .action(async (options) => done(await (await import('./down.js')).down(options)));
+}

@@ -1,0 +1,58 @@
+// What it takes to get from what runs to a declaration. Pure. Which field costs a restart is stated once, beside `ProcessComponent`.
+//
+// Surprising: restarts follow from what each instance really runs, not from the last declaration. So the same file can be applied again
+// to finish a change that was left half done.
+import { changedFields, type InstanceDrift, type ProcessComponent } from '@reknit/drivers';
+import type { Change, Declaration } from './rollout.js';
+
+/** @param drift how every instance stands to `after` */
+export function difference(before: Declaration, after: Declaration, drift: readonly InstanceDrift[]): readonly Change[] {
+  const names = new Set([...after.components.map(({ name }) => name), ...drift.map(({ component }) => component)]);
+  const changes = [...names].flatMap((name) => {
+    const [old, next] = [before, after].map(({ components }) => components.find((each) => each.name === name));
+    const instances = drift.filter(({ component }) => component === name);
+    return changesOf(old, next, instances).map((change) => ({ ...change, component: name }));
+  });
+  const samePages = JSON.stringify(before.pages) === JSON.stringify(after.pages);
+  return samePages ? changes : [...changes, { kind: 'refreshed', subjects: [], causes: ['pages'] }];
+}
+
+function changesOf(
+  old: ProcessComponent | undefined,
+  next: ProcessComponent | undefined,
+  instances: readonly InstanceDrift[],
+): readonly Change[] {
+  if (next === undefined) return change('removed', instances, []);
+  const kept = instances.filter(({ presence }) => presence === 'kept');
+  if (kept.length === 0) return change('added', instances, []);
+  const hasNewFiles = ({ outdatedFiles }: InstanceDrift): boolean => outdatedFiles.length > 0;
+  const restarted = kept.filter((each) => each.outdatedFields.length > 0 || (hasNewFiles(each) && next.reload === undefined));
+  const reloaded = kept.filter((each) => hasNewFiles(each) && !restarted.includes(each));
+  const refreshed = old === undefined ? [] : refreshedFields(old, next);
+  const from = instances.filter(({ presence }) => presence !== 'added').length;
+  const scaled = instances.filter(({ presence }) => presence !== 'kept');
+  const restartCauses = causesOf(restarted);
+  // More instances come with more ports, and a port that changes is named with its restart.
+  const refreshCauses = refreshed.filter((name) => name !== 'ports' || (scaled.length === 0 && !restartCauses.includes(name)));
+  const inPlace = kept.filter((each) => !restarted.includes(each)).map(({ subject }) => subject);
+  return [
+    ...change('scaled', scaled, []).map((each) => ({ ...each, instances: { from, to: next.instances } })),
+    ...change('restarted', restarted, restartCauses),
+    ...change('reloaded', reloaded, causesOf(reloaded)),
+    ...(refreshCauses.length === 0 ? [] : [{ kind: 'refreshed', subjects: inPlace, causes: refreshCauses } as const]),
+  ];
+}
+
+function refreshedFields(old: ProcessComponent, next: ProcessComponent): readonly string[] {
+  const fields = changedFields(old, next);
+  // Another spelling of the same value has another digest, and the other hosts of a fleet compare that.
+  if (fields.length === 0 && old.policy.digest !== next.policy.digest) return ['digest'];
+  return fields.flatMap(({ name, cost }) => (cost === 'refresh' ? [name] : []));
+}
+
+const change = (kind: Change['kind'], instances: readonly InstanceDrift[], causes: readonly string[]): readonly Change[] =>
+  instances.length === 0 ? [] : [{ kind, subjects: instances.map(({ subject }) => subject), causes }];
+
+const causesOf = (instances: readonly InstanceDrift[]): readonly string[] => [
+  ...new Set(instances.flatMap(({ outdatedFields, outdatedFiles }) => [...outdatedFields, ...outdatedFiles])),
+];

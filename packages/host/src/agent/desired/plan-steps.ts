@@ -1,0 +1,70 @@
+// The order in which a change is carried out. Pure. Dependencies come before their dependants, new instances before restarts, and
+// removals last: so a failure finds everything that was to be removed still running.
+import { type InstanceDrift, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import type { Change, Step } from './rollout.js';
+
+export interface Situation {
+  readonly before: readonly ProcessComponent[];
+  readonly after: readonly ProcessComponent[];
+  readonly changes: readonly Change[];
+  readonly drift: readonly InstanceDrift[];
+  /** Subjects that do not serve. They go first, so that those that do serve are not put at risk. */
+  readonly unwell: ReadonlySet<string>;
+}
+
+export function planSteps({ before, after, changes, drift, unwell }: Situation): readonly Step[] {
+  const wantedPorts = new Set(drift.flatMap(({ nextPort }) => nextPort ?? []));
+  const oldOrder = dependenciesFirst(before).flatMap(subjectsOf);
+  const removals = drift
+    .filter(({ presence }) => presence === 'surplus')
+    .toSorted((a, b) => oldOrder.indexOf(b.subject) - oldOrder.indexOf(a.subject))
+    .map(
+      ({ subject, port }): Step => ({ action: port !== undefined && wantedPorts.has(port) ? 'make-room' : 'remove', subject }),
+    );
+  const added = drift.filter(({ presence }) => presence === 'added');
+  const updates = dependenciesFirst(after).flatMap(({ name }) => {
+    const own = changes.filter(({ component }) => component === name);
+    const touched = (kind: Change['kind']): readonly string[] =>
+      own
+        .flatMap((change) => (change.kind === kind ? change.subjects : []))
+        .toSorted((a, b) => Number(unwell.has(b)) - Number(unwell.has(a)));
+    const hasNewProbes = own.some(({ causes }) => causes.includes('detect') || causes.includes('verify'));
+    const probed = hasNewProbes ? touched('refreshed').filter((subject) => !unwell.has(subject)) : [];
+    const started = added.filter(({ component }) => component === name).map(({ subject }) => subject);
+    return [
+      ...stepsOf('probe', probed),
+      ...stepsOf('start', started),
+      ...stepsOf('restart', touched('restarted')),
+      ...stepsOf('reload', touched('reloaded')),
+    ];
+  });
+  return [
+    ...removals.filter(({ action }) => action === 'make-room'),
+    ...updates,
+    ...removals.filter(({ action }) => action === 'remove'),
+  ];
+}
+
+/** A port cannot pass from an instance that stays to another one, because both would need it at the same time. */
+export function findPortConflict(drift: readonly InstanceDrift[]): string | undefined {
+  for (const { subject, nextPort, port } of drift) {
+    if (nextPort === undefined || nextPort === port) continue;
+    const holder = drift.find((other) => other.presence === 'kept' && other.port === nextPort);
+    if (holder !== undefined) return `port ${nextPort} would pass from ${holder.subject} to ${subject}`;
+  }
+  return undefined;
+}
+
+const stepsOf = (action: Step['action'], subjects: readonly string[]): readonly Step[] =>
+  subjects.map((subject) => ({ action, subject }));
+
+/** Otherwise in the order of the file. */
+function dependenciesFirst(components: readonly ProcessComponent[]): readonly ProcessComponent[] {
+  const visited = new Set<ProcessComponent>();
+  const visit = (component: ProcessComponent): readonly ProcessComponent[] => {
+    if (visited.has(component)) return [];
+    visited.add(component);
+    return [...components.filter(({ name }) => component.policy.dependsOn.includes(name)).flatMap(visit), component];
+  };
+  return components.flatMap(visit);
+}

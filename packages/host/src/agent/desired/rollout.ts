@@ -1,0 +1,70 @@
+// The record of one change of the declaration, as plain data. It is kept in the agent's configuration, so that the next agent goes on
+// with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
+import type { ProcessComponent } from '@reknit/drivers';
+import type { PageSpec } from '../page-spec.js';
+
+/** The part of reknit.yaml that can change while the agent runs. */
+export interface Declaration {
+  readonly components: readonly ProcessComponent[];
+  readonly pages: readonly PageSpec[];
+}
+
+export interface Change {
+  readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
+  /** Absent: the change is about `pages`. */
+  readonly component?: string;
+  /** The instances that it starts, stops or touches. */
+  readonly subjects: readonly string[];
+  /** Fields as reknit.yaml names them, and paths of `config` files. */
+  readonly causes: readonly string[];
+  /** Of `scaled`. */
+  readonly instances?: { readonly from: number; readonly to: number };
+}
+
+export interface Step {
+  /** `make-room` is a removal before the new declaration takes effect, because the port is needed. `probe` tries changed probes. */
+  readonly action: 'make-room' | 'start' | 'restart' | 'reload' | 'probe' | 'remove';
+  readonly subject: string;
+  /** It leads back to the previous declaration. */
+  readonly isRestoring?: true;
+  /** Absent: it is under way, or still to come. */
+  readonly outcome?: 'done' | 'skipped' | 'failed';
+  /** Why it was skipped, or how it failed. */
+  readonly detail?: string;
+  /** Of a failed step: what the program wrote last, without secrets. */
+  readonly lastWords?: readonly string[];
+}
+
+export type RolloutPhase =
+  | 'applying'
+  | 'restoring'
+  | 'applied'
+  /** A step has failed, and the previous declaration runs again. */
+  | 'restored'
+  /** A step has failed, and there was nothing to go back to, or going back has failed too. */
+  | 'failed'
+  /** Everything was stopped meanwhile. */
+  | 'interrupted';
+
+export interface Rollout {
+  /** The revision that it applies. */
+  readonly revision: number;
+  readonly by: string;
+  readonly phase: RolloutPhase;
+  /** What a failed step leads to. `reknit up` runs the file that it is given, so it never goes back to another. */
+  readonly onFailure: 'restore' | 'stop';
+  readonly changes: readonly Change[];
+  /** In order. Absent: `reknit up` has asked for it, and the agent has not planned it yet. */
+  readonly steps?: readonly Step[];
+}
+
+export const isUnderWay = (rollout: Rollout | undefined): boolean =>
+  rollout?.phase === 'applying' || rollout?.phase === 'restoring';
+
+export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.find(({ outcome }) => outcome === undefined);
+
+export const isRemoval = ({ action }: Step): boolean => action === 'remove' || action === 'make-room';
+
+/** The instances that it has not stopped yet, though they are declared no more. */
+export const leavingSubjects = (rollout: Rollout | undefined): readonly string[] =>
+  (rollout?.steps ?? []).filter((step) => isRemoval(step) && step.outcome === undefined).map(({ subject }) => subject);

@@ -1,0 +1,54 @@
+import { expect, it } from 'vitest';
+import { type Decision, HELD_FOR_MS, reconcile, type StepView } from '../../../src/agent/desired/reconcile.js';
+import type { Step } from '../../../src/agent/desired/rollout.js';
+
+const VERIFIED: StepView = {
+  state: 'living',
+  hasOpenIncident: false,
+  isJob: false,
+  isOutdated: false,
+  isOrdered: false,
+  hasSoaked: true,
+  probes: { kind: 'good' },
+  ageMs: 0,
+  limitMs: 60_000,
+};
+
+const WAIT = { kind: 'wait' } as const;
+const ASK = { kind: 'ask-probes' } as const;
+const RESTART = { kind: 'restart', ifRefused: 'fail' } as const;
+const STOP_FIRST = { kind: 'restart', ifRefused: 'stop-first' } as const;
+const [DONE, SKIPPED, FAILED] = (['done', 'skipped', 'failed'] as const).map((outcome) => ({ kind: 'finish', outcome }) as const);
+const bad = (times: number): Partial<StepView> => ({ probes: { kind: 'bad', times, detail: '503' } });
+
+it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
+  ['an outdated instance is restarted', 'restart', { isOutdated: true }, RESTART],
+  ['an outdated instance is reloaded', 'reload', { isOutdated: true }, { kind: 'reload' }],
+  ['an order is given once', 'restart', { isOutdated: true, isOrdered: true }, WAIT],
+  ['what an earlier agent has restarted is only verified', 'restart', { probes: { kind: 'unasked' } }, ASK],
+  ['an instance under repair does not wait for it', 'restart', { isOutdated: true, hasOpenIncident: true }, STOP_FIRST],
+  ['an instance that never gets ready is restarted, not reloaded', 'reload', { isOutdated: true, state: 'starting' }, STOP_FIRST],
+  ['an instance that was given up is tried again', 'start', { state: 'halted' }, RESTART],
+  ['an instance that is being stopped is left alone', 'restart', { isOutdated: true, state: 'stopping' }, WAIT],
+  ['an open incident is waited for', 'restart', { isOrdered: true, hasOpenIncident: true }, WAIT],
+  ['the soak is waited for', 'start', { hasSoaked: false }, WAIT],
+  ['a verified instance is done', 'restart', { isOrdered: true }, DONE],
+  ['an exit fails the step, though the instance is back', 'restart', { failure: 'it exited' }, FAILED],
+  ['new probes are asked before the soak is over', 'probe', { hasSoaked: false, probes: { kind: 'unasked' } }, ASK],
+  ['new probes get a few tries', 'probe', bad(3), ASK],
+  ['new probes that keep failing fail the step', 'probe', bad(4), FAILED],
+  ['a new instance gets more tries', 'start', bad(4), ASK],
+  ['the tries of a new instance end', 'start', bad(20), FAILED],
+  ['a changed job runs again', 'restart', { isJob: true, state: 'finished', isOutdated: true }, RESTART],
+  ['a job is not done while it runs', 'start', { isJob: true }, WAIT],
+  ['a job is done when it has finished', 'start', { isJob: true, state: 'finished' }, DONE],
+  ['an instance on another host is skipped', 'restart', { state: 'elsewhere', isOutdated: true }, SKIPPED],
+  ['an instance that is held back is waited for', 'start', { state: 'held' }, WAIT],
+  ['an instance that stays held back is skipped', 'start', { state: 'held', ageMs: HELD_FOR_MS }, SKIPPED],
+  ['every step has an end', 'start', { state: 'starting', ageMs: 60_001 }, FAILED],
+  ['a pause holds back a restart, however long', 'restart', { isOutdated: true, restraint: 'paused', ageMs: 60_001 }, WAIT],
+  ['a pause holds back a removal', 'remove', { restraint: 'paused' }, WAIT],
+  ['an instance is removed in any state', 'remove', { state: 'halted' }, { kind: 'remove' }],
+])('%s', (_name, action, view, decision) => {
+  expect(reconcile({ action, subject: 'web-1' }, { ...VERIFIED, ...view })).toMatchObject(decision!);
+});
