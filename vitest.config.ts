@@ -1,45 +1,82 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { threadsFromSources } from './tests/support/threads-from-sources.js';
 
 // One suite a mode; CONTRIBUTING.md tells what each is for, and scripts/run-tests.mjs runs them.
 
 type Options = NonNullable<ViteUserConfig['test']>;
 
-/** Their tests keep to their own memory and files: test files share processes, and so what they import. */
-const PURE = 'packages/{base,consensus,etcd-api,failure-detector,hashring,mvcc,recovery,simulator,store,wal}/test/**/*.test.ts';
+/** Their tests keep to their own memory and files: test files share processes, and so what they import. A browser needs real time. */
+const PURE = [
+  'packages/{base,consensus,etcd-api,failure-detector,hashring,mvcc,recovery,store,wal}/test/**/*.test.ts',
+  'packages/simulator/test/*.test.ts',
+  'packages/simulator/test/!(browser)/**/*.test.ts',
+];
 
-/** These simulate many runs each, and together take as long as all other unit tests: only the suite `long` runs them. */
+const UNIT = ['packages/*/test/**/*.test.ts', 'tests/*.test.ts', 'bench/test/**/*.test.ts'];
+
+/** These simulate many runs each, and together take as long as all other unit tests. */
 const SWEEPS = [
   'packages/simulator/test/{healing/healing,cluster/leadership,cluster/swarm.*}.test.ts',
   'packages/recovery/test/ladder-death.test.ts',
   'packages/store/test/{catching-up,reconfiguration/under-faults}.test.ts',
 ];
 
+/** Each takes 10 s of a processor or more: `npm test` leaves them out too, and a plain `vitest` for one package does not. */
+const SLOW = [
+  'packages/consensus/test/{paxos,raft,zab}/exhaustive.test.ts',
+  'packages/host/test/agent/agent.test.ts',
+  'packages/recovery/test/{agent-death,dependants,quorum-lost,relocation,starts}.test.ts',
+  'packages/runtime/test/simulated/crash.test.ts',
+  'packages/simulator/test/faults/disks.test.ts',
+  'packages/store/test/{busy-links,healed-cut,leases/expiry,unsafe-recovery}.test.ts',
+  'tests/{linear-parsers,run-tests}.test.ts',
+];
+
 /** Of tests/e2e, what `npm test` has time for: the main paths. */
-const SMOKE = 'tests/e2e/{demo,operate,pipes,simulate}.test.ts';
+const SMOKE = 'tests/e2e/{demo,pipes,simulate}.test.ts';
 
 /** These wait for minutes and do little. */
 const WAITING_AT_ONCE = 3;
 
+/** For globs with `*` and `{a,b}`. */
+const patternOf = (glob: string): RegExp =>
+  new RegExp(
+    `${glob.replaceAll('.', '\\.').replaceAll('*', '[^/]*').replaceAll('{', '(').replaceAll('}', ')').replaceAll(',', '|')}$`,
+  );
+
+/** A long file that starts last keeps one processor busy while the others idle. */
+class SweepsFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const patterns = [...SWEEPS, ...SLOW, '*'].map(patternOf);
+    const rank = ({ moduleId }: TestSpecification): number => patterns.findIndex((pattern) => pattern.test(moduleId));
+    return (await super.sort(files)).toSorted((left, right) => rank(left) - rank(right));
+  }
+}
+
+/** Searches go to their end, and draw new values. */
+const FULL: Options = { maxWorkers: '100%', env: { REKNIT_TESTS: 'long' }, sequence: { sequencer: SweepsFirst } };
+
+/** The gate runs the pure tests with the lowest priority, so they may get a small share of a processor for minutes. */
+const STARVED_TIMEOUT_MS = 1_800_000;
+
+const unitTestsWithout = (exclude: string[]): Options => ({
+  maxWorkers: '100%',
+  setupFiles: ['tests/support/fixed-seed.ts'],
+  projects: [
+    { extends: true, test: { name: 'pure', include: PURE, exclude, isolate: false } },
+    { extends: true, test: { name: 'other', include: UNIT, exclude: [...PURE, ...exclude], sequence: { groupOrder: 1 } } },
+  ],
+});
+
 const suites: Readonly<Record<string, () => Options>> = {
-  test: () => ({
-    maxWorkers: '100%',
-    setupFiles: ['tests/support/fixed-seed.ts'],
-    projects: [
-      { extends: true, test: { name: 'pure', include: [PURE], exclude: SWEEPS, isolate: false } },
-      {
-        extends: true,
-        test: {
-          name: 'other',
-          include: ['packages/*/test/**/*.test.ts', 'tests/*.test.ts', 'bench/test/**/*.test.ts'],
-          exclude: [PURE],
-          sequence: { groupOrder: 1 },
-        },
-      },
-    ],
-  }),
-  long: () => ({ include: [...SWEEPS, ...searching()], maxWorkers: '100%', env: { REKNIT_TESTS: 'long' } }),
+  test: () => unitTestsWithout(SWEEPS),
+  unit: () => unitTestsWithout([...SWEEPS, ...SLOW]),
+  long: () => ({ ...FULL, include: [...SWEEPS, ...SLOW, ...searching()] }),
+  // These two are `unit` and `long` together, each file once: the gate runs them at different times.
+  pure: () => ({ ...FULL, include: PURE, isolate: false, testTimeout: STARVED_TIMEOUT_MS, hookTimeout: STARVED_TIMEOUT_MS }),
+  other: () => ({ ...FULL, include: UNIT, exclude: PURE }),
   docs: () => ({ include: ['tests/docs/**/*.test.ts'], maxConcurrency: 2 }),
   smoke: () => ({ include: [SMOKE], fileParallelism: false }),
   e2e: () => ({ include: ['tests/e2e/**/*.test.ts'], exclude: [SMOKE], fileParallelism: false }),
