@@ -83,14 +83,14 @@ export type {
   Seen,
   StopOutcome,
 } from './driver.js';
-export type { Answering } from './engine/asking.js';
-export { Engine, type MendRequest, type ModeRequest, type PauseRequest } from './engine/engine.js';
+export { Engine, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';
-export { ENGINE_DEFAULTS, type EngineOptions, type EngineSettings } from './engine/options.js';
-export { RequestRefused } from './engine/request-refused.js';
+export type { EngineOptions, StepTrace } from './engine/options.js';
+export { ENGINE_DEFAULTS, type EngineSettings } from './engine/settings.js';
 export type { StartConditions } from './engine/shutdown.js';
 export type { EngineStatus, SubjectStatus } from './engine/status.js';
 export { type Stoppable, stopDependantsFirst } from './engine/stop-order.js';
+export type { Answering } from './engine/supervisor/contract.js';
 export type { Why } from './engine/why.js';
 export { CATALOGUE, classOf } from './faults/catalogue.js';
 export type { EvidenceRule, Experiment, FaultClass, FaultName, Relation, Scope, Source, Verdict } from './faults/fault-class.js';

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { Views } from '../src/engine/views.js';
+import { PeerViews } from '../src/detect/peer-views.js';
 import { vitals } from './support/canonical-facts.js';
 import { ManualClock } from './support/manual-clock.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 
-async function heardFor(ms: number, clock: ManualClock, views: Views, suspects: Readonly<Record<string, readonly string[]>>) {
+async function heardFor(ms: number, clock: ManualClock, views: PeerViews, suspects: Readonly<Record<string, readonly string[]>>) {
   for (let left = ms; left > 0; left -= 250) {
     for (const [name, suspectedPeers] of Object.entries(suspects)) views.note(name, vitals({ suspectedPeers }));
     await clock.advance(250);
@@ -15,7 +15,7 @@ async function heardFor(ms: number, clock: ManualClock, views: Views, suspects: 
 describe('the word of members about each other', () => {
   it('is as old as it has stood without a break', async () => {
     const clock = new ManualClock();
-    const views = new Views(clock);
+    const views = new PeerViews(clock);
     await heardFor(4000, clock, views, { n1: [], n2: [], n3: [] });
     await heardFor(1500, clock, views, { n1: ['n2'], n2: [], n3: [] });
     const word = (from: string, to: string) => views.reach(MEMBERS).find((each) => each.from === from && each.to === to);
@@ -27,7 +27,7 @@ describe('the word of members about each other', () => {
 
   it('begins anew when who gave it was not heard for a while', async () => {
     const clock = new ManualClock();
-    const views = new Views(clock);
+    const views = new PeerViews(clock);
     await heardFor(4000, clock, views, { n1: ['n2'], n2: [], n3: [] });
     await clock.advance(5000);
     expect(views.reach(MEMBERS)).toEqual([]);
@@ -42,7 +42,7 @@ describe('the word of members about each other', () => {
 describe('how long a member was heard', () => {
   it('counts from the end of the last pause, and is nothing after one', async () => {
     const clock = new ManualClock();
-    const views = new Views(clock);
+    const views = new PeerViews(clock);
     await heardFor(4000, clock, views, { n1: [] });
     expect(views.heardFor('n1')).toBe(4000);
     clock.stall(20_000);
@@ -55,7 +55,7 @@ describe('how long a member was heard', () => {
 describe('the quorum', () => {
   it('is lost since the last moment in which a majority was heard', async () => {
     const clock = new ManualClock();
-    const views = new Views(clock);
+    const views = new PeerViews(clock);
     await heardFor(3000, clock, views, { n1: [], n2: [], n3: [] });
     expect(views.quorum(MEMBERS)).toEqual({ voters: 3, reachable: 3, forMs: 0 });
     await heardFor(3000, clock, views, { n1: [], n2: [] });
@@ -66,7 +66,7 @@ describe('the quorum', () => {
 
   it('that was never there is missing since this observer began', async () => {
     const clock = new ManualClock();
-    const views = new Views(clock);
+    const views = new PeerViews(clock);
     await clock.advance(7000);
     expect(views.quorum(MEMBERS)).toEqual({ voters: 3, reachable: 0, forMs: 7000 });
   });

@@ -5,7 +5,7 @@ import { current } from '../faults/shared/current-signals.js';
 import { isAlive } from '../faults/shared/process.js';
 import { type Incident, isFinal } from '../incidents/incident.js';
 import type { Kin } from '../recover/brakes.js';
-import type { Desk } from './desk.js';
+import type { HostContext } from './host-context.js';
 import { needs, type Stoppable } from './stop-order.js';
 
 /** After a dependency has recovered, its dependants get so long to reconnect and to pass their probes again. */
@@ -17,41 +17,41 @@ const RECONNECT_MS: Millis = 15_000;
 const UNRELATED_AFTER_MS: Millis = 5 * 60_000;
 
 /** Those of which no instance is up. */
-export const missingDependencies = (desk: Desk, subject: string, kin: readonly Kin[]): readonly string[] =>
-  dependenciesWhere(desk, subject, (instance) => !kin.some((each) => each.subject === instance && each.isUp));
+export const missingDependencies = (host: HostContext, subject: string, kin: readonly Kin[]): readonly string[] =>
+  dependenciesWhere(host, subject, (instance) => !kin.some((each) => each.subject === instance && each.isUp));
 
 /** Those that may be the cause of the subject's illness: each instance is ill, or was until a moment ago. */
-export const illDependencies = (desk: Desk, subject: string): readonly string[] =>
-  dependenciesWhere(desk, subject, (instance) => {
-    const onset = incidentsOf(desk, subject).findLast((incident) => !isFinal(incident))?.moments.onset ?? desk.stamp();
-    return incidentsOf(desk, instance).some(
+export const illDependencies = (host: HostContext, subject: string): readonly string[] =>
+  dependenciesWhere(host, subject, (instance) => {
+    const onset = incidentsOf(host, subject).findLast((incident) => !isFinal(incident))?.moments.onset ?? host.stamp();
+    return incidentsOf(host, instance).some(
       (incident) =>
-        (stillServes(incident) ? desk.stamp() : onset) - incident.moments.onset < UNRELATED_AFTER_MS && isRecent(desk, incident),
+        (stillServes(incident) ? host.stamp() : onset) - incident.moments.onset < UNRELATED_AFTER_MS && isRecent(host, incident),
     );
   });
 
-/** Those that are stopped before it, and still have a process. */
-export function runningDependants(desk: Desk, subject: string): readonly string[] {
-  const stoppable = (name: string): Stoppable => ({ ...desk.policy(name), subject: name, isMember: desk.isMember(name) });
-  return desk.driver.subjects.filter(
-    (name) => name !== subject && desk.recall(name).process !== undefined && needs(stoppable(name), stoppable(subject)),
+/** Those that are stopped before it, and whose stop is not over. */
+export function runningDependants(host: HostContext, subject: string): readonly string[] {
+  const stoppable = (name: string): Stoppable => ({ ...host.policy(name), subject: name, isMember: host.isMember(name) });
+  return [...host.stopping].filter(
+    (name) => name !== subject && host.supervisors.has(name) && needs(stoppable(name), stoppable(subject)),
   );
 }
 
-function dependenciesWhere(desk: Desk, subject: string, fails: (instance: string) => boolean): readonly string[] {
+function dependenciesWhere(host: HostContext, subject: string, fails: (instance: string) => boolean): readonly string[] {
   const isElsewhere = (name: string): boolean =>
-    desk.places.elsewhere(name) !== undefined || (desk.isMember(name) && desk.members().some(({ foreign }) => foreign === true));
-  return desk.policy(subject).dependsOn.filter((need) => {
-    const instances = desk.driver.subjects.filter((name) => name === need || desk.policy(name).group === need);
+    host.places.elsewhere(name) !== undefined || (host.isMember(name) && host.otherMembers.length > 0);
+  return host.policy(subject).dependsOn.filter((need) => {
+    const instances = host.driver.subjects.filter((name) => name === need || host.policy(name).group === need);
     return instances.length > 0 && instances.every((name) => !isElsewhere(name) && fails(name));
   });
 }
 
-const incidentsOf = (desk: Desk, subject: string): readonly Incident[] =>
-  [...desk.journal.memory.incidents.values()].filter((incident) => incident.subject === subject);
+const incidentsOf = (host: HostContext, subject: string): readonly Incident[] =>
+  host.incidents().filter((incident) => incident.subject === subject);
 
-const isRecent = (desk: Desk, incident: Incident): boolean =>
-  !isFinal(incident) || (incident.phase.kind === 'resolved' && Math.abs(desk.stamp() - incident.phase.at) < RECONNECT_MS);
+const isRecent = (host: HostContext, incident: Incident): boolean =>
+  !isFinal(incident) || (incident.phase.kind === 'resolved' && Math.abs(host.stamp() - incident.phase.at) < RECONNECT_MS);
 
 function stillServes({ diagnosis }: Incident): boolean {
   if (diagnosis === undefined) return false;

@@ -3,7 +3,7 @@
 // all that it depends on have answered well again, or that has an incident of its own, which the diagnosis then weighs.
 import type { Millis } from '@reknit/base';
 import type { ProbeSignal } from '../detect/signal.js';
-import type { Desk } from './desk.js';
+import type { HostContext } from './host-context.js';
 
 /** Covers the default interval and time-out of every probe. One that is asked more seldom is not waited for any longer. */
 const NEXT_ANSWER_MS: Millis = 20_000;
@@ -12,25 +12,25 @@ const RECOVERY_MS: Millis = 5000;
 
 /** One wait: it begins when the subject first looks unwell. */
 export class DependencyDoubt {
-  readonly #desk: Desk;
+  readonly #host: HostContext;
   readonly #subject: string;
   readonly #since: Millis;
   /** The answers that were known at the beginning, and so prove nothing. */
   readonly #earlier: readonly ProbeSignal[];
   #failedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(desk: Desk, subject: string) {
-    this.#desk = desk;
+  constructor(host: HostContext, subject: string) {
+    this.#host = host;
     this.#subject = subject;
-    this.#since = desk.runtime.clock.now();
+    this.#since = host.runtime.clock.now();
     this.#earlier = this.#answers();
   }
 
   /** Asked at every round. */
   lasts(): boolean {
-    const now = this.#desk.runtime.clock.now();
+    const now = this.#host.runtime.clock.now();
     const answers = this.#answers();
-    if (answers.length === 0 || now - this.#since >= this.#desk.settings.patienceMs) return false;
+    if (answers.length === 0 || now - this.#since >= this.#host.settings.patienceMs) return false;
     if (answers.some(({ outcome }) => outcome !== 'good')) this.#failedAt = now;
     if (now - this.#failedAt < RECOVERY_MS) return true;
     const isEarlier = ({ name, at }: ProbeSignal): boolean => this.#earlier.some((old) => old.name === name && old.at === at);
@@ -39,11 +39,11 @@ export class DependencyDoubt {
 
   /** The newest of each probe of the dependencies that still count as well. */
   #answers(): readonly ProbeSignal[] {
-    const desk = this.#desk;
-    const { dependsOn } = desk.policy(this.#subject);
-    return desk
+    const host = this.#host;
+    const { dependsOn } = host.policy(this.#subject);
+    return host
       .kin()
       .filter(({ subject, group, isWell }) => isWell && (dependsOn.includes(subject) || dependsOn.includes(group)))
-      .flatMap(({ subject }) => desk.signals(subject).filter((signal) => signal.kind === 'probe'));
+      .flatMap(({ subject }) => host.signals(subject).filter((signal) => signal.kind === 'probe'));
   }
 }

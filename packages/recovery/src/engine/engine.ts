@@ -1,6 +1,7 @@
-// The engine of one agent: a guard for each subject, one desk for all. It starts with what the journal remembers and
-// can be stopped at any step: the next engine over the same journal goes on from there.
+// The public face of the recovery engine: one supervisor for each subject, and one executor for all. It starts with what the journal
+// remembers and can be stopped at any step, because the next engine over the same journal goes on from there.
 import { assert } from '@reknit/base';
+import type { Timer } from '@reknit/runtime';
 import { Candidacy } from '../controller/candidacy.js';
 import { Duties } from '../controller/duties.js';
 import type { StopOutcome } from '../driver.js';
@@ -8,88 +9,99 @@ import { type Incident, isFinal } from '../incidents/incident.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
 import type { Mode } from '../recover/actions.js';
-import type { Kin } from '../recover/brakes.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
 import { reasonsBut, spokenMaintenance, whyNot } from '../recover/why-not.js';
-import type { Answering } from './asking.js';
-import { Desk } from './desk.js';
-import { Guard } from './guard.js';
-import { processOf } from './guard-state.js';
+import { Executor } from './executor.js';
+import { CHECK_EVERY_MS, HostContext } from './host-context.js';
 import { agentView } from './host-view.js';
-import { findMajorityRisk } from './majority-risk.js';
 import type { EngineOptions } from './options.js';
 import { Placement } from './placement.js';
-import { RequestRefused } from './request-refused.js';
-import type { OperatorOrder } from './requested-restart.js';
+import { Reporter } from './reporter.js';
 import { Shutdown, type StartConditions } from './shutdown.js';
-import type { EngineStatus } from './status.js';
-import { subjectStatus } from './subject-status.js';
+import { type EngineStatus, subjectStatus } from './status.js';
+import { type Answering, type OperatorOrder, processOf, type RepairOrder, type Response } from './supervisor/contract.js';
 import { type Why, whyOf } from './why.js';
 
+/** Why a request is not carried out: what is wrong, and what helps. */
+export class RequestRefused extends Error {
+  override readonly name: string = 'RequestRefused';
+}
+
 export class Engine {
-  readonly #desk: Desk;
-  readonly #guards: Map<string, Guard>;
+  readonly #host: HostContext;
+  readonly #reporter: Reporter;
+  readonly #executor: Executor;
   readonly #shutdown: Shutdown;
   readonly #since: number;
   readonly #candidacy: Candidacy;
   readonly #duties: Duties;
   /** Undefined: nothing moves between hosts. */
   readonly #placement: Placement | undefined;
+  #checking: Timer | undefined;
 
   constructor(options: EngineOptions) {
-    this.#desk = new Desk(options);
+    const host = new HostContext(options);
+    const reporter = new Reporter(host, options, (incident) => executor.send(incident.subject, { kind: 'further', incident }));
+    const executor: Executor = new Executor(host, reporter, options.onStep);
+    this.#host = host;
+    this.#reporter = reporter;
+    this.#executor = executor;
     this.#candidacy = this.#newCandidacy(options.host);
-    this.#placement = this.#newPlacement(options);
+    this.#placement =
+      options.host === undefined
+        ? undefined
+        : new Placement({
+            context: host,
+            executor,
+            reporter,
+            candidacy: this.#candidacy,
+            host: options.host,
+            leash: options.leash,
+          });
     this.#duties = this.#newDuties();
-    this.#guards = new Map(options.driver.subjects.map((subject) => [subject, new Guard(this.#desk, subject)]));
-    this.#shutdown = new Shutdown(this.#desk, this.#guards);
-    this.#since = this.#desk.stamp();
-    // How it is elsewhere is not known here, and no reason to hold anything back.
-    this.#desk.kin = () =>
-      [...this.#guards.values()].filter(({ subject }) => this.runsHere(subject)).map((guard) => this.#kinOf(guard));
-    this.#desk.onFurther = (incident) => this.#guards.get(incident.subject)?.heedFurther(incident);
+    this.#shutdown = new Shutdown(host, executor);
+    this.#since = host.stamp();
+    for (const subject of options.driver.subjects) executor.add(subject);
   }
 
   /** Resolves once every subject was looked for; starts and repairs go on after that. */
   async start(conditions: StartConditions = {}): Promise<void> {
-    const { journal } = this.#desk;
-    this.#desk.noteStart();
-    if (journal.damagedLines > 0)
-      this.#desk.decide(
-        undefined,
-        `the journal had ${journal.damagedLines} damaged lines; they are left out, and kept in ${journal.damagedPath}`,
-      );
+    this.#reporter.noteStart();
     this.#shutdown.prepare(conditions);
-    this.#desk.publishBacklog();
-    this.#desk.watchHeartbeats();
-    this.#desk.pager.begin();
+    this.#reporter.sendBacklog();
+    this.#checkAgain();
     this.#candidacy.begin();
     this.#placement?.begin();
-    await Promise.all([...this.#guards.values()].map((guard) => guard.begin(this.#leftOpen(guard.subject))));
+    await this.#begin([...this.#host.supervisors.keys()]);
   }
 
   /** Lets go of everything at once; the subjects live on. Resolves once the store knows that this agent is gone, or cannot be told. */
   stop(): Promise<void> {
-    const living = [...this.#guards.values()].filter(({ state }) => processOf(state) !== undefined).map(({ subject }) => subject);
-    for (const guard of this.#guards.values()) guard.release();
+    const supervisors = [...this.#host.supervisors.values()];
+    const living = supervisors.filter(({ state }) => processOf(state) !== undefined).map(({ subject }) => subject);
+    for (const { subject } of supervisors) this.#executor.send(subject, { kind: 'release' });
+    this.#checking?.cancel();
     this.#duties.end();
-    this.#desk.end();
-    this.#desk.journal.sync();
+    this.#host.end();
+    this.#reporter.end();
+    this.#host.journal.sync();
     return Promise.all([this.#candidacy.end(), this.#placement?.end(living)]).then(() => undefined);
   }
 
   status(): EngineStatus {
-    const subjects = [...this.#guards.values()].map((guard) => subjectStatus(this.#desk, guard));
-    const killSwitch = this.#desk.killSwitch?.read();
+    const subjects = [...this.#host.supervisors.values()].map((each) =>
+      subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
+    );
+    const killSwitch = this.#host.killSwitch?.read();
     const controller = this.#candidacy.known();
     const unsharedRestraints = this.#placement?.whyUnshared();
     return {
-      observer: this.#desk.observer,
-      since: this.#since + this.#desk.skewMs(),
+      observer: this.#host.observer,
+      since: this.#since + this.#host.skewMs(),
       subjects,
       open: this.incidents().filter((incident) => !isFinal(incident)),
-      pauses: this.#desk.restraints.pauses(),
-      modes: this.#desk.restraints.modes(),
+      pauses: this.#host.restraints.pauses(),
+      modes: this.#host.restraints.modes(),
       ...(unsharedRestraints === undefined ? {} : { unsharedRestraints }),
       ...(controller === undefined ? {} : { controller }),
       ...(killSwitch === undefined ? {} : { killSwitch: { path: killSwitch.path, state: killSwitch.state } }),
@@ -98,26 +110,26 @@ export class Engine {
 
   /** Not on another host, as far as is known. */
   runsHere(subject: string): boolean {
-    return this.#guards.get(subject)?.state.kind !== 'elsewhere';
+    return this.#host.supervisors.get(subject)?.state.kind !== 'elsewhere';
   }
 
   /** Oldest first. */
   incidents(): readonly Incident[] {
-    return [...this.#desk.journal.memory.incidents.values()];
+    return this.#host.incidents();
   }
 
   incident(id: string): Incident | undefined {
-    return this.#desk.journal.memory.incidents.get(id);
+    return this.#host.journal.memory.incidents.get(id);
   }
 
   why(subject?: string): Why {
     return whyOf(
       {
-        memory: this.#desk.journal.memory,
+        memory: this.#host.journal.memory,
         status: this.status(),
-        at: this.#desk.stamp(),
+        at: this.#host.stamp(),
         since: this.#since,
-        hasStore: this.#desk.store !== NO_STORE,
+        hasStore: this.#host.store !== NO_STORE,
       },
       subject,
     );
@@ -128,58 +140,61 @@ export class Engine {
    * @param request.force though it costs the majority
    */
   restart(subject: string, { by, force }: { readonly by: string; readonly force: boolean }): Promise<Incident> {
-    return this.#admitted(subject, { by, force }, (guard, order) => guard.restart(order));
+    return this.#repair(subject, { kind: 'restart', by, force });
   }
 
-  /** Its data are had anew from its peers, or a spare takes its place. Rejects with RequestRefused, as `restart` does. */
+  /** A reload, repair or replacement, verified like a restart. Rejects with RequestRefused, as `restart` does. */
   mend(subject: string, { action, by, force }: MendRequest): Promise<Incident> {
-    return this.#admitted(subject, { by, force }, (guard, order) => guard.mend(action, order));
+    return this.#repair(subject, { kind: action, by, force });
   }
 
   /** What waits for it is carried out, if the facts are still those that it rests on. Rejects with RequestRefused. */
   approve(id: string, answering: Answering): Promise<Incident> {
-    return this.#guardOfIncident(id).approve(id, answering);
+    return this.#order(this.#subjectOfIncident(id), { kind: 'approve', id, answering });
   }
 
   /** @throws RequestRefused */
   reject(id: string, answering: Answering, reason: string): Incident {
-    return this.#guardOfIncident(id).reject(id, answering, reason);
+    return this.#orderAtOnce({ kind: 'reject', id, answering, reason });
   }
 
   /** Somebody has seen it: nobody is paged for it any more. @throws RequestRefused */
   acknowledge(id: string, by: string): Incident {
-    return this.#guardOfIncident(id).acknowledge(id, by);
+    return this.#orderAtOnce({ kind: 'acknowledge', id, by });
   }
 
   /** Of one subject, in place of what is declared for it, or of everything; undefined: what is declared. */
   setMode({ subject = EVERYTHING, mode, by }: ModeRequest): EngineStatus['modes'] {
-    const { restraints } = this.#desk;
-    const stamped = typeof mode === 'object' ? { ...mode, until: mode.until - this.#desk.skewMs() } : mode;
+    const { restraints } = this.#host;
+    const stamped = typeof mode === 'object' ? { ...mode, until: mode.until - this.#host.skewMs() } : mode;
     if (stamped === undefined) restraints.lift(({ scope }) => scope === subject);
     else restraints.set(restraintOfMode(subject, { mode: stamped, by }));
-    this.#desk.decide(
+    this.#reporter.tell(
       subjectOf(subject).subject,
       `${subject === EVERYTHING ? 'everything' : subject}: ${spokenMode(mode)}, set by ${by}`,
     );
-    return this.#desk.restraints.modes();
+    return this.#host.restraints.modes();
   }
 
   /** Until then, or until it is resumed, this engine only observes: everything, or one subject. */
   pause({ subject = EVERYTHING, forMs, by }: PauseRequest): readonly Pause[] {
     assert(forMs > 0, 'a pause has a length', () => forMs);
-    const at = this.#desk.stamp();
+    const at = this.#host.stamp();
     const restraint: Restraint = { scope: subject, mode: 'maintenance', until: at + forMs, by, command: 'pause' };
-    this.#desk.restraints.set(restraint);
-    this.#desk.decide(subjectOf(subject).subject, spokenMaintenance(restraint, at));
-    return this.#desk.restraints.pauses();
+    this.#host.restraints.set(restraint);
+    this.#reporter.tell(subjectOf(subject).subject, spokenMaintenance(restraint, at));
+    return this.#host.restraints.pauses();
   }
 
   /** Ends a pause or a maintenance; without a subject, all of them. An instance that is named may also be moved from its lost host. */
   resume({ subject = EVERYTHING, by }: Omit<PauseRequest, 'forMs'>): readonly Pause[] {
-    this.#desk.restraints.lift(({ mode, scope }) => mode === 'maintenance' && (subject === EVERYTHING || scope === subject));
+    this.#host.restraints.lift(({ mode, scope }) => mode === 'maintenance' && (subject === EVERYTHING || scope === subject));
     this.#placement?.places.resume(subject, by);
-    this.#desk.decide(subjectOf(subject).subject, `healing${subject === EVERYTHING ? '' : ` of ${subject}`} is resumed by ${by}`);
-    return this.#desk.restraints.pauses();
+    this.#reporter.tell(
+      subjectOf(subject).subject,
+      `healing${subject === EVERYTHING ? '' : ` of ${subject}`} is resumed by ${by}`,
+    );
+    return this.#host.restraints.pauses();
   }
 
   /** Resolves once the store has this host's restraints, or `status` says why not. Without this call they follow within a second. */
@@ -190,7 +205,10 @@ export class Engine {
   /** Undefined when there is no such subject. */
   plannedStop(subject: string, forMs: number, by: string): Promise<StopOutcome> | undefined {
     assert(forMs > 0, 'a planned stop has a length', () => forMs);
-    return this.#guards.get(subject)?.stopAsPlanned({ until: this.#desk.stamp() + forMs, by, endsWithAgent: false });
+    if (!this.#host.supervisors.has(subject)) return undefined;
+    const mark = { until: this.#host.stamp() + forMs, by, endsWithAgent: false };
+    this.#executor.send(subject, { kind: 'announce-stop', mark });
+    return this.#shutdown.stopOne(subject, mark);
   }
 
   /**
@@ -198,19 +216,16 @@ export class Engine {
    * names no more are forgotten: stop them first, with `remove`.
    */
   async refreshSubjects(): Promise<void> {
-    const { driver, journal } = this.#desk;
-    for (const [subject, guard] of this.#guards) {
+    const { driver, supervisors } = this.#host;
+    for (const subject of supervisors.keys()) {
       if (driver.subjects.includes(subject)) continue;
-      guard.release();
-      this.#guards.delete(subject);
-      journal.note({ kind: 'mark', at: this.#desk.stamp(), subject, mark: null });
-      journal.note({ kind: 'sound', at: this.#desk.stamp(), subject });
+      this.#executor.send(subject, { kind: 'forget' });
+      this.#executor.delete(subject);
     }
-    const added = driver.subjects
-      .filter((subject) => !this.#guards.has(subject))
-      .map((subject) => new Guard(this.#desk, subject));
-    for (const guard of added) this.#guards.set(guard.subject, guard);
-    await Promise.all(added.map((guard) => guard.begin(this.#leftOpen(guard.subject))));
+    const added = driver.subjects.filter((subject) => !supervisors.has(subject));
+    for (const subject of added) this.#executor.add(subject);
+    this.#placement?.refresh();
+    await this.#begin(added);
   }
 
   /** Stops these subjects, dependants first, and leaves them down until they are forgotten or an agent starts again. */
@@ -223,65 +238,79 @@ export class Engine {
     return this.#shutdown.stopAll(by);
   }
 
-  async #admitted(
-    subject: string,
-    { by, force }: Omit<OperatorOrder, 'majorityRisk'>,
-    begin: (guard: Guard, order: OperatorOrder) => Incident,
-  ): Promise<Incident> {
-    const guard = this.#guardOf(subject);
+  async #begin(subjects: readonly string[]): Promise<void> {
+    for (const subject of subjects) {
+      const incident = this.incidents().findLast((each) => each.subject === subject && !isFinal(each));
+      this.#executor.send(subject, { kind: 'begin', incident });
+    }
+    await Promise.all(subjects.map((subject) => this.#executor.until(subject, ({ state }) => state.kind !== 'looking')));
+  }
+
+  #checkAgain(): void {
+    const { runtime, detector } = this.#host;
+    this.#checking = runtime.clock.after(CHECK_EVERY_MS, () => {
+      this.#checkAgain();
+      detector.check(runtime.clock.now());
+      this.#reporter.review();
+    });
+  }
+
+  async #repair(subject: string, order: RepairOrder): Promise<Incident> {
     try {
-      const majorityRisk = !force && guard.state.kind === 'living' ? await findMajorityRisk(this.#desk, subject) : undefined;
-      return begin(guard, { by, force, majorityRisk });
+      return await this.#order(subject, order);
     } catch (error) {
-      this.#desk.turns.review(subject);
+      this.#host.repairLock.review(subject);
       throw error;
     }
   }
 
-  #guardOf(subject: string): Guard {
-    const guard = this.#guards.get(subject);
-    assert(guard !== undefined, 'the subject is one of this engine', () => subject);
-    return guard;
+  #order(subject: string, order: OperatorOrder): Promise<Incident> {
+    return new Promise<Response>((resolve) => this.#executor.order(subject, order, resolve)).then(incidentIn);
+  }
+
+  #orderAtOnce(order: Extract<OperatorOrder, { readonly kind: 'reject' | 'acknowledge' }>): Incident {
+    const responses: Response[] = [];
+    this.#executor.order(this.#subjectOfIncident(order.id), order, (response) => responses.push(response));
+    return incidentIn(responses[0]);
   }
 
   /** @throws RequestRefused */
-  #guardOfIncident(id: string): Guard {
-    const guard = this.#guards.get(this.incident(id)?.subject ?? '');
-    if (guard === undefined) throw new RequestRefused(`no incident ${id} of this agent is known`);
-    return guard;
+  #subjectOfIncident(id: string): string {
+    const { subject = '' } = this.incident(id) ?? {};
+    if (!this.#host.supervisors.has(subject)) throw new RequestRefused(`no incident ${id} of this agent is known`);
+    return subject;
   }
 
   #newCandidacy(host: string | undefined): Candidacy {
-    const desk = this.#desk;
-    const { runtime, store, agentId, observer, driver, level } = desk;
+    const { runtime, store, agentId, observer, driver, level } = this.#host;
     let outdated = '';
     return new Candidacy(
       { clock: runtime.clock, store, agentId, observer, subjects: driver.subjects, host, level },
       {
         onOutdated: (reason) => {
-          if (reason !== outdated) desk.decide(undefined, reason);
+          if (reason !== outdated) this.#reporter.tell(undefined, reason);
           outdated = reason;
         },
         onElected: (epoch) => {
-          desk.decide(undefined, `elected controller, epoch ${epoch}`);
+          this.#reporter.tell(undefined, `elected controller, epoch ${epoch}`);
           this.#duties.begin(epoch);
           this.#placement?.dispatcher.term.begin(epoch);
         },
         onDeposed: (epoch, reason) => {
           this.#duties.end();
           this.#placement?.dispatcher.term.end();
-          desk.decide(undefined, `no longer the controller of epoch ${epoch}: ${reason}`);
+          this.#reporter.tell(undefined, `no longer the controller of epoch ${epoch}: ${reason}`);
         },
       },
     );
   }
 
   #newDuties(): Duties {
-    const desk = this.#desk;
-    const { runtime, store, agentId, driver, settings, journal } = desk;
+    const host = this.#host;
+    const { runtime, store, agentId, driver, settings, journal } = host;
     return new Duties({
       clock: runtime.clock,
-      stamp: () => desk.stamp(),
+      stamp: () => host.stamp(),
       store,
       driver,
       agentId,
@@ -291,37 +320,24 @@ export class Engine {
       isOwn: ({ id, subject }) => journal.memory.incidents.has(id) || this.#placement?.dispatcher.hasPlace(subject) === true,
       objection: () => {
         // The duties only verify and keep records, which an agent in mode observe does too.
-        const reasons = whyNot('wait', { subject: EVERYTHING, asker: 'controller', view: agentView(desk) });
+        const reasons = whyNot('wait', { subject: EVERYTHING, asker: 'controller', view: agentView(host) });
         return reasonsBut(reasons, 'observe')[0]?.text;
       },
-      onWritten: (incident, text) => desk.tellForeign(incident, text),
+      onWritten: (incident, text) => this.#reporter.tellForeign(incident, text),
     });
-  }
-
-  #newPlacement({ host, leash }: EngineOptions): Placement | undefined {
-    const guardOf = (subject: string): Guard => this.#guardOf(subject);
-    return host === undefined ? undefined : new Placement({ desk: this.#desk, candidacy: this.#candidacy, host, leash, guardOf });
-  }
-
-  #leftOpen(subject: string): Incident | undefined {
-    return this.incidents().findLast((incident) => incident.subject === subject && !isFinal(incident));
-  }
-
-  #kinOf({ subject, state, incident }: Guard): Kin {
-    const phase = incident?.phase.kind;
-    return {
-      subject,
-      group: this.#desk.policy(subject).group,
-      isUp: state.kind === 'living',
-      isWell: state.kind === 'living' && (incident === undefined || incident.request !== undefined) && !state.health.unwell,
-      isUnderRepair: state.kind !== 'held' && (phase === 'recovering' || phase === 'verifying'),
-    };
   }
 }
 
+/** @throws RequestRefused */
+function incidentIn(response: Response | undefined): Incident {
+  if (response?.kind === 'refused') throw new RequestRefused(response.reason);
+  assert(response?.kind === 'accepted', 'an order is accepted or refused', () => response);
+  return response.incident;
+}
+
 export interface MendRequest {
-  /** `repair`: its data are set aside and had anew from its peers; `replace`: a spare takes its place. */
-  readonly action: 'repair' | 'replace';
+  /** `repair`: its data are set aside and had anew from its peers; `replace`: a spare takes its place; `reload`: it reads its files again. */
+  readonly action: 'repair' | 'replace' | 'reload';
   readonly by: string;
   /** Though it costs the majority. */
   readonly force: boolean;

@@ -1,54 +1,206 @@
-// Gathers what `whyNot` reads. The view is made anew for each question, so no two decisions rest on the same one.
+// Gathers what decisions read. A view is made anew for each step, so no two decisions rest on the same one.
+import { toHex } from '@reknit/base';
+import type { ProcessIdentity } from '@reknit/runtime';
+import type { Silence } from '../detect/facts.js';
+import type { Signal } from '../detect/signal.js';
+import type { Seen } from '../driver.js';
 import { classOf } from '../faults/catalogue.js';
+import type { FaultName } from '../faults/fault-class.js';
+import { type Incident, isClosed } from '../incidents/incident.js';
 import { closedAt } from '../journal/clock-shift.js';
-import { DEFAULT_POLICY, type PastRepair } from '../recover/brakes.js';
-import type { HostView } from '../recover/why-not.js';
+import type { SubjectMemory } from '../journal/entries.js';
+import { NO_STORE } from '../no-store.js';
+import type { Action, Policy } from '../recover/actions.js';
+import { DEFAULT_POLICY, type Kin, type PastRepair } from '../recover/brakes.js';
+import type { Asker, HostView } from '../recover/why-not.js';
+import type { Check } from '../verify/check.js';
 import { illDependencies, missingDependencies, runningDependants } from './dependencies.js';
-import type { Desk } from './desk.js';
-import type { GuardState } from './guard-state.js';
+import type { HealthMonitor } from './health-monitor.js';
+import type { HostContext } from './host-context.js';
+import type { EngineSettings } from './settings.js';
+import type { State, SubjectView } from './supervisor/contract.js';
 
 /** What holds on this host for any subject, also for one that it does not run. */
-export const agentView = (desk: Desk): HostView => ({
-  at: desk.stamp(),
+export const agentView = (host: HostContext): HostView => ({
+  at: host.stamp(),
   policy: DEFAULT_POLICY,
-  restraints: desk.restraints.inForce(),
+  restraints: host.restraints.inForce(),
   condition: 'down',
-  killSwitch: desk.killSwitch?.read(),
+  killSwitch: host.killSwitch?.read(),
 });
 
-export function hostView(desk: Desk, subject: string, state: GuardState): HostView {
-  const { driver, places } = desk;
-  const { mark, budget, halt } = desk.recall(subject);
-  const policy = desk.policy(subject);
-  const kin = desk.kin();
-  const quorum = state.kind === 'living' ? driver.surroundings?.(subject)?.quorum : undefined;
-  return {
-    ...agentView(desk),
-    policy,
-    condition: state.kind === 'living' ? 'serving' : 'down',
-    retired: driver.retired(subject),
-    elsewhere: places.elsewhere(subject),
-    unconfirmed: places.objectionTo(subject),
-    plannedStop: desk.isPlannedDown(subject) ? mark : undefined,
-    missingDependencies: missingDependencies(desk, subject, kin),
-    illDependencies: illDependencies(desk, subject),
-    runningDependants: mark?.endsWithAgent === true ? runningDependants(desk, subject) : [],
-    lacksRepairLock: desk.turns.lacks(policy.group, subject),
-    underRepair: desk.underRepair(),
-    brakes: { kin, quorum, past: pastRepairs(desk, subject), settings: desk.settings.brakes },
-    restarts: { budget, backOff: desk.backOff(subject) },
-    halt: state.kind === 'halted' ? halt : undefined,
-    retryAt: 'until' in state ? state.until : undefined,
-  };
+/** Most steps read next to nothing, so nothing is looked up before it is asked for. */
+export class LiveView implements SubjectView {
+  readonly now: number;
+  readonly agentId: string;
+  readonly observer: string;
+  readonly settings: EngineSettings;
+  readonly memory: SubjectMemory;
+  readonly #host: HostContext;
+  readonly #monitor: HealthMonitor;
+  readonly #subject: string;
+  #policy: Policy | undefined;
+
+  constructor(host: HostContext, monitor: HealthMonitor, subject: string) {
+    this.now = host.stamp();
+    this.agentId = host.agentId;
+    this.observer = host.observer;
+    this.settings = host.settings;
+    this.memory = host.recall(subject);
+    this.#host = host;
+    this.#monitor = monitor;
+    this.#subject = subject;
+  }
+
+  get policy(): Policy {
+    this.#policy ??= this.#host.policy(this.#subject);
+    return this.#policy;
+  }
+
+  get endpoint(): string {
+    return this.#host.driver.endpoint(this.#subject);
+  }
+
+  get isMember(): boolean {
+    return this.#host.isMember(this.#subject);
+  }
+
+  get hasStore(): boolean {
+    return this.#host.store !== NO_STORE;
+  }
+
+  hostView(state: State, { mark, budget, halt }: SubjectMemory): HostView {
+    const host = this.#host;
+    const subject = this.#subject;
+    const { policy, settings, now } = this;
+    const kin = host.kin();
+    const quorum = state.kind === 'living' ? host.driver.surroundings?.(subject)?.quorum : undefined;
+    const backOff = { ...settings.backOff, restartsMax: policy.budget?.repairs ?? settings.backOff.restartsMax };
+    return {
+      ...agentView(host),
+      at: now,
+      policy,
+      condition: state.kind === 'living' ? 'serving' : 'down',
+      retired: this.retired(),
+      elsewhere: this.elsewhere(),
+      unconfirmed: host.places.objectionTo(subject),
+      plannedStop: (mark?.until ?? 0) > now ? mark : undefined,
+      missingDependencies: missingDependencies(host, subject, kin),
+      illDependencies: illDependencies(host, subject),
+      runningDependants: runningDependants(host, subject),
+      lacksRepairLock: host.repairLock.lacks(policy.group, subject),
+      underRepair: underRepair(host),
+      brakes: { kin, quorum, past: pastRepairs(host, subject), settings: settings.brakes },
+      restarts: { budget, backOff },
+      halt: state.kind === 'halted' ? halt : undefined,
+      retryAt: 'until' in state ? state.until : undefined,
+    };
+  }
+
+  peers(): readonly Kin[] {
+    return this.#host.beside(this.#subject);
+  }
+
+  isOpen(id: string): boolean {
+    const incident = this.#host.journal.memory.incidents.get(id);
+    return incident !== undefined && !isClosed(incident);
+  }
+
+  random(): number {
+    return this.#host.runtime.random.next();
+  }
+
+  nonce(): string {
+    return toHex(this.#host.runtime.random.bytes(8));
+  }
+
+  isGone(process: ProcessIdentity): boolean {
+    return this.#host.driver.state(process) === 'gone';
+  }
+
+  look(process: ProcessIdentity): readonly Seen[] {
+    return this.#host.driver.look(process);
+  }
+
+  retired(): string | undefined {
+    return this.#host.driver.retired(this.#subject);
+  }
+
+  exitedAt({ pid }: ProcessIdentity): number | undefined {
+    const mark = this.#host.driver.exitMark(this.#subject);
+    return mark?.pid === pid ? mark.at : undefined;
+  }
+
+  lastWords(): string | undefined {
+    return this.#host.driver.lastWords(this.#subject);
+  }
+
+  lastLines(): readonly string[] {
+    return this.#host.driver.lastLines?.(this.#subject) ?? [];
+  }
+
+  whyNotReady(): string | undefined {
+    return this.#host.driver.whyNotReady?.(this.#subject);
+  }
+
+  inherited(): readonly Signal[] {
+    return this.#host.driver.inherited?.(this.#subject) ?? [];
+  }
+
+  checks(): ReadonlySet<Check> | undefined {
+    return this.#host.driver.checks?.(this.#subject);
+  }
+
+  driverCan(action: Action): boolean {
+    return this.#host.driver.actions?.(this.#subject).has(action) === true;
+  }
+
+  lastHeardAt(): number {
+    return this.#monitor.lastHeardAt(this.#subject);
+  }
+
+  isIll(): boolean {
+    return this.#monitor.isIll(this.#subject);
+  }
+
+  silence(): Silence | undefined {
+    return this.#monitor.silence(this.#subject);
+  }
+
+  isMovable(): boolean {
+    return this.#host.places.isMovable(this.#subject);
+  }
+
+  elsewhere(): string | undefined {
+    return this.#host.places.elsewhere(this.#subject);
+  }
+
+  movedFor(): string | undefined {
+    return this.#host.places.movedFor(this.#subject);
+  }
+
+  canMove(incident: string | undefined, asker: Asker): boolean {
+    return this.#host.places.canMove(this.#subject, incident, asker);
+  }
 }
 
-function pastRepairs({ journal: { memory } }: Desk, subject: string): readonly PastRepair[] {
-  return [...memory.incidents.values()].flatMap((incident) => {
-    const { phase, diagnosis, runs } = incident;
-    const fault = diagnosis?.verdict;
+const faultOf = ({ diagnosis }: Incident): FaultName | undefined =>
+  diagnosis?.verdict === 'not-enough-evidence' ? undefined : diagnosis?.verdict;
+
+/** What is being repaired now, and is not left to a human. */
+const underRepair = (host: HostContext): NonNullable<HostView['underRepair']> =>
+  host.incidents().flatMap((incident) => {
+    const fault = faultOf(incident);
+    return fault === undefined || isClosed(incident) ? [] : [{ subject: incident.subject, fault }];
+  });
+
+function pastRepairs(host: HostContext, subject: string): readonly PastRepair[] {
+  return host.incidents().flatMap((incident) => {
+    const { phase, runs } = incident;
+    const fault = faultOf(incident);
     const isRepair = incident.subject === subject && phase.kind === 'resolved' && phase.by === 'engine' && runs.length > 0;
-    if (!isRepair || fault === undefined || fault === 'not-enough-evidence') return [];
+    if (!isRepair || fault === undefined) return [];
     const { severity = 0, cooldownMs = 0 } = classOf(fault) ?? {};
-    return [{ fault, severity, closedAt: closedAt(memory, incident), cooldownMs }];
+    return [{ fault, severity, closedAt: closedAt(host.journal.memory, incident), cooldownMs }];
   });
 }

@@ -1,18 +1,17 @@
 // Finds out whether the other voters of a group can spare a living one: by what is known here, and by asking them. It takes the
 // group's repair lock first, so that two agents never count on the same majority.
-import type { Desk } from './desk.js';
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+import type { HostContext } from './host-context.js';
+import { messageOf } from './words.js';
 
 /** Undefined: they can spare it. */
-export async function findMajorityRisk(desk: Desk, subject: string): Promise<string | undefined> {
-  const { store, driver, settings, turns } = desk;
-  const { group, voters } = desk.policy(subject);
+export async function findMajorityRisk(host: HostContext, subject: string): Promise<string | undefined> {
+  const { store, driver, settings, repairLock } = host;
+  const { group, voters } = host.policy(subject);
   if (voters !== true) return undefined;
-  const inHand = await turns.take(group, subject);
+  const inHand = await repairLock.take(group, subject);
   if (inHand !== undefined) return `could cost the majority: ${inHand}`;
   const lack = await driver.lackWithout?.(subject).catch((error: unknown) => `could cost the majority: ${messageOf(error)}`);
-  const others = desk.beside(subject);
+  const others = host.beside(subject);
   if (lack !== undefined || others.length === 0) return lack;
   const living = others.filter(({ isUp }) => isUp);
   if (living.length * 2 <= others.length + 1) {

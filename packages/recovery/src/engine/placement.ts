@@ -1,4 +1,4 @@
-// The engine's ties to where instances run: the hosts of each subject as its policy declares them, the guards that are told to begin
+// The engine's ties to where instances run: the hosts of each subject as its policy declares them, the supervisors that are told to begin
 // and to end, and the controller's orders.
 import { sleep } from '@reknit/runtime';
 import type { Candidacy } from '../controller/candidacy.js';
@@ -12,16 +12,18 @@ import type { Leash } from '../placement/leash.js';
 import type { Movable } from '../placement/place.js';
 import { Places } from '../placement/places.js';
 import { whyNot } from '../recover/why-not.js';
-import type { Desk } from './desk.js';
-import type { Guard } from './guard.js';
+import type { Executor } from './executor.js';
+import type { HostContext } from './host-context.js';
 import { agentView } from './host-view.js';
+import type { Reporter } from './reporter.js';
 
 export interface PlacementOptions {
-  readonly desk: Desk;
+  readonly context: HostContext;
   readonly candidacy: Candidacy;
   readonly host: string;
   readonly leash: Leash | undefined;
-  readonly guardOf: (subject: string) => Guard;
+  readonly executor: Executor;
+  readonly reporter: Reporter;
 }
 
 export class Placement {
@@ -31,42 +33,53 @@ export class Placement {
 
   constructor(options: PlacementOptions) {
     this.#options = options;
-    const { desk, candidacy, host, leash, guardOf } = options;
-    const { runtime, store, agentId, observer, settings, driver } = desk;
-    const common = { clock: runtime.clock, store, observer, callTimeoutMs: settings.probeTimeoutMs, stamp: () => desk.stamp() };
+    const { context, candidacy, host, leash, executor, reporter } = options;
+    const { runtime, store, agentId, observer, settings, driver } = context;
+    const common = {
+      clock: runtime.clock,
+      store,
+      observer,
+      callTimeoutMs: settings.probeTimeoutMs,
+      stamp: () => context.stamp(),
+    };
     this.places = new Places(
       {
         ...common,
         host,
         agentId,
-        movables: movablesOf(desk),
-        journal: desk.journal,
-        ownRestraints: () => ownRestraints(desk, host),
+        movables: movablesOf(context),
+        journal: context.journal,
+        ownRestraints: () => ownRestraints(context, host),
       },
       {
         onHere: (subject, incident) => void this.#arrive(subject, incident),
-        onAway: (subject, reason, how) => guardOf(subject).leave(reason, how),
+        onAway: (subject, reason, how) => executor.send(subject, { kind: 'leave', reason, how }),
         onHold: (subjects, until) => leash?.hold(subjects, until),
         roomFor: async (subject) => await driver.roomFor?.(subject),
-        tell: (subject, text) => desk.decide(subject, text),
+        tell: (subject, text) => reporter.tell(subject, text),
       },
     );
-    desk.places = this.places;
+    context.places = this.places;
     this.dispatcher = new Dispatcher({
       ...common,
       candidacy,
       answers: async (subject, endpoint) =>
         (await driver.identifyAt(subject, endpoint, settings.probeTimeoutMs).catch(() => undefined)) !== undefined,
       objectionTo: (subject) =>
-        whyNot('relocate', { subject, asker: 'controller', view: { ...agentView(desk), restraints: [] } })[0]?.text,
-      policyOf: (subject) => (driver.subjects.includes(subject) ? desk.policy(subject) : undefined),
-      onWritten: (incident, text) => desk.tellForeign(incident, text),
-      tell: (subject, text) => desk.decide(subject, text),
+        whyNot('relocate', { subject, asker: 'controller', view: { ...agentView(context), restraints: [] } })[0]?.text,
+      policyOf: (subject) => (driver.subjects.includes(subject) ? context.policy(subject) : undefined),
+      onWritten: (incident, text) => reporter.tellForeign(incident, text),
+      tell: (subject, text) => reporter.tell(subject, text),
     });
   }
 
   begin(): void {
     this.places.begin();
+  }
+
+  /** Follows a change of the subjects or of their policies. */
+  refresh(): void {
+    this.places.declare(movablesOf(this.#options.context));
   }
 
   whyUnshared(): string | undefined {
@@ -84,16 +97,16 @@ export class Placement {
 
   /** With the incident that it was moved for, unless this agent has it already. */
   async #arrive(subject: string, id: string | undefined): Promise<void> {
-    const { desk, guardOf } = this.#options;
-    const isHere = (): boolean => desk.places.objectionTo(subject) === undefined;
-    const isKnown = id === undefined || desk.journal.memory.incidents.has(id);
+    const { context, executor } = this.#options;
+    const isHere = (): boolean => context.places.objectionTo(subject) === undefined;
+    const isKnown = id === undefined || context.journal.memory.incidents.has(id);
     const incident = isKnown ? undefined : await this.#readIncident(id, isHere);
-    if (isHere()) guardOf(subject).arrive(incident);
+    if (isHere()) executor.send(subject, { kind: 'arrive', incident });
   }
 
   /** Without it nobody would finish it: it is asked for as long as the subject is to run here. */
   async #readIncident(id: string, isHere: () => boolean): Promise<Incident | undefined> {
-    const { store, settings, runtime } = this.#options.desk;
+    const { store, settings, runtime } = this.#options.context;
     const call = { timeoutMs: settings.probeTimeoutMs };
     while (isHere()) {
       const found = await store.get('_system', incidentKey(id), call).catch(() => 'no answer' as const);
@@ -106,9 +119,9 @@ export class Placement {
 
 const ASK_AGAIN_MS = 250;
 
-function movablesOf(desk: Desk): readonly Movable[] {
-  return desk.driver.subjects.flatMap((subject): readonly Movable[] => {
-    const { hosts = [], whenCutOff = 'stop', mode, moveAfterMs } = desk.policy(subject);
+function movablesOf(context: HostContext): readonly Movable[] {
+  return context.driver.subjects.flatMap((subject): readonly Movable[] => {
+    const { hosts = [], whenCutOff = 'stop', mode, moveAfterMs } = context.policy(subject);
     // Who may run on one only has nowhere to move to, and nobody begins it beside that one.
     if (hosts.length < 2) return [];
     return [
@@ -116,21 +129,21 @@ function movablesOf(desk: Desk): readonly Movable[] {
         subject,
         hosts,
         whenCutOff,
-        digest: desk.policy(subject).digest,
+        digest: context.policy(subject).digest,
         moves: mode === 'active' ? 'by itself' : 'when asked',
         ...(moveAfterMs === undefined ? {} : { moveAfterMs }),
-        ...(desk.isMember(subject) ? { endpoint: desk.driver.endpoint(subject) } : {}),
+        ...(context.isMember(subject) ? { endpoint: context.driver.endpoint(subject) } : {}),
       },
     ];
   });
 }
 
-function ownRestraints(desk: Desk, host: string): readonly HostRestraint[] {
-  const { restraints, killSwitch } = agentView(desk);
-  const stops = desk.driver.subjects.flatMap((scope) => {
-    const { mark } = desk.recall(scope);
+function ownRestraints(context: HostContext, host: string): readonly HostRestraint[] {
+  const { restraints, killSwitch } = agentView(context);
+  const stops = context.driver.subjects.flatMap((scope) => {
+    const { mark } = context.recall(scope);
     // A stop of everything is told by the host's record.
-    const isShared = mark !== undefined && !mark.endsWithAgent && desk.isPlannedDown(scope);
+    const isShared = mark !== undefined && !mark.endsWithAgent && context.isPlannedDown(scope);
     return isShared ? [{ host, scope, until: mark.until, plannedStop: { by: mark.by } }] : [];
   });
   return [

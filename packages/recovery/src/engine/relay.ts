@@ -5,7 +5,8 @@ import { sleep } from '@reknit/runtime';
 import { type Incident, isClosed } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { compareProgress, decodeIncident } from '../incidents/merge.js';
-import type { Desk } from './desk.js';
+import type { HostContext } from './host-context.js';
+import type { Reporter } from './reporter.js';
 import { spokenSeconds } from './words.js';
 
 /** A person at a terminal does not notice the delay. */
@@ -14,35 +15,35 @@ const LOOK_EVERY_MS: Millis = 250;
 const SILENCE_MAX_MS: Millis = 3 * 60_000;
 
 /** Never rejects. */
-export async function relayIncident(desk: Desk, handedOver: Incident): Promise<void> {
+export async function relayIncident(host: HostContext, reporter: Reporter, handedOver: Incident): Promise<void> {
   const { id, subject } = handedOver;
-  const { clock } = desk.runtime;
-  const { startWithinMs = 0, soakMs = 0 } = desk.policy(subject);
+  const { clock } = host.runtime;
+  const { startWithinMs = 0, soakMs = 0 } = host.policy(subject);
   const limitMs = SILENCE_MAX_MS + startWithinMs + soakMs;
   let last = handedOver;
   for (let heardAt = clock.now(); clock.now() - heardAt < limitMs; await sleep(clock, LOOK_EVERY_MS)) {
-    const read = await readIncident(desk, id);
+    const read = await readIncident(host, id);
     // An incident that has come back is told by this agent itself.
-    if (desk.hasEnded || desk.journal.memory.incidents.has(id)) return;
+    if (host.hasEnded || host.journal.memory.incidents.has(id)) return;
     if (read === undefined || compareProgress(read, last) <= 0) continue;
-    if (read.phase.kind !== last.phase.kind) desk.relay(read, 'follows', `${subject}: ${spokenProgress(desk, read)}`);
+    if (read.phase.kind !== last.phase.kind) reporter.relay(read, 'follows', `${subject}: ${spokenProgress(host, read)}`);
     if (isClosed(read)) return;
     last = read;
     heardAt = clock.now();
   }
-  desk.relay(
+  reporter.relay(
     last,
     'gives-up',
     `${subject}: no other host has reported on it for ${spokenSeconds(limitMs)}; see  reknit why ${subject}`,
   );
 }
 
-async function readIncident({ store, settings }: Desk, id: string): Promise<Incident | undefined> {
+async function readIncident({ store, settings }: HostContext, id: string): Promise<Incident | undefined> {
   const found = await store.get('_system', incidentKey(id), { timeoutMs: settings.probeTimeoutMs }).catch(() => undefined);
   const incident = found === undefined ? undefined : decodeIncident(found.value);
   return incident?.id === id ? incident : undefined;
 }
 
-function spokenProgress({ places }: Desk, { subject, phase }: Incident): string {
+function spokenProgress({ places }: HostContext, { subject, phase }: Incident): string {
   return `${phase.kind}: ${'reason' in phase ? phase.reason : `it ${places.elsewhere(subject) ?? 'has moved'}`}`;
 }

@@ -1,12 +1,12 @@
-// Stops everything on a host. The stop is announced for all subjects before the first signal is sent, so nothing is restarted or
-// reported as a crash while it waits for its turn.
+// Stops several subjects in order. The stop is announced for all of them before the first signal is sent, so nothing is restarted or
+// reported as a crash while it waits for its turn. Whose turn it is, `whyNot` says.
 import { sleep } from '@reknit/runtime';
 import type { StopOutcome } from '../driver.js';
 import type { PlannedStopMark } from '../journal/entries.js';
-import type { Desk } from './desk.js';
-import type { Guard } from './guard.js';
-import { processOf } from './guard-state.js';
-import { stopDependantsFirst } from './stop-order.js';
+import type { Executor } from './executor.js';
+import type { HostContext } from './host-context.js';
+import { processOf } from './supervisor/contract.js';
+import type { Supervisor } from './supervisor.js';
 
 /** What the agent knows about the end of its predecessor. */
 export interface StartConditions {
@@ -21,67 +21,97 @@ const STOP_ALL_FOR_MS = 24 * 3600 * 1000;
 const EXIT_POLL_MS = 50;
 
 export class Shutdown {
-  readonly #desk: Desk;
-  readonly #bySubject: ReadonlyMap<string, Guard>;
+  readonly #host: HostContext;
+  readonly #executor: Executor;
   #areSignalled = false;
   #underWay: Promise<ReadonlyMap<string, StopOutcome>> | undefined;
 
-  constructor(desk: Desk, guards: ReadonlyMap<string, Guard>) {
-    this.#desk = desk;
-    this.#bySubject = guards;
+  constructor(host: HostContext, executor: Executor) {
+    this.#host = host;
+    this.#executor = executor;
   }
 
-  get #guards(): readonly Guard[] {
-    return [...this.#bySubject.values()];
-  }
-
-  /** Called before the guards begin. */
+  /** Called before the supervisors begin. */
   prepare({ afterGroupStop = false, stoppingFor }: StartConditions): void {
     if (!afterGroupStop && stoppingFor === undefined) return;
-    const desk = this.#desk;
+    const host = this.#host;
+    const { journal } = host;
     this.#areSignalled = afterGroupStop && stoppingFor !== undefined;
-    for (const { subject } of this.#guards) {
-      const { process } = desk.recall(subject);
-      if (process !== undefined && desk.driver.state(process) === 'gone')
-        desk.journal.note({ kind: 'gone', at: desk.stamp(), subject, process, planned: true });
-      if (stoppingFor !== undefined)
-        desk.journal.note({ kind: 'mark', at: desk.stamp(), subject, mark: this.#mark(stoppingFor) });
+    for (const subject of host.supervisors.keys()) {
+      const { process, halt } = host.recall(subject);
+      if (process !== undefined && host.driver.state(process) === 'gone')
+        journal.note({ kind: 'gone', at: host.stamp(), subject, process, planned: true });
+      // A program may have answered the signal with exit code 0 before the last agent got it too.
+      if (halt?.isFinished === true) journal.note({ kind: 'halt', subject, halt: null });
+      if (stoppingFor !== undefined) journal.note({ kind: 'mark', at: host.stamp(), subject, mark: this.#mark(stoppingFor) });
     }
   }
 
   /** A second request joins the one that is under way. */
   stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
-    this.#underWay ??= this.stop([...this.#bySubject.keys()], by).finally(() => {
+    this.#underWay ??= this.stop([...this.#host.supervisors.keys()], by).finally(() => {
       this.#underWay = undefined;
     });
     return this.#underWay;
   }
 
   async stop(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {
-    const desk = this.#desk;
+    const { stopping, supervisors } = this.#host;
     const mark = this.#mark(by);
-    const guards = this.#guards.filter(({ subject }) => subjects.includes(subject));
-    for (const { plannedStops } of guards) plannedStops.announce(mark);
+    const waiting = new Set(subjects.filter((subject) => supervisors.has(subject)));
+    const outcomes = new Map<string, StopOutcome>([...waiting].map((subject) => [subject, 'already-gone']));
+    for (const subject of waiting) {
+      stopping.add(subject);
+      this.#executor.send(subject, { kind: 'announce-stop', mark });
+    }
     if (this.#areSignalled) await this.#awaitExits();
-    const all = guards.map(({ subject, plannedStops }) => ({
-      ...desk.policy(subject),
-      subject,
-      isMember: desk.isMember(subject),
-      plannedStops,
-    }));
-    return await stopDependantsFirst(all, ({ plannedStops }) => plannedStops.carryOut(mark));
+    const running = new Map<string, Promise<void>>();
+    while (waiting.size + running.size > 0) {
+      const free = [...waiting].filter((subject) => this.#mayStop(subject));
+      // A circle of dependencies is cut at its first subject.
+      for (const subject of free.length + running.size > 0 ? free : [...waiting].slice(0, 1)) {
+        waiting.delete(subject);
+        const stop = this.stopOne(subject, mark).then((outcome) => {
+          outcomes.set(subject, outcome);
+          stopping.delete(subject);
+          running.delete(subject);
+        });
+        running.set(subject, stop);
+      }
+      await Promise.race(running.values());
+    }
+    return outcomes;
+  }
+
+  /** The stop has to be announced first. It is over once the after-stop hook has run. */
+  async stopOne(subject: string, mark: PlannedStopMark): Promise<StopOutcome> {
+    const executor = this.#executor;
+    if (!this.#host.supervisors.has(subject)) return 'already-gone';
+    const hasHook = this.#host.policy(subject).hooks?.includes('after-stop') === true;
+    const ended = hasHook ? executor.until(subject, ({ hasEnded }) => hasEnded) : undefined;
+    const outcome = await new Promise<StopOutcome>((resolve) =>
+      executor.order(subject, { kind: 'stop', mark }, (response) =>
+        resolve('outcome' in response ? response.outcome : 'still-there'),
+      ),
+    );
+    if (outcome !== 'still-there') await ended;
+    return outcome;
+  }
+
+  #mayStop(subject: string): boolean {
+    return this.#host.supervisors.get(subject)?.whyNotStopped(this.#executor.viewOf(subject)).length === 0;
   }
 
   /** Many programs take a second signal as an order to quit without cleaning up. */
   async #awaitExits(): Promise<void> {
-    const { runtime, settings, driver } = this.#desk;
+    const { runtime, settings, driver, supervisors } = this.#host;
     const deadline = runtime.clock.now() + settings.stopGraceMs;
-    const isEnding = ({ subject, state }: Guard): boolean =>
+    const isEnding = ({ subject, state }: Supervisor): boolean =>
       processOf(state) !== undefined && driver.observed?.(subject) === undefined;
-    while (runtime.clock.now() < deadline && this.#guards.some(isEnding)) await sleep(runtime.clock, EXIT_POLL_MS);
+    while (runtime.clock.now() < deadline && [...supervisors.values()].some(isEnding)) await sleep(runtime.clock, EXIT_POLL_MS);
   }
 
   #mark(by: string): PlannedStopMark {
-    return { until: this.#desk.stamp() + STOP_ALL_FOR_MS, by, endsWithAgent: true };
+    return { until: this.#host.stamp() + STOP_ALL_FOR_MS, by, endsWithAgent: true };
   }
 }

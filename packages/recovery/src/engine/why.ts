@@ -45,7 +45,7 @@ function situation(known: Known, concerns: (subject: string) => boolean, quietMs
   const subjects = status.subjects.filter(({ subject }) => concerns(subject));
   const isQuiet = ({ state, incident, escalated, heldBy, slow }: SubjectStatus): boolean =>
     (incident ?? escalated ?? heldBy ?? slow) === undefined &&
-    (state === 'living' || (state === 'elsewhere' && subjects.length > 1));
+    (state === 'living' || state === 'finished' || (state === 'elsewhere' && subjects.length > 1));
   const unquiet = subjects.filter((each) => !isQuiet(each));
   const told = unquiet.map(standing);
   const restraints = restraintsOn(known, concerns);
@@ -54,8 +54,14 @@ function situation(known: Known, concerns: (subject: string) => boolean, quietMs
 }
 
 function spokenQuiet(subjects: readonly SubjectStatus[]): string {
-  const here = subjects.filter(({ state }) => state !== 'elsewhere').map(({ subject }) => subject);
-  return here.length === 0 ? 'everything runs on other hosts' : `${here.join(', ')} live and answer`;
+  const named = (wanted: SubjectStatus['state'], text: string): string[] => {
+    const names = subjects.filter(({ state }) => state === wanted).map(({ subject }) => subject);
+    return names.length === 0 ? [] : [`${names.join(', ')} ${text}`];
+  };
+  return (
+    [...named('living', 'live and answer'), ...named('finished', 'finished with exit code 0')].join('; ') ||
+    'everything runs on other hosts'
+  );
 }
 
 /** Without one, what needs a quorum waits; it is worth a word only beside something that is wrong. */

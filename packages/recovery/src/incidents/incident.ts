@@ -59,6 +59,8 @@ export interface PlanStep {
   /** Counted from 0; absent in records of version 0.1: one rung. */
   readonly rung?: number;
   readonly text: string;
+  /** Of `run`: which `run` of the declared ladder it is, counted from 0. */
+  readonly command?: number;
   /** Why it will not be tried. */
   readonly skipped?: string;
 }
@@ -142,7 +144,7 @@ export interface Incident {
   /** The agent whose duty it is to finish it; absent in records of version 0.1. */
   readonly owner?: string;
   /** An act that somebody asked for: there was no fault, and there is no diagnosis. */
-  readonly request?: { readonly action: 'restart' | 'replace' | 'repair'; readonly by: string };
+  readonly request?: { readonly action: 'restart' | 'reload' | 'replace' | 'repair'; readonly by: string };
   /** Somebody has approved the plan with this fingerprint. */
   readonly approval?: { readonly by: string; readonly at: number; readonly fingerprint: string };
   /** Somebody has seen it: nobody is paged for it any more. */

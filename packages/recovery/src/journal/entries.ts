@@ -43,6 +43,8 @@ export interface Halt {
   readonly retries?: true;
   /** The limit that the last start ended for slowness had exceeded. Unless a limit is declared, the next gets twice as long. */
   readonly exceededLimitMs?: Millis;
+  /** It has exited with code 0, and is declared to need no restart then. Nobody was paged. */
+  readonly isFinished?: true;
 }
 
 export type JournalEntry =
@@ -94,6 +96,9 @@ export type JournalEntry =
   | { readonly kind: 'handed-over'; readonly id: string }
   | { readonly kind: 'published'; readonly id: string; readonly change: number }
   | { readonly kind: 'decision'; readonly decision: Decision };
+
+/** The entries that change what is remembered of one subject. */
+export type SubjectEntry = Extract<JournalEntry, { readonly subject: string }>;
 
 const KINDS: ReadonlySet<unknown> = new Set<JournalEntry['kind']>([
   'agent-started',
@@ -199,6 +204,7 @@ export const emptyMemory = (): Memory => ({
 export const recall = (memory: Memory, subject: string): SubjectMemory => memory.subjects.get(subject) ?? BLANK;
 
 export function remember(memory: Memory, entry: JournalEntry): void {
+  if ('subject' in entry) return void memory.subjects.set(entry.subject, withEntry(recall(memory, entry.subject), entry));
   switch (entry.kind) {
     case 'agent-started':
       applySkew(memory);
@@ -206,13 +212,6 @@ export function remember(memory: Memory, entry: JournalEntry): void {
     case 'clock':
       memory.clock = entry.clock;
       return;
-    case 'mark':
-      return update(memory, entry.subject, { mark: entry.mark ?? undefined, halt: undefined });
-    case 'budget':
-      return update(memory, entry.subject, {
-        budget: entry.budget,
-        slowestStartMs: entry.slowestStartMs ?? recall(memory, entry.subject).slowestStartMs,
-      });
     case 'pause':
       if (entry.pause === null) memory.pauses.delete(entry.scope);
       else memory.pauses.set(entry.scope, entry.pause);
@@ -226,27 +225,6 @@ export function remember(memory: Memory, entry: JournalEntry): void {
     case 'paged':
       memory.pages.delete(entry.key);
       return;
-    case 'halt':
-      return update(memory, entry.subject, { halt: entry.halt ?? undefined });
-    case 'placed':
-      return update(memory, entry.subject, { isHere: entry.isHere });
-    case 'exits':
-      return update(memory, entry.subject, { exits: entry.exits });
-    case 'sound':
-      return update(memory, entry.subject, { budget: FULL_BUDGET, exits: [] });
-    case 'intent':
-      return update(memory, entry.subject, { intent: { token: entry.token, at: entry.at } });
-    case 'launched':
-      return rememberLaunch(memory, entry);
-    case 'living':
-      return update(memory, entry.subject, {
-        halt: undefined,
-        intent: undefined,
-        process: entry.boot.process,
-        boot: entry.boot,
-      });
-    case 'gone':
-      return rememberEnd(memory, entry);
     case 'incident':
       return rememberIncident(memory, entry.incident);
     case 'handed-over':
@@ -296,23 +274,43 @@ function condenseSubject(subject: string, known: SubjectMemory): JournalEntry[] 
   return entries;
 }
 
-function update(memory: Memory, subject: string, change: Partial<SubjectMemory>): void {
-  memory.subjects.set(subject, { ...recall(memory, subject), ...change });
-}
-
-/** An adoption is noted as a launch, too: what the boot was, it still is. */
-function rememberLaunch(memory: Memory, { subject, process }: Extract<JournalEntry, { kind: 'launched' }>): void {
-  const { boot } = recall(memory, subject);
-  update(memory, subject, { intent: undefined, process, boot: sameProcess(boot?.process, process) ? boot : undefined });
+/** Pure, so that a supervisor can see its own entries before they are written. */
+export function withEntry(known: SubjectMemory, entry: SubjectEntry): SubjectMemory {
+  switch (entry.kind) {
+    case 'mark':
+      return { ...known, mark: entry.mark ?? undefined, halt: undefined };
+    case 'budget':
+      return { ...known, budget: entry.budget, slowestStartMs: entry.slowestStartMs ?? known.slowestStartMs };
+    case 'halt':
+      return { ...known, halt: entry.halt ?? undefined };
+    case 'placed':
+      return { ...known, isHere: entry.isHere };
+    case 'exits':
+      return { ...known, exits: entry.exits };
+    case 'sound':
+      return { ...known, budget: FULL_BUDGET, exits: [] };
+    case 'intent':
+      return { ...known, intent: { token: entry.token, at: entry.at } };
+    case 'launched': {
+      // An adoption is noted as a launch too, and then the boot stays what it was.
+      const boot = sameProcess(known.boot?.process, entry.process) ? known.boot : undefined;
+      return { ...known, intent: undefined, process: entry.process, boot };
+    }
+    case 'living':
+      return { ...known, halt: undefined, intent: undefined, process: entry.boot.process, boot: entry.boot };
+    case 'gone':
+      return withEnd(known, entry);
+    default:
+      return unreachable(entry);
+  }
 }
 
 /** A process whose end is noted twice, by an agent that died in between, has ended once. */
-function rememberEnd(memory: Memory, { subject, process, planned, at, exit }: Extract<JournalEntry, { kind: 'gone' }>): void {
-  const known = recall(memory, subject);
-  if (!sameProcess(known.process, process)) return;
-  if (planned) return update(memory, subject, { process: undefined });
+function withEnd(known: SubjectMemory, { process, planned, at, exit }: Extract<JournalEntry, { kind: 'gone' }>): SubjectMemory {
+  if (!sameProcess(known.process, process)) return known;
+  if (planned) return { ...known, process: undefined };
   const past: PastExit = exit === undefined ? { at } : { at, exit };
-  update(memory, subject, { process: undefined, exits: [...known.exits, past].slice(-EXITS_MAX) });
+  return { ...known, process: undefined, exits: [...known.exits, past].slice(-EXITS_MAX) };
 }
 
 /** Where nobody can be told for long, the oldest go: what they say stands in `reknit incidents` all the same. */
@@ -325,7 +323,8 @@ function rememberPage(memory: Memory, page: Page): void {
 }
 
 function forgetMarksOfAgent(memory: Memory): void {
-  for (const [subject, { mark }] of memory.subjects) if (mark?.endsWithAgent) update(memory, subject, { mark: undefined });
+  for (const [subject, known] of memory.subjects)
+    if (known.mark?.endsWithAgent) memory.subjects.set(subject, { ...known, mark: undefined });
 }
 
 function rememberIncident(memory: Memory, incident: Incident): void {

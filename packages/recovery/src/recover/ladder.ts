@@ -3,8 +3,14 @@
 import type { Incident, Plan, StepRun } from '../incidents/incident.js';
 import type { Action } from './actions.js';
 
+export interface StepMove {
+  readonly kind: 'step';
+  readonly step: number;
+  readonly action: Action;
+}
+
 export type Move =
-  | { readonly kind: 'step'; readonly step: number; readonly action: Action }
+  | StepMove
   /** All of the rung is done: whether it helped is for the verification to say. */
   | { readonly kind: 'verify' }
   /** There is nothing more that could be tried. */

@@ -47,13 +47,18 @@ export interface PlanRequest {
   readonly subject: string;
   readonly ladder: Ladder;
   /** What is declared of its data; absent: nothing is known of them. */
-  readonly policy?: Pick<Policy, 'state' | 'voters'> | undefined;
+  readonly policy?: Pick<Policy, 'state' | 'voters' | 'ladder'> | undefined;
   /** What the driver cannot do for this subject; absent: it can do all of it. */
   readonly cannot?: (action: Action) => boolean;
 }
 
 export function planFor({ subject, ladder, policy = {}, cannot = () => false }: PlanRequest): Plan {
-  const steps = ladder.flatMap((actions, rung) => actions.map((action) => stepOf(subject, action, { rung, actions, cannot })));
+  const steps = ladder.flatMap((actions, rung) =>
+    actions.map((action, at) => ({
+      ...stepOf(subject, action, { rung, actions, cannot }),
+      ...(action === 'run' ? { command: runsBefore(policy.ladder ?? ladder, actions, at) } : {}),
+    })),
+  );
   return {
     steps,
     blastRadius: `${subject} only`,
@@ -62,8 +67,14 @@ export function planFor({ subject, ladder, policy = {}, cannot = () => false }: 
   };
 }
 
+/** A plan may leave out rungs of the declared ladder, so its own count would name another command. */
+function runsBefore(declared: Ladder, rung: Rung, at: number): number {
+  const before = [...declared.slice(0, Math.max(0, declared.indexOf(rung))).flat(), ...rung.slice(0, at)];
+  return before.filter((action) => action === 'run').length;
+}
+
 /** These end no process and touch no data. */
-const HARMLESS: readonly Action[] = ['wait', 'throttle', 'suspend-accusations', 'page'];
+const HARMLESS: readonly Action[] = ['wait', 'throttle', 'reload', 'suspend-accusations', 'page'];
 
 function lossOf(subject: string, steps: readonly PlanStep[], { state, voters }: Pick<Policy, 'state' | 'voters'>): string {
   const actions = steps.flatMap(({ action, skipped }) => (skipped === undefined ? [action] : []));

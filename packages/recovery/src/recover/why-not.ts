@@ -336,6 +336,8 @@ function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Re
   const { policy, at, restarts } = view;
   const next = `reknit restart ${subject}`;
   const repairs = reasonIf('repair-budget', spentBudget({ policy, at, past: view.brakes?.past ?? [] }), next);
+  if (action === 'restart' && policy.restart === 'never')
+    return [...repairs, { kind: 'restart-budget', text: 'it is declared with restart: never', next }];
   if (action !== 'restart' || restarts === undefined || !isSpent(restarts.budget, at, restarts.backOff)) return repairs;
   const text = `the budget of ${restarts.backOff.restartsMax} restarts without a healthy soak is spent`;
   return [...repairs, { kind: 'restart-budget', text, next }];

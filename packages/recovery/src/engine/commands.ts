@@ -1,0 +1,225 @@
+// The commands that take time, one function each. They talk to the driver and the store, and return a result; what it means is the
+// supervisor's business. A driver that throws gives a result too.
+import { type Millis, unreachable } from '@reknit/base';
+import { sleep } from '@reknit/runtime';
+import { CONTROLLER_KEY } from '../controller/keys.js';
+import type { Diagnosis } from '../diagnose/diagnose.js';
+import { investigate } from '../diagnose/investigate.js';
+import { type Boot, sameProcess } from '../incidents/incident.js';
+import { encodeIncident } from '../incidents/merge.js';
+import type { ActOutcome, Order } from '../recover/actions.js';
+import type { Check } from '../verify/check.js';
+import type { Answer } from '../verify/checks.js';
+import { checksFor } from '../verify/checks-for.js';
+import { type VerificationOutcome, verify } from '../verify/verification.js';
+import type { HostContext } from './host-context.js';
+import { findMajorityRisk } from './majority-risk.js';
+import type { Command, Found, Results } from './supervisor/contract.js';
+import type { Supervisor } from './supervisor.js';
+import { surroundingsOf } from './surroundings.js';
+import { messageOf } from './words.js';
+
+const IDENTIFY_TIMEOUT_MS: Millis = 500;
+/** A leader or a controller that is being elected is worth waiting for. */
+const QUORUM_WITHIN_MS: Millis = 15_000;
+const QUORUM_EVERY_MS: Millis = 250;
+/** An older order is not begun, because what it rests on may have changed. */
+const ORDER_MS: Millis = 60_000;
+/** An unknown outcome is asked for so many times, with the same order. */
+const ASKS_MAX = 5;
+const ASK_EVERY_MS: Millis = 1000;
+
+export interface Task {
+  readonly host: HostContext;
+  readonly supervisor: Supervisor;
+  /** Nobody awaits the result any more, so further work on it is wasted. */
+  readonly isCancelled: () => boolean;
+  readonly progress: (check: Check, answer: Answer) => void;
+}
+
+type Of<Kind extends Command['kind']> = Extract<Command, { readonly kind: Kind }>;
+
+export function carryOut(
+  task: Task,
+  command: Exclude<Command, Of<'start' | 'wait' | 'await-service'>>,
+): Promise<Results[keyof Results]> {
+  const { driver, settings, runtime } = task.host;
+  const { subject } = task.supervisor;
+  const notEnded = (error: unknown): 'still-there' => {
+    runtime.log.log('error', `${subject} cannot be ended: ${messageOf(error)}`, { subject });
+    return 'still-there';
+  };
+  switch (command.kind) {
+    case 'stop':
+      return driver.stop(subject, command.process, settings.stopGraceMs).catch(notEnded);
+    case 'fence':
+    case 'evict':
+      return driver.fence(subject, command.process, settings.fenceTimeoutMs).catch(notEnded);
+    case 'act':
+      return act(task, command);
+    case 'hook':
+      return runHook(task, command);
+    case 'search':
+      return search(task);
+    case 'find':
+      return find(task);
+    case 'identify':
+      return identify(task);
+    case 'investigate':
+      return diagnose(task, command);
+    case 'epoch':
+      return readEpoch(task);
+    case 'verify':
+      return runChecks(task, command);
+    case 'foresee':
+      return foresee(task, command);
+    case 'ask-voters':
+      return findMajorityRisk(task.host, subject);
+    default:
+      return unreachable(command);
+  }
+}
+
+const identify = ({ host, supervisor }: Task): Promise<Boot | undefined> =>
+  host.driver.identify(supervisor.subject, IDENTIFY_TIMEOUT_MS).catch(() => undefined);
+
+/** Finds a living process, whether an agent that died, an operator or this agent has started it. */
+async function find(task: Task): Promise<Found | undefined> {
+  const { driver } = task.host;
+  const { subject } = task.supervisor;
+  const { process, intent } = task.host.recall(subject);
+  if (process !== undefined && driver.state(process) !== 'gone') return { process, by: 'engine' };
+  const launched = intent === undefined ? undefined : driver.findLaunched(subject, intent.token);
+  if (launched !== undefined) return { process: launched, by: 'engine' };
+  const observed = driver.observed?.(subject);
+  if (observed !== undefined) return { process: observed, by: 'operator' };
+  const boot = await identify(task);
+  return boot === undefined ? undefined : { process: boot.process, by: intent === undefined ? 'operator' : 'engine' };
+}
+
+async function search(task: Task): Promise<Found | undefined> {
+  const { boot } = task.host.recall(task.supervisor.subject);
+  const found = await find(task);
+  if (found === undefined || boot === undefined || !sameProcess(boot.process, found.process) || task.isCancelled()) return found;
+  // A driver may wait for as long as a probe declares, and nobody hears of an agent before all its subjects are looked for.
+  const late = sleep(task.host.runtime.clock, IDENTIFY_TIMEOUT_MS).then(() => undefined);
+  return (await Promise.race([identify(task), late])) === undefined ? { ...found, silentBoot: boot } : found;
+}
+
+function diagnose({ host, supervisor }: Task, { patient, silence }: Of<'investigate'>): Promise<Diagnosis> {
+  const { subject, state } = supervisor;
+  const { mark, exits } = host.recall(subject);
+  return investigate(host.driver, {
+    subject,
+    at: host.stamp(),
+    process: patient.process,
+    boot: patient.boot,
+    exit: patient.exit,
+    silence,
+    ...host.peerViews.of(subject),
+    observerLateMs: host.detector.ownLateness(host.runtime.clock.now()),
+    exits,
+    plannedStop: mark !== undefined && host.isPlannedDown(subject) ? { until: mark.until, by: mark.by } : undefined,
+    surroundings: surroundingsOf(host, subject, state.kind === 'living' ? state.since : undefined),
+  });
+}
+
+function runChecks(
+  { host, supervisor, isCancelled, progress }: Task,
+  { boot, incident }: Of<'verify'>,
+): Promise<VerificationOutcome> {
+  const { driver, store, settings } = host;
+  const { subject } = supervisor;
+  const { soakMs = settings.verification.soakMs } = host.policy(subject);
+  const mark = `${incident.id}/${incident.change}/${boot.bootId}`;
+  return verify(
+    host.runtime.clock,
+    {
+      checks: checksFor(incident.diagnosis?.verdict, driver.checks?.(subject)),
+      context: { store, driver, subject, boot, mark, members: () => host.members(), callTimeoutMs: settings.probeTimeoutMs },
+      options: { ...settings.verification, soakMs },
+    },
+    { cancelled: isCancelled, onReading: progress, onErrant: (subjects, detail) => host.divergence.note(subjects, detail) },
+  );
+}
+
+async function readEpoch({ host: { runtime, store, settings }, isCancelled }: Task): Promise<Results['epoch']> {
+  const deadline = runtime.clock.now() + QUORUM_WITHIN_MS;
+  while (!isCancelled()) {
+    const key = await store.get('_system', CONTROLLER_KEY, { timeoutMs: settings.probeTimeoutMs }).catch(() => undefined);
+    if (key !== undefined) return key.createRevision;
+    if (runtime.clock.now() >= deadline) break;
+    await sleep(runtime.clock, QUORUM_EVERY_MS);
+  }
+  return 'no-quorum';
+}
+
+/** The driver answers the same order without acting twice. */
+async function act(task: Task, command: Of<'act'>): Promise<ActOutcome> {
+  let outcome = await actOnce(task, command);
+  for (let asks = 1; asks < ASKS_MAX && outcome.kind === 'unknown'; asks++) {
+    await sleep(task.host.runtime.clock, ASK_EVERY_MS);
+    if (task.isCancelled()) break;
+    outcome = await actOnce(task, command);
+  }
+  return outcome;
+}
+
+async function actOnce({ host, supervisor }: Task, command: Of<'act'>): Promise<ActOutcome> {
+  const { driver, places, runtime } = host;
+  const { subject } = supervisor;
+  const { action, step, attempt } = command.run;
+  const order = orderOf(host, command);
+  try {
+    if (action === 'relocate' && places.isMovable(subject)) {
+      const move = {
+        incident: order.incident,
+        step,
+        attempt,
+        ...(command.asker === 'operator' ? { isRequested: true as const } : {}),
+      };
+      const moved = await places.giveUp(subject, move, supervisor.incident ?? command.incident);
+      // A quorum has just confirmed the move to this host. When another host began it, by its own clock, does not matter.
+      if (moved.kind === 'done' && places.elsewhere(subject) === undefined)
+        return (await driver.settle?.(subject, { ...order, expiresAt: runtime.clock.wall() + ORDER_MS })) ?? moved;
+      if (moved.kind !== 'not-here' || driver.actions?.(subject).has(action) !== true) return moved;
+    }
+    return (await driver.act?.(subject, action, order)) ?? { kind: 'not-here', detail: `its driver cannot ${action}` };
+  } catch (error) {
+    return { kind: 'unknown', detail: messageOf(error) };
+  }
+}
+
+function orderOf(host: HostContext, { run, incident }: Of<'act'>): Order {
+  const { action, step, attempt, startedAt, epoch, process } = run;
+  const { grounds, steps } = incident.plan ?? {};
+  const command = steps?.[step]?.command;
+  return {
+    incident: incident.id,
+    step,
+    attempt,
+    epoch,
+    // Drivers and members read the wall clock, so the time that is left is added to it anew for each call.
+    expiresAt: host.runtime.clock.wall() + ORDER_MS - Math.abs(host.stamp() - startedAt),
+    process,
+    ...(grounds === undefined ? {} : { grounds }),
+    ...(command === undefined ? {} : { command }),
+    ...(action === 'run' || action === 'reload' ? { input: encodeIncident(incident) } : {}),
+  };
+}
+
+async function runHook({ host, supervisor }: Task, { hook, incident }: Of<'hook'>): Promise<Results['hook']> {
+  try {
+    return (await host.driver.hook?.(supervisor.subject, hook, incident)) ?? { ok: true, detail: 'its driver runs no hooks' };
+  } catch (error) {
+    return { ok: false, detail: messageOf(error) };
+  }
+}
+
+async function foresee({ host, supervisor }: Task, { action }: Of<'foresee'>): Promise<Results['foresee']> {
+  try {
+    return await host.driver.foresee?.(supervisor.subject, action);
+  } catch (error) {
+    return { kind: 'refused', reason: `nobody can say what it would come to (${String(error)})` };
+  }
+}

@@ -1,0 +1,239 @@
+// Feeds inputs to the supervisors and carries out their effects, in order. It decides nothing. It syncs the journal before each
+// change, watches the process that a state names, and cancels the commands that a supervisor no longer awaits.
+import { assert, unreachable } from '@reknit/base';
+import type { ProcessIdentity, Timer } from '@reknit/runtime';
+import type { ProcessEnd } from '../driver.js';
+import { sameProcess } from '../incidents/incident.js';
+import { carryOut, type Task } from './commands.js';
+import { HealthMonitor } from './health-monitor.js';
+import type { HostContext } from './host-context.js';
+import { LiveView } from './host-view.js';
+import type { EngineOptions } from './options.js';
+import { relayIncident } from './relay.js';
+import type { Reporter } from './reporter.js';
+import {
+  type Command,
+  type Effect,
+  type Input,
+  type OperatorOrder,
+  processOf,
+  type Response,
+  type Results,
+  type SubjectView,
+} from './supervisor/contract.js';
+import { Supervisor } from './supervisor.js';
+import { messageOf } from './words.js';
+
+/** What the executor holds for one supervisor. */
+interface Slot {
+  readonly supervisor: Supervisor;
+  /** The process whose exit will be reported. */
+  watched: { readonly process: ProcessIdentity; readonly unwatch: () => void } | undefined;
+  /** What has to be ended when a command is no longer awaited, by its id. */
+  readonly cancellers: Map<number, Timer>;
+  readonly waiters: Set<{ readonly isMet: (supervisor: Supervisor) => boolean; readonly resolve: () => void }>;
+}
+
+/**
+ * A slow disk must not delay an `evict`, nor come between a `start` and the last look at whether it may run here. The intent of a
+ * start is therefore committed before that look.
+ */
+const SYNCED_BEFORE: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['stop', 'fence', 'act', 'hook']);
+
+export class Executor {
+  readonly #host: HostContext;
+  readonly #reporter: Reporter;
+  readonly #monitor: HealthMonitor;
+  readonly #onStep: EngineOptions['onStep'];
+  readonly #slots: Map<string, Slot> = new Map();
+  /** The effects that are decided and not carried out yet. */
+  readonly #queue: { readonly slot: Slot; readonly effect: Effect }[] = [];
+  readonly #requests: Map<number, (response: Response) => void> = new Map();
+  #lastRequest = 0;
+  #isSynced = true;
+
+  constructor(host: HostContext, reporter: Reporter, onStep: EngineOptions['onStep']) {
+    this.#host = host;
+    this.#reporter = reporter;
+    this.#onStep = onStep;
+    this.#monitor = new HealthMonitor(host, (subject, process, judgement) =>
+      this.send(subject, { kind: 'health', process, judgement }),
+    );
+  }
+
+  add(subject: string): void {
+    const supervisor = new Supervisor(subject);
+    this.#host.supervisors.set(subject, supervisor);
+    this.#slots.set(subject, { supervisor, watched: undefined, cancellers: new Map(), waiters: new Set() });
+  }
+
+  /** Its supervisor has to be released first. */
+  delete(subject: string): void {
+    this.#host.supervisors.delete(subject);
+    this.#slots.delete(subject);
+  }
+
+  viewOf(subject: string): SubjectView {
+    return new LiveView(this.#host, this.#monitor, subject);
+  }
+
+  /** When it returns, the effects are carried out or begun. An input for a subject that is not supervised is dropped. */
+  send(subject: string, input: Input): void {
+    const slot = this.#slots.get(subject);
+    if (slot !== undefined) this.#step(slot, input);
+  }
+
+  /** `respond` is called once, and before this returns if the order needs no command. */
+  order(subject: string, order: OperatorOrder, respond: (response: Response) => void): void {
+    const request = ++this.#lastRequest;
+    this.#requests.set(request, respond);
+    this.#step(this.#slotOf(subject), { kind: 'order', request, order });
+  }
+
+  /** Resolves once the condition holds after a step, or the subject is released. */
+  until(subject: string, isMet: (supervisor: Supervisor) => boolean): Promise<void> {
+    const slot = this.#slotOf(subject);
+    return new Promise((resolve) => {
+      slot.waiters.add({ isMet, resolve });
+      wake(slot);
+    });
+  }
+
+  #slotOf(subject: string): Slot {
+    const slot = this.#slots.get(subject);
+    assert(slot !== undefined, 'the subject is one of this engine', () => subject);
+    return slot;
+  }
+
+  #step(slot: Slot, input: Input): void {
+    const { supervisor } = slot;
+    // An effect may lead to an input at once. The effects before that input come first, so that its view has their records.
+    this.#drain();
+    const effects = supervisor.step(input, this.viewOf(supervisor.subject));
+    this.#onStep?.({ subject: supervisor.subject, input, effects, state: supervisor.state.kind });
+    this.#follow(slot);
+    for (const effect of effects) this.#queue.push({ slot, effect });
+    this.#drain();
+    wake(slot);
+  }
+
+  /** Brings watches and commands in line with the supervisor's state. */
+  #follow(slot: Slot): void {
+    const { supervisor, cancellers } = slot;
+    const { subject, state } = supervisor;
+    for (const [id, canceller] of cancellers) {
+      if (supervisor.awaits(id)) continue;
+      cancellers.delete(id);
+      canceller.cancel();
+    }
+    const process = processOf(state);
+    if (!sameProcess(slot.watched?.process, process)) {
+      slot.watched?.unwatch();
+      slot.watched = process && {
+        process,
+        unwatch: this.#host.driver.watch(subject, process, (end) => this.#exited(slot, process, end)),
+      };
+    }
+    if (state.kind === 'living') this.#monitor.watch(subject, state.boot.process, state.since);
+    else if (this.#slots.get(subject) === slot) this.#monitor.unwatch(subject);
+  }
+
+  #exited(slot: Slot, process: ProcessIdentity, end: ProcessEnd): void {
+    this.#step(slot, { kind: 'exit', process, end });
+  }
+
+  /** A supervisor counts on all its effects. If one fails the agent ends, and the next one goes on from the journal. */
+  #drain(): void {
+    for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
+      try {
+        this.#perform(next.slot, next.effect);
+      } catch (error) {
+        this.#queue.length = 0;
+        this.#host.runtime.fatal(`the recovery engine cannot go on with ${next.slot.supervisor.subject}`, error);
+      }
+    }
+  }
+
+  #perform(slot: Slot, effect: Effect): void {
+    const host = this.#host;
+    const { subject } = slot.supervisor;
+    switch (effect.kind) {
+      case 'journal':
+        this.#isSynced = false;
+        return host.journal.note(effect.entry);
+      case 'sync':
+        return this.#sync();
+      case 'publish':
+        this.#isSynced = false;
+        return this.#reporter.publish(effect.incident, effect.change, effect.text);
+      case 'tell':
+        return this.#reporter.tell(subject, effect.text);
+      case 'page':
+        return this.#reporter.page(effect.incident, effect.text, effect.turn, effect.next);
+      case 'withdraw-pages':
+        return this.#reporter.pager.forget(effect.incident);
+      case 'respond':
+        this.#requests.get(effect.request)?.(effect.response);
+        return void this.#requests.delete(effect.request);
+      case 'lock':
+        return host.repairLock.askFor(host.policy(subject).group, subject);
+      case 'unlock':
+        return host.repairLock.giveBack(subject);
+      case 'suspend-accusations':
+        this.#monitor.accusesFrom = effect.until;
+        return;
+      case 'relay':
+        return void relayIncident(host, this.#reporter, effect.incident);
+      case 'command':
+        if (!slot.supervisor.awaits(effect.id)) return;
+        if (effect.delayMs === 0) return this.#begin(slot, effect.id, effect.command);
+        return void slot.cancellers.set(
+          effect.id,
+          host.runtime.clock.after(effect.delayMs, () => this.#begin(slot, effect.id, effect.command)),
+        );
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #sync(): void {
+    if (!this.#isSynced) this.#host.journal.sync();
+    this.#isSynced = true;
+  }
+
+  #begin(slot: Slot, id: number, command: Command): void {
+    const { supervisor } = slot;
+    const answer = (result: Results[keyof Results]): void => this.#step(slot, { kind: 'answer', id, result });
+    if (SYNCED_BEFORE.has(command.kind)) this.#sync();
+    if (command.kind === 'start') return answer(this.#start(slot, command.token));
+    if (command.kind === 'wait') return answer(undefined);
+    if (command.kind === 'await-service')
+      return void slot.cancellers.set(id, { cancel: this.#host.service.await(() => answer(undefined)) });
+    const task: Task = {
+      host: this.#host,
+      supervisor,
+      isCancelled: () => !supervisor.awaits(id),
+      progress: (check, reading) => this.#step(slot, { kind: 'progress', id, check, answer: reading }),
+    };
+    void carryOut(task, command).then(answer);
+  }
+
+  /** The driver reports the exit of its own child, so that one needs no watch. */
+  #start(slot: Slot, token: string): Results['start'] {
+    try {
+      const process = this.#host.driver.start(slot.supervisor.subject, token, (end) => this.#exited(slot, process, end));
+      slot.watched = { process, unwatch: () => undefined };
+      return { process };
+    } catch (error) {
+      return { refusal: messageOf(error) };
+    }
+  }
+}
+
+function wake({ supervisor, waiters }: Slot): void {
+  for (const waiter of waiters) {
+    if (supervisor.state.kind !== 'released' && !waiter.isMet(supervisor)) continue;
+    waiters.delete(waiter);
+    waiter.resolve();
+  }
+}

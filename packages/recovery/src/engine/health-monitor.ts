@@ -1,0 +1,228 @@
+// Judges the living processes: is each one heard, and do its detectors call it well? Heartbeats are asked for in rounds and weighed
+// by phi-accrual, which an observer that was late itself holds against nobody. What follows is the supervisor's business.
+//
+// Surprising: what the kernel says needs no phi. A process that is stopped at two looks in a row is suspected at once. And an answer
+// does not make a process well: an ill one stays suspected until its signals turn good.
+import type { ProcessIdentity, Timer } from '@reknit/runtime';
+import { bareFacts, type Effort, type Facts, type Silence } from '../detect/facts.js';
+import { badAmong, describeSlowness } from '../detect/signal.js';
+import { circumstantial } from '../detect/symptoms.js';
+import { diagnose } from '../diagnose/diagnose.js';
+import type { Probe } from '../driver.js';
+import { badLinkOf } from '../faults/shared/reach-matrix.js';
+import { DependencyDoubt } from './dependency-doubt.js';
+import type { HostContext } from './host-context.js';
+import type { Judgement } from './supervisor/contract.js';
+import { circumstancesOf, membersBeside, surroundingsOf } from './surroundings.js';
+
+const STOPPED_LOOKS = 2;
+/** Most peers have to call it down for a second, because elections and pauses are shorter. */
+const ACCUSED_LOOKS = 4;
+/** An answer may come a round late. */
+const HEARD_ROUNDS = 2;
+/** A single accuser may be the one that is cut off. */
+const ACCUSERS_MIN = 2;
+const SILENT: Probe = { connect: 'not-tried', health: 'silent' };
+
+/** One living process. Times are in the agent's stamp. */
+interface Watched {
+  readonly subject: string;
+  readonly process: ProcessIdentity;
+  readonly since: number;
+  lastHeardAt: number;
+  /** What its main thread had used when it was last heard. */
+  effortAtLast: Effort | undefined;
+  isProbing: boolean;
+  /** Phi has suspected it since it was last judged well. */
+  wasSuspected: boolean;
+  /** Looks in a row at which most of its peers called it down, and at which the kernel called it stopped. */
+  accusedInARow: number;
+  stoppedInARow: number;
+  isSlow: boolean;
+  /** Present while it looks unwell. */
+  doubt: DependencyDoubt | undefined;
+}
+
+export class HealthMonitor {
+  /** Until then no silence or illness is held against anybody, because this observer suspects itself. */
+  accusesFrom = 0;
+  readonly #host: HostContext;
+  readonly #judge: (subject: string, process: ProcessIdentity, judgement: Judgement) => void;
+  readonly #watched: Map<string, Watched> = new Map();
+  #timer: Timer | undefined;
+
+  constructor(host: HostContext, judge: (subject: string, process: ProcessIdentity, judgement: Judgement) => void) {
+    this.#host = host;
+    this.#judge = judge;
+  }
+
+  /** Does nothing if the subject is watched already. */
+  watch(subject: string, process: ProcessIdentity, since: number): void {
+    if (this.#watched.has(subject)) return;
+    const { detector, divergence, runtime } = this.#host;
+    divergence.forget(subject);
+    detector.watch(subject, runtime.clock.now());
+    this.#watched.set(subject, {
+      subject,
+      process,
+      since,
+      lastHeardAt: since,
+      effortAtLast: this.#effort(process),
+      isProbing: false,
+      wasSuspected: false,
+      accusedInARow: 0,
+      stoppedInARow: 0,
+      isSlow: false,
+      doubt: undefined,
+    });
+    this.#timer ??= this.#nextRound();
+  }
+
+  unwatch(subject: string): void {
+    if (!this.#watched.delete(subject)) return;
+    this.#host.detector.forget(subject);
+    if (this.#watched.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  lastHeardAt(subject: string): number {
+    return this.#watched.get(subject)?.lastHeardAt ?? 0;
+  }
+
+  isIll(subject: string): boolean {
+    const watched = this.#watched.get(subject);
+    return watched !== undefined && this.#isIll(watched);
+  }
+
+  /** Undefined unless it is silent now. */
+  silence(subject: string): Silence | undefined {
+    const watched = this.#watched.get(subject);
+    if (watched === undefined || !this.#isSilent(watched)) return undefined;
+    const { detector, runtime, stamp } = this.#host;
+    const { effortAtLast } = watched;
+    const effort = this.#effort(watched.process);
+    const used = (key: 'ranMs' | 'queuedMs'): number | undefined =>
+      effort === undefined || effortAtLast === undefined ? undefined : Math.round(effort[key] - effortAtLast[key]);
+    const phi = Math.round(detector.phi(subject, runtime.clock.now()) * 10) / 10;
+    return { ms: stamp() - watched.lastHeardAt, phi, ranMs: used('ranMs'), queuedMs: used('queuedMs') };
+  }
+
+  /** All subjects are looked at in one round, so that an idle agent wakes as seldom as it can. */
+  #nextRound(): Timer {
+    const { clock } = this.#host.runtime;
+    const everyMs = this.#host.settings.probeEveryMs;
+    const leftMs = everyMs - (clock.now() % everyMs);
+    // A timer may come a little early, and then the moment that it was set for is not the next one.
+    return clock.after(leftMs < everyMs / 2 ? leftMs + everyMs : leftMs, () => {
+      this.#timer = this.#nextRound();
+      const settled = this.#host.stamp() - everyMs / 2;
+      for (const watched of this.#watched.values()) if (watched.since <= settled) this.#look(watched);
+    });
+  }
+
+  #look(watched: Watched): void {
+    if (!watched.isProbing) void this.#probe(watched);
+    watched.stoppedInARow = this.#host.driver.state(watched.process) === 'stopped' ? watched.stoppedInARow + 1 : 0;
+    watched.accusedInARow = this.#isAccused(watched) ? watched.accusedInARow + 1 : 0;
+    if (!this.#isSilent(watched) && !this.#isIll(watched)) watched.doubt = undefined;
+    else if (this.#mayAccuse(watched)) {
+      const facts = { ...this.#factsAtHand(watched), silence: this.silence(watched.subject) };
+      this.#judge(watched.subject, watched.process, { kind: 'suspect', facts });
+    }
+  }
+
+  async #probe(watched: Watched): Promise<void> {
+    const { driver, settings, peerViews, detector, runtime } = this.#host;
+    const { subject, process } = watched;
+    watched.isProbing = true;
+    const { health, vitals } = await driver.probe(subject, settings.probeTimeoutMs).catch(() => SILENT);
+    watched.isProbing = false;
+    if (this.#watched.get(subject) !== watched || (health !== 'good' && health !== 'bad')) return;
+    // The kernel goes on accepting connections for a process that is stopped.
+    if (driver.state(process) === 'stopped') return;
+    if (vitals !== undefined) peerViews.note(subject, vitals);
+    if (detector.heard(subject, runtime.clock.now()) !== undefined) watched.wasSuspected = true;
+    watched.lastHeardAt = this.#host.stamp();
+    watched.effortAtLast = this.#effort(process);
+    watched.stoppedInARow = 0;
+    if (this.#isIll(watched)) return;
+    const { wasSuspected } = watched;
+    watched.wasSuspected = false;
+    this.#judgeSpeed(watched);
+    this.#judge(subject, process, { kind: 'well', wasSuspected });
+  }
+
+  #judgeSpeed(watched: Watched): void {
+    const { subject, process } = watched;
+    const slowness = describeSlowness(this.#host.signals(subject));
+    if ((slowness !== undefined) === watched.isSlow || this.#host.isMember(subject)) return;
+    watched.isSlow = slowness !== undefined;
+    this.#judge(subject, process, { kind: 'speed', slowness });
+  }
+
+  /** It is stopped, or quiet for longer than its rhythm explains and than it was declared to need. */
+  #isSilent({ subject, stoppedInARow, lastHeardAt }: Watched): boolean {
+    const host = this.#host;
+    if (stoppedInARow >= STOPPED_LOOKS) return true;
+    return host.detector.isSuspected(subject) && host.stamp() - lastHeardAt >= (host.policy(subject).silenceMs ?? 0);
+  }
+
+  #isIll(watched: Watched): boolean {
+    const host = this.#host;
+    const { subject, accusedInARow, since } = watched;
+    if (accusedInARow >= ACCUSED_LOOKS || this.#hasBadLink(subject)) return true;
+    return badAmong(host.signals(subject).filter(({ at }) => at >= since)).length > 0 || this.#isCaught(watched);
+  }
+
+  /** Both ends of the link have said so for a while, though no member is silent and nobody is accused by a majority. */
+  #hasBadLink(subject: string): boolean {
+    const host = this.#host;
+    return !host.peerViews.isEmpty && badLinkOf(host.peerViews.reach(membersBeside(host, subject)), subject) !== undefined;
+  }
+
+  /** It is caught in circumstances, such as a lost quorum. These keep an incident open, but open one only with a verdict. */
+  #isCaught(watched: Watched): boolean {
+    const host = this.#host;
+    const { subject, process, since } = watched;
+    const facts = this.#factsAtHand(watched);
+    if (circumstantial(facts).length === 0) return false;
+    if (this.#hasIncident(subject)) return true;
+    const observerLateMs = host.detector.ownLateness(host.runtime.clock.now());
+    const seen = { process, processState: host.driver.state(process), observerLateMs };
+    return diagnose({ ...facts, ...seen, ...surroundingsOf(host, subject, since) }).verdict !== 'not-enough-evidence';
+  }
+
+  /** Its peers call it down while this observer hears it. */
+  #isAccused({ subject, lastHeardAt }: Watched): boolean {
+    const { stamp, settings, peerViews } = this.#host;
+    if (stamp() - lastHeardAt > HEARD_ROUNDS * settings.probeEveryMs) return false;
+    const { votes } = peerViews.of(subject);
+    const down = votes.filter(({ vote }) => vote === 'down').length;
+    return down >= ACCUSERS_MIN && down * 2 > votes.length;
+  }
+
+  /** What the kernel proves counts at once. Anything else waits while this observer or a dependency may be the cause. */
+  #mayAccuse(watched: Watched): boolean {
+    if (watched.stoppedInARow >= STOPPED_LOOKS) return true;
+    if (this.#host.stamp() < this.accusesFrom) return false;
+    if (this.#hasIncident(watched.subject)) return true;
+    watched.doubt ??= new DependencyDoubt(this.#host, watched.subject);
+    return !watched.doubt.lasts();
+  }
+
+  #hasIncident(subject: string): boolean {
+    return this.#host.supervisors.get(subject)?.incident !== undefined;
+  }
+
+  /** What is known without asking anybody. */
+  #factsAtHand({ subject }: Watched): Facts {
+    const host = this.#host;
+    return { ...bareFacts(subject, host.stamp()), signals: host.signals(subject), ...circumstancesOf(host, subject) };
+  }
+
+  #effort(process: ProcessIdentity): Effort | undefined {
+    const effort = this.#host.driver.effort(process);
+    return effort === undefined ? undefined : { at: this.#host.runtime.clock.now(), ...effort };
+  }
+}

@@ -1,0 +1,165 @@
+// What all supervisors of one agent have in common: the driver, the journal, the store, and what is known about each other.
+//
+// Surprising: moments look like wall-clock times, but advance with the monotonic clock from the agent's start, so that setting the
+// clock cannot make a repair look shorter than it was.
+import { FailureDetector } from '@reknit/failure-detector';
+import type { Runtime } from '@reknit/runtime';
+import { AgentsLevel } from '../controller/agents-level.js';
+import { Divergence } from '../detect/divergence.js';
+import { PeerViews } from '../detect/peer-views.js';
+import type { Signal } from '../detect/signal.js';
+import { steadyStamp, wallSkew } from '../detect/stamp.js';
+import type { Driver } from '../driver.js';
+import { type Incident, isClosed } from '../incidents/incident.js';
+import { recall, type SubjectMemory } from '../journal/entries.js';
+import type { Journal } from '../journal/journal.js';
+import { NO_STORE } from '../no-store.js';
+import { NOTHING_MOVES, type PlaceKeeper } from '../placement/place-keeper.js';
+import type { Policy } from '../recover/actions.js';
+import { DEFAULT_POLICY, type Kin } from '../recover/brakes.js';
+import { KillSwitch } from '../recover/kill-switch.js';
+import { RepairLock } from '../recover/repair-lock.js';
+import { Restraints } from '../recover/restraints.js';
+import { sharedRecords } from '../shared-records.js';
+import type { StoreClient } from '../store-client.js';
+import type { Member } from '../verify/checks.js';
+import { ServiceWatch } from '../verify/service-watch.js';
+import type { EngineOptions } from './options.js';
+import { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
+import type { Supervisor } from './supervisor.js';
+
+/** How often the failure detector looks at all heartbeats. This is far below any silence that is suspicious. */
+export const CHECK_EVERY_MS = 100;
+
+export class HostContext {
+  readonly runtime: Runtime;
+  readonly driver: Driver;
+  /** It takes only records that every agent can read. */
+  readonly store: StoreClient;
+  /** What the agents of this store understand. */
+  readonly level: AgentsLevel;
+  readonly journal: Journal;
+  readonly observer: string;
+  /** It is the same over this agent's lives. */
+  readonly agentId: string;
+  readonly settings: EngineSettings;
+  readonly stamp: () => number;
+  readonly supervisors: Map<string, Supervisor> = new Map();
+  readonly restraints: Restraints;
+  readonly killSwitch: KillSwitch | undefined;
+  readonly repairLock: RepairLock;
+  readonly detector: FailureDetector<string>;
+  readonly peerViews: PeerViews;
+  readonly divergence: Divergence;
+  readonly service: ServiceWatch;
+  /** The subjects whose part in an orderly stop is not over. */
+  readonly stopping: Set<string> = new Set();
+  /** Where the subjects run that may run on several hosts. */
+  places: PlaceKeeper = NOTHING_MOVES;
+  hasEnded = false;
+  /** The members in the care of other agents. */
+  readonly otherMembers: readonly Member[];
+
+  constructor(options: EngineOptions) {
+    const { runtime, driver, journal, observer, agentId = observer } = options;
+    const { clock } = runtime;
+    this.runtime = runtime;
+    this.driver = driver;
+    this.level = new AgentsLevel(clock, options.store);
+    this.store = sharedRecords(options.store, this.level.inUse);
+    this.journal = journal;
+    this.observer = observer;
+    this.agentId = agentId;
+    this.settings = { ...ENGINE_DEFAULTS, ...options.settings };
+    this.stamp = steadyStamp(clock);
+    this.restraints = new Restraints(journal, this);
+    this.killSwitch = options.killSwitch === undefined ? undefined : new KillSwitch(options.killSwitch);
+    this.detector = new FailureDetector({ interval: this.settings.probeEveryMs, checkEvery: CHECK_EVERY_MS }, clock.now());
+    this.peerViews = new PeerViews(clock);
+    this.divergence = new Divergence(this.stamp);
+    this.otherMembers = (options.otherEndpoints ?? []).map((endpoint) => ({ subject: endpoint, endpoint, foreign: true }));
+    this.service = new ServiceWatch(clock, this.store, [
+      ...driver.subjects.filter((subject) => this.isMember(subject)).map((subject) => driver.endpoint(subject)),
+      ...this.otherMembers.map(({ endpoint }) => endpoint),
+    ]);
+    this.repairLock = new RepairLock({
+      clock,
+      store: this.store,
+      observer,
+      callTimeoutMs: this.settings.probeTimeoutMs,
+      isShared: this.otherMembers.length > 0 && this.store !== NO_STORE,
+      isAtRest: (subject) => this.incidents().every((incident) => incident.subject !== subject || isClosed(incident)),
+    });
+  }
+
+  /** How far the wall clock was set forward since this agent began. */
+  skewMs(): number {
+    return wallSkew(this.runtime.clock);
+  }
+
+  recall(subject: string): SubjectMemory {
+    return recall(this.journal.memory, subject);
+  }
+
+  /** Oldest first. */
+  incidents(): readonly Incident[] {
+    return [...this.journal.memory.incidents.values()];
+  }
+
+  isPlannedDown(subject: string): boolean {
+    return (this.recall(subject).mark?.until ?? 0) > this.stamp();
+  }
+
+  policy(subject: string): Policy {
+    return this.driver.policy?.(subject) ?? DEFAULT_POLICY;
+  }
+
+  /** What its detectors say now, and what verifications have shown of it. */
+  signals(subject: string): readonly Signal[] {
+    return [...(this.driver.signals?.(subject) ?? []), ...this.divergence.of(subject)];
+  }
+
+  /** Whether it is one of the store's own, through which clients are served. */
+  isMember(subject: string): boolean {
+    return this.driver.checks?.(subject).has('canary') ?? true;
+  }
+
+  /** The members that should be serving, on whichever host. */
+  members(): readonly Member[] {
+    const expected = this.driver.subjects.filter(
+      (subject) => this.isMember(subject) && !this.isPlannedDown(subject) && this.places.elsewhere(subject) === undefined,
+    );
+    return [...expected.map((subject) => ({ subject, endpoint: this.driver.endpoint(subject) })), ...this.otherMembers];
+  }
+
+  /** The subjects that run on this host. How the others are is not known here, and is no reason to hold anything back. */
+  kin(): readonly Kin[] {
+    return [...this.supervisors.values()].filter(({ state }) => state.kind !== 'elsewhere').map((each) => this.#kinOf(each));
+  }
+
+  /** The others of its group: instances of one component, or members of one store. */
+  beside(subject: string): readonly Kin[] {
+    const { group } = this.policy(subject);
+    return this.kin().filter((kin) => kin.subject !== subject && kin.group === group);
+  }
+
+  end(): void {
+    this.hasEnded = true;
+    this.service.end();
+    this.repairLock.end();
+  }
+
+  #kinOf({ subject, state, incident }: Supervisor): Kin {
+    const { group, oneShot } = this.policy(subject);
+    const phase = incident?.phase.kind;
+    const isDone = state.kind === 'finished' && oneShot === true;
+    return {
+      subject,
+      group,
+      isUp: state.kind === 'living' || isDone,
+      isWell:
+        (state.kind === 'living' && !state.isUnwell && (incident === undefined || incident.request !== undefined)) || isDone,
+      isUnderRepair: state.kind !== 'held' && (phase === 'recovering' || phase === 'verifying'),
+    };
+  }
+}

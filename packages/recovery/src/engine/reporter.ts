@@ -1,0 +1,164 @@
+// How the engine's records reach others: the journal, whoever follows its events, the store, and humans.
+import { SKEW_MIN_MS } from '../detect/stamp.js';
+import { commandByHand, lastWordsOf } from '../incidents/advice.js';
+import { type Incident, isClosed, isFinal } from '../incidents/incident.js';
+import { compareProgress } from '../incidents/merge.js';
+import { Publisher } from '../incidents/publisher.js';
+import { shiftAtStart } from '../journal/clock-shift.js';
+import { type Page, Pager } from '../recover/page.js';
+import type { EngineEvent, EventAbout } from './events.js';
+import type { HostContext } from './host-context.js';
+import type { EngineOptions } from './options.js';
+import { spokenSeconds } from './words.js';
+
+/** This is enough for weeks of trouble. Beyond it a page may come twice, with the same key. */
+const PAGED_MAX = 1000;
+
+export class Reporter {
+  readonly pager: Pager;
+  readonly #host: HostContext;
+  readonly #hostName: string;
+  readonly #publisher: Publisher;
+  readonly #onEvent: ((event: EngineEvent) => void) | undefined;
+  /** The keys of the pages in this agent's life. */
+  readonly #paged: Set<string> = new Set();
+  #sequence = 0;
+
+  /** @param onFurther the store has a further copy of an incident of this agent, because the controller had it in hand */
+  constructor(host: HostContext, options: EngineOptions, onFurther: (incident: Incident) => void) {
+    const { runtime, journal, store } = host;
+    this.#host = host;
+    this.#hostName = options.host ?? options.hostName ?? options.observer;
+    this.#onEvent = options.onEvent;
+    this.pager = new Pager({
+      runtime,
+      journal,
+      channels: options.pages ?? [],
+      onTold: ({ subject, incident }, text) => this.tell(subject, `${subject}: ${text} (incident ${incident})`),
+    });
+    this.#publisher = new Publisher(runtime.clock, store, {
+      onPublished: (id, change) => journal.note({ kind: 'published', id, change }),
+      onRefused: (id, reason) =>
+        runtime.log.log('warn', `the store does not take the record of incident ${id}: ${reason}`, { id }),
+      onFurther: (incident) => {
+        if (!journal.memory.incidents.has(incident.id)) return;
+        journal.note({ kind: 'incident', incident });
+        onFurther(incident);
+      },
+    });
+  }
+
+  /** From here on the journal's times are in this agent's stamp. */
+  noteStart(): void {
+    const { journal, runtime } = this.#host;
+    const at = this.#host.stamp();
+    this.#noteSkew(shiftAtStart(journal.memory, { at, skewMs: this.#host.skewMs() }));
+    journal.note({ kind: 'agent-started', at, process: runtime.processes.self });
+    if (journal.damagedLines === 0) return;
+    this.tell(
+      undefined,
+      `the journal had ${journal.damagedLines} damaged lines; they are left out, and kept in ${journal.damagedPath}`,
+    );
+  }
+
+  /** Sends what an earlier agent could not bring to the store or to a human. */
+  sendBacklog(): void {
+    const { incidents, published } = this.#host.journal.memory;
+    for (const incident of incidents.values())
+      if (incident.change > (published.get(incident.id) ?? 0)) this.#publisher.publish(incident);
+    this.pager.begin();
+  }
+
+  /** Reports what no supervisor does: the end of what was paged, and a wall clock that was set. */
+  review(): void {
+    this.pager.resolve(this.#host.stamp(), (page) => this.#isOver(page));
+    const stepMs = this.#noteSkew(this.#host.skewMs());
+    if (stepMs === 0) return;
+    const step = `${spokenSeconds(Math.abs(stepMs))} ${stepMs > 0 ? 'forward' : 'back'}`;
+    this.tell(
+      undefined,
+      `the wall clock was set ${step}; pauses, budgets and this agent's records go by the time that has passed`,
+    );
+  }
+
+  /** Journals the record, tells it, and sends it on its way to the store. */
+  publish(incident: Incident, change: 'phase' | 'progress', text: string): void {
+    const { journal, runtime, repairLock } = this.#host;
+    const known = journal.memory.incidents.get(incident.id);
+    if (known !== undefined && compareProgress(incident, known) <= 0) return;
+    journal.note({ kind: 'incident', incident });
+    this.#publisher.publish(incident);
+    // An incident that takes its place is opened in the same turn, and keeps the lock.
+    if (isClosed(incident)) runtime.clock.soon(() => repairLock.review(incident.subject));
+    const phase = incident.phase.kind;
+    this.#emit(incident.subject, text, change === 'phase' ? { kind: 'phase', phase, incident } : { kind: 'progress', incident });
+  }
+
+  /** Journals a decision for `why`, and tells it. */
+  tell(subject: string | undefined, text: string): void {
+    const at = this.#host.stamp();
+    this.#host.journal.note({ kind: 'decision', decision: subject === undefined ? { at, text } : { at, subject, text } });
+    this.#emit(subject, text, { kind: 'decision' });
+  }
+
+  /** Tells what the controller writes for an agent that is gone. It is not journalled here. */
+  tellForeign(incident: Incident, text: string): void {
+    this.#emit(incident.subject, text, { kind: 'phase', phase: incident.phase.kind, incident });
+  }
+
+  /** Tells what another agent does with an incident that began here. */
+  relay(incident: Incident, relay: 'follows' | 'gives-up', text: string): void {
+    if (incident.phase.kind === 'resolved') this.pager.resolve(this.#host.stamp(), ({ subject }) => subject === incident.subject);
+    this.#emit(incident.subject, text, { kind: 'progress', incident, relay });
+  }
+
+  /** Tells a human at least once, unless one has acknowledged the incident. */
+  page(incident: Incident, text: string, turn: string, next: string = commandByHand(incident)): void {
+    const { id, subject, diagnosis, acknowledged } = incident;
+    const key = `${id}/${turn}`;
+    if (acknowledged !== undefined || this.#paged.has(key)) return;
+    if (this.#paged.size >= PAGED_MAX) this.#paged.clear();
+    this.#paged.add(key);
+    const lastWords = this.#host.driver.lastWords(subject) ?? lastWordsOf(incident);
+    this.pager.page({
+      key,
+      at: this.#host.stamp(),
+      incident: id,
+      subject,
+      text,
+      host: this.#hostName,
+      next,
+      ...(diagnosis === undefined ? {} : { verdict: diagnosis.verdict }),
+      ...(lastWords === undefined ? {} : { lastWords }),
+    });
+  }
+
+  end(): void {
+    this.#publisher.end();
+    this.pager.end();
+  }
+
+  /** Another incident may have taken the place of the paged one, such as an operator's restart. Then that one has to end well. */
+  #isOver({ incident, subject }: Page): boolean {
+    const host = this.#host;
+    const paged = host.journal.memory.incidents.get(incident);
+    if (paged?.phase.kind === 'resolved') return true;
+    if (paged !== undefined && !isFinal(paged)) return false;
+    const newest = host.incidents().findLast((each) => each.subject === subject);
+    return (newest === undefined || isFinal(newest)) && host.kin().some((kin) => kin.subject === subject && kin.isWell);
+  }
+
+  /** Returns by how much it differs from what the journal knew. */
+  #noteSkew(skewMs: number): number {
+    const { journal } = this.#host;
+    const { clock } = journal.memory;
+    if (Math.abs(skewMs - clock.skewMs) < SKEW_MIN_MS) return 0;
+    journal.commit({ kind: 'clock', clock: { ...clock, skewMs } });
+    return skewMs - clock.skewMs;
+  }
+
+  #emit(subject: string | undefined, text: string, about: EventAbout): void {
+    const event = { sequence: ++this.#sequence, at: this.#host.stamp(), text, about };
+    this.#onEvent?.(subject === undefined ? event : { ...event, subject });
+  }
+}

@@ -1,0 +1,81 @@
+// An operator's answer to a plan that waits, or to a page.
+//
+// An approval is bound to what the plan rests on. It names the incident and the plan that were seen, and the subject is diagnosed once
+// more. If the facts have changed, the approval is refused with what has changed, and asked for anew.
+import type { Diagnosis } from '../../diagnose/diagnose.js';
+import { fingerprintOf, whatChanged } from '../../recover/fingerprint.js';
+import { spokenPlan } from '../../recover/plan.js';
+import { approveCommand } from '../../recover/why-not.js';
+import { spokenSeconds } from '../words.js';
+import { type Answering, type Approval, type Pending, patientOf, processOf, type Response } from './contract.js';
+import { IRREVERSIBLE } from './gate.js';
+import * as record from './incident-record.js';
+import * as repair from './repair.js';
+import { halt } from './starts.js';
+import type { Step } from './step.js';
+
+/** The cost of an irreversible step is found out again first. */
+export function receive(step: Step, pending: Pending<Approval>): void {
+  const grave = step.open?.plan?.steps.find(({ action, skipped }) => IRREVERSIBLE.has(action) && skipped === undefined);
+  if (grave === undefined) investigate(step, pending);
+  else step.send({ kind: 'foresee', action: grave.action, for: 'approval', ...pending }, ['state', 'incident']);
+}
+
+export function investigate(step: Step, { request, order }: Pending<Approval>): void {
+  const { state } = step;
+  const patient = patientOf(
+    state.kind === 'living' ? { process: state.boot.process, boot: state.boot } : (step.open?.patient ?? {}),
+  );
+  const silence = state.kind === 'living' ? step.view.silence() : undefined;
+  step.send({ kind: 'investigate', for: 'approval', patient, silence, request, order }, ['state']);
+}
+
+export function approve(step: Step, { id, answering }: Approval, diagnosis: Diagnosis): Response {
+  const reason = whyNotAnswerable(step, id, answering) ?? whyNotApproved(step, answering, diagnosis);
+  if (reason !== undefined) return { kind: 'refused', reason };
+  record.approve(step, answering.by, fingerprintOf(step.incident));
+  // A process that lives is judged again anyhow, and so is one that is starting.
+  if (processOf(step.state) === undefined) repair.goOn(step);
+  return { kind: 'accepted', incident: step.incident };
+}
+
+export function reject(step: Step, id: string, answering: Answering, why: string): Response {
+  const reason = whyNotAnswerable(step, id, answering);
+  if (reason !== undefined) return { kind: 'refused', reason };
+  record.reject(step, answering.by, why);
+  if (processOf(step.state) === undefined)
+    halt(step, { at: step.now, reason: `its plan is rejected by ${answering.by}: ${why}` });
+  return { kind: 'accepted', incident: step.incident };
+}
+
+export function acknowledge(step: Step, id: string, by: string): Response {
+  if ((step.open ?? step.handedOver)?.id !== id)
+    return { kind: 'refused', reason: `incident ${id} is closed: there is nothing to acknowledge` };
+  record.acknowledge(step, by);
+  return { kind: 'accepted', incident: step.incident };
+}
+
+function whyNotApproved({ incident }: Step, { fingerprint }: Answering, diagnosis: Diagnosis): string | undefined {
+  const { id, plan = { steps: [] } } = incident;
+  if (fingerprint === undefined)
+    return `say which plan is approved. This one waits: ${spokenPlan(plan)}. To approve it:  ${approveCommand(incident)}`;
+  const changes = incident.diagnosis === undefined ? [] : whatChanged(incident.diagnosis, diagnosis);
+  if (changes.length === 0) return undefined;
+  return `the plan of ${id} is not approved: ${changes.join('; ')}. It is made anew: look at it with  reknit incident ${id}`;
+}
+
+/** Undefined if what the operator has seen is what would be done. */
+function whyNotAnswerable({ subject, open, now }: Step, id: string, { fingerprint }: Answering): string | undefined {
+  if (open === undefined) return `nothing of ${subject} waits for an approval`;
+  const { phase, plan } = open;
+  if (open.id !== id)
+    return `incident ${id} is over: ${subject} has another one now, look at it with  reknit incident ${open.id}`;
+  if (phase.kind !== 'awaiting-approval') return `nothing of ${subject} waits for an approval: incident ${id} is ${phase.kind}`;
+  if (now >= phase.expiresAt)
+    return `too late: the plan of ${id} was good until ${spokenSeconds(now - phase.expiresAt)} ago; it is made anew from what is seen now`;
+  if (fingerprint !== undefined && fingerprint !== phase.fingerprint)
+    return `the plan is another one now (${phase.fingerprint}, not ${fingerprint}): ${plan === undefined ? 'none' : spokenPlan(plan)}`;
+  const current = fingerprintOf(open);
+  if (current === phase.fingerprint) return undefined;
+  return `what the plan of ${id} would come to has changed since it was asked about (${current}, not ${phase.fingerprint}): look at it with  reknit incident ${id}`;
+}

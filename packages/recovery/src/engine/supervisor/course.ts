@@ -1,0 +1,107 @@
+// Which ladder an incident gets, and where it stands on it. These functions have no effects. The position is read from the incident
+// each time, so the next agent goes on where this one ended.
+import { describeExit } from '../../detect/facts.js';
+import type { Diagnosis } from '../../diagnose/diagnose.js';
+import { classOf, ladderOf } from '../../faults/catalogue.js';
+import type { Verdict } from '../../faults/fault-class.js';
+import { endsAlike } from '../../faults/shared/ends.js';
+import type { Incident, Plan } from '../../incidents/incident.js';
+import type { Action, Ladder } from '../../recover/actions.js';
+import { afterFutile, afterSuccess, firstMove, lastRun, type Move, underWay } from '../../recover/ladder.js';
+import { planFor } from '../../recover/plan.js';
+import { reasonOf } from '../../recover/why-not.js';
+import { withLastWords } from '../words.js';
+import type { Step } from './step.js';
+
+/** The engine does these itself. For the rest it asks the driver. */
+export const OWN: ReadonlySet<Action> = new Set<Action>(['wait', 'fence', 'stop', 'restart', 'suspend-accusations', 'page']);
+/** These need the subject down, and it is started after them. */
+export const NEEDS_DOWN: ReadonlySet<Action> = new Set<Action>(['rebuild', 'replace', 'relocate', 'roll-back']);
+/** These are ordered while it lives. It then ends by itself, and is started again to carry the order out. */
+export const ENDS_BY_ORDER: ReadonlySet<Action> = new Set<Action>(['unsafe-recover']);
+export const TAKES_DOWN: ReadonlySet<Action> = new Set<Action>(['fence', 'stop', 'restart', ...NEEDS_DOWN, ...ENDS_BY_ORDER]);
+
+/** An incident whose diagnosis changes more often than this is not understood. */
+const PLANS_MAX = 6;
+
+export function planAgainst(step: Step, verdict: Verdict): Plan {
+  const { subject, policy, view } = step;
+  const can = (action: Action): boolean =>
+    OWN.has(action) || view.driverCan(action) || (action === 'relocate' && view.canMove(step.open?.id, 'controller'));
+  return planFor({ subject, policy, ladder: ladderAgainst(step, verdict), cannot: (action) => !can(action) });
+}
+
+function ladderAgainst(step: Step, verdict: Verdict): Ladder {
+  const ofClass = withMove(step, ladderOf(verdict));
+  const { ladder: declared, restart } = step.policy;
+  const mayRestart = ofClass.flat().includes('restart');
+  const isOnlyPage = ofClass.flat().every((action) => action === 'page');
+  const ladder =
+    declared === undefined || isOnlyPage ? ofClass : declared.filter((rung) => mayRestart || !rung.includes('restart'));
+  return restart === 'never' ? ladder.filter((rung) => !rung.some((action) => TAKES_DOWN.has(action))) : ladder;
+}
+
+/** What does not help at its address is tried on another host, if it may run there, before a human is asked. */
+export function withMove({ view }: Step, ladder: Ladder): Ladder {
+  const isWorthIt = view.isMovable() && ladder.flat().includes('replace');
+  return isWorthIt ? [...ladder.slice(0, -1), ['relocate'], ...ladder.slice(-1)] : ladder;
+}
+
+export function nextMove(step: Step, diagnosis: Diagnosis | undefined): Move {
+  const { incident } = step;
+  const { plan, phase } = incident;
+  if (plan === undefined || (plan.number ?? 1) > PLANS_MAX) return { kind: 'end' };
+  const last = lastRun(incident);
+  if (last === undefined) return firstMove(plan);
+  if (last.outcome === 'interrupted' || mayRepeat(step, plan, last.step, diagnosis)) return startOfRung(plan, last.step);
+  const next = afterSuccess(plan, last.step);
+  // A rung that is done is verified before the next one is asked for, so a wait for that approval has proven it futile.
+  const isProven = phase.kind === 'verifying' || (phase.kind === 'awaiting-approval' && next.kind === 'verify');
+  return last.outcome === 'succeeded' && !isProven ? next : afterFutile(plan, last.step);
+}
+
+/** If it is down or silent again, one more restart is a reflex, within its budget. */
+function mayRepeat(step: Step, { steps }: Plan, index: number, diagnosis: Diagnosis | undefined): boolean {
+  const isLiving = step.state.kind === 'living';
+  if (isLiving && diagnosis?.facts.silence === undefined) return false;
+  const restarts = steps.some(({ rung, action }) => rung === steps[index]?.rung && action === 'restart');
+  return restarts && (!isLiving || reasonOf(step.whyNot('restart', {}, 'engine'), 'restart-budget') === undefined);
+}
+
+function startOfRung({ steps }: Plan, index: number): Move {
+  const first = steps.findIndex(({ rung }) => rung === steps[index]?.rung);
+  const found = steps[first];
+  return found === undefined ? { kind: 'end' } : { kind: 'step', step: first, action: found.action };
+}
+
+/** A process was started in spite of a verdict that forbids starts, such as a crash loop. No milder one counts before its soak. */
+export function keepsVerdict({ phase, diagnosis }: Incident, now: Verdict): boolean {
+  const before = classOf(diagnosis?.verdict);
+  if (phase.kind !== 'verifying' || before === undefined || before.ladder.flat().includes('restart')) return false;
+  return severityOf(now) < before.severity;
+}
+
+export const severityOf = (verdict: Verdict | undefined): number => classOf(verdict)?.severity ?? 0;
+
+export const isSilent = ({ incident }: Step): boolean => incident.diagnosis?.facts.silence !== undefined;
+
+/** Its illness has not had the time yet that a `wait` step gives it, or what it depends on is still being repaired. */
+export function mayEndByItself(step: Step): boolean {
+  const { incident, now, view } = step;
+  if (isSilent(step)) return now - view.lastHeardAt() < view.settings.blockedPatienceMs;
+  // An earlier agent's clock may have been ahead.
+  if (Math.abs(now - (underWay(incident)?.startedAt ?? 0)) < view.settings.patienceMs) return true;
+  const { neighbours = [] } = incident.diagnosis?.facts ?? {};
+  return neighbours.some(({ dependsOn, incident: theirs }) => dependsOn && theirs !== undefined && view.isOpen(theirs));
+}
+
+/** The text of the page when the ladder is at its end. */
+export function whyHumanIsNeeded({ state, policy }: Step, diagnosis: Diagnosis | undefined): string {
+  if (diagnosis === undefined) return 'nothing else is left to try';
+  const { verdict, facts } = diagnosis;
+  if (state.kind === 'living') return `${verdict}: a human has to look`;
+  const exit = describeExit(facts.exits.at(-1)?.exit);
+  if (policy.restart === 'never') return withLastWords(`${exit}, and it is declared with restart: never`, facts.lastWords);
+  const loop = `crash loop: ${endsAlike(facts)} times ${exit} without a healthy soak`;
+  return withLastWords(verdict === 'crash-loop' ? loop : `down, and diagnosed as ${verdict}`, facts.lastWords);
+}

@@ -1,0 +1,97 @@
+// Asks `whyNot` before a step of a ladder, and sets in motion what would end a reason: it finds out what the step would cost, asks
+// for the approval, takes the repair lock, or pages.
+import type { Millis } from '@reknit/base';
+import type { Action, Foresight } from '../../recover/actions.js';
+import { fingerprintOf, isApproved } from '../../recover/fingerprint.js';
+import { type Reason, reasonOf, reasonsBut, spokenReasons } from '../../recover/why-not.js';
+import type { WantedStep } from './contract.js';
+import * as record from './incident-record.js';
+import type { Step } from './step.js';
+
+/** A repair elsewhere is over by then, and so are most cooldowns. */
+const HELD_LONG_MS: Millis = 5 * 60_000;
+/** The cost changes with each member that comes back, and an operator should not read an outdated one for long. */
+const FORESEE_EVERY_MS: Millis = 10_000;
+/** These cannot be undone. Their cost stands in the plan before anybody is asked, and an approval is bound to it. */
+export const IRREVERSIBLE: ReadonlySet<Action> = new Set<Action>(['unsafe-recover', 'revoke-lock']);
+
+/** Empty: the step may begin. */
+export function ask(step: Step, wanted: WantedStep): readonly Reason[] {
+  refreshCost(step, wanted.action);
+  const reasons = whyNotStep(step, wanted);
+  if (reasons[0]?.kind === 'approval' && !isRefusal(step, reasons)) askForApproval(step);
+  // Other agents are not kept waiting by a step that could not begin anyway.
+  if (reasonsBut(reasons, 'repair-lock').length > 0) step.emit({ kind: 'unlock' });
+  else if (reasons.length > 0) step.emit({ kind: 'lock' });
+  return reasons;
+}
+
+/** The step does not wait for these reasons to end: a human is paged instead. */
+export function isRefusal(step: Step, reasons: readonly Reason[]): boolean {
+  if (reasonOf(reasons, 'repair-budget') !== undefined) return true;
+  return step.isRetryOfOrder && reasonsBut(reasons, 'repair-lock').length > 0;
+}
+
+/** A human is paged when the step has waited for long, unless a human wanted that. */
+export function wait(step: Step, wanted: WantedStep, reasons: readonly Reason[]): void {
+  const { incident, now } = step;
+  const [first] = reasons;
+  step.self.waitingStep = { wanted, incident: incident.id };
+  const isByChoice = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval', 'unforeseen') !== undefined;
+  if (first === undefined || isByChoice || Math.abs(now - (incident.moments.detected ?? now)) < HELD_LONG_MS) return;
+  step.emit({ kind: 'page', incident, text: `not acted on: ${spokenReasons(reasons)}`, turn: 'held', next: first.next });
+}
+
+/** Undefined when no step waits. It has no effects. */
+export function whyStepWaits(step: Step): readonly Reason[] | undefined {
+  const { waitingStep } = step.self;
+  return waitingStep !== undefined && waitingStep.incident === step.open?.id ? whyNotStep(step, waitingStep.wanted) : undefined;
+}
+
+function whyNotStep(step: Step, { action, diagnosis, lacksQuorum = false }: WantedStep): readonly Reason[] {
+  const isSilent = step.state.kind === 'living' && diagnosis?.facts.silence !== undefined;
+  const found = { lacksQuorum, unforeseen: whyUnforeseen(step, action) };
+  // A spent restart budget does not hold the step back: it makes its rung futile.
+  return reasonsBut(step.whyNot(action, isSilent ? { ...found, condition: 'silent' } : found), 'restart-budget');
+}
+
+/** Pages once for each plan, and renews the question when it has expired. */
+function askForApproval(step: Step): void {
+  const { open: incident } = step;
+  if (incident === undefined) return;
+  const { phase } = incident;
+  const fingerprint = fingerprintOf(incident);
+  if (phase.kind === 'awaiting-approval' && phase.fingerprint === fingerprint && phase.expiresAt > step.now) return;
+  // The page does not show the plan, and nobody should approve one unseen.
+  const next = `reknit incident ${incident.id}`;
+  step.emit({ kind: 'page', incident, text: `${step.subject}: a plan waits for an approval`, turn: fingerprint, next });
+  record.awaitApproval(step, fingerprint);
+}
+
+export function costForeseen(step: Step, action: Action, foresight: Foresight | undefined): void {
+  const { id, plan } = step.incident;
+  step.self.foreseen = { at: step.now, incident: id, foresight };
+  if (foresight?.kind === 'possible') record.foreseen(step, foresight);
+  else if (foresight?.kind === 'refused' && plan?.grounds !== undefined)
+    step.tell(`${action} is not offered any more: ${foresight.reason}`);
+}
+
+/** Keeps the cost in the plan up to date until the plan is approved. */
+function refreshCost(step: Step, action: Action): void {
+  if (!IRREVERSIBLE.has(action) || isApproved(step.incident)) return;
+  const last = lastForeseen(step);
+  const isDue = last === undefined || step.now - last.at >= FORESEE_EVERY_MS;
+  if (isDue && !step.awaits(({ kind }) => kind === 'foresee')) step.send({ kind: 'foresee', action, for: 'plan' }, ['incident']);
+  // The plan may have been made anew since.
+  if (last?.foresight?.kind === 'possible') record.foreseen(step, last.foresight);
+}
+
+function whyUnforeseen(step: Step, action: Action): string | undefined {
+  if (!IRREVERSIBLE.has(action)) return undefined;
+  const last = lastForeseen(step);
+  if (last === undefined) return `what ${action} would come to is being found out`;
+  return last.foresight?.kind === 'refused' ? `${action} is not offered: ${last.foresight.reason}` : undefined;
+}
+
+const lastForeseen = ({ self, open }: Step): Step['self']['foreseen'] =>
+  self.foreseen?.incident === open?.id ? self.foreseen : undefined;

@@ -1,0 +1,92 @@
+// What follows from the health monitor's judgements of a living process. A suspicion is investigated at each round, until the
+// subject is well again or what is wrong with it is known.
+import type { Millis } from '@reknit/base';
+import type { Facts, Silence } from '../../detect/facts.js';
+import { onsetOf, spokenSickness } from '../../detect/symptoms.js';
+import type { Diagnosis } from '../../diagnose/diagnose.js';
+import { explain } from '../../diagnose/explain.js';
+import { classOf, ladderOf } from '../../faults/catalogue.js';
+import { underWay } from '../../recover/ladder.js';
+import type { Judgement, Living } from './contract.js';
+import { ENDS_BY_ORDER, keepsVerdict, severityOf } from './course.js';
+import * as record from './incident-record.js';
+import { goOnUntouched, isUntouched } from './lifecycle.js';
+import * as repair from './repair.js';
+import type { Step } from './step.js';
+
+/** While a human has the incident, only something graver would change anything. That is looked for less often. */
+const HANDED_OVER_EVERY_MS: Millis = 5000;
+
+export function judged(step: Step, state: Living, judgement: Judgement): void {
+  if (judgement.kind === 'suspect') return suspect(step, state, judgement.facts);
+  if (judgement.kind === 'speed')
+    return step.tell(
+      judgement.slowness === undefined ? 'is no longer slow' : `is slow: ${judgement.slowness}; nothing is done about that`,
+    );
+  const isNews = state.isUnwell || state.told !== '' || judgement.wasSuspected || step.open !== undefined;
+  if (!isNews) return;
+  step.update({ ...state, isUnwell: false, told: '' });
+  wellAgain(step, state);
+}
+
+function suspect(step: Step, state: Living, facts: Facts): void {
+  const { open, handedOver, now } = step;
+  if (step.awaits((command) => command.kind === 'investigate' && command.for === 'health')) return;
+  // An operator's order may well make it silent or ill until it is verified.
+  if (open?.request !== undefined && open.phase.kind !== 'verifying') return;
+  if (handedOver !== undefined && now - state.investigatedAt < HANDED_OVER_EVERY_MS) return;
+  const { boot } = state;
+  const { silence } = facts;
+  const patient = { process: boot.process, boot };
+  step.update({ ...state, isUnwell: true, investigatedAt: now });
+  if (open === undefined && handedOver === undefined) {
+    const phi = silence === undefined ? '' : ` (phi ${silence.phi.toFixed(1)})`;
+    const evidence = `${spokenSickness(facts)}${phi}, process ${boot.process.pid} lives`;
+    record.suspect(step, { ...onsetOf(facts, step.view.lastHeardAt()), evidence, patient });
+  }
+  step.send({ kind: 'investigate', for: 'health', patient, silence }, ['state']);
+}
+
+export function diagnosed(step: Step, state: Living, silence: Silence | undefined, diagnosis: Diagnosis): void {
+  const { verdict, facts } = diagnosis;
+  const isOver = silence === undefined ? !step.view.isIll() : step.view.lastHeardAt() > facts.at;
+  if (isOver) return;
+  if (verdict === 'not-enough-evidence')
+    return step.tellOnce(`${explain(diagnosis)}: nothing done, watching`, 'not enough evidence');
+  // Beside an incident that a human has, only something graver opens one of its own.
+  if (step.open === undefined && severityOf(verdict) <= (classOf(step.handedOver?.diagnosis?.verdict)?.severity ?? -1)) return;
+  // A member that carries out an order to end falls silent before its exit is noticed.
+  if (step.awaits((command) => 'run' in command && ENDS_BY_ORDER.has(command.run.action))) return;
+  recordSickness(step, state, diagnosis);
+  if (ladderOf(verdict).length === 0) step.tellOnce(`${verdict}: nothing is to be done about it`);
+  else repair.treat(step, diagnosis);
+}
+
+function recordSickness(step: Step, { boot }: Living, diagnosis: Diagnosis): void {
+  const { facts, verdict } = diagnosis;
+  if (step.open === undefined || step.open.phase.kind === 'suspected') {
+    const evidence = `${step.subject}: detected: ${spokenSickness(facts)}`;
+    record.detect(step, { ...onsetOf(facts, step.view.lastHeardAt()), evidence, patient: { process: boot.process, boot } });
+  }
+  const { incident } = step;
+  const isNew =
+    incident.phase.kind === 'detected' || (incident.diagnosis?.verdict !== verdict && !keepsVerdict(incident, verdict));
+  if (isNew) record.diagnosed(step, diagnosis);
+  // An earlier agent may have died between its diagnosis and its plan.
+  if (isNew || incident.phase.kind === 'diagnosed' || incident.plan === undefined) repair.plan(step, diagnosis);
+}
+
+function wellAgain(step: Step, { boot }: Living): void {
+  const { open } = step;
+  if (open === undefined)
+    return step.handedOver === undefined ? step.tell('answers again') : repair.verify(step, boot, 'operator');
+  if (open.phase.kind === 'suspected') return record.expire(step, 'it answers again');
+  if (open.phase.kind === 'verifying') return;
+  if (open.request !== undefined) return isUntouched(open, boot) ? goOnUntouched(step, boot) : undefined;
+  const run = underWay(open);
+  if (run !== undefined && run.action !== 'wait') return;
+  // A process that was stopped by a signal does not go on by itself.
+  const by = open.diagnosis?.facts.processState === 'stopped' ? 'operator' : 'itself';
+  record.endRun(step, 'succeeded', `pid ${boot.process.pid} answers again`);
+  repair.verify(step, boot, by);
+}

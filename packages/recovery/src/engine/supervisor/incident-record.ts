@@ -1,0 +1,348 @@
+// The only writer of a subject's incident. It knows how a record may move and publishes each move; it decides nothing.
+import { assert } from '@reknit/base';
+import type { ProcessIdentity } from '@reknit/runtime';
+import type { ExitStatus } from '../../detect/facts.js';
+import { type Diagnosis, diagnose, explain } from '../../diagnose/diagnose.js';
+import {
+  type Amendment,
+  amend,
+  type Boot,
+  enter,
+  type Incident,
+  type IncidentOpening,
+  isFinal,
+  type Mender,
+  type Observer,
+  openIncident,
+  type Phase,
+  type Plan,
+  type Reading,
+  type StepOutcome,
+  type StepRun,
+  SUPERSEDED,
+} from '../../incidents/incident.js';
+import { incidentId } from '../../incidents/incident-id.js';
+import type { Action, Foresight } from '../../recover/actions.js';
+import { underWay } from '../../recover/ladder.js';
+import { spokenPlan } from '../../recover/plan.js';
+import type { Check } from '../../verify/check.js';
+import type { Answer } from '../../verify/checks.js';
+import { spokenMoments, spokenSeconds } from '../words.js';
+import type { Opening, Patient } from './contract.js';
+import { runHook } from './hooks.js';
+import type { Step } from './step.js';
+
+// Opening, and passing an incident between agents.
+
+export function suspect(step: Step, opening: Opening): void {
+  open(step, { ...opening, phase: { kind: 'suspected', at: step.now } }, `${step.subject}: suspected: ${opening.evidence}`);
+}
+
+export function detect(step: Step, opening: Opening, text: string = opening.evidence): void {
+  const phase = { kind: 'detected', at: step.now } as const;
+  if (step.open === undefined) open(step, { ...opening, phase }, text);
+  else {
+    change(step, { moments: { detected: step.now }, patient: { ...opening.patient, endpoint: step.view.endpoint } });
+    moveTo(step, phase, text);
+  }
+  measureService(step);
+}
+
+/** An operator's order is recorded like a repair. */
+export function request(step: Step, asked: NonNullable<Incident['request']>, patient: Patient, plan: Plan): void {
+  const { now: at } = step;
+  const evidence = `${step.subject}: ${asked.action} asked for by ${asked.by}`;
+  open(step, { phase: { kind: 'planned', at }, onset: at, onsetSource: 'request', evidence, patient, request: asked }, evidence);
+  change(step, { plan, moments: { detected: at } });
+  measureService(step);
+}
+
+/** Goes on with what an earlier agent left open. */
+export function resume(step: Step, incident: Incident): void {
+  assert(step.open === undefined, 'a subject has one open incident at most', () => [step.open?.id, incident.id]);
+  step.self.incident = incident;
+  step.tell(`taking over incident ${incident.id}, left at "${incident.phase.kind}"`);
+  if (step.open !== undefined && incident.phase.kind !== 'suspected') measureService(step);
+}
+
+/** Goes on with what another host has begun. */
+export function takeOver(step: Step, incident: Incident): void {
+  const { agentId, observer } = step.view;
+  resume(step, incident);
+  change(step, { owner: agentId }, `${observer} goes on with it, where ${step.subject} is to run now`);
+  step.emit({ kind: 'sync' });
+}
+
+/** Another host goes on with it. */
+export function handOver(step: Step): void {
+  const { incident } = step;
+  step.self.isOperatorWaiting = false;
+  endWork(step);
+  step.self.incident = undefined;
+  step.emit({ kind: 'journal', entry: { kind: 'handed-over', id: incident.id } });
+  step.emit({ kind: 'relay', incident });
+}
+
+/**
+ * The controller has closed it, and the first closing stands. What this agent is doing about it goes on under a new id. Where it
+ * does nothing, whatever is still wrong will be detected again.
+ */
+export function heedFurther(step: Step, further: Incident): void {
+  const own = step.open;
+  if (own?.id !== further.id || !isFinal(further)) return;
+  // The controller may have closed it as a mere suspicion, not knowing that it was acted upon.
+  const isUnproven = further.phase.kind === 'expired' && own.phase.kind === 'verifying' && own.runs.length > 0;
+  if (step.state.kind !== 'living' || underWay(own) !== undefined || isUnproven) {
+    step.self.incident = { ...own, id: incidentId(step.subject, lifeOf(own.patient), step.now) };
+    return publish(step, 'phase', `${step.subject}: goes on after incident ${own.id}, which the controller closed`);
+  }
+  endWork(step);
+  step.self.incident = further;
+  step.tell(`incident ${further.id} is ${further.phase.kind} by the controller`);
+}
+
+// Evidence, diagnosis and plan.
+
+/** A later diagnosis is published with what follows from it: an agent that died between the two would leave a plan for another. */
+export function diagnosed(step: Step, diagnosis: Diagnosis): void {
+  const { at, votes } = diagnosis.facts;
+  const peers = votes.map(({ name, vote }): Observer => ({ name: `peer ${name}`, vote, at }));
+  const earlier = step.incident.observers.filter(({ name }) => !peers.some((peer) => peer.name === name));
+  change(step, { diagnosis, observers: [...earlier, ...peers] });
+  const text = `diagnosed ${explain(diagnosis)} (confidence ${diagnosis.confidence})`;
+  if (step.incident.phase.kind !== 'detected') return step.tell(text);
+  advance(step, { kind: 'diagnosed', at: step.now }, text);
+  runHook(step, 'on-incident');
+}
+
+/** Keeps how the process ended, so that a later agent can repeat the diagnosis. */
+export function keepExit(step: Step, exit: ExitStatus | undefined): void {
+  if (exit !== undefined) change(step, { patient: { ...step.incident.patient, exit } });
+}
+
+/** Keeps what it logged before it ended, in place of the lines of an earlier end. The same lines are reported once. */
+export function keepLog(step: Step): void {
+  const lines = step.view.lastLines();
+  if (lines.length === 0) return;
+  const { kept = [] } = step.incident;
+  const before = kept.filter(({ source }) => source === 'log').map(({ text }) => text);
+  const others = kept.filter(({ source }) => source !== 'log');
+  const now = lines.map((text) => ({ at: step.now, source: 'log', text }));
+  const isNews = before.join('\n') !== lines.join('\n');
+  change(step, { kept: [...others, ...now] }, isNews ? `its last words: ${step.view.lastWords() ?? lines.at(-1)}` : undefined);
+}
+
+/** Keeps what can be seen of a process before it is ended by force. */
+export function keepLook(step: Step, process: ProcessIdentity): void {
+  const seen = step.view.look(process);
+  const { kept = [] } = step.incident;
+  const sources = seen.map(({ source }) => source).join(', ');
+  change(
+    step,
+    { kept: [...kept, ...seen.map((each) => ({ at: step.now, ...each }))] },
+    `kept before the end: ${sources === '' ? 'nothing, the platform shows nothing' : sources}`,
+  );
+}
+
+/** The steps of an earlier plan count no more. */
+export function planned(step: Step, plan: Plan): void {
+  const { attempt, phase, plan: earlier } = step.incident;
+  const text = `plan: ${spokenPlan(plan)}`;
+  step.endScope('plan');
+  change(step, { plan: { ...plan, since: attempt, number: earlier === undefined ? 1 : (earlier.number ?? 1) + 1 } });
+  if (phase.kind === 'diagnosed') advance(step, { kind: 'planned', at: step.now }, text);
+  else publish(step, 'progress', `${step.subject}: ${text}`);
+}
+
+/** Writes into the plan what its gravest step would cost now. */
+export function foreseen(step: Step, { blastRadius, expectedLoss, grounds }: Extract<Foresight, { kind: 'possible' }>): void {
+  const { plan } = step.incident;
+  if (plan === undefined || (plan.grounds === grounds && plan.expectedLoss === expectedLoss)) return;
+  change(step, { plan: { ...plan, blastRadius, expectedLoss, grounds } }, `${blastRadius}; may be lost: ${expectedLoss}`);
+}
+
+// What operators say.
+
+export function awaitApproval(step: Step, fingerprint: string): void {
+  const { approvalMs } = step.view.settings;
+  advance(
+    step,
+    { kind: 'awaiting-approval', at: step.now, fingerprint, expiresAt: step.now + approvalMs },
+    `the plan waits for an approval, for ${spokenSeconds(approvalMs)}: reknit approve ${step.incident.id} --plan ${fingerprint}`,
+  );
+}
+
+export function approve(step: Step, by: string, fingerprint: string): void {
+  change(step, { approval: { by, at: step.now, fingerprint } }, `the plan is approved by ${by}`);
+  step.emit({ kind: 'sync' });
+}
+
+export function reject(step: Step, by: string, reason: string): void {
+  close(step, { kind: 'rejected', at: step.now, by, reason }, `the plan is rejected by ${by}: ${reason}`);
+}
+
+export function acknowledge(step: Step, by: string): void {
+  change(step, { acknowledged: { by, at: step.now } }, `acknowledged by ${by}: nobody is paged for it any more`);
+  step.emit({ kind: 'withdraw-pages', incident: step.incident.id });
+}
+
+// The steps of the plan. Each is published before it is carried out, with the process that it is meant for.
+
+interface Beginning {
+  readonly step: number;
+  readonly action: Action;
+  readonly delayMs?: number;
+  readonly process?: ProcessIdentity | undefined;
+  readonly epoch?: number | undefined;
+}
+
+/** A later step of the attempt that is under way belongs to that attempt. Any other step begins the next one. */
+export function beginRun(step: Step, { step: index, action, delayMs = 0, process, epoch }: Beginning): StepRun {
+  const { phase, attempt: last, runs } = step.incident;
+  const attempt = phase.kind === 'recovering' && index > phase.step ? last : last + 1;
+  const run: StepRun = {
+    step: index,
+    action,
+    attempt,
+    delayMs,
+    startedAt: step.now,
+    ...(process === undefined ? {} : { process }),
+    ...(epoch === undefined ? {} : { epoch }),
+  };
+  change(step, { runs: [...runs, run] });
+  const when = delayMs === 0 ? '' : `, in ${delayMs} ms (back-off)`;
+  advance(step, { kind: 'recovering', at: step.now, step: index, attempt }, `${action}, attempt ${attempt}${when}`);
+  return run;
+}
+
+/** Something is done to the subject now. The first such moment counts for the MTTA. */
+export function acted(step: Step): void {
+  change(step, { moments: { firstAction: step.now } });
+}
+
+/** Does nothing when no step is under way. */
+export function endRun(step: Step, outcome: StepOutcome, detail: string): void {
+  const { runs } = step.incident;
+  const last = runs.at(-1);
+  if (last === undefined || last.outcome !== undefined) return;
+  step.endScope('phase');
+  const ended = { ...last, endedAt: step.now, outcome, detail };
+  change(step, { runs: [...runs.slice(0, -1), ended] }, `${last.action} ${outcome}: ${detail}`);
+}
+
+// Verification and the end.
+
+/** A check that waits changes its words often. Once a second is enough for the record. */
+const WAIT_READING_EVERY_MS = 1000;
+/** What is asked of a component itself, the strongest proof first. */
+const PROOFS: readonly Check[] = ['own', 'probe', 'identity'];
+
+export function verifying(step: Step, boot: Boot, by: Mender): void {
+  advance(step, { kind: 'verifying', at: step.now, by, boot }, `verifying boot ${boot.bootId} (pid ${boot.process.pid})`);
+}
+
+export function reading(step: Step, check: Check, answer: Answer): void {
+  const { readings, attempt } = step.incident;
+  const last = readings.at(-1);
+  const isRepeated = last !== undefined && last.check === check && last.attempt === attempt && !last.ok;
+  if (isRepeated && answer.kind === 'wait' && step.now - last.at < WAIT_READING_EVERY_MS) return;
+  const read: Reading = { check, attempt, at: step.now, ok: answer.kind === 'good', detail: answer.detail };
+  const moments = read.ok ? momentsProvenBy(step, check) : {};
+  change(step, { readings: [...(isRepeated ? readings.slice(0, -1) : readings), read], moments }, `${check}: ${answer.detail}`);
+}
+
+/** A component has no replicas to compare: it is whole once this instance has proven itself and all others are well. */
+function momentsProvenBy({ view, now }: Step, check: Check): NonNullable<Amendment['moments']> {
+  const checks = view.checks();
+  const isProof = checks?.has('redundancy') === false && PROOFS.find((proof) => checks.has(proof)) === check;
+  const isWhole = check === 'redundancy' || (isProof && view.peers().every(({ isWell }) => isWell));
+  const isServed = check === 'canary' || (check === 'probe' && !view.isMember);
+  return { ...(isServed ? { servedAgain: now } : {}), ...(isWhole ? { redundancyRestored: now } : {}) };
+}
+
+export function served(step: Step): void {
+  change(step, { moments: { servedAgain: step.now } });
+  publish(step, 'progress', `${step.subject}: clients are served again after ${step.incident.times.mttm} ms`);
+}
+
+const HOW_RESOLVED: Readonly<Record<Mender, string>> = {
+  engine: 'resolved',
+  operator: 'resolved, mended by operator',
+  itself: 'resolved, it came back by itself',
+};
+
+export function resolve(step: Step): void {
+  const { phase, diagnosis } = step.incident;
+  assert(phase.kind === 'verifying', 'only what was verified is resolved', () => phase);
+  // The next life may have found out more about how the last one ended, for example a torn log.
+  const inherited = diagnosis?.facts.processState === 'gone' ? step.view.inherited() : [];
+  if (diagnosis !== undefined && inherited.length > 0) {
+    const again = diagnose({ ...diagnosis.facts, signals: [...diagnosis.facts.signals, ...inherited] });
+    if (again.verdict !== diagnosis.verdict) diagnosed(step, again);
+  }
+  const { by, boot } = phase;
+  close(step, { kind: 'resolved', at: step.now, by, boot }, `${HOW_RESOLVED[by]}: ${spokenMoments(step.incident)}`);
+}
+
+/** The page comes first: the next agent takes a human for told if the record says so. */
+export function escalate(step: Step, reason: string): void {
+  const { incident } = step;
+  step.emit({ kind: 'page', incident, text: reason, turn: `${incident.attempt}` });
+  close(step, { kind: 'escalated', at: step.now, reason }, `escalated to a human: ${reason}`);
+}
+
+/** Does nothing when no incident could still change. */
+export function expire(step: Step, reason: string): void {
+  if ((step.open ?? step.handedOver) === undefined) return;
+  close(step, { kind: 'expired', at: step.now, reason }, `closed without action: ${reason}`);
+}
+
+function open(step: Step, opening: Omit<IncidentOpening, 'observers' | 'subject' | 'owner'>, text: string): void {
+  const { subject, view } = step;
+  if (step.handedOver !== undefined) expire(step, SUPERSEDED);
+  const observers = [{ name: view.observer, vote: opening.request === undefined ? 'down' : 'up', at: step.now } as const];
+  const patient = { ...opening.patient, endpoint: view.endpoint };
+  const id = incidentId(subject, lifeOf(patient), opening.onset);
+  step.self.incident = openIncident({ ...opening, subject, owner: view.agentId, observers, patient }, id);
+  publish(step, 'phase', text);
+}
+
+/** The store's clients tell when its members serve. A component serves if another instance does, or once its probes are good. */
+function measureService(step: Step): void {
+  if (step.incident.moments.servedAgain !== undefined) return;
+  if (step.view.isMember) step.send({ kind: 'await-service' }, ['incident']);
+  else if (step.view.peers().some(({ isWell }) => isWell)) change(step, { moments: { servedAgain: step.now } });
+}
+
+function close(step: Step, phase: Phase, text: string): void {
+  step.self.isOperatorWaiting &&= phase.kind === 'expired' && phase.reason === SUPERSEDED;
+  endWork(step);
+  advance(step, phase, text);
+}
+
+function endWork(step: Step): void {
+  step.endScope('phase');
+  step.endScope('incident');
+}
+
+function advance(step: Step, phase: Phase, text: string): void {
+  moveTo(step, phase, `${step.subject}: ${text}`);
+}
+
+function moveTo(step: Step, phase: Phase, text: string): void {
+  step.endScope('phase');
+  step.self.incident = enter(step.incident, phase);
+  publish(step, 'phase', text);
+}
+
+/** Without a text the change is published with the next one. */
+function change(step: Step, amendment: Amendment, text?: string): void {
+  step.self.incident = amend(step.incident, amendment);
+  if (text !== undefined) publish(step, 'progress', `${step.subject}: ${text}`);
+}
+
+function publish(step: Step, what: 'phase' | 'progress', text: string): void {
+  step.emit({ kind: 'publish', incident: step.incident, change: what, text });
+}
+
+const lifeOf = ({ boot, process }: Patient): string => boot?.bootId ?? `${process?.pid ?? 0}.${process?.startTime ?? 0}`;

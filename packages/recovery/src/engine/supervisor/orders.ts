@@ -1,0 +1,141 @@
+// An operator's restart, reload, repair or replace. It is recorded and verified like the engine's own repairs, and refused where it
+// would cost the majority, where the declared `check` fails, or where the engine is at work already.
+import type { HookOutcome } from '../../driver.js';
+import type { Action } from '../../recover/actions.js';
+import { FULL_BUDGET } from '../../recover/back-off.js';
+import { planFor } from '../../recover/plan.js';
+import { type Intent, reasonOf, reasonsBut, spokenReasons, whyNot } from '../../recover/why-not.js';
+import { type Pending, patientOf, processOf, type RepairOrder, type State } from './contract.js';
+import { withMove } from './course.js';
+import * as record from './incident-record.js';
+import { stopForRestart } from './lifecycle.js';
+import * as repair from './repair.js';
+import { launch, whyHookFailed } from './starts.js';
+import type { Step } from './step.js';
+import { voidMark } from './stops.js';
+
+const CANNOT = {
+  repair: 'it has no data that could be had anew from its peers',
+  replace: 'there is no spare for it, and no other port or host that it may run on',
+  reload: 'nothing is declared under reload: for it',
+} as const;
+
+/** What comes of these would overtake an order. */
+const IN_PASSING: ReadonlySet<State['kind']> = new Set<State['kind']>(['new', 'looking', 'diagnosing', 'launching']);
+const STARTABLE: ReadonlySet<State['kind']> = new Set<State['kind']>(['waiting', 'parked', 'held', 'halted', 'finished']);
+
+/** An order passes the check, then the other voters, then `whyNot`. Each waits for its answer whatever the subject does meanwhile. */
+export function receive(step: Step, pending: Pending<RepairOrder>): void {
+  const needsCheck = step.state.kind === 'living' && step.hasHook('check') && step.view.silence() === undefined;
+  // A check is not run for an order that is refused anyhow.
+  if (!needsCheck || whyRefused(step, pending.order, undefined) !== undefined) return askVoters(step, pending);
+  step.send({ kind: 'hook', hook: 'check', for: 'order', incident: step.open, ...pending }, []);
+}
+
+export function checked(step: Step, { request, order }: Pending<RepairOrder>, outcome: HookOutcome): void {
+  if (outcome.ok) return askVoters(step, { request, order });
+  step.respond(request, { kind: 'refused', reason: `${refusalOf(step, order)}: ${whyHookFailed('check', outcome)}` });
+}
+
+function askVoters(step: Step, pending: Pending<RepairOrder>): void {
+  if (pending.order.force || step.state.kind !== 'living' || step.policy.voters !== true) return admit(step, pending, undefined);
+  step.send({ kind: 'ask-voters', ...pending }, []);
+}
+
+/** @param majorityRisk what asking the other voters has shown */
+export function admit(step: Step, { request, order }: Pending<RepairOrder>, majorityRisk: string | undefined): void {
+  const reason = whyRefused(step, order, majorityRisk);
+  if (reason !== undefined) return step.respond(request, { kind: 'refused', reason });
+  const action = actionFor(step, order);
+  if (action === 'restart') restart(step, order.by);
+  else if (action !== undefined) mend(step, order, action);
+  step.respond(request, { kind: 'accepted', incident: step.incident });
+}
+
+/** A subject that has no data of its own, and so no spare, is replaced by itself in another place. */
+function actionFor({ view, open }: Step, { kind }: RepairOrder): Action | undefined {
+  if (kind === 'restart') return kind;
+  if (kind === 'reload') return view.driverCan('reload') ? kind : undefined;
+  if (kind === 'repair') return view.driverCan('rebuild') ? 'rebuild' : undefined;
+  if (view.driverCan('replace')) return 'replace';
+  return view.driverCan('relocate') || view.canMove(open?.id, 'operator') ? 'relocate' : undefined;
+}
+
+const refusalOf = ({ subject }: Step, { kind }: RepairOrder): string =>
+  kind === 'restart' ? `${subject} is not restarted` : `no ${kind} of ${subject}`;
+
+function whyRefused(step: Step, order: RepairOrder, majorityRisk: string | undefined): string | undefined {
+  const { subject, state, view } = step;
+  const action = actionFor(step, order);
+  const intent: Intent = action === 'restart' && processOf(state) === undefined ? 'start' : (action ?? 'replace');
+  // An order overtakes the open incident, so what holds that one back does not count.
+  const asker = order.force ? 'operator-with-force' : 'operator';
+  const reasons = whyNot(intent, { subject, asker, view: { ...view.hostView(state, step.memory), majorityRisk } });
+  const majority = reasonOf(reasons, 'majority');
+  // The text about the majority names the command itself.
+  if (majority !== undefined) return spokenReasons([majority, ...reasonsBut(reasons, 'majority')]);
+  if (reasons.length > 0) return `${refusalOf(step, order)}: ${spokenReasons(reasons)}`;
+  if (order.kind === 'restart') return whyNotRestartedNow(step);
+  return action === undefined ? `${refusalOf(step, order)}: ${CANNOT[order.kind]}` : whyNotMendedNow(step, order);
+}
+
+function whyNotRestartedNow({ subject, state, open }: Step): string | undefined {
+  if (processOf(state) === undefined || state.kind === 'fencing')
+    return STARTABLE.has(state.kind) ? undefined : `${subject} is being started already (${state.kind})`;
+  if (open === undefined || ['suspected', 'awaiting-approval', 'planned'].includes(open.phase.kind)) return undefined;
+  return `${subject} is under repair already (incident ${open.id}, ${open.phase.kind}): follow it with  reknit incident ${open.id}`;
+}
+
+function whyNotMendedNow(step: Step, order: RepairOrder): string | undefined {
+  const { subject, state, open } = step;
+  if (IN_PASSING.has(state.kind)) return `${refusalOf(step, order)} at this moment (${state.kind}): ask again in a few seconds`;
+  if (
+    open?.phase.kind === 'recovering' ||
+    open?.phase.kind === 'verifying' ||
+    state.kind === 'fencing' ||
+    state.kind === 'stopping'
+  )
+    return `${subject} is under repair already (incident ${open?.id}): follow it with  reknit incident ${open?.id}`;
+  if (order.kind !== 'reload' || state.kind === 'living') return undefined;
+  return `${refusalOf(step, order)}: it does not run (${state.kind}), and reads its configuration at its next start`;
+}
+
+function restart(step: Step, by: string): void {
+  const { subject, policy } = step;
+  const process = processOf(step.state);
+  if (process === undefined) return startNow(step, by);
+  if (step.open !== undefined) record.expire(step, `overtaken by a restart that ${by} asked for`);
+  const plan = planFor({ subject, policy, ladder: [['stop', 'restart']] });
+  record.request(step, { action: 'restart', by }, patientOf({ process, boot: step.memory.boot }), plan);
+  if (step.memory.halt !== undefined) step.journal({ kind: 'halt', subject, halt: null });
+  step.journal({ kind: 'budget', subject, budget: FULL_BUDGET });
+  stopForRestart(step, process);
+}
+
+/** It is down. If an incident is open or waits for a human, that one becomes the record of the order. */
+function startNow(step: Step, by: string): void {
+  const { subject, policy } = step;
+  if ((step.open ?? step.handedOver) === undefined)
+    record.request(step, { action: 'restart', by }, {}, planFor({ subject, policy, ladder: [['restart']] }));
+  voidMark(step);
+  step.journal({ kind: 'halt', subject, halt: null });
+  step.journal({ kind: 'sound', at: step.now, subject });
+  step.self.isOperatorWaiting = true;
+  step.tell(`restart asked for by ${by}: starting it`);
+  const { phase, plan } = step.incident;
+  if (phase.kind === 'planned' || phase.kind === 'awaiting-approval') {
+    const index = Math.max(0, plan?.steps.findIndex(({ action }) => action === 'restart') ?? 0);
+    record.beginRun(step, { step: index, action: 'restart' });
+  }
+  launch(step, { by: 'operator', asker: 'operator' });
+}
+
+function mend(step: Step, { kind, by }: RepairOrder, action: Action): void {
+  const { subject, policy } = step;
+  if (step.open !== undefined) record.expire(step, `overtaken by a ${kind} that ${by} asked for`);
+  if (step.isPlannedDown) voidMark(step);
+  step.journal({ kind: 'halt', subject, halt: null });
+  const plan = planFor({ subject, policy, ladder: withMove(step, [[action], ['page']]) });
+  record.request(step, { action: kind, by }, patientOf(step.memory), plan);
+  repair.goOn(step);
+}

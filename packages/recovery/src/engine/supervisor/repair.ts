@@ -1,0 +1,298 @@
+// Climbs the ladder of one incident: chooses the next step, asks whether anything holds it back, and begins it. A rung that helps
+// ends in a verification, one that does not leads to the next, and the last one pages a human.
+import { type Millis, unreachable } from '@reknit/base';
+import { type Diagnosis, explain } from '../../diagnose/diagnose.js';
+import { ladderOf } from '../../faults/catalogue.js';
+import { type Boot, type Mender, type StepRun, sameBoot } from '../../incidents/incident.js';
+import type { Action } from '../../recover/actions.js';
+import { afterFutile, afterSuccess, type Futility, lastRun, type Move, type StepMove, underWay } from '../../recover/ladder.js';
+import { COORDINATED, type Reason, reasonOf, reasonsBut, spokenReasons } from '../../recover/why-not.js';
+import type { VerificationOutcome } from '../../verify/verification.js';
+import { spokenSeconds, withLastWords } from '../words.js';
+import { type Command, type Living, patientOf, processOf, type WantedStep } from './contract.js';
+import * as course from './course.js';
+import * as gate from './gate.js';
+import * as record from './incident-record.js';
+import * as starts from './starts.js';
+import type { Step } from './step.js';
+import { endForStep } from './stops.js';
+
+/** After so many exits in a row, what the last one left may tell more than the first diagnosis. */
+const AGAIN_EXITS = 2;
+/** This is longer than an observer's own trouble usually lasts. What the kernel shows is acted upon all the same. */
+const SUSPEND_MS: Millis = 30_000;
+/** A human may take hours, and what was missing may come back meanwhile. */
+const VERIFY_AGAIN_MS: Millis = 60_000;
+/** A process that still answers is not put through these while its declared `check` fails. */
+const CHECKED: ReadonlySet<Action> = new Set<Action>(['stop', 'restart', 'relocate', 'reload']);
+
+export function plan(step: Step, { verdict }: Diagnosis): void {
+  record.planned(step, course.planAgainst(step, verdict));
+}
+
+/** Goes on with the incident of a subject that is down, or with an order. */
+export function goOn(step: Step): void {
+  const run = underWay(step.incident);
+  if (run !== undefined) return resume(step, run);
+  const { diagnosis } = step.incident;
+  take(step, course.nextMove(step, diagnosis), diagnosis);
+}
+
+/** Goes on with a living subject that is sick by a diagnosis of this moment. It is called again at each judgement. */
+export function treat(step: Step, diagnosis: Diagnosis): void {
+  const run = underWay(step.incident);
+  if (run?.action === 'wait') {
+    if (course.mayEndByItself(step)) return;
+    record.endRun(step, 'failed', 'it did not come back in time');
+  } else if (run !== undefined) {
+    if (step.awaits(isOfAction)) return;
+    if (!course.TAKES_DOWN.has(run.action)) return resume(step, run);
+    record.endRun(step, 'interrupted', 'the agent ended before it was done');
+  }
+  take(step, course.nextMove(step, diagnosis), diagnosis);
+}
+
+/** Goes on with a step that an earlier agent began. A driver's action is ordered again, and the driver does not act twice. */
+export function resume(step: Step, run: StepRun): void {
+  if (run.action === 'fence' || run.action === 'stop') return stepDone(step, 'it is down');
+  if (!course.OWN.has(run.action)) return step.awaits(isOfAction) ? undefined : act(step, run);
+  record.endRun(step, 'interrupted', 'the agent ended, and the process is not there');
+  goOn(step);
+}
+
+/** The kernel has confirmed the end of the process that a step stopped. */
+export function stopped(step: Step, detail: string): void {
+  const run = underWay(step.incident);
+  if (run === undefined) return goOn(step);
+  if (run.action === 'restart') return starts.launch(step);
+  if (course.NEEDS_DOWN.has(run.action)) return act(step, run);
+  stepDone(step, detail);
+}
+
+export function stepDone(step: Step, detail: string, by: Mender = 'engine'): void {
+  const { plan: inForce, diagnosis } = step.incident;
+  const run = underWay(step.incident);
+  if (run === undefined || inForce === undefined) return;
+  record.endRun(step, 'succeeded', detail);
+  const move = afterSuccess(inForce, run.step);
+  if (move.kind === 'verify' && step.state.kind === 'living') return verify(step, step.state.boot, by);
+  take(step, move, diagnosis);
+}
+
+/** A rung has not helped: by default the one of the last step that was begun. */
+export function futile(step: Step, reason: string, futility: Futility = 'rung', ofStep?: number): void {
+  const { plan: inForce, diagnosis } = step.incident;
+  const index = ofStep ?? lastRun(step.incident)?.step;
+  record.endRun(step, 'failed', reason);
+  if (inForce === undefined || index === undefined) return page(step, reason);
+  take(step, afterFutile(inForce, index, futility), diagnosis, reason);
+}
+
+/** The last rung. What is down stays down, and what lives is watched. */
+export function page(step: Step, reason: string): void {
+  step.self.waitingStep = undefined;
+  const { kind } = step.state;
+  if (kind === 'living' || kind === 'fencing' || kind === 'stopping') record.escalate(step, reason);
+  else starts.giveUp(step, reason);
+}
+
+/** @param reason why the rung before was futile */
+export function take(step: Step, move: Move, diagnosis: Diagnosis | undefined, reason?: string): void {
+  switch (move.kind) {
+    case 'end':
+      return page(step, reason ?? 'nothing of its ladder is left');
+    case 'verify':
+      if (step.state.kind === 'living') return verify(step, step.state.boot, 'engine');
+      return starts.leaveIfMisplaced(step) ? undefined : futile(step, 'it is down');
+    case 'step':
+      if (move.action === 'page') return page(step, reason ?? course.whyHumanIsNeeded(step, diagnosis));
+      return beginUnlessHeld(step, move, diagnosis, 'unchecked');
+    default:
+      return unreachable(move);
+  }
+}
+
+export function beginUnlessHeld(
+  step: Step,
+  move: StepMove,
+  diagnosis: Diagnosis | undefined,
+  check: 'passed' | 'unchecked',
+): void {
+  const wanted = { action: move.action, diagnosis };
+  const reasons = gate.ask(step, wanted);
+  if (reasons.length > 0) return holdBack(step, wanted, reasons);
+  if (step.awaits(isBeforeStep)) return;
+  if (check === 'unchecked' && needsCheck(step, move.action)) {
+    const command = { kind: 'hook', hook: 'check', for: 'step', move, diagnosis, incident: step.incident } as const;
+    return step.send(command, ['state', 'phase', 'plan']);
+  }
+  if (!COORDINATED.has(move.action) || !step.view.hasStore) return begin(step, move);
+  // Both sides of a partition would carry out such a step, so a quorum has to answer first. Until then the step counts as waiting.
+  if (processOf(step.state) === undefined) step.enter({ kind: 'acting' });
+  step.send({ kind: 'epoch', move }, ['state', 'phase', 'plan']);
+}
+
+/** An order was checked when it was admitted. */
+const needsCheck = (step: Step, action: Action): boolean =>
+  step.state.kind === 'living' &&
+  CHECKED.has(action) &&
+  step.hasHook('check') &&
+  !course.isSilent(step) &&
+  step.asker === 'engine';
+
+export function epochRead(step: Step, move: StepMove, epoch: number | 'no-quorum'): void {
+  const wanted = { action: move.action, diagnosis: step.incident.diagnosis, lacksQuorum: epoch === 'no-quorum' };
+  // Another repair may have begun meanwhile.
+  const reasons = gate.ask(step, wanted);
+  if (reasonsBut(reasons, 'quorum').length > 0) return holdBack(step, wanted, reasons);
+  if (epoch !== 'no-quorum') return begin(step, move, epoch);
+  const next = step.incident.plan === undefined ? undefined : afterFutile(step.incident.plan, move.step);
+  if (next?.kind === 'step' && next.action !== 'page') return fail(step, move, spokenReasons(reasons));
+  // The step waits, because a human could not do more either. But a move that waits must not keep it from being started here.
+  const needsNewData = ladderOf(wanted.diagnosis?.verdict ?? 'crash').some((rung) => rung.includes('replace'));
+  if (processOf(step.state) === undefined && move.action === 'relocate' && !needsNewData && starts.mayRetry(step))
+    return page(step, `${spokenReasons(reasons)}; ${course.whyHumanIsNeeded(step, wanted.diagnosis)}`);
+  holdBack(step, wanted, reasons);
+}
+
+/** Records a step that could not be begun, and goes on to the next rung. */
+export function fail(step: Step, move: StepMove, reason: string): void {
+  step.self.waitingStep = undefined;
+  record.beginRun(step, { ...move, process: processOf(step.state) });
+  futile(step, reason);
+}
+
+/** A living subject is judged again anyhow. One that is down stays so until the answer may be another. */
+function holdBack(step: Step, wanted: WantedStep, reasons: readonly Reason[]): void {
+  if (processOf(step.state) === undefined && reasonOf(reasons, 'place') !== undefined && starts.leaveIfMisplaced(step)) return;
+  if (gate.isRefusal(step, reasons))
+    return page(step, reasonOf(reasons, 'repair-budget')?.text ?? starts.whyOrderFailed(step, reasons));
+  gate.wait(step, wanted, reasons);
+  const text = spokenReasons(reasons);
+  if (step.state.kind === 'living') {
+    const held = `${step.incident.diagnosis?.verdict ?? 'its repair'}, not acted on`;
+    // A text that counts down is the same news each time.
+    return step.tellOnce(`${held}: ${text}`, `${held} ${reasons.map(({ kind }) => kind).join()}`);
+  }
+  step.tell(`is down and not started: ${text}`);
+  starts.stayDown(step, { kind: 'held', reason: text, heldStep: { wanted, firstReason: reasons[0]?.kind } });
+}
+
+function begin(step: Step, move: StepMove, epoch?: number): void {
+  const { action } = move;
+  const process = processOf(step.state);
+  step.self.waitingStep = undefined;
+  if (action === 'wait') return beginWait(step, move);
+  if (action === 'suspend-accusations') return suspendAccusations(step, move);
+  if (action === 'restart' && process === undefined) return beginRestart(step, move.step);
+  if (action === 'reload' && process === undefined)
+    return futile(step, 'it is down: there is nothing to reload', 'rung', move.step);
+  const run = record.beginRun(step, { ...move, process, epoch });
+  if (action === 'fence' || action === 'stop')
+    return process === undefined ? stepDone(step, 'it is down') : endForStep(step, process, action);
+  if (process !== undefined && (action === 'restart' || course.NEEDS_DOWN.has(action)))
+    return endForStep(step, process, course.isSilent(step) ? 'fence' : 'stop');
+  act(step, run);
+}
+
+/** The reflex for a subject that is down. After several exits it is diagnosed again, in case one more start would be futile. */
+function beginRestart(step: Step, index: number): void {
+  const { diagnosis, patient } = step.incident;
+  if (step.asker === 'operator' || step.memory.exits.length < AGAIN_EXITS || diagnosis?.verdict === 'crash-loop')
+    return restart(step, index);
+  step.enter({ kind: 'diagnosing' });
+  step.send({ kind: 'investigate', for: 'restart', step: index, patient: patientOf(patient) }, ['state']);
+}
+
+export function diagnosedBeforeRestart(step: Step, index: number, diagnosis: Diagnosis): void {
+  const { verdict } = diagnosis;
+  const before = step.incident.diagnosis?.verdict;
+  const isFutile = verdict === 'crash-loop' || verdict === 'config-error';
+  if (verdict === before || !(isFutile || course.severityOf(verdict) > course.severityOf(before))) return restart(step, index);
+  record.diagnosed(step, diagnosis);
+  plan(step, diagnosis);
+  goOn(step);
+}
+
+function restart(step: Step, index: number): void {
+  const spent = reasonOf(step.whyNot('restart'), 'restart-budget');
+  if (spent !== undefined) return futile(step, withLastWords(spent.text, step.view.lastWords()), 'rung', index);
+  const delayMs = step.asker === 'operator' ? 0 : starts.nextDelay(step);
+  record.beginRun(step, { step: index, action: 'restart', delayMs });
+  starts.launchAfter(step, delayMs);
+}
+
+function beginWait(step: Step, move: StepMove): void {
+  const { plan: inForce, diagnosis } = step.incident;
+  if (step.state.kind !== 'living') return futile(step, 'it is down: there is nothing to wait for', 'rung', move.step);
+  const isSilent = course.isSilent(step);
+  if (isSilent && !course.mayEndByItself(step))
+    return inForce === undefined ? undefined : take(step, afterFutile(inForce, move.step), diagnosis);
+  record.beginRun(step, move);
+  const { blockedPatienceMs, patienceMs } = step.view.settings;
+  const leftMs = isSilent ? blockedPatienceMs - (step.now - step.view.lastHeardAt()) : patienceMs;
+  step.tellOnce(`given another ${spokenSeconds(leftMs)} to come back by itself`, 'waiting');
+}
+
+function suspendAccusations(step: Step, move: StepMove): void {
+  const { diagnosis } = step.incident;
+  record.beginRun(step, move);
+  step.emit({ kind: 'suspend-accusations', until: step.now + SUSPEND_MS });
+  step.tell(`nobody is accused for ${spokenSeconds(SUSPEND_MS)}: ${diagnosis === undefined ? '' : explain(diagnosis)}`);
+  stepDone(step, 'this observer suspects itself');
+}
+
+/** Hands a step to the driver. Before data are touched it looks again, because somebody may have started the subject. */
+export function act(step: Step, run: StepRun): void {
+  const needsDown = course.NEEDS_DOWN.has(run.action);
+  if (needsDown || step.state.kind !== 'living') step.enter({ kind: 'acting' });
+  if (needsDown) step.send({ kind: 'find', run }, ['state', 'phase']);
+  else order(step, run);
+}
+
+/** The answer counts as long as the step is under way, also if the process exits as it was ordered to. */
+export function order(step: Step, run: StepRun, delayMs: Millis = 0): void {
+  record.acted(step);
+  step.send({ kind: 'act', run, incident: step.incident, asker: step.asker }, ['phase'], delayMs);
+}
+
+/** A driver's action is in this agent's hands, or about to be tried again. */
+export const isOfAction = (command: Command): boolean => 'run' in command;
+const isBeforeStep = (command: Command): boolean => 'move' in command;
+
+export function verify(step: Step, boot: Boot, by: Mender): void {
+  const { phase } = step.incident;
+  step.self.waitingStep = undefined;
+  record.verifying(step, boot, phase.kind === 'verifying' && sameBoot(phase.boot, boot) ? phase.by : by);
+  step.send({ kind: 'verify', boot, incident: step.incident }, ['state', 'phase']);
+}
+
+export function verified(step: Step, { boot }: Living, outcome: VerificationOutcome): void {
+  if (outcome.kind === 'cancelled') return;
+  if (outcome.kind === 'verified') {
+    step.journal({ kind: 'sound', at: step.now, subject: step.subject });
+    return record.resolve(step);
+  }
+  const reason = `verification failed at ${outcome.check}: ${outcome.reason}`;
+  const { phase } = step.incident;
+  const isOwnRepair = phase.kind === 'verifying' && phase.by === 'engine' && lastRun(step.incident) !== undefined;
+  if (!isOwnRepair) return leaveToHuman(step, reason);
+  const patient = { process: boot.process, boot };
+  step.send({ kind: 'investigate', for: 'failed-verification', reason, patient }, ['state', 'phase']);
+}
+
+/** The engine's own repair has not helped. If the subject is still sick the next rung follows; what nobody understands is paged. */
+export function diagnosedAfterVerification(step: Step, reason: string, diagnosis: Diagnosis): void {
+  if (diagnosis.verdict === 'not-enough-evidence') return leaveToHuman(step, reason);
+  const before = step.incident.diagnosis?.verdict;
+  const isKept = course.keepsVerdict(step.incident, diagnosis.verdict);
+  if (!isKept) record.diagnosed(step, diagnosis);
+  if (isKept || diagnosis.verdict === before) return futile(step, reason);
+  plan(step, diagnosis);
+  treat(step, diagnosis);
+}
+
+function leaveToHuman(step: Step, reason: string): void {
+  record.escalate(step, reason);
+  step.send({ kind: 'wait', for: 'verification' }, ['state', 'phase'], VERIFY_AGAIN_MS);
+}

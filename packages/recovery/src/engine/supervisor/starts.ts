@@ -1,0 +1,314 @@
+// From "it must run" to a process that has proven itself, and the states in which it stays down instead.
+//
+// A start goes: `whyNot`, the intent in the journal, a last look whether somebody else has started it, `whyNot` again, the start.
+// After a page, starts go on at most a minute apart. Only damaged data, a declared limit and a rejected plan wait for a human.
+import { type Millis, unreachable } from '@reknit/base';
+import type { ProcessIdentity } from '@reknit/runtime';
+import type { ExitStatus } from '../../detect/facts.js';
+import type { HookOutcome } from '../../driver.js';
+import type { Verdict } from '../../faults/fault-class.js';
+import { type Boot, type Mender, sameProcess } from '../../incidents/incident.js';
+import type { Halt } from '../../journal/entries.js';
+import type { Action } from '../../recover/actions.js';
+import { restartDelay, spend } from '../../recover/back-off.js';
+import { underWay } from '../../recover/ladder.js';
+import { type Asker, noQuorumFor, type Reason, reasonOf, spokenReasons } from '../../recover/why-not.js';
+import { spokenSeconds, withLastWords } from '../words.js';
+import type { Down, Launching, Starting } from './contract.js';
+import { isAfterStop, runHook } from './hooks.js';
+import * as record from './incident-record.js';
+import type { Step } from './step.js';
+
+const READY_POLL_FAST_MS: Millis = 20;
+const READY_POLL_SLOW_MS: Millis = 200;
+/** A member with a small log is up within this time. Later the poll may be lazy. */
+const READY_FAST_FOR_MS: Millis = 5000;
+/** How often a subject that is down is looked at. A person who starts it by hand does not notice the delay. */
+const LOOK_EVERY_MS: Millis = 2000;
+/** The longest back-off after a page: long enough to cost nothing, and short enough not to add much to an outage. */
+const RETRY_CAP_MS: Millis = 60_000;
+/** One more start cannot repair damaged data, and might change what somebody still needs. */
+const NEEDS_HUMAN: ReadonlySet<Verdict> = new Set<Verdict>(['corruption', 'diverged', 'lost-write']);
+/** Where one of these has failed, the data may be half changed. */
+const CHANGES_DATA: ReadonlySet<Action> = new Set<Action>(['rebuild', 'replace', 'unsafe-recover']);
+
+export const nextDelay = ({ memory, now, view }: Step, capMs: Millis = view.settings.backOff.capMs): Millis =>
+  restartDelay(memory.budget, now, view.random(), { ...view.settings.backOff, capMs });
+
+export function launchAfter(step: Step, delayMs: Millis): void {
+  if (delayMs === 0) return launch(step);
+  step.enter({ kind: 'waiting', until: step.now + delayMs });
+  step.send({ kind: 'wait', for: 'back-off' }, ['state'], delayMs);
+}
+
+/** While a start is not allowed, the subject stays down until it is. */
+export function launch(step: Step, { by = 'engine', asker = step.asker }: { by?: Mender; asker?: Asker } = {}): void {
+  if (leaveIfMisplaced(step)) return;
+  // The caller has waited out the back-off, by a timer that may fire a moment early.
+  const reasons = step.whyNot('start', { retryAt: undefined }, asker);
+  if (reasons.length > 0) return holdBack(step, reasons);
+  const mayEnd = mayEndUnready(step);
+  step.enter({ kind: 'launching', token: writeIntent(step), by, asker, mayEnd });
+  prepare(step);
+}
+
+/** Called again when the after-stop hook of the last process has ended. */
+export function prepare(step: Step): void {
+  if (step.awaits(isAfterStop)) return;
+  step.send({ kind: 'identify', for: step.hasHook('before-start') ? 'before-start' : 'start' }, ['state']);
+}
+
+/** @param holder the process that is this subject already, if any */
+export function portChecked(step: Step, state: Launching, next: 'before-start' | 'start', holder: Boot | undefined): void {
+  if (holder !== undefined) return adopt(step, holder.process, 'operator');
+  // This agent may have stood still since it asked, for longer than another host waits.
+  if (step.whyNot('start', {}, state.asker).length > 0) return launch(step, state);
+  if (step.open !== undefined) record.acted(step);
+  if (next === 'start') step.send({ kind: 'start', token: state.token }, ['state']);
+  else step.send({ kind: 'hook', hook: next, incident: step.open ?? step.handedOver }, ['state']);
+}
+
+export const whyHookFailed = (hook: string, { detail }: HookOutcome): string => `its ${hook} command failed: ${detail}`;
+
+export function started(step: Step, { token, by, mayEnd }: Launching, process: ProcessIdentity): void {
+  step.journal({ kind: 'launched', at: step.now, subject: step.subject, token, process });
+  awaitReady(step, { process, by, mayEnd });
+}
+
+export function adopt(step: Step, process: ProcessIdentity, by: Mender): void {
+  // What somebody else has started is never ended for being slow.
+  const mayEnd = by === 'engine' && mayEndUnready(step);
+  step.journal({ kind: 'launched', at: step.now, subject: step.subject, token: '', process });
+  step.tell(`living process ${process.pid} found: adopting it`);
+  awaitReady(step, { process, by, mayEnd });
+}
+
+/** A start that repairs something is paid from the budget. One that repairs nothing is free. */
+function writeIntent(step: Step): string {
+  const { subject, open } = step;
+  const attempt = open?.attempt ?? 0;
+  const token = `${open?.id ?? subject}/${attempt}/${step.view.nonce()}`;
+  if ((open ?? step.handedOver ?? step.memory.halt) !== undefined) spendRestart(step);
+  step.commit({ kind: 'intent', at: step.now, subject, token, attempt, ...(open === undefined ? {} : { incident: open.id }) });
+  return token;
+}
+
+function spendRestart(step: Step): void {
+  step.self.restarts++;
+  step.journal({ kind: 'budget', subject: step.subject, budget: spend(step.memory.budget, step.now) });
+}
+
+// Waiting for a process to prove itself.
+
+/**
+ * Whether a start that takes too long is ended and tried again. A member of the store never is: it may be replaying a long log, and
+ * would only begin that again. Nor is a job, or a program that was never ready, unless a limit is declared.
+ */
+function mayEndUnready({ memory, open, handedOver, self, view, policy }: Step): boolean {
+  const wasReady = (memory.boot ?? (open ?? handedOver)?.patient.boot ?? memory.halt) !== undefined || self.hasBeenReady;
+  return !view.isMember && ((wasReady && policy.oneShot !== true) || policy.startWithinMs !== undefined);
+}
+
+function awaitReady(step: Step, { process, by, mayEnd }: Pick<Starting, 'process' | 'by' | 'mayEnd'>): void {
+  step.enter({ kind: 'starting', process, by, since: step.now, mayEnd });
+  // A start that no other may follow is left running, because it may still become ready.
+  if (mayEnd && whyNoRetry(step) !== undefined) step.update({ kind: 'starting', process, by, since: step.now, mayEnd: false });
+  step.send({ kind: 'identify', for: 'ready' }, ['state']);
+}
+
+/** Returns the boot once the started process has proven itself. Until then it asks again, and minds the start limit. */
+export function readyBoot(step: Step, state: Starting, boot: Boot | undefined): Boot | undefined {
+  const waitedMs = step.now - state.since;
+  if (boot !== undefined && sameProcess(boot.process, state.process) && step.policy.oneShot !== true) {
+    noteReady(step, waitedMs);
+    return boot;
+  }
+  if (waitedMs > startLimitMs(step)) {
+    const overdue = state.overdue ?? reportOverdue(step, state);
+    step.update({ ...state, overdue });
+    if (state.mayEnd && step.whyNot('fence').length === 0) return void endUnready(step, state.process, overdue);
+  }
+  step.send(
+    { kind: 'identify', for: 'ready' },
+    ['state'],
+    waitedMs < READY_FAST_FOR_MS ? READY_POLL_FAST_MS : READY_POLL_SLOW_MS,
+  );
+  return undefined;
+}
+
+/** What took long once may take long again, under the next agent too. */
+function noteReady(step: Step, tookMs: Millis): void {
+  const { budget, slowestStartMs } = step.memory;
+  step.self.hasBeenReady = true;
+  if (tookMs > Math.max(slowestStartMs, step.view.settings.readyTimeoutMs / 2))
+    step.journal({ kind: 'budget', subject: step.subject, budget, slowestStartMs: Math.ceil(tookMs) });
+}
+
+function startLimitMs({ memory, policy, view }: Step): Millis {
+  const longestMs = Math.max(memory.slowestStartMs, memory.halt?.exceededLimitMs ?? 0);
+  return policy.startWithinMs ?? Math.max(view.settings.readyTimeoutMs, 2 * longestMs);
+}
+
+/** What follows begins with the kernel's notice of its end. */
+function endUnready(step: Step, process: ProcessIdentity, reason: string): void {
+  const halt = step.memory.halt ?? { at: step.now, reason, retries: true };
+  step.commit({ kind: 'halt', subject: step.subject, halt: { ...halt, exceededLimitMs: startLimitMs(step) } });
+  step.tell(`pid ${process.pid} is ended by force, to be started again`);
+  step.send({ kind: 'fence', process, for: 'nothing' }, ['state']);
+}
+
+/** Pages a human, unless one knows already. */
+function reportOverdue(step: Step, { process, by, since }: Starting): string {
+  const why = step.view.whyNotReady();
+  const lacks = `has not ${step.policy.oneShot === true ? 'finished' : 'answered'} for ${spokenSeconds(step.now - since)}`;
+  const text = withLastWords(
+    `pid ${process.pid} lives but ${lacks}${why === undefined ? '' : ` (${why})`}`,
+    step.view.lastWords(),
+  );
+  // An operator who has started it anew waits for the outcome of this start, so only the engine's own retry is no news.
+  if (step.handedOver !== undefined && by === 'engine') {
+    step.tell(text);
+    return text;
+  }
+  if (step.open === undefined) record.detect(step, { onset: since, onsetSource: 'signal', evidence: text, patient: { process } });
+  else record.endRun(step, 'failed', text);
+  if (step.incident.phase.kind !== 'suspected') record.escalate(step, text);
+  return text;
+}
+
+// Staying down.
+
+/** Only ends that nobody asked for speak of a crash loop. */
+export function noteGone(step: Step, process: ProcessIdentity, exit: ExitStatus | undefined, how: 'asked for' | 'unasked'): void {
+  const entry = { kind: 'gone', at: step.now, subject: step.subject, process, planned: how === 'asked for' } as const;
+  step.journal(exit === undefined ? entry : { ...entry, exit });
+  runHook(step, 'after-stop');
+}
+
+export function stayDown(step: Step, state: Down): void {
+  step.enter(state);
+  step.send({ kind: 'identify', for: 'down' }, ['state'], Math.min(Math.max(0, timeLeft(step, state)), LOOK_EVERY_MS));
+}
+
+/** If its time is up and something else holds it back, looking again at once would spin. */
+export function lookAgain(step: Step, state: Down): void {
+  const leftMs = timeLeft(step, state);
+  step.send({ kind: 'identify', for: 'down' }, ['state'], leftMs > 0 ? Math.min(leftMs, LOOK_EVERY_MS) : LOOK_EVERY_MS);
+}
+
+function timeLeft({ memory, now }: Step, state: Down): Millis {
+  const until = state.kind === 'parked' ? (memory.mark?.until ?? 0) : state.until;
+  return until === undefined ? LOOK_EVERY_MS : until - now;
+}
+
+/** Whether the reason for which it stays down has ended. A held step is the ladder's business. */
+export function isWaitOver(step: Step, { kind }: Down): boolean {
+  switch (kind) {
+    case 'parked':
+      return !step.isPlannedDown;
+    case 'retired':
+      return step.view.retired() === undefined;
+    case 'elsewhere':
+      return step.view.elsewhere() === undefined;
+    case 'finished':
+      return false;
+    case 'held':
+    case 'halted': {
+      const reasons = step.whyNot('start');
+      return reasons.length === 0 || reasonOf(reasons, 'place') !== undefined;
+    }
+    default:
+      return unreachable(kind);
+  }
+}
+
+function holdBack(step: Step, reasons: readonly Reason[]): void {
+  const text = spokenReasons(reasons);
+  if (step.isRetryOfOrder && underWay(step.incident)?.action === 'restart') {
+    record.endRun(step, 'interrupted', text);
+    return giveUp(step, whyOrderFailed(step, reasons));
+  }
+  step.tell(`is down and not started: ${text}`);
+  stayDown(step, { kind: 'held', reason: text });
+}
+
+export const whyOrderFailed = ({ view }: Step, reasons: readonly Reason[]): string =>
+  withLastWords(`it has failed and is not tried again: ${spokenReasons(reasons)}`, view.lastWords());
+
+/** True if it runs on another host or was removed from its cluster. Then it stays down until that is over. */
+export function leaveIfMisplaced(step: Step): boolean {
+  const where = step.view.elsewhere();
+  if (where !== undefined) {
+    stayElsewhere(step, where);
+    return true;
+  }
+  const reason = step.view.retired();
+  if (reason === undefined) return false;
+  if (step.state.kind !== 'retired') step.tell(`is not started: ${reason}`);
+  record.expire(step, reason);
+  stayDown(step, { kind: 'retired', reason });
+  return true;
+}
+
+/** The incident that it was moved for goes with it. */
+function stayElsewhere(step: Step, where: string): void {
+  const { process } = step.memory;
+  if (process !== undefined && step.view.isGone(process)) noteGone(step, process, undefined, 'asked for');
+  if (step.state.kind !== 'elsewhere') step.tell(`is not started here: it ${where}`);
+  if (step.open !== undefined && step.open.id === step.view.movedFor()) record.handOver(step);
+  else record.expire(step, `it ${where}`);
+  stayDown(step, { kind: 'elsewhere', reason: where });
+}
+
+// Giving up.
+
+/** No process came into being, for example because the program is missing, and no incident is open. */
+export function retryRefusedStart(step: Step, reason: string): void {
+  if (step.memory.halt !== undefined) return halt(step, step.memory.halt);
+  if (step.handedOver === undefined && reasonOf(step.whyNot('restart'), 'restart-budget') === undefined) {
+    spendRestart(step);
+    return launchAfter(step, nextDelay(step));
+  }
+  const evidence = `it cannot be started: ${reason}`;
+  record.detect(step, { onset: step.now, onsetSource: 'signal', evidence, patient: {} }, `${step.subject}: ${evidence}`);
+  giveUp(step, evidence);
+}
+
+/** Pages a human. It stays down until it is started by hand, or by the engine where another start may help. */
+export function giveUp(step: Step, reason: string): void {
+  step.self.waitingStep = undefined;
+  halt(step, { at: step.now, reason, ...(mayRetry(step) ? { retries: true } : {}) });
+}
+
+/** The halt outlasts this agent. */
+export function halt(step: Step, wanted: Halt): void {
+  const { reason, retries = false } = wanted;
+  const forbidden = retries ? whyNoRetry(step) : undefined;
+  if (forbidden !== undefined) {
+    const text = `${forbidden}, so it is no longer started; ${reason}`;
+    // Whoever got the first page may be counting on the retries, so their end is paged too.
+    if (step.handedOver !== undefined) step.emit({ kind: 'page', incident: step.handedOver, text, turn: 'retries-ended' });
+    return halt(step, { at: step.now, reason: text });
+  }
+  // The halt is written before the incident says so. Without it the next agent would simply start the subject.
+  if (step.memory.halt !== wanted) step.commit({ kind: 'halt', subject: step.subject, halt: wanted });
+  if (wanted.isFinished === true) return stayDown(step, { kind: 'finished', reason });
+  if (step.open !== undefined) record.escalate(step, reason);
+  stayDown(step, { kind: 'halted', reason, ...(retries ? { until: step.now + nextDelay(step, RETRY_CAP_MS) } : {}) });
+}
+
+/** Whether starts go on after a human was paged. */
+export function mayRetry(step: Step): boolean {
+  const { diagnosis, runs } = step.incident;
+  if (diagnosis !== undefined && NEEDS_HUMAN.has(diagnosis.verdict)) return false;
+  if (runs.some(({ action, detail }) => CHANGES_DATA.has(action) && detail !== noQuorumFor(action))) return false;
+  return whyNoRetry(step) === undefined;
+}
+
+/** Undefined if what is declared for the subject allows another automatic start. */
+function whyNoRetry(step: Step): string | undefined {
+  const { ladder, budget, restart } = step.policy;
+  if (ladder !== undefined && !ladder.flat().includes('restart')) return 'its ladder has no restart';
+  if (budget === undefined && restart !== 'never') return undefined;
+  return reasonOf(step.whyNot('restart', {}, 'engine'), 'repair-budget', 'restart-budget')?.text;
+}

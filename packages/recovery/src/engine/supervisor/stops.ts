@@ -1,0 +1,79 @@
+// Ends a living process: for a step of a repair, or on purpose. Nothing goes on before the kernel confirms the end, so two processes
+// of one subject never overlap, however late the old one would have woken up.
+import type { ProcessIdentity } from '@reknit/runtime';
+import { describeExit } from '../../detect/facts.js';
+import type { ProcessEnd } from '../../driver.js';
+import type { PlannedStopMark } from '../../journal/entries.js';
+import { spokenSeconds } from '../words.js';
+import { type Answered, patientOf, processOf } from './contract.js';
+import * as record from './incident-record.js';
+import { noteGone, stayDown } from './starts.js';
+import type { Step } from './step.js';
+
+/** For the step that is under way. It goes on when the exit is noticed. */
+export function endForStep(step: Step, process: ProcessIdentity, how: 'fence' | 'stop'): void {
+  step.enter(how === 'fence' ? { kind: 'fencing', process } : { kind: 'stopping', process, next: 'go-on' });
+  if (how === 'fence') record.keepLook(step, process);
+  record.acted(step);
+  step.send({ kind: how, process, for: 'step' }, ['state']);
+}
+
+/** The exit notice says when a process has ended. This answer matters only if it has not, or if an operator waits for it. */
+export function stopAnswered(step: Step, answer: Answered<'stop' | 'fence' | 'evict'>): void {
+  if (answer.for === 'order') return step.respond(answer.request, { kind: 'stopped', outcome: answer.result });
+  if (answer.result !== 'still-there' || answer.for === 'nothing') return;
+  const { pid } = answer.process;
+  if (answer.for === 'move')
+    return step.tell(`pid ${pid} is still there, stuck in the kernel: it may run twice until this machine is restarted`);
+  if (step.open === undefined) return;
+  if (answer.kind === 'stop') {
+    record.endRun(step, 'failed', `pid ${pid} is still there`);
+    return record.escalate(step, `pid ${pid} was asked to end, then killed, and is still there: it is stuck in the kernel`);
+  }
+  record.endRun(step, 'failed', `the kernel has not ended pid ${pid}`);
+  const waited = spokenSeconds(step.view.settings.fenceTimeoutMs);
+  record.escalate(
+    step,
+    `pid ${pid} was killed and is still there after ${waited}: it is stuck in the kernel, and nothing is started beside it`,
+  );
+}
+
+/** The mark is durable before any signal is sent. If somebody starts the subject by hand before its end, the mark is void. */
+export function announceStop(step: Step, mark: PlannedStopMark): void {
+  step.commit({ kind: 'mark', at: step.now, subject: step.subject, mark });
+  record.expire(step, `planned stop by ${mark.by}`);
+  const process = processOf(step.state);
+  if (process !== undefined) return step.enter({ kind: 'stopping', process, next: 'park' });
+  step.tell(`stays down: planned stop by ${mark.by}`);
+  park(step);
+}
+
+/** @param request the order that waits for the outcome, if any */
+export function stopAsPlanned(step: Step, mark: PlannedStopMark, request?: number): void {
+  const process = processOf(step.state);
+  if (process === undefined) return request === undefined ? undefined : step.respond(request, ALREADY_GONE);
+  // An operator has started it since the announcement.
+  if (step.state.kind !== 'stopping') announceStop(step, mark);
+  step.tell(`planned stop by ${mark.by}: asking pid ${process.pid} to end`);
+  step.send({ kind: 'stop', process, ...(request === undefined ? { for: 'nothing' } : { for: 'order', request }) }, []);
+}
+
+const ALREADY_GONE = { kind: 'stopped', outcome: 'already-gone' } as const;
+
+/** It is diagnosed all the same, so that `why` can say why nothing was done. */
+export function exitedAsPlanned(step: Step, process: ProcessIdentity, { exit }: ProcessEnd): void {
+  const { boot, mark } = step.memory;
+  const end = mark?.endsWithAgent ? 'until an agent starts again' : `for another ${spokenSeconds((mark?.until ?? 0) - step.now)}`;
+  const text = `${describeExit(exit)} with planned stop mark ${mark === undefined ? '' : `by ${mark.by} ${end}`}`;
+  noteGone(step, process, exit, 'asked for');
+  park(step);
+  step.send({ kind: 'investigate', for: 'planned-stop', text, patient: patientOf({ process, boot, exit }) }, ['state']);
+}
+
+export function voidMark(step: Step): void {
+  step.journal({ kind: 'mark', at: step.now, subject: step.subject, mark: null });
+}
+
+function park(step: Step): void {
+  stayDown(step, { kind: 'parked', reason: `stopped on purpose by ${step.memory.mark?.by ?? 'somebody'}` });
+}
