@@ -5,6 +5,7 @@ import type { Step } from '@reknit/host/agent';
 import { test as base, describe } from 'vitest';
 import { request, Site, TOKEN } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
+import { releasedLauncher } from '../support/released-version.js';
 
 const test = base.extend<{ site: Site }>({
   site: async ({ task: _ }, use) => {
@@ -15,6 +16,7 @@ const test = base.extend<{ site: Site }>({
 });
 
 const APPLY = ['apply', '-f', 'reknit.yaml'];
+const FIRST_RELEASE = releasedLauncher('a98d1f5');
 const CLIENTS = 4;
 
 const story = (steps: readonly Step[]): readonly string[] =>
@@ -235,5 +237,22 @@ describe.concurrent('a declaration', () => {
     await site.begin();
     await expect.poll(() => site.config().rollout?.phase).toBe('applied');
     expect(await site.versions()).toEqual(['v2', 'v2']);
+  });
+
+  test('is refused by an agent of the first release, and applied once that is replaced', async ({ site, expect }) => {
+    if (FIRST_RELEASE === undefined) return;
+    site.declare({ web: site.web('v1') });
+    const old = site.startScript(FIRST_RELEASE, 'up', '-f', 'reknit.yaml');
+    await old.said(/Ctrl-C stops/);
+    const before = await site.served();
+    expect(await site.command('scale', 'web', '1')).toMatchObject({
+      code: 1,
+      errors: expect.stringMatching(/older version.*reknit up/),
+    });
+    await old.kill();
+    process.kill(site.agent(), 'SIGKILL');
+    await site.begin();
+    expect(await site.served()).toEqual(before);
+    expect(story((await site.apply({ web: site.web('v2') })).steps)).toEqual(['restart web-1 done', 'restart web-2 done']);
   });
 });

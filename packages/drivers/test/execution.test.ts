@@ -36,12 +36,12 @@ describe('an env file', () => {
     const { process } = bench.start(bench.driver(declared));
     await expect.poll(() => readFileSync(`/proc/${process.pid}/comm`, 'utf8')).toBe('sleep\n');
     const next = bench.driver(declared);
-    const outdated = (): unknown => next.drift([bench.component(declared)])[0]?.outdatedFields;
+    const outdated = (): unknown => next.drift([bench.component(declared)])[0]?.outdatedEnvFiles;
     expect(outdated()).toEqual([]);
     bench.write('a', 'A=second-value');
     onTestFinished(next.watch(SUBJECT, process, () => {}));
     next.noteReloaded(SUBJECT);
-    expect(outdated()).toEqual(['envFile']);
+    expect(outdated()).toEqual([bench.path('a')]);
     expect(next.lastWords(SUBJECT)).toBe('(left out)');
   });
 });

@@ -9,6 +9,7 @@ import { componentsOn, isFixed } from '../cluster/fleet-host.js';
 import { inUse, isListenedOn } from '../cluster/ports.js';
 import { followRollout, sendDeclaration } from '../cluster/rollout-client.js';
 import { readSettingsFile } from '../cluster/settings.js';
+import { unenforcedLimits } from '../cluster/unenforced-limits.js';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { note } from '../output/narration.js';
@@ -71,6 +72,7 @@ async function change(dataDir: string, request: Request, { dryRun = false, json 
   const { changes, revision, rollout: begun } = dryRun ? preview : await sendDeclaration(dataDir, { ...request, by, dryRun });
   if (changes.length === 0) terminal.line(`  Nothing to do: revision ${revision} in ${dataDir} runs as declared.`);
   else showChanges(terminal, changes);
+  if (changes.length > 0) for (const warning of unenforcedLimits(request.declaration.components)) note(terminal, warning);
   if (dryRun && changes.length > 0) terminal.line('  This was a dry run: nothing was changed.');
   const rollout = begun === undefined ? undefined : await follow(dataDir, begun, terminal);
   const outcome = rollout?.phase ?? (changes.length === 0 ? 'unchanged' : 'dry-run');

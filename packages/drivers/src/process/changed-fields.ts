@@ -22,6 +22,23 @@ const whole =
 
 const ignored: Compare = () => [];
 
+/** The parts of a policy that reknit.yaml does not have under `recover`. */
+const POLICY_FIELDS = [
+  ['restart', 'restart'],
+  ['oneShot', 'oneShot'],
+  ['startWithinMs', 'start.within'],
+  ['soakMs', 'verify.soak'],
+  ['hosts', 'hosts'],
+  ['whenCutOff', 'whenCutOff'],
+  ['state', 'state'],
+] as const;
+
+/** The digest follows from the other fields. */
+const recoverPartOf = (policy: ProcessComponent['policy']): object =>
+  Object.fromEntries(
+    Object.entries(policy).filter(([key]) => key !== 'digest' && POLICY_FIELDS.every(([other]) => other !== key)),
+  );
+
 /** One entry for each key, so that a new field of `ProcessComponent` does not compile until its cost is stated here. */
 const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   driver: ignored,
@@ -45,11 +62,9 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   config: whole('config', 'refresh'),
   detect: whole('detect', 'refresh'),
   verify: whole('verify', 'refresh'),
-  // The digest follows from the other fields.
-  policy: ({ policy: { restart: oldRestart, oneShot: wasOneShot, ...before } }, { policy: { restart, oneShot, ...after } }) => [
-    ...differs('recover', 'refresh', { ...before, digest: '' }, { ...after, digest: '' }),
-    ...differs('restart', 'refresh', oldRestart, restart),
-    ...differs('oneShot', 'refresh', wasOneShot, oneShot),
+  policy: ({ policy: before }, { policy: after }) => [
+    ...differs('recover', 'refresh', recoverPartOf(before), recoverPartOf(after)),
+    ...POLICY_FIELDS.flatMap(([key, name]) => differs(name, 'refresh', before[key], after[key])),
   ],
   user: whole('user', 'restart'),
   group: whole('group', 'restart'),

@@ -23,6 +23,8 @@ export interface InstanceDrift {
   readonly outdatedFields: readonly string[];
   /** The `config` files that have changed since it has read them. */
   readonly outdatedFiles: readonly string[];
+  /** The env files that have changed since its start. No reload takes them up. */
+  readonly outdatedEnvFiles: readonly string[];
   /** Of its present or last life. */
   readonly port: number | undefined;
   /** Of its next start. */
@@ -126,9 +128,10 @@ export class Members {
       return {
         ...names,
         presence: 'kept',
-        outdatedFields: [...new Set([...outdatedFields(member, { component: next, place }), ...this.#outdatedEnvFiles(member)])],
+        outdatedFields: outdatedFields(member, { component: next, place }),
         // A file that was not listed at its start counts as read.
         outdatedFiles: component.config.filter((path) => (read[path] ?? files[path]) !== files[path]),
+        outdatedEnvFiles: this.#outdatedEnvFiles(member),
         port: member.place.port,
         isRolledBack: next !== component,
       };
@@ -138,7 +141,7 @@ export class Members {
   #outdatedEnvFiles({ started }: Member): readonly string[] {
     const read = started?.envFiles ?? {};
     const now = this.filesOf({ config: Object.keys(read) });
-    return Object.keys(read).some((path) => read[path] !== now[path]) ? ['envFile'] : [];
+    return Object.keys(read).filter((path) => read[path] !== now[path]);
   }
 
   #placesOf(component: ProcessComponent): Places {
@@ -205,7 +208,14 @@ export class Members {
   }
 }
 
-const NO_DRIFT = { outdatedFields: [], outdatedFiles: [], port: undefined, nextPort: undefined, isRolledBack: false } as const;
+const NO_DRIFT = {
+  outdatedFields: [],
+  outdatedFiles: [],
+  outdatedEnvFiles: [],
+  port: undefined,
+  nextPort: undefined,
+  isRolledBack: false,
+} as const;
 
 function outdatedFields(member: Member, next: Pick<Declaration, 'component'> & { readonly place: Place }): readonly string[] {
   const fields = changedFields(member.component, next.component).flatMap(({ name, cost }) => (cost === 'restart' ? [name] : []));

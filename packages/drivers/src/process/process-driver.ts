@@ -315,7 +315,12 @@ export class ProcessDriver implements Driver {
   }
 
   async act(subject: string, action: Action, order: Order): Promise<ActOutcome> {
-    if (action === 'run' || action === 'reload') return await this.#commands[action](this.#member(subject), order);
+    if (action === 'run') return await this.#commands.run(this.#member(subject), order);
+    if (action === 'reload') {
+      const outcome = await this.#commands.reload(this.#member(subject), order);
+      if (outcome.kind === 'done') this.noteReloaded(subject);
+      return outcome;
+    }
     return this.#tellable(subject, await this.#acts.carryOut(subject, action, order));
   }
 

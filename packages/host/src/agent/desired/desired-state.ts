@@ -125,12 +125,12 @@ export class DesiredState {
     );
   }
 
-  /** @param scope `declaration` leaves out the `config` files */
+  /** @param scope `declaration` leaves out what `config` files and env files contain */
   #plan(before: Declaration, after: Declaration, scope: ApplyRequest['scope'] | 'declaration'): Plan {
     const { driver, engine } = this.#options;
     const drift = driver()
       .drift(after.components)
-      .map((each) => (scope === 'everything' ? each : { ...each, outdatedFiles: [] }))
+      .map((each) => (scope === 'everything' ? each : { ...each, outdatedFiles: [], outdatedEnvFiles: [] }))
       .map((each) => (scope === 'instances' ? { ...each, outdatedFields: [] } : each));
     const changes = difference(before, after, drift);
     const unwell = engine.status().subjects.filter(({ state, incident }) => state !== 'living' || incident !== undefined);

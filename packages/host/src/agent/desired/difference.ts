@@ -26,7 +26,9 @@ function changesOf(
   const kept = instances.filter(({ presence }) => presence === 'kept');
   if (kept.length === 0) return change('added', instances, []);
   const hasNewFiles = ({ outdatedFiles }: InstanceDrift): boolean => outdatedFiles.length > 0;
-  const restarted = kept.filter((each) => each.outdatedFields.length > 0 || (hasNewFiles(each) && next.reload === undefined));
+  const restarted = kept.filter(
+    (each) => each.outdatedFields.length + each.outdatedEnvFiles.length > 0 || (hasNewFiles(each) && next.reload === undefined),
+  );
   const reloaded = kept.filter((each) => hasNewFiles(each) && !restarted.includes(each));
   const refreshed = old === undefined ? [] : refreshedFields(old, next);
   const from = instances.filter(({ presence }) => presence !== 'added').length;
@@ -54,5 +56,5 @@ const change = (kind: Change['kind'], instances: readonly InstanceDrift[], cause
   instances.length === 0 ? [] : [{ kind, subjects: instances.map(({ subject }) => subject), causes }];
 
 const causesOf = (instances: readonly InstanceDrift[]): readonly string[] => [
-  ...new Set(instances.flatMap(({ outdatedFields, outdatedFiles }) => [...outdatedFields, ...outdatedFiles])),
+  ...new Set(instances.flatMap((each) => [...each.outdatedFields, ...each.outdatedEnvFiles, ...each.outdatedFiles])),
 ];

@@ -38,8 +38,8 @@ export class StepRunner {
   readonly #step: Step;
   readonly #context: StepContext;
   #since: Millis;
-  /** The record of the order, and the phase that it had then. */
-  #order: { readonly action: 'restart' | 'reload'; readonly incident?: Incident } | undefined;
+  /** Undefined until this agent has ordered the restart or the reload. Its incident is as it stood then. */
+  #order: { readonly incident?: Incident } | undefined;
   #failure: Failure | undefined;
   #probes: StepView['probes'] = { kind: 'unasked' };
   /** An escalation from before the step says nothing about the new declaration. */
@@ -86,9 +86,11 @@ export class StepRunner {
   }
 
   /** Reknit cannot restore a file, so the way back ignores files. */
-  #hasOldFiles({ outdatedFiles }: InstanceDrift): boolean {
+  #hasOldFiles({ outdatedFiles, outdatedEnvFiles }: InstanceDrift): boolean {
     const { action, isRestoring } = this.#step;
-    return outdatedFiles.length > 0 && isRestoring !== true && (action === 'restart' || action === 'reload');
+    return (
+      outdatedFiles.length + outdatedEnvFiles.length > 0 && isRestoring !== true && (action === 'restart' || action === 'reload')
+    );
   }
 
   #statusIn({ subjects }: EngineStatus): SubjectStatus | undefined {
@@ -134,7 +136,7 @@ export class StepRunner {
   }
 
   async #carryOut(decision: Decision): Promise<Step | undefined> {
-    const { engine, driver, clock, by } = this.#context;
+    const { engine, clock, by } = this.#context;
     const { subject } = this.#step;
     switch (decision.kind) {
       case 'wait':
@@ -146,15 +148,14 @@ export class StepRunner {
         return { ...this.#step, outcome: 'done', ...(isStuck ? { detail: 'its process was killed, but is still there' } : {}) };
       }
       case 'restart':
-        return void (await this.#restart(decision.ifRefused));
+        return void (await this.#give('restart', decision.ifRefused));
       case 'reload':
-        return void this.#failIfRefused(await this.#ask('reload'));
+        return void (await this.#give('reload', 'fail'));
       case 'ask-probes':
         return void (await this.#askProbes());
       case 'finish': {
         const { outcome, detail } = decision;
         if (outcome === 'failed') this.#fail(detail ?? '');
-        if (outcome === 'done' && this.#order?.action === 'reload') driver.noteReloaded(subject);
         return { ...this.#step, outcome, ...(detail === undefined ? {} : { detail }), ...this.#failure };
       }
       default:
@@ -162,18 +163,27 @@ export class StepRunner {
     }
   }
 
-  async #restart(ifRefused: 'fail' | 'stop-first'): Promise<void> {
-    const { engine, by, signal } = this.#context;
-    const refusal = await this.#ask('restart');
-    if (refusal === undefined || ifRefused === 'fail' || signal.aborted) return this.#failIfRefused(refusal);
-    // The stop ends by itself, so the instance starts again even if this agent dies now.
-    await engine.plannedStop(this.#step.subject, HELD_FOR_MS / 2, by);
-    if (!signal.aborted && (await this.#ask('restart')) !== undefined) this.#order = { action: 'restart' };
+  async #give(action: 'restart' | 'reload', ifRefused: 'fail' | 'stop-first'): Promise<void> {
+    const { engine, clock, signal } = this.#context;
+    const before = this.#statusIn(engine.status());
+    const refusal = await this.#ask(action);
+    if (refusal === undefined || signal.aborted) return;
+    const after = this.#statusIn(engine.status());
+    // The instance has moved on while the order was considered, so the step looks at it again.
+    if (after?.state !== before?.state || after?.incident !== before?.incident) await sleep(clock, LOOK_EVERY_MS.restrained);
+    else if (ifRefused === 'stop-first') await this.#stopAndStart();
+    // The process was left alone, so its log says nothing about the refusal.
+    else this.#fail(refusal, []);
   }
 
-  /** A refused order has left the process alone, so its log says nothing about the refusal. */
-  #failIfRefused(refusal: string | undefined): void {
-    if (refusal !== undefined) this.#fail(refusal, []);
+  async #stopAndStart(): Promise<void> {
+    const { engine, driver, by, signal } = this.#context;
+    const { subject } = this.#step;
+    const check = await driver.hook(subject, 'check', undefined);
+    if (!check.ok) return this.#fail(`its check fails: ${check.detail}`, []);
+    // The stop ends by itself, so the instance starts again even if this agent dies now.
+    if (!signal.aborted) await engine.plannedStop(subject, HELD_FOR_MS / 2, by);
+    if (!signal.aborted && (await this.#ask('restart')) !== undefined) this.#order = {};
   }
 
   /** @returns why the engine refuses, if it does */
@@ -185,7 +195,7 @@ export class StepRunner {
       const incident = await (action === 'reload'
         ? engine.mend(subject, { ...request, action: action as never })
         : engine.restart(subject, request));
-      this.#order = { action, incident };
+      this.#order = { incident };
       return undefined;
     } catch (error) {
       if (!(error instanceof RequestRefused)) throw error;

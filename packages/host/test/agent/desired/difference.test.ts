@@ -31,6 +31,7 @@ const instance = (subject: string, changed: Partial<InstanceDrift> = {}): Instan
   presence: 'kept',
   outdatedFields: [],
   outdatedFiles: [],
+  outdatedEnvFiles: [],
   port: undefined,
   nextPort: undefined,
   isRolledBack: false,
@@ -102,6 +103,7 @@ describe('the difference', () => {
     const reloadable = { ...web, reload: { signal: 'SIGHUP' } } as const;
     expect(plan([reloadable], [reloadable], drift)).toEqual(['restart web-2', 'reload web-1']);
     expect(plan([web], [web], drift)).toEqual(['restart web-1', 'restart web-2']);
+    expect(plan([reloadable], [reloadable], [instance('web-1', { outdatedEnvFiles: ['/srv/env'] })])).toEqual(['restart web-1']);
   });
 
   it('takes up a digest that has changed alone', () => {
