@@ -103,6 +103,28 @@ test('replace follows an instance to another host, in maintenance too, and statu
   for (const each of pids) killQuietly(each!.pid);
 });
 
+test('an instance stays down where the surviving host declares it otherwise, until an operator accepts that', async () => {
+  await bench.start('up', '--nodes', '1', '--client-port', `${port}`, '--data', 'store').said(/Ctrl-C stops/);
+  writeFleet('env: { RELEASE: old }');
+  const lost = startHost('b');
+  await lost.said(/Ctrl-C stops/);
+  writeFleet('env: { RELEASE: new }');
+  const survivor = startHost('a');
+  await survivor.said(/Ctrl-C stops/);
+  const { pid } = (await serving(2))!;
+  await lost.kill();
+  for (const each of [...bench.processes('/b/'), pid]) killQuietly(each);
+  await survivor.said(/escalated +web-2/);
+  for (const words of [['status'], ['why', 'web-2']])
+    await expect.poll(() => bench.run(...words).output).toMatch(/web-2 is declared otherwise than on b; .*reknit apply -f/);
+  expect(await serving(2)).toBeUndefined();
+  expect(bench.run('resume', 'web-2')).toMatchObject({ code: 0 });
+  await survivor.said(/resolved +web-2/);
+  expect(await hostOf(2)).toBe('a');
+  survivor.signal('SIGINT');
+  expect(await survivor.ended()).toMatchObject({ code: 0, errors: '' });
+});
+
 test('a node of the store whose host is lost is replaced on a spare host, under a checked load; the old one stays out', async () => {
   const hosts = ['a', 'b', 'c', 'd'].map((host, at) => `${host}: "127.0.0.${at + 1}:${port + 40}"`).join(', ');
   const file = [

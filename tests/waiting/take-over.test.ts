@@ -78,6 +78,14 @@ const status = async (host: Host): Promise<Status> => JSON.parse((await begin(ho
 const pidsIn = ({ instances }: Status): Readonly<Record<string, number | null>> =>
   Object.fromEntries(instances.filter(({ state }) => state === 'living').map(({ name, pid }) => [name, pid]));
 
+/** The command is not waited for: an agent of the first release may start the instance without taking over its incident. */
+async function move(name: string, { from, to }: Readonly<Record<'from' | 'to', Host>>): Promise<void> {
+  const command = begin(from, 'replace', name);
+  const isThere = (there: Status): boolean => name in pidsIn(there) && there.openIncidents.length === 0;
+  await expect.poll(async () => isThere(await status(to)), { interval: 1000 }).toBe(true);
+  await command.kill();
+}
+
 async function storedPlacement(): Promise<string> {
   const client = createClient({ endpoints: [`http://127.0.0.1:${port}`] });
   const { kvs } = await client.kv.range({ key: '', prefix: true }).finally(() => client.close());
@@ -91,9 +99,7 @@ test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of 
   const old = running.get('a')!.up;
   const first = pidsIn(await status('a'));
   // Away from the host on which a new place would begin.
-  const move = begin('b', 'replace', 'web-2');
-  await old.said(/resolved +web-2/);
-  await move.kill();
+  await move('web-2', { from: 'b', to: 'a' });
   expect(await begin('a', 'pause', 'paused-1', '--for', '1h').ended()).toMatchObject({ code: 0 });
   for (const name of ['passive-1', 'spent-1']) killQuietly(first[name]!);
   const [approval] = await Promise.all([old.said(/reknit (approve \S+ --plan \w+)/), old.said(/escalated +spent-1/)]);
@@ -117,7 +123,7 @@ test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of 
   await expect.poll(async () => (await status('a')).openIncidents, { interval: 500 }).toEqual([]);
 
   // The old agent states no digest, and reads the records of the new one.
-  expect(await begin('a', 'replace', 'web-1').ended()).toMatchObject({ code: 0 });
+  await move('web-1', { from: 'a', to: 'b' });
   const moved = pidsIn(await status('b'));
   expect(Object.keys(moved)).toEqual(['web-1']);
   await endAgent('b');
@@ -129,5 +135,6 @@ test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of 
 
   const stored = await storedPlacement();
   expect(stored).toMatch(/places\/web-2 .*"host":"a"/);
+  expect(stored).toMatch(/places\/web-2 .*"digest":"\w+"/);
   for (const word of [PRIVATE.argument, PRIVATE.value, 'server.mjs', 'TOKEN']) expect(stored).not.toContain(word);
 });
