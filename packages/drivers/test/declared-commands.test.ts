@@ -5,7 +5,6 @@ import type { Incident, Order } from '@reknit/recovery';
 import { describe, expect, it } from 'vitest';
 import { DriverBench, SUBJECT, shell } from './support/driver-bench.js';
 
-const FAILED = 'retry';
 const ORDER: Order = {
   incident: 'i',
   step: 0,
@@ -98,7 +97,7 @@ describe('an order to run a command', () => {
     const driver = bench.driver(declared);
     expect([...driver.actions(SUBJECT)]).toEqual(['run']);
     const [first, second] = await Promise.all([driver.act(SUBJECT, 'run', order), driver.act(SUBJECT, 'run', order)]);
-    expect(first).toEqual({ kind: FAILED, detail: expect.stringMatching(/exit code 4$/) });
+    expect(first).toEqual({ kind: 'failed', detail: expect.stringMatching(/exit code 4$/) });
     expect(second).toEqual(first);
     expect(await bench.driver(declared).act(SUBJECT, 'run', { ...order, expiresAt: 0 })).toEqual(first);
     expect(bench.read('runs')).toBe('{}\n');
@@ -132,7 +131,7 @@ describe('an order to run a command', () => {
     const outcome = driver.act(SUBJECT, 'run', ORDER);
     await expect.poll(() => bench.read('begun')).toBe('\n');
     driver.end();
-    expect(await outcome).toEqual({ kind: FAILED, detail: expect.stringContaining('ended by SIGKILL') });
+    expect(await outcome).toEqual({ kind: 'failed', detail: expect.stringContaining('ended by SIGKILL') });
   });
 
   it('is not begun when it has expired, is about another process, or cannot be recorded', async () => {
@@ -158,7 +157,7 @@ describe('a reload', () => {
     const bench = new DriverBench();
     const { command } = shell('trap "echo reloaded" HUP; sleep 600 & echo $! > worker; while :; do wait; done');
     const driver = bench.driver({ command, reload });
-    expect(await driver.act(SUBJECT, 'reload', ORDER)).toEqual({ kind: FAILED, detail: expect.stringContaining('does not run') });
+    expect(await driver.act(SUBJECT, 'reload', ORDER)).toEqual({ kind: 'failed', detail: expect.stringContaining('does not run') });
     const { process } = bench.start(driver);
     await expect.poll(() => bench.read('worker')).toMatch(/\n/);
     expect(await driver.act(SUBJECT, 'reload', { ...ORDER, process })).toMatchObject({ kind: 'done' });

@@ -135,4 +135,4 @@ const named = ({ command, redact }: CommandRequest, { ok, detail }: HookOutcome)
   detail: `${redact(command.join(' ')).slice(0, COMMAND_SHOWN_MAX)}: ${detail}`,
 });
 
-const failure = (detail: string): ActOutcome => ({ kind: 'retry', detail });
+const failure = (detail: string): ActOutcome => ({ kind: 'failed', detail });

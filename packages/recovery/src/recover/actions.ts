@@ -156,6 +156,8 @@ export type ActOutcome =
   | { readonly kind: 'done'; readonly detail: string }
   /** Soft: it may succeed when tried again here. */
   | { readonly kind: 'retry'; readonly detail: string }
+  /** It was carried out and has failed. It is not tried again: the next rung follows. */
+  | { readonly kind: 'failed'; readonly detail: string }
   /** A change of somebody else is under way: asked again later, as often as it takes. */
   | { readonly kind: 'busy'; readonly detail: string }
   /** Hard: never on this machine. */

@@ -37,6 +37,8 @@ export function acted(step: Step, run: StepRun, { kind, detail }: ActOutcome): v
     case 'busy':
       step.tell(`${run.action} comes after something else: ${detail}`);
       return step.send({ kind: 'wait', for: 'busy', run, detail }, ['phase'], BUSY_MS);
+    case 'failed':
+      return repair.futile(step, detail);
     case 'not-here':
       return repair.futile(step, detail, 'here');
     case 'nowhere':
