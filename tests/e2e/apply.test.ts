@@ -229,6 +229,36 @@ describe.concurrent('a declaration', () => {
     await expect.poll(() => readFileSync(site.path('paged'), 'utf8')).toMatch(/"subject":"www-1"/);
   });
 
+  test('is reloaded where only a file has changed, guarded by its check, and runs a changed job again', async ({
+    site,
+    expect,
+  }) => {
+    const web = site.web('v1', { config: 'settings', reload: 'SIGHUP', check: ['grep', '-qv', 'broken', 'settings'] });
+    const job = (word: string): object => ({
+      driver: 'process',
+      oneShot: true,
+      command: ['/bin/sh', '-c', `echo ${word} >> ran`],
+    });
+    site.write('settings', 'one');
+    site.declare({ job: job('first'), web });
+    await site.begin();
+    const before = await site.served();
+    site.write('settings', 'two');
+    const { steps } = await site.apply({ job: job('second'), web });
+    expect(story(steps)).toEqual(['restart job-1 done', 'reload web-1 done', 'reload web-2 done']);
+    expect(readFileSync(site.path('ran'), 'utf8')).toBe('first\nsecond\n');
+    const reloaded = before.map((each) => ({ ...each, settings: 'two' }));
+    expect(await site.served()).toEqual(reloaded);
+
+    site.write('settings', 'broken');
+    expect(await site.change(...APPLY)).toMatchObject({ code: 1, steps: [{ detail: expect.stringMatching(/check/) }, {}] });
+    expect(await site.served()).toEqual(reloaded);
+    site.write('settings', 'three');
+    expect(await site.command('reload', 'web-1')).toMatchObject({ code: 0 });
+    expect(await site.change(...APPLY, '--dry-run')).toMatchObject({ changes: [{ kind: 'reloaded', subjects: ['web-2'] }] });
+    expect(await site.command('status')).toMatchObject({ code: 0, output: expect.stringMatching(/job-1 +– +finished/) });
+  });
+
   test('that up is given while an older one still runs is rolled out', async ({ site, expect }) => {
     site.declare({ web: site.web('v1') });
     await (await site.begin()).kill();

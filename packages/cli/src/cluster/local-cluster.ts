@@ -325,7 +325,7 @@ export class LocalCluster {
   /** A node that refuses to start says why in its last line, and no restart will help. */
   #failureOf({ subject, state, restarts, reason }: AgentStatus['subjects'][number]): CliError | undefined {
     if (state === 'halted') return new CliError(`${subject} cannot start: ${reason}`, `its log is below ${this.dataDir}`);
-    if (state === 'living' || restarts === 0) return undefined;
+    if (state === 'living' || state === 'finished' || restarts === 0) return undefined;
     const log = nodeLog(this.dataDir, subject);
     const refusal = refusalIn(log);
     return refusal === undefined ? undefined : new CliError(`${subject} cannot start: ${refusal}`, `its log is ${log}`);
@@ -337,7 +337,7 @@ export class LocalCluster {
    */
   #isInPlace({ subject, state }: AgentStatus['subjects'][number]): boolean {
     if (state === 'starting') return this.#observed.has(subject);
-    return state === 'living' || state === 'elsewhere' || state === 'retired';
+    return state === 'living' || state === 'finished' || state === 'elsewhere' || state === 'retired';
   }
 
   #notReady(subjects: AgentStatus['subjects']): CliError {

@@ -126,9 +126,10 @@ function healthOfComponents(agent: AgentStatus | undefined): Health {
   if (agent === undefined) return 'unreachable';
   // What the controller may not move from a lost host runs nowhere.
   const expected = agent.subjects.filter(({ state, heldBy }) => state !== 'elsewhere' || heldBy !== undefined);
-  const living = expected.filter(({ state }) => state === 'living');
-  if (living.length === 0 && expected.length > 0) return 'unavailable';
-  return living.length === expected.length && agent.open.length === 0 ? 'healthy' : 'degraded';
+  const unfinished = expected.filter(({ state }) => state !== 'finished');
+  const living = unfinished.filter(({ state }) => state === 'living');
+  if (living.length === 0 && unfinished.length > 0) return 'unavailable';
+  return living.length === unfinished.length && agent.open.length === 0 ? 'healthy' : 'degraded';
 }
 
 function exitCodeOf({ health }: Report): ExitCode {

@@ -39,7 +39,7 @@ export const instanceTable = (paint: Paint, rows: readonly InstanceRow[]): reado
       String(pid ?? '–'),
       state === 'living'
         ? paint.green(state) + (slow === undefined ? '' : paint.yellow(', slow'))
-        : state === 'elsewhere'
+        : state === 'elsewhere' || state === 'finished'
           ? paint.dim(state)
           : paint.red(state),
       state === 'elsewhere' ? '–' : (address ?? '–'),
@@ -51,8 +51,8 @@ export const instanceTable = (paint: Paint, rows: readonly InstanceRow[]): reado
 export function subjectLines(paint: Paint, status: AgentStatus['subjects'][number]): readonly string[] {
   const { subject, state, process, reason, heldBy, escalated, summary = reason, next } = status;
   if (summary === undefined || (reason ?? heldBy ?? escalated) === undefined) return [];
-  const isOnItsWay = state === 'elsewhere' || (state === 'starting' && escalated === undefined);
-  const calm = state === 'retired' ? 'removed' : isOnItsWay && heldBy === undefined ? state : undefined;
+  const isExpected = state === 'elsewhere' || state === 'finished' || (state === 'starting' && escalated === undefined);
+  const calm = state === 'retired' ? 'removed' : isExpected && heldBy === undefined ? state : undefined;
   const word = calm === undefined ? paint.red(process === undefined ? 'down' : 'unwell') : paint.dim(calm);
   const text = summary.startsWith(`${state}: `) ? summary.slice(state.length + 2) : summary;
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];

@@ -58,7 +58,7 @@ export async function executeCommand(
       return onceShared(engine, { pauses: engine.resume(command) });
     case 'reload':
       requireSubject(engine, command.subject);
-      return { incident: await engine.mend(command.subject, { action: 'reload' as never, by: command.by, force: false }) };
+      return { incident: await engine.mend(command.subject, { action: 'reload', by: command.by, force: false }) };
     case 'apply':
       return desired.apply({ ...command, declaration: parseDeclaration(command.declaration) });
     case 'rollout':

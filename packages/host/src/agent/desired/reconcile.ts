@@ -7,7 +7,7 @@ import type { SubjectStatus } from '@reknit/recovery';
 import { isRemoval, type Step } from './rollout.js';
 
 export interface StepView {
-  readonly state: SubjectStatus['state'] | 'finished';
+  readonly state: SubjectStatus['state'];
   /** Why it is down or not ready, as `status` says it. */
   readonly reason?: string | undefined;
   /** A pause or the kill switch. */
@@ -45,6 +45,7 @@ export const HELD_FOR_MS: Millis = 10_000;
 const BAD_ANSWERS_MAX = { serving: 4, started: 20 };
 
 const WAIT: Decision = { kind: 'wait' };
+const RESTART: Decision = { kind: 'restart', ifRefused: 'fail' };
 const failed = (detail: string): Decision => ({ kind: 'finish', outcome: 'failed', detail });
 const skipped = (detail: string): Decision => ({ kind: 'finish', outcome: 'skipped', detail });
 
@@ -59,16 +60,22 @@ export function reconcile(step: Step, view: StepView): Decision {
 }
 
 /** Undefined: there is nothing to order. */
-function order({ action }: Step, { state, reason, isOutdated, hasOpenIncident, ageMs }: StepView): Decision | undefined {
+function order(step: Step, view: StepView): Decision | undefined {
+  const { state, reason, isOutdated, hasOpenIncident, ageMs } = view;
   if (state === 'held' || state === 'parked')
     return ageMs < HELD_FOR_MS ? WAIT : skipped(`it is held back (${reason ?? state}), and takes the change when it starts`);
-  if (action === 'probe') return state === 'finished' ? skipped('it has finished') : undefined;
-  if (state === 'waiting' || state === 'halted') return { kind: 'restart', ifRefused: 'fail' };
+  if (state === 'finished') return orderFinished(step);
+  if (step.action === 'probe') return undefined;
+  if (state === 'waiting' || state === 'halted') return RESTART;
   if (!isOutdated) return undefined;
-  if (state === 'finished') return { kind: 'restart', ifRefused: 'fail' };
-  if (state === 'living' && !hasOpenIncident)
-    return action === 'reload' ? { kind: 'reload' } : { kind: 'restart', ifRefused: 'fail' };
+  if (state === 'living' && !hasOpenIncident) return step.action === 'reload' ? { kind: 'reload' } : RESTART;
   return state === 'living' || state === 'starting' ? { kind: 'restart', ifRefused: 'stop-first' } : WAIT;
+}
+
+/** Running the earlier version of a job, a migration for example, would not undo what the new one has done. */
+function orderFinished({ action, isRestoring }: Step): Decision | undefined {
+  if (action === 'start') return undefined;
+  return action === 'restart' && isRestoring !== true ? RESTART : skipped('it has finished');
 }
 
 function verify({ action }: Step, { state, isJob, isOutdated, hasOpenIncident, hasSoaked, probes }: StepView): Decision {

@@ -193,7 +193,7 @@ export class StepRunner {
     try {
       const request = { by, force: false };
       const incident = await (action === 'reload'
-        ? engine.mend(subject, { ...request, action: action as never })
+        ? engine.mend(subject, { ...request, action })
         : engine.restart(subject, request));
       this.#order = { incident };
       return undefined;

@@ -39,7 +39,7 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
   ['new probes that keep failing fail the step', 'probe', bad(4), FAILED],
   ['a new instance gets more tries', 'start', bad(4), ASK],
   ['the tries of a new instance end', 'start', bad(20), FAILED],
-  ['a changed job runs again', 'restart', { isJob: true, state: 'finished', isOutdated: true }, RESTART],
+  ['a changed job runs again', 'restart', { isJob: true, state: 'finished' }, RESTART],
   ['a job is not done while it runs', 'start', { isJob: true }, WAIT],
   ['a job is done when it has finished', 'start', { isJob: true, state: 'finished' }, DONE],
   ['an instance on another host is skipped', 'restart', { state: 'elsewhere', isOutdated: true }, SKIPPED],
@@ -51,4 +51,9 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
   ['an instance is removed in any state', 'remove', { state: 'halted' }, { kind: 'remove' }],
 ])('%s', (_name, action, view, decision) => {
   expect(reconcile({ action, subject: 'web-1' }, { ...VERIFIED, ...view })).toMatchObject(decision!);
+});
+
+it('a job that has finished is not run again on the way back', () => {
+  const view: StepView = { ...VERIFIED, isJob: true, state: 'finished', isOutdated: true };
+  expect(reconcile({ action: 'restart', subject: 'job-1', isRestoring: true }, view)).toMatchObject(SKIPPED!);
 });
