@@ -177,9 +177,13 @@ export class LocalCluster {
 
   /** Whoever starts everything has looked: what an earlier agent gave up is tried again. */
   async startGivenUp(by: string): Promise<void> {
-    const subjects = (await this.#subjects()) ?? [];
+    const status = await this.agentStatus().catch(() => undefined);
+    // This agent may have given one up already: a program with `restart: never` must not run a second time.
+    const isRecent = (name: string): boolean =>
+      status?.open.some(({ subject, history }) => subject === name && (history[0]?.at ?? 0) >= status.since) === true;
     // One that may not be started stays as it is, and says why.
-    for (const { subject, state } of subjects) if (state === 'halted') await this.restart(subject, by).catch(() => undefined);
+    for (const { subject, state } of status?.subjects ?? [])
+      if (state === 'halted' && !isRecent(subject)) await this.restart(subject, by).catch(() => undefined);
   }
 
   async members(): Promise<readonly MemberView[]> {
