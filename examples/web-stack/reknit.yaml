@@ -37,6 +37,8 @@ components:
     command: /usr/sbin/nginx -p . -c nginx.conf -e stderr
     ports: 7810
     config: [nginx.conf]
+    check: /usr/sbin/nginx -p . -c nginx.conf -e stderr -t   # an nginx that serves is not stopped for a broken file
+    reload: SIGHUP
     stop: { signal: SIGQUIT }              # finishes the requests that are under way
     detect:
       - { http: "http://127.0.0.1:${port}/nginx-health" }

@@ -95,7 +95,7 @@ test.concurrent('a full disk is named, restarts nothing, and is resolved once th
   ));
 
 test.concurrent('a restart with a broken file fails with the reason, and the program is back once the file is mended', (context) =>
-  strikeEach(context, async ({ stack, component, subject }) => {
+  strikeEach(context, async ({ stack, component, subject, pid }) => {
     const file = stack.bench.path(component.config);
     const sound = readFileSync(file);
     appendFileSync(file, 'no such setting {\n');
@@ -104,4 +104,8 @@ test.concurrent('a restart with a broken file fails with the reason, and the pro
       .expect({ code, said: output + errors })
       .toEqual({ code: 1, said: context.expect.stringMatching(component.complaint) });
     writeFileSync(file, sound);
+    if (component.name !== 'nginx') return;
+    // Its check has kept it running, and a reload is enough.
+    context.expect(await stack.reknit('reload', subject)).toMatchObject({ code: 0 });
+    context.expect(await stack.pids()).toMatchObject({ [subject]: pid });
   }));
