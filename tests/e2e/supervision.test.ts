@@ -102,6 +102,28 @@ test('a ladder goes on after a failed command, and runs the next one once althou
   expect(['failures', 'repairs', 'pids', 'pages'].map((file) => site.lines(file).length)).toEqual([1, 1, 1, 0]);
 });
 
+test('a reload that takes a moment is not taken for futile, and one that does not help is', async () => {
+  const site = new Site();
+  const reloading = (sick: string, onReload: string, timeout: string): object => ({
+    ...QUICK,
+    command: site.sh(`trap "${onReload}" HUP; echo >> starts; ${FOR_EVER}`),
+    detect: [{ command: ['test', '!', '-e', site.path(sick)], every: '200ms', failures: 2, timeout }],
+    reload: 'SIGHUP',
+    recover: { ladder: ['reload', 'page'] },
+  });
+  site.declare({
+    helped: reloading('sick', 'until [ -e pages ]; do sleep 0.05; done; rm sick', '1m'),
+    stuck: reloading('very-sick', 'echo >> reloads', '1s'),
+  });
+  const running = await site.begin();
+  await expect.poll(() => site.lines('starts')).toHaveLength(2);
+  for (const file of ['sick', 'very-sick']) writeFileSync(site.path(file), '');
+  await running.said(/resolved +helped-1/);
+  expect(site.pageOf('helped-1')).toBeUndefined();
+  expect(site.pageOf('stuck-1')).toMatchObject({ verdict: 'unhealthy' });
+  expect(site.lines('reloads')).toHaveLength(1);
+});
+
 test('a one-shot job is retried until it succeeds and then lets its dependant start; restart decides what stays down', async () => {
   const site = new Site();
   site.declare({

@@ -1,6 +1,7 @@
 // Which ladder an incident gets, and where it stands on it. These functions have no effects. The position is read from the incident
 // each time, so the next agent goes on where this one ended.
 import { describeExit } from '../../detect/facts.js';
+import { isBadSignal } from '../../detect/signal.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { classOf, ladderOf } from '../../faults/catalogue.js';
 import type { Verdict } from '../../faults/fault-class.js';
@@ -93,6 +94,18 @@ export function mayEndByItself(step: Step): boolean {
   if (Math.abs(now - (underWay(incident)?.startedAt ?? 0)) < view.settings.patienceMs) return true;
   const { neighbours = [] } = incident.diagnosis?.facts ?? {};
   return neighbours.some(({ dependsOn, incident: theirs }) => dependsOn && theirs !== undefined && view.isOpen(theirs));
+}
+
+/**
+ * After a command or a reload the same process goes on, and its detectors still report what they saw before. The rung is futile only
+ * once they have had the time to judge it anew.
+ */
+export function mayStillTakeEffect({ incident, now, policy, view }: Step, { facts }: Diagnosis): boolean {
+  const last = lastRun(incident);
+  if (incident.phase.kind !== 'verifying' || last?.outcome !== 'succeeded') return false;
+  if (last.action !== 'run' && last.action !== 'reload') return false;
+  const onlyProbes = facts.signals.filter(isBadSignal).every(({ kind }) => kind === 'probe');
+  return Math.abs(now - incident.phase.at) < (onlyProbes ? (policy.silenceMs ?? 0) : view.settings.patienceMs);
 }
 
 /** The text of the page when the ladder is at its end. */

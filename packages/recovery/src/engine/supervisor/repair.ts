@@ -48,7 +48,7 @@ export function treat(step: Step, diagnosis: Diagnosis): void {
     if (step.awaits(isOfAction)) return;
     if (!course.TAKES_DOWN.has(run.action)) return resume(step, run);
     record.endRun(step, 'interrupted', 'the agent ended before it was done');
-  }
+  } else if (course.mayStillTakeEffect(step, diagnosis)) return;
   take(step, course.nextMove(step, diagnosis), diagnosis);
 }
 
