@@ -50,9 +50,10 @@ export const instanceTable = (paint: Paint, rows: readonly InstanceRow[]): reado
 /** The agent's own summary, which `why` and `incident` show too. Nothing for a subject that is well. */
 export function subjectLines(paint: Paint, status: AgentStatus['subjects'][number]): readonly string[] {
   const { subject, state, process, reason, heldBy, escalated, summary = reason, next } = status;
+  if (state === 'finished' && escalated === undefined) return [];
   if (summary === undefined || (reason ?? heldBy ?? escalated) === undefined) return [];
-  const isExpected = state === 'elsewhere' || state === 'finished' || (state === 'starting' && escalated === undefined);
-  const calm = state === 'retired' ? 'removed' : isExpected && heldBy === undefined ? state : undefined;
+  const isOnItsWay = state === 'elsewhere' || (state === 'starting' && escalated === undefined);
+  const calm = state === 'retired' ? 'removed' : isOnItsWay && heldBy === undefined ? state : undefined;
   const word = calm === undefined ? paint.red(process === undefined ? 'down' : 'unwell') : paint.dim(calm);
   const text = summary.startsWith(`${state}: `) ? summary.slice(state.length + 2) : summary;
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];

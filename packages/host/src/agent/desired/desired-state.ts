@@ -128,10 +128,16 @@ export class DesiredState {
   /** @param scope `declaration` leaves out what `config` files and env files contain */
   #plan(before: Declaration, after: Declaration, scope: ApplyRequest['scope'] | 'declaration'): Plan {
     const { driver, engine } = this.#options;
+    const isUnchanged = isSame(before, after);
+    // What an instance last ran here is no work to be done once it has moved to another host.
+    const isLeftAlone = ({ subject }: InstanceDrift): boolean =>
+      scope === 'instances' || (isUnchanged && !engine.runsHere(subject));
     const drift = driver()
       .drift(after.components)
-      .map((each) => (scope === 'everything' ? each : { ...each, outdatedFiles: [], outdatedEnvFiles: [] }))
-      .map((each) => (scope === 'instances' ? { ...each, outdatedFields: [] } : each));
+      .map((each) => (isLeftAlone(each) ? { ...each, outdatedFields: [] } : each))
+      .map((each) =>
+        isLeftAlone(each) || scope === 'declaration' ? { ...each, outdatedFiles: [], outdatedEnvFiles: [] } : each,
+      );
     const changes = difference(before, after, drift);
     const unwell = engine.status().subjects.filter(({ state, incident }) => state !== 'living' || incident !== undefined);
     const situation = { before: before.components, after: after.components, changes, drift };

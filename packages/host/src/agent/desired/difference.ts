@@ -30,12 +30,10 @@ function changesOf(
     (each) => each.outdatedFields.length + each.outdatedEnvFiles.length > 0 || (hasNewFiles(each) && next.reload === undefined),
   );
   const reloaded = kept.filter((each) => hasNewFiles(each) && !restarted.includes(each));
-  const refreshed = old === undefined ? [] : refreshedFields(old, next);
   const from = instances.filter(({ presence }) => presence !== 'added').length;
   const scaled = instances.filter(({ presence }) => presence !== 'kept');
   const restartCauses = causesOf(restarted);
-  // More instances come with more ports, and a port that changes is named with its restart.
-  const refreshCauses = refreshed.filter((name) => name !== 'ports' || (scaled.length === 0 && !restartCauses.includes(name)));
+  const refreshCauses = refreshedFields(old, next, { restartCauses, isScaled: scaled.length > 0 });
   const inPlace = kept.filter((each) => !restarted.includes(each)).map(({ subject }) => subject);
   return [
     ...change('scaled', scaled, []).map((each) => ({ ...each, instances: { from, to: next.instances } })),
@@ -45,11 +43,23 @@ function changesOf(
   ];
 }
 
-function refreshedFields(old: ProcessComponent, next: ProcessComponent): readonly string[] {
-  const fields = changedFields(old, next);
+/** What has changed and is not reported as a restart or a scaling. Where there is neither, any change must show here, or it is lost. */
+function refreshedFields(old: ProcessComponent | undefined, next: ProcessComponent, reported: Reported): readonly string[] {
+  const { restartCauses, isScaled } = reported;
+  const fields = (old === undefined ? [] : changedFields(old, next))
+    .filter(({ cost }) => cost === 'refresh' || restartCauses.length === 0)
+    .map(({ name }) => name)
+    // More instances come with more ports, and a port that changes is named with its restart.
+    .filter((name) => name !== 'ports' || !(isScaled || restartCauses.includes(name)));
+  if (fields.length > 0 || isScaled || restartCauses.length > 0) return fields;
+  if (old?.instances !== next.instances) return ['instances'];
   // Another spelling of the same value has another digest, and the other hosts of a fleet compare that.
-  if (fields.length === 0 && old.policy.digest !== next.policy.digest) return ['digest'];
-  return fields.flatMap(({ name, cost }) => (cost === 'refresh' ? [name] : []));
+  return old.policy.digest === next.policy.digest ? [] : ['digest'];
+}
+
+interface Reported {
+  readonly restartCauses: readonly string[];
+  readonly isScaled: boolean;
 }
 
 const change = (kind: Change['kind'], instances: readonly InstanceDrift[], causes: readonly string[]): readonly Change[] =>

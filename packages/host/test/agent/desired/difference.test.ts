@@ -106,6 +106,15 @@ describe('the difference', () => {
     expect(plan([reloadable], [reloadable], [instance('web-1', { outdatedEnvFiles: ['/srv/env'] })])).toEqual(['restart web-1']);
   });
 
+  it('takes up a declaration that the instances run already, as after a roll-back by the engine', () => {
+    expect(changesOf([component('web', { command: ['broken'] })], [web], both)).toMatchObject([
+      { kind: 'refreshed', causes: ['command'] },
+    ]);
+    expect(changesOf([component('web', { instances: 1 })], [web], both)).toMatchObject([
+      { kind: 'refreshed', causes: ['instances'] },
+    ]);
+  });
+
   it('takes up a digest that has changed alone', () => {
     const [before, after] = ['a', 'b'].map((digest) => component('web', { policy: { ...web.policy, digest } }));
     expect(changesOf([before!], [after!], both)).toMatchObject([{ kind: 'refreshed', causes: ['digest'] }]);
