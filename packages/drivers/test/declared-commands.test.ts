@@ -157,7 +157,10 @@ describe('a reload', () => {
     const bench = new DriverBench();
     const { command } = shell('trap "echo reloaded" HUP; sleep 600 & echo $! > worker; while :; do wait; done');
     const driver = bench.driver({ command, reload });
-    expect(await driver.act(SUBJECT, 'reload', ORDER)).toEqual({ kind: 'failed', detail: expect.stringContaining('does not run') });
+    expect(await driver.act(SUBJECT, 'reload', ORDER)).toEqual({
+      kind: 'failed',
+      detail: expect.stringContaining('does not run'),
+    });
     const { process } = bench.start(driver);
     await expect.poll(() => bench.read('worker')).toMatch(/\n/);
     expect(await driver.act(SUBJECT, 'reload', { ...ORDER, process })).toMatchObject({ kind: 'done' });
