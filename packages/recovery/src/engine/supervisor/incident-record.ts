@@ -23,7 +23,7 @@ import {
 } from '../../incidents/incident.js';
 import { incidentId } from '../../incidents/incident-id.js';
 import type { Action, Foresight } from '../../recover/actions.js';
-import { underWay } from '../../recover/ladder.js';
+import { lastRun, underWay } from '../../recover/ladder.js';
 import { spokenPlan } from '../../recover/plan.js';
 import type { Check } from '../../verify/check.js';
 import type { Answer } from '../../verify/checks.js';
@@ -52,8 +52,10 @@ export function detect(step: Step, opening: Opening, text: string = opening.evid
 export function request(step: Step, asked: NonNullable<Incident['request']>, patient: Patient, plan: Plan): void {
   const { now: at } = step;
   const evidence = `${step.subject}: ${asked.action} asked for by ${asked.by}`;
-  open(step, { phase: { kind: 'planned', at }, onset: at, onsetSource: 'request', evidence, patient, request: asked }, evidence);
+  create(step, { phase: { kind: 'planned', at }, onset: at, onsetSource: 'request', evidence, patient, request: asked });
+  // The first record has the plan, because the next agent cannot go on with an order that has none.
   change(step, { plan, moments: { detected: at } });
+  publish(step, 'phase', evidence);
   measureService(step);
 }
 
@@ -196,10 +198,11 @@ interface Beginning {
   readonly epoch?: number | undefined;
 }
 
-/** A later step of the attempt that is under way belongs to that attempt. Any other step begins the next one. */
+/** A later step of the attempt that is under way belongs to that attempt. Any other step, and the first of a new plan, begins the next. */
 export function beginRun(step: Step, { step: index, action, delayMs = 0, process, epoch }: Beginning): StepRun {
   const { phase, attempt: last, runs } = step.incident;
-  const attempt = phase.kind === 'recovering' && index > phase.step ? last : last + 1;
+  const isOfSamePlan = lastRun(step.incident) !== undefined;
+  const attempt = isOfSamePlan && phase.kind === 'recovering' && index > phase.step ? last : last + 1;
   const run: StepRun = {
     step: index,
     action,
@@ -297,14 +300,20 @@ export function expire(step: Step, reason: string): void {
   close(step, { kind: 'expired', at: step.now, reason }, `closed without action: ${reason}`);
 }
 
-function open(step: Step, opening: Omit<IncidentOpening, 'observers' | 'subject' | 'owner'>, text: string): void {
+type OwnOpening = Omit<IncidentOpening, 'observers' | 'subject' | 'owner'>;
+
+function open(step: Step, opening: OwnOpening, text: string): void {
+  create(step, opening);
+  publish(step, 'phase', text);
+}
+
+function create(step: Step, opening: OwnOpening): void {
   const { subject, view } = step;
   if (step.handedOver !== undefined) expire(step, SUPERSEDED);
   const observers = [{ name: view.observer, vote: opening.request === undefined ? 'down' : 'up', at: step.now } as const];
   const patient = { ...opening.patient, endpoint: view.endpoint };
   const id = incidentId(subject, lifeOf(patient), opening.onset);
   step.self.incident = openIncident({ ...opening, subject, owner: view.agentId, observers, patient }, id);
-  publish(step, 'phase', text);
 }
 
 /** The store's clients tell when its members serve. A component serves if another instance does, or once its probes are good. */
