@@ -49,10 +49,25 @@ export class Shutdown {
 
   /** A second request joins the one that is under way. */
   stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
-    this.#underWay ??= this.stop([...this.#host.supervisors.keys()], by).finally(() => {
+    this.#underWay ??= this.#stopUntilNoneIsLeft(by).finally(() => {
       this.#underWay = undefined;
     });
     return this.#underWay;
+  }
+
+  /** While some are being stopped, another may be added, or started again by an order. That one is stopped in a further round. */
+  async #stopUntilNoneIsLeft(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
+    const host = this.#host;
+    const isLeft = ({ subject, state }: Supervisor): boolean =>
+      state.kind !== 'released' && host.recall(subject).mark?.endsWithAgent !== true;
+    const outcomes = new Map<string, StopOutcome>();
+    let left = [...host.supervisors.values()];
+    while (left.length > 0) {
+      const subjects = left.map(({ subject }) => subject);
+      for (const [subject, outcome] of await this.stop(subjects, by)) outcomes.set(subject, outcome);
+      left = [...host.supervisors.values()].filter(isLeft);
+    }
+    return outcomes;
   }
 
   async stop(subjects: readonly string[], by: string): Promise<ReadonlyMap<string, StopOutcome>> {

@@ -107,6 +107,7 @@ function restart(step: Step, by: string): void {
   if (step.open !== undefined) record.expire(step, `overtaken by a restart that ${by} asked for`);
   const plan = planFor({ subject, policy, ladder: [['stop', 'restart']] });
   record.request(step, { action: 'restart', by }, patientOf({ process, boot: step.memory.boot }), plan);
+  if (step.isPlannedDown) voidMark(step);
   if (step.memory.halt !== undefined) step.journal({ kind: 'halt', subject, halt: null });
   step.journal({ kind: 'budget', subject, budget: FULL_BUDGET });
   stopForRestart(step, process);

@@ -51,9 +51,9 @@ export function announceStop(step: Step, mark: PlannedStopMark): void {
 /** @param request the order that waits for the outcome, if any */
 export function stopAsPlanned(step: Step, mark: PlannedStopMark, request?: number): void {
   const process = processOf(step.state);
+  // An operator has ordered or made a start since the announcement.
+  if (!step.isPlannedDown && step.state.kind !== 'released') announceStop(step, mark);
   if (process === undefined) return request === undefined ? undefined : step.respond(request, ALREADY_GONE);
-  // An operator has started it since the announcement.
-  if (step.state.kind !== 'stopping') announceStop(step, mark);
   step.tell(`planned stop by ${mark.by}: asking pid ${process.pid} to end`);
   step.send({ kind: 'stop', process, ...(request === undefined ? { for: 'nothing' } : { for: 'order', request }) }, []);
 }
