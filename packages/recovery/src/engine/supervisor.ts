@@ -180,6 +180,7 @@ function answered(step: Step, answer: Answered): void {
       return hookEnded(step, answer);
     case 'wait':
       if ('run' in answer) return actions.tryAgain(step, answer.run, answer.for, answer.detail);
+      if (answer.for === 'held-order') return repair.goOn(step);
       return answer.for === 'back-off' ? starts.launch(step) : repair.verify(step, stateOf(step, 'living').boot, 'operator');
     default:
       return unreachable(answer);

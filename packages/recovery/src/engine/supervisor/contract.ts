@@ -216,7 +216,7 @@ export type Question =
   /** Takes the repair lock, and asks whether the other voters can spare this one. */
   | ({ readonly kind: 'ask-voters' } & Pending<RepairOrder>)
   /** Answered after its delay. */
-  | { readonly kind: 'wait'; readonly for: 'back-off' | 'verification' }
+  | { readonly kind: 'wait'; readonly for: 'back-off' | 'verification' | 'held-order' }
   | { readonly kind: 'wait'; readonly for: 'retry' | 'busy'; readonly run: StepRun; readonly detail: string };
 
 type InvestigationPurpose =

@@ -41,11 +41,11 @@ export function searched(step: Step, found: Found | undefined): void {
   foundDown(step);
 }
 
-/** It is known by pid and start time. The health monitor will weigh its silence, but an order need not wait for that. */
+/** It is known by pid and start time. The health monitor will weigh its silence, but the incident goes on in any case. */
 function adoptSilent(step: Step, boot: Boot): void {
   step.tell(`living process ${boot.process.pid} found, which does not answer: watching it`);
-  live(step, boot);
-  if (step.open?.request !== undefined && isUntouched(step.open, boot)) goOnUntouched(step, boot);
+  live(step, boot, step.handedOver !== undefined);
+  if (step.open !== undefined && step.open.phase.kind !== 'suspected') goOnLiving(step, boot, 'engine');
 }
 
 /** It is to run here, and no process of it lives. */
@@ -256,6 +256,11 @@ export function ready(step: Step, boot: Boot, by: Mender): void {
   const { open } = step;
   if (open === undefined) return step.tell(`serves as pid ${boot.process.pid}, boot ${boot.bootId}`);
   if (open.phase.kind === 'suspected') return record.expire(step, 'it answers again');
+  goOnLiving(step, boot, by);
+}
+
+function goOnLiving(step: Step, boot: Boot, by: Mender): void {
+  const open = step.incident;
   if (isUntouched(open, boot)) return goOnUntouched(step, boot);
   // The operator wants more than that it serves, and nothing of that was done yet.
   if (open.request !== undefined && open.request.action !== 'restart' && open.runs.length === 0) return repair.goOn(step);
@@ -280,7 +285,9 @@ export function isUntouched(incident: Incident, boot: Boot): boolean {
 export function goOnUntouched(step: Step, { process }: Boot): void {
   const { request } = step.incident;
   const run = underWay(step.incident);
-  if (request?.action === 'restart') return stopForRestart(step, process);
+  // The order was admitted, so only what binds every operator can hold it back now.
+  if (request?.action === 'restart' && step.whyNot('restart', {}, 'operator-with-force').length === 0)
+    return stopForRestart(step, process);
   if (step.awaits(repair.isOfAction)) return;
   if (run !== undefined && TAKES_DOWN.has(run.action)) record.endRun(step, 'interrupted', 'the agent ended before it was done');
   else if (run !== undefined && run.action !== 'wait') repair.resume(step, run);

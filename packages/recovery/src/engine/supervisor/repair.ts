@@ -23,6 +23,8 @@ const AGAIN_EXITS = 2;
 const SUSPEND_MS: Millis = 30_000;
 /** A human may take hours, and what was missing may come back meanwhile. */
 const VERIFY_AGAIN_MS: Millis = 60_000;
+/** An operator waits for an order that is held back, so it is asked for as often as a subject that is down is looked at. */
+const ASK_AGAIN_MS: Millis = 2000;
 /** A process that still answers is not put through these while its declared `check` fails. */
 const CHECKED: ReadonlySet<Action> = new Set<Action>(['stop', 'restart', 'relocate', 'reload']);
 
@@ -65,8 +67,12 @@ export function stopped(step: Step, detail: string): void {
   const run = underWay(step.incident);
   if (run === undefined) return goOn(step);
   if (run.action === 'restart') return starts.launch(step);
-  if (course.NEEDS_DOWN.has(run.action)) return act(step, run);
-  stepDone(step, detail);
+  if (!course.NEEDS_DOWN.has(run.action)) return stepDone(step, detail);
+  // A stop takes seconds, and an operator who has stepped in meanwhile counts on its data being left alone.
+  const restraint = reasonOf(step.whyNot(run.action), 'kill-switch', 'maintenance', 'observe');
+  if (restraint === undefined) return act(step, run);
+  record.endRun(step, 'interrupted', restraint.text);
+  goOn(step);
 }
 
 export function stepDone(step: Step, detail: string, by: Mender = 'engine'): void {
@@ -91,8 +97,7 @@ export function futile(step: Step, reason: string, futility: Futility = 'rung', 
 /** The last rung. What is down stays down, and what lives is watched. */
 export function page(step: Step, reason: string): void {
   step.self.waitingStep = undefined;
-  const { kind } = step.state;
-  if (kind === 'living' || kind === 'fencing' || kind === 'stopping') record.escalate(step, reason);
+  if (processOf(step.state) !== undefined) record.escalate(step, reason);
   else starts.giveUp(step, reason);
 }
 
@@ -162,20 +167,29 @@ export function fail(step: Step, move: StepMove, reason: string): void {
   futile(step, reason);
 }
 
-/** A living subject is judged again anyhow. One that is down stays so until the answer may be another. */
+/** A subject that is down stays so until the answer may be another. A sick one is judged again anyhow. */
 function holdBack(step: Step, wanted: WantedStep, reasons: readonly Reason[]): void {
   if (processOf(step.state) === undefined && reasonOf(reasons, 'place') !== undefined && starts.leaveIfMisplaced(step)) return;
   if (gate.isRefusal(step, reasons))
     return page(step, reasonOf(reasons, 'repair-budget')?.text ?? starts.whyOrderFailed(step, reasons));
   gate.wait(step, wanted, reasons);
   const text = spokenReasons(reasons);
-  if (step.state.kind === 'living') {
+  if (processOf(step.state) !== undefined) {
+    askAgainForOrder(step);
     const held = `${step.incident.diagnosis?.verdict ?? 'its repair'}, not acted on`;
     // A text that counts down is the same news each time.
     return step.tellOnce(`${held}: ${text}`, `${held} ${reasons.map(({ kind }) => kind).join()}`);
   }
   step.tell(`is down and not started: ${text}`);
   starts.stayDown(step, { kind: 'held', reason: text, heldStep: { wanted, firstReason: reasons[0]?.kind } });
+}
+
+/** No judgement moves an order on while its process is silent, ill or still starting. */
+function askAgainForOrder(step: Step): void {
+  const { request, phase } = step.incident;
+  if (request === undefined || phase.kind === 'verifying') return;
+  if (step.awaits((command) => command.kind === 'wait' && command.for === 'held-order')) return;
+  step.send({ kind: 'wait', for: 'held-order' }, ['state', 'phase', 'plan'], ASK_AGAIN_MS);
 }
 
 function begin(step: Step, move: StepMove, epoch?: number): void {
