@@ -30,6 +30,7 @@ export function searched(step: Step, found: Found | undefined): void {
   if (found?.silentBoot !== undefined) adoptSilent(step, found.silentBoot);
   else if (found !== undefined) starts.adopt(step, found.process, found.by);
   if (mark !== undefined && (mark.endsWithAgent || step.isPlannedDown)) {
+    if (found === undefined) noteUnseenEnd(step);
     stops.announceStop(step, mark);
     // A stop of everything sends its signals in an order of its own.
     return mark.endsWithAgent ? undefined : stops.stopAsPlanned(step, mark);
@@ -57,7 +58,10 @@ export function foundDown(step: Step): void {
     record.expire(step, 'it is finished');
     return starts.halt(step, halt);
   }
-  if (step.open !== undefined) return goOnDown(step);
+  if (step.open !== undefined) {
+    noteUnseenEnd(step);
+    return goOnDown(step);
+  }
   if (process === undefined) return halt === undefined ? starts.launch(step) : starts.halt(step, halt);
   const exitedAt = step.view.exitedAt(process);
   detectExit(step, {
@@ -66,6 +70,17 @@ export function foundDown(step: Step): void {
     evidence: `${step.subject}: pid ${process.pid} ended while no agent watched`,
     patient: patientOf({ process, boot }),
   });
+}
+
+/** The process has ended while no agent watched, during an incident or a planned stop. Its after-stop hook is still due. */
+function noteUnseenEnd(step: Step): void {
+  const { open, memory } = step;
+  if (memory.process === undefined) return;
+  const run = open === undefined ? undefined : underWay(open);
+  const isAskedFor =
+    step.isPlannedDown || (run !== undefined && TAKES_DOWN.has(run.action) && sameProcess(run.process, memory.process));
+  const exit = sameProcess(open?.patient.process, memory.process) ? open?.patient.exit : undefined;
+  starts.noteGone(step, memory.process, exit, isAskedFor ? 'asked for' : 'unasked');
 }
 
 // A process exits.
