@@ -43,7 +43,11 @@ const STORIES: Record<string, () => Promise<Transcript>> = {
     return transcript;
   },
   '03-next-rung': async () => {
-    const { world, ill } = await components({ actions: ['relocate'] }, (_subject, by) => by === 'relocate', { bootMs: 10 });
+    const { world, ill } = await components(
+      { actions: ['relocate'], policy: () => ({ group: 'web', voters: undefined }) },
+      (_subject, by) => by === 'relocate',
+      { bootMs: 10, recordsElsewhere: true },
+    );
     const transcript = new Transcript(world);
     transcript.remark('A restart does not cure a failing probe, so the next rung moves the program.');
     ill.add('n2');
@@ -101,10 +105,27 @@ const STORIES: Record<string, () => Promise<Transcript>> = {
   },
   '09-host-cut-off': async () => {
     const { world } = await fleet({}, { bootMs: 10 });
-    const transcript = new Transcript(world);
+    const transcript = new Transcript(world, 'n1');
     transcript.remark('Host a is cut off. It ends n1 before the controller lets another host start it.');
     world.cutOff.add('a');
     await world.clock.until(() => stored(world).some(({ phase }) => phase.kind === 'resolved'));
+    return transcript;
+  },
+  '10-hooks': async () => {
+    const { world, agent, transcript } = await programs({ hooks: ['check', 'after-stop', 'before-start'] });
+    transcript.remark('An ordered restart runs the check first. The next start waits for the hook that follows the stop.');
+    void agent.engine.restart('n2', ADA);
+    await phaseIs({ world }, 'resolved');
+    return transcript;
+  },
+  '11-late-answer': async () => {
+    const { world, transcript } = await programs();
+    world.kill('n2');
+    await phaseIs({ world }, 'verifying');
+    await world.clock.advance(100);
+    transcript.remark('It exits again during its soak. The answer of that verification comes late, and is dropped.');
+    world.kill('n2');
+    await phaseIs({ world }, 'resolved');
     return transcript;
   },
 };

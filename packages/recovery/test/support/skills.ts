@@ -1,6 +1,6 @@
 // A driver that can do more than start and end processes: each order takes effect once, however often it comes, and each
 // effect is counted. What a test wants to go wrong, goes wrong.
-import type { Action, ActOutcome, Check, Driver, Foresight, Order, Policy, Signal } from '../../src/index.js';
+import type { Action, ActOutcome, Check, Driver, Foresight, Hook, Order, Policy, Signal } from '../../src/index.js';
 
 export interface Skills {
   readonly actions: readonly Action[];
@@ -15,6 +15,8 @@ export interface Skills {
   /** What each new life finds of the one before. */
   readonly inherited?: (subject: string) => readonly Signal[];
   readonly foresee?: (subject: string, action: Action) => Foresight;
+  /** Whether the hook succeeds. It takes a millisecond. */
+  readonly hook?: (subject: string, hook: Hook) => boolean;
   readonly orders: { readonly subject: string; readonly action: Action; readonly order: Order }[];
   /** `subject action`, one for each time that something came of an order. */
   readonly effects: string[];
@@ -56,6 +58,13 @@ export function skilled(given: Skills, { effect, answer }: Hands): Partial<Drive
     },
     inherited: (subject) => given.inherited?.(subject) ?? [],
     foresee: (subject, action) => answer(() => given.foresee?.(subject, action)),
+    hook: (subject, hook) => {
+      effect();
+      given.effects.push(`${subject} ${hook}`);
+      return answer(() =>
+        given.hook?.(subject, hook) === false ? { ok: false, detail: 'exit code 1' } : { ok: true, detail: '' },
+      );
+    },
     act: (subject, action, order) => {
       effect();
       const key = `${subject} ${action} ${order.incident} ${order.step} ${order.attempt}`;

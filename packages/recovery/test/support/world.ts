@@ -15,6 +15,7 @@ import {
   type PageChannel,
   type ProcessEnd,
   type StartConditions,
+  type StepTrace,
   StoreError,
   type SwitchState,
   type Transaction,
@@ -92,6 +93,8 @@ export class World {
   underLoad = false;
   /** Set by a test to look at each start before it happens. */
   onStart: ((subject: string, token: string) => void) | undefined;
+  /** Set by a test to see each step of each agent's supervisors. */
+  onStep: ((agent: string, trace: StepTrace) => void) | undefined;
   /** Every value that each incident key ever had. */
   readonly writes: { key: string; value: string; revision: number }[] = [];
   readonly options: WorldOptions;
@@ -280,6 +283,7 @@ export class Agent {
       ...(world.options.isFleet === true ? { host: name, leash: leashOf(world, name) } : {}),
       settings: { ...SETTINGS, ...world.options.settings },
       onEvent: (event) => void world.events.push(event),
+      onStep: (trace) => (this.alive ? world.onStep?.(name, trace) : undefined),
     });
     void this.engine.start(world.startConditions);
   }

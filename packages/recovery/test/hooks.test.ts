@@ -1,0 +1,192 @@
+// Declared commands, reloads and restart rules, as the engine carries them out.
+import { describe, expect, it } from 'vitest';
+import type { Hook, Policy } from '../src/index.js';
+import { components, resolved } from './support/components.js';
+import { bearKilledAgents } from './support/killed-rejections.js';
+import { type Skills, skills } from './support/skills.js';
+import { World } from './support/world.js';
+
+bearKilledAgents();
+
+const ADA = { by: 'Ada', force: false };
+
+/** Only n2 declares something. @param cure what makes it well when it is ill */
+async function declared(policy: Partial<Policy>, more: Partial<Skills> = {}, cure = 'restart') {
+  const broken = new Set<Hook>();
+  const all = await components(
+    {
+      actions: ['run', 'reload'],
+      policy: (subject) => ({ group: subject, voters: undefined, ...(subject === 'n2' ? policy : {}) }),
+      hook: (_subject, hook) => !broken.has(hook),
+      ...more,
+    },
+    (_subject, by) => by === cure,
+    { recordsElsewhere: true },
+  );
+  all.skills.effects.length = 0;
+  return { ...all, broken, engine: all.agent.engine };
+}
+
+const startsOf = (world: World, subject = 'n2'): number => world.starts.filter((start) => start.subject === subject).length;
+const exit = (world: World, code: number, subject = 'n2'): void => world.end(world.living(subject)!.identity.pid, { code });
+
+describe('hooks', () => {
+  it('run in order around a crash', async () => {
+    const all = await declared({ hooks: ['before-start', 'after-stop', 'on-incident'] });
+    all.world.onStart = (subject) => void all.skills.effects.push(`${subject} start`);
+    all.world.kill('n2');
+    await resolved(all);
+    expect(all.skills.effects).toEqual(['n2 after-stop', 'n2 on-incident', 'n2 before-start', 'n2 start']);
+  });
+
+  it('before a start that fail are failed starts: backed off, paged, and over once they succeed', async () => {
+    const { world, engine, broken, skills: done } = await declared({ hooks: ['before-start'] });
+    broken.add('before-start');
+    world.kill('n2');
+    await world.clock.advance(600_000);
+    expect(engine.incidents()).toMatchObject([{ phase: { kind: 'escalated' } }]);
+    expect(engine.why('n2').decisions.at(-1)?.text).toContain('its before-start command failed: exit code 1');
+    expect(done.effects.length).toBeLessThan(30);
+    expect(startsOf(world)).toBe(1);
+    broken.clear();
+    await world.clock.until(() => engine.incidents()[0]?.phase.kind === 'resolved', 70_000);
+  });
+
+  it('do not run during a pause', async () => {
+    const { world, engine, skills: done } = await declared({ hooks: ['before-start', 'after-stop', 'on-incident'] });
+    engine.pause({ forMs: 60_000, by: 'Ada' });
+    world.kill('n2');
+    await world.clock.advance(10_000);
+    expect(done.effects).toEqual([]);
+  });
+
+  it('after a stop have run when the stop of everything is over', async () => {
+    const hooks: Hook[] = [];
+    const { world, engine } = await declared({ hooks: ['after-stop'] }, { hook: (_subject, hook) => hooks.push(hook) > 0 });
+    const seen = engine.stopAll('Ada').then(() => [...hooks]);
+    await world.clock.advance(100);
+    expect(await seen).toEqual(['after-stop']);
+  });
+});
+
+describe('a check that fails', () => {
+  it('refuses an ordered restart and a reload, and leaves the process alone', async () => {
+    const { world, engine, broken } = await declared({ hooks: ['check'] });
+    broken.add('check');
+    const orders = Promise.allSettled([engine.restart('n2', ADA), engine.mend('n2', { action: 'reload', ...ADA })]);
+    await world.clock.advance(1000);
+    const refused = { reason: { message: expect.stringContaining('its check command failed: exit code 1') } };
+    expect(await orders).toMatchObject([refused, refused]);
+    expect([startsOf(world), engine.incidents()]).toEqual([1, []]);
+  });
+
+  it('keeps the engine from restarting an ill process: a human is paged', async () => {
+    const { world, engine, broken, ill, skills: done } = await declared({ hooks: ['check'] });
+    broken.add('check');
+    ill.add('n2');
+    await world.clock.advance(60_000);
+    expect(engine.incidents()).toMatchObject([
+      { phase: { kind: 'escalated', reason: expect.stringContaining('check command') } },
+    ]);
+    expect([startsOf(world), done.effects]).toEqual([1, ['n2 check']]);
+  });
+
+  it('does not keep a process that is dead or stopped from being started again', async () => {
+    const all = await declared({ hooks: ['check'] });
+    all.broken.add('check');
+    all.world.living('n2')!.silent = true;
+    await resolved(all);
+    expect([startsOf(all.world), all.skills.effects]).toEqual([2, []]);
+  });
+});
+
+describe('a rung that runs a command', () => {
+  it('names which one, and hands it the incident', async () => {
+    const all = await declared({ ladder: [['run'], ['run', 'restart'], ['page']] });
+    all.ill.add('n2');
+    const [incident] = await resolved(all);
+    expect(all.skills.orders.map(({ order }) => [order.command, JSON.parse(order.input!).id])).toEqual([
+      [0, incident!.id],
+      [1, incident!.id],
+    ]);
+  });
+
+  it('may stand between a stop and a start', async () => {
+    const all = await declared({ ladder: [['stop', 'run', 'restart'], ['page']] }, {}, 'run');
+    all.ill.add('n2');
+    const [incident] = await resolved(all);
+    expect(incident!.runs.map(({ action, outcome }) => `${action} ${outcome}`)).toEqual([
+      'stop succeeded',
+      'run succeeded',
+      'restart succeeded',
+    ]);
+  });
+});
+
+describe('a reload', () => {
+  it('is ordered once and verified, and ends no process', async () => {
+    const all = await declared({});
+    void all.engine.mend('n2', { action: 'reload', ...ADA });
+    expect(await resolved(all)).toMatchObject([{ request: { action: 'reload' }, phase: { kind: 'resolved' } }]);
+    expect([startsOf(all.world), all.skills.orders.length]).toEqual([1, 1]);
+  });
+
+  it('that the process does not survive is followed by a start', async () => {
+    const all = await declared({}, { onEffect: (subject) => all.world.kill(subject) });
+    void all.engine.mend('n2', { action: 'reload', ...ADA });
+    await resolved(all);
+    expect(startsOf(all.world)).toBe(2);
+  });
+});
+
+describe('the restart rule', () => {
+  it('on-failure leaves an exit with code 0 alone, under the next agent too, until an operator restarts it', async () => {
+    const { world, agent } = await declared({ restart: 'on-failure' });
+    exit(world, 0);
+    await world.clock.advance(10_000);
+    agent.kill();
+    const next = world.startAgent();
+    await world.clock.advance(10_000);
+    expect([next.stateOf('n2'), startsOf(world), next.engine.incidents()]).toEqual(['finished', 1, []]);
+    await next.engine.restart('n2', ADA);
+    await next.settled();
+    expect(startsOf(world)).toBe(2);
+  });
+
+  it('on-failure restarts after another code', async () => {
+    const all = await declared({ restart: 'on-failure' });
+    exit(all.world, 3);
+    expect(await resolved(all)).toHaveLength(1);
+  });
+
+  it('never pages for a failure, and leaves it down', async () => {
+    const { world, engine, agent } = await declared({ restart: 'never' });
+    exit(world, 3);
+    await world.clock.advance(600_000);
+    expect(engine.incidents()).toMatchObject([
+      { phase: { kind: 'escalated', reason: expect.stringContaining('restart: never') } },
+    ]);
+    expect([agent.stateOf('n2'), startsOf(world)]).toEqual(['halted', 1]);
+  });
+});
+
+it('a one-shot job is retried until it succeeds, and its dependants start only then', async () => {
+  const policies: Record<string, Partial<Policy>> = { n2: { oneShot: true }, n3: { dependsOn: ['n2'] } };
+  const world = new World({
+    recordsElsewhere: true,
+    skills: skills({
+      actions: [],
+      checks: ['identity', 'soak'],
+      policy: (subject) => ({ group: subject, voters: undefined, ...policies[subject] }),
+    }),
+  });
+  const agent = world.startAgent();
+  await world.clock.advance(10_000);
+  exit(world, 1);
+  await world.clock.advance(10_000);
+  expect([startsOf(world), startsOf(world, 'n3')]).toEqual([2, 0]);
+  exit(world, 0);
+  await world.clock.until(() => agent.stateOf('n3') === 'living', 5000);
+  expect(agent.stateOf('n2')).toBe('finished');
+  expect(agent.engine.incidents()).toMatchObject([{ subject: 'n2', phase: { kind: 'resolved' } }]);
+});
