@@ -32,6 +32,22 @@ describe('an instance that may run on several hosts', () => {
     expect(world.collisions).toBe(0);
   });
 
+  it('is not started on its new host before the incident that it was moved for has been read there', async () => {
+    const { world, agents } = await fleet();
+    world.loseHost(agents.get('a')!);
+    await world.clock.until(() => stored(world).length > 0);
+    const read = world.store.get.bind(world.store);
+    world.store.get = (key) => {
+      if (key.includes('reknit/incidents/')) throw new Error('no answer in time');
+      return read(key);
+    };
+    await world.clock.advance(6000);
+    expect(hostsOf(world, 'n1')).toEqual([]);
+    world.store.get = read;
+    await world.clock.until(() => stored(world)[0]?.phase.kind === 'resolved', 10_000);
+    expect(hostsOf(world, 'n1')).toHaveLength(1);
+  });
+
   it('is ended on a host that is cut off, before another host begins it; and not when the host is back', async () => {
     const { world } = await fleet();
     world.cutOff.add('a');

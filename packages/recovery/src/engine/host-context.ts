@@ -54,6 +54,8 @@ export class HostContext {
   readonly service: ServiceWatch;
   /** The subjects whose part in an orderly stop is not over. */
   readonly stopping: Set<string> = new Set();
+  /** The subjects that have moved here, and must not start before the incident that they were moved for has been read. */
+  readonly arriving: Set<string> = new Set();
   /** Where the subjects run that may run on several hosts. */
   places: PlaceKeeper = NOTHING_MOVES;
   hasEnded = false;

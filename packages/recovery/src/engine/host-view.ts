@@ -20,6 +20,8 @@ import type { HostContext } from './host-context.js';
 import type { EngineSettings } from './settings.js';
 import type { State, SubjectView } from './supervisor/contract.js';
 
+const ARRIVING = 'it has moved here, and the store has not yet given the incident that it was moved for';
+
 /** What holds on this host for any subject, also for one that it does not run. */
 export const agentView = (host: HostContext): HostView => ({
   at: host.stamp(),
@@ -83,7 +85,7 @@ export class LiveView implements SubjectView {
       condition: state.kind === 'living' ? 'serving' : 'down',
       retired: this.retired(),
       elsewhere: this.elsewhere(),
-      unconfirmed: host.places.objectionTo(subject),
+      unconfirmed: host.places.objectionTo(subject) ?? (host.arriving.has(subject) ? ARRIVING : undefined),
       plannedStop: (mark?.until ?? 0) > now ? mark : undefined,
       missingDependencies: missingDependencies(host, subject, kin),
       illDependencies: illDependencies(host, subject),

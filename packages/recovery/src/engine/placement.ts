@@ -55,6 +55,7 @@ export class Placement {
         onHere: (subject, incident) => void this.#arrive(subject, incident),
         onAway: (subject, reason, how) => executor.send(subject, { kind: 'leave', reason, how }),
         onHold: (subjects, until) => leash?.hold(subjects, until),
+        supervises: (subject) => driver.subjects.includes(subject),
         roomFor: async (subject) => await driver.roomFor?.(subject),
         tell: (subject, text) => reporter.tell(subject, text),
       },
@@ -68,6 +69,7 @@ export class Placement {
       objectionTo: (subject) =>
         whyNot('relocate', { subject, asker: 'controller', view: { ...agentView(context), restraints: [] } })[0]?.text,
       policyOf: (subject) => (driver.subjects.includes(subject) ? context.policy(subject) : undefined),
+      page: (incident, text, next) => reporter.page(incident, text, 'stranded', next),
       onWritten: (incident, text) => reporter.tellForeign(incident, text),
       tell: (subject, text) => reporter.tell(subject, text),
     });
@@ -100,7 +102,9 @@ export class Placement {
     const { context, executor } = this.#options;
     const isHere = (): boolean => context.places.objectionTo(subject) === undefined;
     const isKnown = id === undefined || context.journal.memory.incidents.has(id);
+    context.arriving.add(subject);
     const incident = isKnown ? undefined : await this.#readIncident(id, isHere);
+    context.arriving.delete(subject);
     if (isHere()) executor.send(subject, { kind: 'arrive', incident });
   }
 
