@@ -151,7 +151,7 @@ describe('the process driver', () => {
     expect(await ended).toEqual({ exit: { signal: 'SIGKILL' }, source: 'kernel exit notice' });
     await expect.poll(() => isAlive(worker)).toBe(false);
     expect(await driver.identify('web-1', 500)).toBeUndefined();
-    expect(await driver.probe('web-1', 500)).toEqual({ connect: 'not-tried', health: 'silent' });
+    expect(await driver.probe('web-1', 500)).toEqual({ connect: 'not-tried', health: 'silent', isKernelState: true });
   });
 
   it.each([
@@ -291,10 +291,10 @@ describe('the process driver', () => {
     const { process: leader } = start(driver);
     expect(await driver.identify('web-1', 500)).toMatchObject({ process: leader });
     // While it still loads its program it may wait for the disk.
-    await expect.poll(() => driver.probe('web-1', 500)).toEqual({ connect: 'not-tried', health: 'good' });
+    await expect.poll(() => driver.probe('web-1', 500)).toEqual({ connect: 'not-tried', health: 'good', isKernelState: true });
     process.kill(leader.pid, 'SIGSTOP');
     await expect.poll(() => driver.state(leader)).toBe('stopped');
-    expect(await driver.probe('web-1', 500)).toEqual({ connect: 'not-tried', health: 'silent' });
+    expect(await driver.probe('web-1', 500)).toEqual({ connect: 'not-tried', health: 'silent', isKernelState: true });
     expect(driver.checks('web-1')).toEqual(new Set(['identity', 'metrics', 'soak']));
   });
 

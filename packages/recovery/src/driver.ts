@@ -14,6 +14,8 @@ export interface Probe {
   readonly health: HealthOutcome;
   /** Where the subject tells. */
   readonly vitals?: Vitals;
+  /** Nothing was asked of the subject: this only says how the kernel sees its process. */
+  readonly isKernelState?: true;
 }
 
 export interface Seen {

@@ -3,14 +3,30 @@
 //
 // Surprising: of the main thread alone. Collectors of garbage and the thread pool may be busy in a process whose event
 // loop is stuck, and idle in one whose loop is not.
-import { readdirSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import type { Effort, Seen } from '@reknit/recovery';
 
 /** Nanoseconds on a processor, nanoseconds in the run queue, slices: proc(5). */
 export function readEffort(pid: number): Omit<Effort, 'at'> | undefined {
-  const [ran, queued] = (read(`/proc/${pid}/schedstat`) ?? '').split(' ').map(Number);
+  const [ran, queued] = readLine(`/proc/${pid}/schedstat`).split(' ').map(Number);
   if (ran === undefined || queued === undefined || !Number.isFinite(ran) || !Number.isFinite(queued)) return undefined;
   return { ranMs: ran / 1e6, queuedMs: queued / 1e6 };
+}
+
+const LINE = Buffer.allocUnsafe(128);
+
+/** It is read for each process several times a second, and `readFileSync` would allocate 64 KiB each time. */
+function readLine(path: string): string {
+  try {
+    const file = openSync(path, 'r');
+    try {
+      return LINE.toString('latin1', 0, readSync(file, LINE, 0, LINE.length, 0));
+    } finally {
+      closeSync(file);
+    }
+  } catch {
+    return '';
+  }
 }
 
 /** Of each source as much as a person reads. */

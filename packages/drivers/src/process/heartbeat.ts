@@ -33,6 +33,8 @@ const STOPPED_TIMEOUT_MS: Millis = 500;
 
 /** A little below the silence from which the engine becomes suspicious. */
 const PULSE_MS: Millis = 1000;
+/** How long after its due time the detector's answer is waited for. */
+const DETECTOR_LATE_MS: Millis = 30;
 const STILL_WELL: Probe = { connect: 'not-tried', health: 'good' };
 
 export class Heartbeat {
@@ -51,11 +53,19 @@ export class Heartbeat {
     this.#goodAt.delete(subject);
   }
 
-  async ask(subject: string, { probe, everyMs, timeoutMs }: PacedProbe): Promise<Probe> {
+  /** @param detectedAt when the detector that asks the same probe last got a good answer; while it does, nothing is asked twice */
+  async ask(subject: string, { probe, everyMs, timeoutMs }: PacedProbe, detectedAt?: () => Millis | undefined): Promise<Probe> {
     const goodAt = this.#goodAt.get(subject);
-    const leftMs = goodAt === undefined ? 0 : goodAt + everyMs - this.#clock.now();
+    const detected = detectedAt?.();
+    // Its own answer counts only where the detector has none, or is overdue.
+    const isDetected = detected !== undefined && this.#clock.now() < detected + everyMs + DETECTOR_LATE_MS;
+    const leftMs = goodAt === undefined ? 0 : (isDetected ? detected + DETECTOR_LATE_MS : goodAt) + everyMs - this.#clock.now();
     if (leftMs > 0) await sleep(this.#clock, Math.min(leftMs, PULSE_MS));
-    if (leftMs > PULSE_MS && this.#goodAt.get(subject) === goodAt) return STILL_WELL;
+    if (leftMs > 0 && this.#goodAt.get(subject) === goodAt) {
+      if (leftMs > PULSE_MS) return STILL_WELL;
+      if ((detectedAt?.() ?? 0) > (detected ?? 0))
+        return { ...STILL_WELL, connect: probe.kind === 'command' ? 'not-tried' : 'accepted' };
+    }
     const answer = await this.#instruments.ask(probe, timeoutMs);
     if (answer.outcome === 'good') this.#goodAt.set(subject, this.#clock.now());
     else this.forget(subject);
@@ -100,4 +110,5 @@ const healthOf = ({ outcome }: ProbeAnswer): Probe['health'] => (outcome === 'go
 export const withoutProbe = (state: ProcessState): Probe => ({
   connect: 'not-tried',
   health: state === 'running' || state === 'blocked' ? 'good' : 'silent',
+  isKernelState: true,
 });

@@ -82,10 +82,15 @@ export class Lives {
     return life;
   }
 
+  /** The newest one, whether it is alive or not. */
+  last(subject: string): Life | undefined {
+    this.#look();
+    return this.#known.get(subject);
+  }
+
   /** Undefined when it is not alive. */
   current(subject: string): Life | undefined {
-    this.#look();
-    const life = this.#known.get(subject);
+    const life = this.last(subject);
     return life === undefined || this.#processes.state(life.process) === 'gone' ? undefined : life;
   }
 

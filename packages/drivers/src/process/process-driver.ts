@@ -28,6 +28,7 @@ import type {
   StopOutcome,
   Surroundings,
 } from '@reknit/recovery';
+import { sameProcess } from '@reknit/recovery';
 import { DiskError, type ProcessIdentity, type ProcessState, type Runtime, type SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { changedFields } from './changed-fields.js';
@@ -85,6 +86,7 @@ export class ProcessDriver implements Driver {
   readonly #servers: Map<number, Servers> = new Map();
   /** Subjects that were asked to end, and have not all ended yet. */
   readonly #stopping: Map<string, Promise<StopOutcome>> = new Map();
+  #lastRead: { readonly process: ProcessIdentity; readonly state: ProcessState; readonly at: Millis } | undefined;
 
   constructor({ runtime, components, surplus = [], directory, instruments, detectors, platform }: ProcessDriverOptions) {
     this.#runtime = runtime;
@@ -161,8 +163,18 @@ export class ProcessDriver implements Driver {
 
   /** A wrapper counts as stopped while all that serves behind it is stopped. */
   state(process: ProcessIdentity): ProcessState {
-    const state = this.#runtime.processes.state(process);
-    return state === 'running' && this.#servers.get(process.pid)?.areStopped() ? 'stopped' : state;
+    const own = this.#runtime.processes.state(process);
+    const state = own === 'running' && this.#servers.get(process.pid)?.areStopped() ? 'stopped' : own;
+    this.#lastRead = { process, state, at: this.#runtime.clock.now() };
+    return state;
+  }
+
+  /** The engine asks for a process's state, and then at once for a probe or its effort. /proc is read once for both. */
+  #stateJustRead(process: ProcessIdentity): ProcessState {
+    const last = this.#lastRead;
+    this.#lastRead = undefined;
+    const isFresh = last !== undefined && sameProcess(last.process, process) && this.#runtime.clock.now() - last.at < 1;
+    return isFresh ? last.state : this.state(process);
   }
 
   start(subject: string, token: string, onEnd: (end: ProcessEnd) => void): ProcessIdentity {
@@ -255,12 +267,12 @@ export class ProcessDriver implements Driver {
   }
 
   probe(subject: string, _timeoutMs: Millis): Promise<Probe> {
-    const life = this.#lives.current(subject);
+    const life = this.#lives.last(subject);
+    const state = life === undefined ? 'gone' : this.#stateJustRead(life.process);
     const heartbeat = signOfLife(this.#member(subject).instance.detect);
-    if (life === undefined) return Promise.resolve(withoutProbe('gone'));
-    if (heartbeat === undefined) return Promise.resolve(withoutProbe(this.state(life.process)));
-    if (this.state(life.process) === 'stopped') return this.#heartbeat.askStopped(subject, heartbeat);
-    return this.#heartbeat.ask(subject, heartbeat);
+    if (state === 'gone' || heartbeat === undefined) return Promise.resolve(withoutProbe(state));
+    if (state === 'stopped') return this.#heartbeat.askStopped(subject, heartbeat);
+    return this.#heartbeat.ask(subject, heartbeat, () => this.#detectors?.goodAt(subject, heartbeat.probe));
   }
 
   exitMark(): undefined {
@@ -291,7 +303,7 @@ export class ProcessDriver implements Driver {
   }
 
   effort(process: ProcessIdentity): Omit<Effort, 'at'> | undefined {
-    return this.state(process) === 'gone' ? undefined : this.#platform.readEffort(process.pid);
+    return this.#stateJustRead(process) === 'gone' ? undefined : this.#platform.readEffort(process.pid);
   }
 
   look(process: ProcessIdentity): readonly Seen[] {

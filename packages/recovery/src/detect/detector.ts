@@ -110,12 +110,13 @@ export class Detector {
   #dueAt: Millis;
   #ended = false;
 
-  /** @param firstAfterMs spreads the first rounds of many, so that they do not all fall together for ever */
+  /** @param firstAfterMs spreads the detectors of one subject over their interval */
   constructor(round: Round, clock: Clock, firstAfterMs: Millis, onSignal: (signal: Signal) => void) {
     this.#round = round;
     this.#clock = clock;
     this.#onSignal = onSignal;
-    this.#dueAt = clock.now() + firstAfterMs;
+    // Later rounds fall on the same moments as those of other subjects: an idle agent then wakes seldom, and works with warm caches.
+    this.#dueAt = Math.round(clock.now() / round.everyMs) * round.everyMs + firstAfterMs;
     this.#timer = clock.after(firstAfterMs, () => void this.#run());
   }
 

@@ -3,7 +3,7 @@
 //
 // Surprising: a new life of a subject begins with no signals. What was seen of the life before is no evidence against this one,
 // so whoever starts a subject watches it anew.
-import { assert, createRedactor } from '@reknit/base';
+import { assert, createRedactor, type Millis } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
 import { Detector, roundOf } from './detector.js';
 import type { Instruments } from './instruments.js';
@@ -11,7 +11,7 @@ import { Lanes } from './lanes.js';
 import type { Bench, OutputLog } from './round.js';
 import { SelfWatch } from './self-watch.js';
 import { isBadSignal, type Signal, signalKey } from './signal.js';
-import type { DetectSpec } from './spec.js';
+import type { DetectSpec, ProbeSpec } from './spec.js';
 import { steadyStamp } from './stamp.js';
 
 export interface DetectorsOptions {
@@ -70,6 +70,11 @@ export class Detectors {
     return this.#subjects.get(subject)?.signals ?? [];
   }
 
+  /** When this probe of the subject last answered, by the monotonic clock. Undefined unless that answer was good. */
+  goodAt(subject: string, probe: ProbeSpec): Millis | undefined {
+    return this.#subjects.get(subject)?.goodAt.get(probe);
+  }
+
   /** How late this observer itself was of late, fading: ms. */
   get lateMs(): number {
     return this.#self.lateMs;
@@ -82,6 +87,7 @@ export class Detectors {
 }
 
 class Watched {
+  readonly goodAt: Map<ProbeSpec, Millis | undefined> = new Map();
   readonly #subject: string;
   readonly #onTurn: DetectorsOptions['onTurn'];
   readonly #newest: Map<string, Signal> = new Map();
@@ -100,7 +106,11 @@ class Watched {
     this.#detectors = specs.map((spec, at) => {
       const round = roundOf(spec, bench, output);
       const firstAfterMs = (round.everyMs * at) / specs.length;
-      return new Detector(round, bench.clock, firstAfterMs, (signal) => this.#note(signal));
+      return new Detector(round, bench.clock, firstAfterMs, (signal) => {
+        if (spec.kind === 'probe' && signal.kind === 'probe')
+          this.goodAt.set(spec.probe, signal.outcome === 'good' ? bench.clock.now() : undefined);
+        this.#note(signal);
+      });
     });
   }
 

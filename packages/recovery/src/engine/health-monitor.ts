@@ -122,8 +122,8 @@ export class HealthMonitor {
   }
 
   #look(watched: Watched): void {
-    if (!watched.isProbing) void this.#probe(watched);
     watched.stoppedInARow = this.#host.driver.state(watched.process) === 'stopped' ? watched.stoppedInARow + 1 : 0;
+    if (!watched.isProbing) void this.#probe(watched);
     watched.accusedInARow = this.#isAccused(watched) ? watched.accusedInARow + 1 : 0;
     if (!this.#isSilent(watched) && !this.#isIll(watched)) watched.doubt = undefined;
     else if (this.#mayAccuse(watched)) {
@@ -136,27 +136,27 @@ export class HealthMonitor {
     const { driver, settings, peerViews, detector, runtime } = this.#host;
     const { subject, process } = watched;
     watched.isProbing = true;
-    const { health, vitals } = await driver.probe(subject, settings.probeTimeoutMs).catch(() => SILENT);
+    const { health, vitals, isKernelState = false } = await driver.probe(subject, settings.probeTimeoutMs).catch(() => SILENT);
     watched.isProbing = false;
     if (this.#watched.get(subject) !== watched || (health !== 'good' && health !== 'bad')) return;
     // The kernel goes on accepting connections for a process that is stopped.
-    if (driver.state(process) === 'stopped') return;
+    if (!isKernelState && driver.state(process) === 'stopped') return;
     if (vitals !== undefined) peerViews.note(subject, vitals);
     if (detector.heard(subject, runtime.clock.now()) !== undefined) watched.wasSuspected = true;
     watched.lastHeardAt = this.#host.stamp();
-    watched.effortAtLast = this.#effort(process);
+    watched.effortAtLast = isKernelState ? undefined : this.#effort(process);
     watched.stoppedInARow = 0;
-    if (this.#isIll(watched)) return;
-    const { wasSuspected } = watched;
-    watched.wasSuspected = false;
     this.#judgeSpeed(watched);
+    const { wasSuspected } = watched;
+    if (!(wasSuspected || this.#isInDoubt(subject)) || this.#isIll(watched)) return;
+    watched.wasSuspected = false;
     this.#judge(subject, process, { kind: 'well', wasSuspected });
   }
 
   #judgeSpeed(watched: Watched): void {
     const { subject, process } = watched;
     const slowness = describeSlowness(this.#host.signals(subject));
-    if ((slowness !== undefined) === watched.isSlow || this.#host.isMember(subject)) return;
+    if ((slowness !== undefined) === watched.isSlow || this.#host.isMember(subject) || this.#isIll(watched)) return;
     watched.isSlow = slowness !== undefined;
     this.#judge(subject, process, { kind: 'speed', slowness });
   }
@@ -209,6 +209,12 @@ export class HealthMonitor {
     if (this.#hasIncident(watched.subject)) return true;
     watched.doubt ??= new DependencyDoubt(this.#host, watched.subject);
     return !watched.doubt.lasts();
+  }
+
+  /** That it is well would be news to its supervisor. */
+  #isInDoubt(subject: string): boolean {
+    const { state, incident } = this.#host.supervisors.get(subject) ?? {};
+    return incident !== undefined || (state?.kind === 'living' && (state.isUnwell || state.told !== ''));
   }
 
   #hasIncident(subject: string): boolean {

@@ -35,7 +35,7 @@ export function readProcessStatus(pid: number): ProcessStatus | undefined {
 }
 
 export function parseProcessStatus(text: string): ProcessStatus {
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
+  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ', START_TIME + 1);
   return { letter: fields[STATE]!, threads: Number(fields[THREADS]), startTime: Number(fields[START_TIME]) };
 }
 

@@ -16,8 +16,10 @@ import {
 } from '../processes.js';
 import { readProcessStatus, toProcessState } from './process-status.js';
 
-/** Far below any detection time that is measured, and about 0.1 % of a core per watched process. */
-const WATCH_EVERY_MS = 20;
+/** The exit of a process that is not a child is polled for. With many of them the pause grows, so that an idle agent stays cheap. */
+const WATCH_EVERY_MS_MIN = 20;
+const WATCH_EVERY_MS_MAX = 250;
+const WATCH_MS_EACH = 5;
 
 export function createNodeProcesses(): Processes {
   return { self: ownIdentity(), spawn: spawnDetached, identify, state, signal, watch };
@@ -126,17 +128,23 @@ function signal(identity: ProcessIdentity, name: NodeJS.Signals): boolean {
   }
 }
 
+const watched: Set<{ readonly identity: ProcessIdentity; readonly onGone: () => void }> = new Set();
+let nextLook: NodeJS.Timeout | undefined;
+
 function watch(identity: ProcessIdentity, onGone: () => void): () => void {
   let notice: NodeJS.Immediate | undefined;
-  const timer = setInterval(() => {
-    if (state(identity) !== 'gone') return;
-    clearInterval(timer);
-    // Pending signals are handled first: the one that ended it may have been sent to this process too.
-    notice = setImmediate(onGone);
-  }, WATCH_EVERY_MS);
-  timer.unref();
+  // Pending signals are handled first: the one that ended it may have been sent to this process too.
+  const entry = { identity, onGone: () => void (notice = setImmediate(onGone)) };
+  watched.add(entry);
+  if (nextLook === undefined) nextLook = setTimeout(lookAtWatched, WATCH_EVERY_MS_MIN).unref();
   return () => {
-    clearInterval(timer);
+    watched.delete(entry);
     clearImmediate(notice);
   };
+}
+
+function lookAtWatched(): void {
+  for (const entry of watched) if (state(entry.identity) === 'gone' && watched.delete(entry)) entry.onGone();
+  const pauseMs = Math.min(Math.max(watched.size * WATCH_MS_EACH, WATCH_EVERY_MS_MIN), WATCH_EVERY_MS_MAX);
+  nextLook = watched.size === 0 ? undefined : setTimeout(lookAtWatched, pauseMs).unref();
 }

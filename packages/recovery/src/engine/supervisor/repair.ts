@@ -257,7 +257,7 @@ function suspendAccusations(step: Step, move: StepMove): void {
 }
 
 /** Hands a step to the driver. Before data are touched it looks again, because somebody may have started the subject. */
-export function act(step: Step, run: StepRun): void {
+function act(step: Step, run: StepRun): void {
   const needsDown = course.NEEDS_DOWN.has(run.action);
   if (needsDown || step.state.kind !== 'living') step.enter({ kind: 'acting' });
   if (needsDown) step.send({ kind: 'find', run }, ['state', 'phase']);
