@@ -1,33 +1,34 @@
-// Runs seeds of the simulator on every core, each on every protocol, until as many are done or the time is up, and adds what they
-// have been through to docs/evidence.json and docs/evidence.md. Ends with 1 when any broke a rule.
+// Runs seeds of the simulator on every core, each on every protocol, until enough are done or the time is up, and prints a summary.
+// Exits with code 1 if any run broke a rule.
+import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { parseDuration } from '@reknit/base';
 import { describeReport, describeSummary, parseFaults, parseWorkloads, runSimulation, SeedsTotals } from '@reknit/simulator';
-import { commitNow, nextSeed, rangesOf, readEvidence, writeEvidence } from './evidence.mjs';
 import { LIMIT_OPTIONS, limitsOf, runSoak } from './soak-frame.mjs';
 import { isWorker, Workers } from './soak-workers.mjs';
 
-const USAGE = `npm run soak:sim -- [--seeds 1000] [--start S] [--minutes M] [--protocol all] [--spread] [--workers N] [--for 15s] [--faults a,b] [--workloads a,b] [--members N] [--no-ledger] [--json FILE]
+const USAGE = `npm run soak:sim -- [--seeds 1000] [--start S] [--minutes M] [--protocol all] [--spread] [--workers N] [--for 15s] [--faults a,b] [--workloads a,b] [--members N] [--json FILE]
 
   --seeds N      how many (default 1000, or as many as the time allows); --rounds says the same
-  --start N      the first of them (default: behind all that the ledger has)
+  --start N      the first of them (default: a random one, which is printed)
   --minutes M    no new seed after that
   --protocol P   raft, paxos, zab or all (default all)
   --spread       each seed on one of the protocols only, in turn: three times as many seeds in the same time
   --workers N    processes (default: one a core)
   --for D        virtual time under faults, each seed (default 15s)
   --faults A,B   exactly these
-  --no-ledger    adds nothing to docs/evidence.json
   --json FILE    the sums as JSON
 
   npm run soak:sim -- --minutes 60
   npm run soak:sim -- --seeds 20000 --spread
-  npm run soak:sim -- --seeds 200 --protocol zab --faults protocol-switch,kill --no-ledger`;
+  npm run soak:sim -- --seeds 200 --protocol zab --faults protocol-switch,kill`;
 
 const PROTOCOLS = ['raft', 'paxos', 'zab'];
-/** So many seeds in a row are spread to one protocol: the ledger keeps ranges. */
+/** With --spread, this many consecutive seeds run on the same protocol. */
 const BLOCK = 16;
+/** Seeds have 32 bits. A random start below this leaves room for those that follow it. */
+const RANDOM_START_MAX = 2 ** 31;
 
 const { values } = parseArgs({
   allowNegative: true,
@@ -42,6 +43,7 @@ const { values } = parseArgs({
     faults: { type: 'string' },
     workloads: { type: 'string' },
     members: { type: 'string' },
+    // --no-ledger is accepted and has no effect.
     ledger: { type: 'boolean', default: true },
   },
 });
@@ -78,40 +80,6 @@ function work() {
   });
 }
 
-/** What this soak adds to the ledger. */
-class Shares {
-  #of = new Map();
-
-  add({ seed, protocol, violations, virtualMs, operations, fired }) {
-    const share = this.#of.get(protocol) ?? { seeds: [], runs: 0, violations: 0, virtualMs: 0, operations: 0, faults: {} };
-    this.#of.set(protocol, share);
-    share.seeds.push(seed);
-    share.runs++;
-    share.violations += violations.length === 0 ? 0 : 1;
-    share.virtualMs += Math.round(virtualMs);
-    share.operations += operations;
-    for (const [kind, times] of Object.entries(fired)) share.faults[kind] = (share.faults[kind] ?? 0) + times;
-  }
-
-  get protocols() {
-    return Object.fromEntries([...this.#of].map(([name, share]) => [name, { ...share, seeds: rangesOf(share.seeds) }]));
-  }
-}
-
-function enter(shares, commit, realMs) {
-  const protocols = shares.protocols;
-  if (Object.keys(protocols).length === 0) return;
-  const evidence = readEvidence();
-  const entry = {
-    commit,
-    date: new Date().toISOString().slice(0, 10),
-    node: process.version,
-    realMs: Math.round(realMs),
-    protocols,
-  };
-  writeEvidence({ ...evidence, entries: [...evidence.entries, entry] });
-}
-
 async function lead() {
   if (values.help) {
     console.log(USAGE);
@@ -119,11 +87,9 @@ async function lead() {
   }
   simulationOptions();
   const protocols = protocolsAsked();
-  const start = values.start === undefined ? nextSeed(readEvidence()) : Number(values.start);
+  const start = values.start === undefined ? randomInt(RANDOM_START_MAX) : Number(values.start);
+  console.log(`first seed: ${start}`);
   const totals = new SeedsTotals();
-  const shares = new Shares();
-  // As it is when the sources are loaded: whoever changes them meanwhile changes nothing here.
-  const commit = commitNow();
   const begun = performance.now();
   const open = async () => {
     const workers = new Workers(new URL(import.meta.url), Number(values.workers));
@@ -134,7 +100,6 @@ async function lead() {
         for (const protocol of values.spread ? [protocols[Math.floor(seed / BLOCK) % protocols.length]] : protocols) {
           const result = await workers.run({ seed, protocol });
           totals.add(result);
-          shares.add(result);
           report.lines.push(...result.lines);
           report.figures.operations += result.operations;
           report.figures['virtual ms'] += result.virtualMs;
@@ -143,10 +108,7 @@ async function lead() {
         }
         return report;
       },
-      conclude: async () => {
-        if (values.ledger) enter(shares, commit, performance.now() - begun);
-        return { lines: describeSummary(totals.summary(performance.now() - begun)) };
-      },
+      conclude: async () => ({ lines: describeSummary(totals.summary(performance.now() - begun)) }),
       close: async () => workers.close(),
     };
   };
