@@ -1,7 +1,7 @@
 // Known bugs, put back one at a time: each must be found, and nothing in the sources as they are. Makes a bundle of the mutant's
 // hunting ground, with the mutant's text in place of the file's, and lets it hunt in a process of its own. Ends with 1 when a
 // mutant survives, when its patch does not fit the sources, or when the sources as they are break a rule.
-import { execFileSync, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ const USAGE = `npm run museum -- [--quick | --sample] [--only A,B] [--hunts 5] [
   --only A,B     these mutants
   --hunts N      for each mutant; what is printed is their median
   --workers N    processes (default: one a core)
-  --docs         writes docs/museum.md
+  --docs         only writes docs/museum.md
   --json FILE    the findings as JSON
 
 Examples
@@ -158,6 +158,10 @@ async function lead() {
   const { MUTANTS, describeGround, renderPage } = await import(
     pathToFileURL(await bundle('tests/museum/index.ts', join(home, 'index.mjs')))
   );
+  if (values.docs) {
+    writeFileSync(join(root, 'docs/museum.md'), renderPage(MUTANTS));
+    return 0;
+  }
   describe = describeGround;
   const names = values.only?.split(',') ?? (values.sample ? SAMPLE : undefined);
   const unknown = names?.find((name) => !MUTANTS.some((mutant) => mutant.name === name));
@@ -168,7 +172,6 @@ async function lead() {
   const results = await runAll(mutants, hunts, Number(values.workers), names === undefined);
   const failed = results.filter(({ passed }) => !passed);
   writeResults(values, results);
-  if (values.docs) writePage({ mutants: MUTANTS, results, hunts, renderPage });
   console.log(
     failed.length === 0
       ? `all ${mutants.length} mutants are found`
@@ -218,15 +221,6 @@ function writeResults({ json, sample }, results) {
     failedTests: Number(!passed),
   }));
   writeFileSync(join(folder, `museum${sample ? '-sample' : ''}.json`), JSON.stringify({ files }));
-}
-
-function writePage({ mutants, results, hunts, renderPage }) {
-  const of = (field) =>
-    Object.fromEntries(results.filter((result) => result[field] !== undefined).map((result) => [result.name, result[field]]));
-  const clean = Object.fromEntries(Object.entries(of('clean')).map(([name, found]) => [name.replace('unchanged: ', ''), found]));
-  const commit = execFileSync('git', ['rev-parse', '--short=8', 'HEAD'], { cwd: root, encoding: 'utf8' }).trim();
-  const facts = { commit, hunts, found: of('found'), clean: Object.fromEntries(Object.entries(clean).sort()) };
-  writeFileSync(join(root, 'docs/museum.md'), renderPage(mutants, facts));
 }
 
 process.exitCode = await lead();

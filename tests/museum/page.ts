@@ -1,74 +1,44 @@
-// docs/museum.md: what each mutant does, where it was seen, and how soon it was found. The same findings give the same page.
+// Renders docs/museum.md from the list of mutants: what each one does, where the bug is known from, and which search finds it.
 import { describeGround, type Mutant } from './mutant.js';
-
-export interface Found {
-  readonly seeds: number;
-  readonly seconds: number;
-}
-
-export interface PageFacts {
-  readonly commit: string;
-  readonly hunts: number;
-  /** By the mutant's name: the median of its hunts. */
-  readonly found: Readonly<Record<string, Found>>;
-  /** Of the sources as they are, by ground. */
-  readonly clean: Readonly<Record<string, Found>>;
-}
 
 const PARTS: readonly Mutant['part'][] = ['Raft', 'Multi-Paxos', 'Zab', 'succession', 'the log', 'mvcc', 'the store'];
 
-export function renderPage(mutants: readonly Mutant[], facts: PageFacts): string {
+export function renderPage(mutants: readonly Mutant[]): string {
   const sections = PARTS.flatMap((part) => {
     const own = mutants.filter((mutant) => mutant.part === part);
-    return own.length === 0 ? [] : [sectionOf(part, own, facts)];
+    return own.length === 0 ? [] : [sectionOf(part, own)];
   });
-  return `${[intro(mutants, facts), ...sections, cleanSection(facts)].join('\n\n')}\n`;
+  return `${[intro(mutants), ...sections].join('\n\n')}\n`;
 }
 
-const intro = (mutants: readonly Mutant[], { commit, hunts }: PageFacts): string => `# The museum
+const intro = (mutants: readonly Mutant[]): string => `# Mutation tests
 
-A checker that finds nothing may be a good sign, or blind. So ${mutants.length} bugs that other systems had, or that papers warn of, are put
-back one at a time, each a patch of a few lines, and hunted. The patch is applied to a copy of the source while a bundle is made of it;
-the tree stays as it is, and nothing in it knows of any switch. A mutant that survives is a hole in the checkers: \`npm run museum\`
-ends with 1.
-
-- **walks** of pure replicas: short lives full of campaigns, crashes and messages out of order, each turn checked (one leader a round, one
-  value an index, no decision without a durable majority, no stale read).
-- **stages**: groups of pure replicas that change their voters and their protocol again and again.
-- **log**, **key space**, **watches**: each alone against a model, through crashes at any point; the log also with flipped, cut, zeroed, repeated and swapped sectors, the key space with rows that vanish.
-- **simulator**: whole members, simulated disks, networks and clocks, checked clients; with the faults that are named.
-
-A seed of a walk takes a millisecond or two, one of the simulator some 20 seconds of virtual time. Each mutant is hunted ${hunts} times, by
-seeds that follow each other; the table gives the medians. Seconds are the processor's, figures of commit \`${commit}\`.
+A checker that finds nothing may be blind. \`npm run museum\` therefore puts ${mutants.length} known bugs into the code, one at a time, and searches for each
+in seeded runs. A mutant is a patch of a few lines that is applied while a bundle is built, so the source tree does not change. The command exits
+with code 1 if a mutant survives, or if the same searches find a violation in the unchanged code.
 
 \`\`\`sh
-npm run museum                          # all of them
+npm run museum                          # five searches for each mutant; prints the median seeds and seconds
 npm run museum -- --only old-term-commit
-npm run museum -- --quick               # one hunt each, as in CI
-npm run museum -- --docs                # writes this page
-\`\`\``;
+npm run museum -- --quick               # one search each, as in CI
+npm run museum -- --docs                # generates this page from tests/museum
+\`\`\`
 
-function sectionOf(part: Mutant['part'], mutants: readonly Mutant[], { found }: PageFacts): string {
-  const rows = mutants.map((mutant) => {
-    const { name, why, reference, ground } = mutant;
-    const { seeds, seconds } = found[name] ?? { seeds: Number.NaN, seconds: Number.NaN };
-    return `| \`${name}\` | ${why} | [${reference.text}](${reference.url}) | ${describeGround(ground)} | ${seeds} | ${seconds.toFixed(2)} |`;
-  });
-  const title = titleOf(part);
-  const head = '| mutant | what it does | seen in | hunted by | seeds | seconds |\n|---|---|---|---|--:|--:|';
-  return `## ${title}\n\n${head}\n${rows.join('\n')}`;
+| search | what it runs |
+|---|---|
+| walks | Pure replicas go through elections, crashes and reordered messages. Each turn is checked: one leader per round, one value per index, no decision without a durable majority, no stale read. |
+| stages | Groups of pure replicas change their voters and their protocol repeatedly. |
+| log, key space, watches | One component is compared with a model through crashes. The log also gets damaged sectors, and the key space loses rows. |
+| simulator | Whole members serve checked clients, with the named workloads and faults. |`;
+
+function sectionOf(part: Mutant['part'], mutants: readonly Mutant[]): string {
+  const rows = mutants.map(
+    ({ name, why, reference, ground }) =>
+      `| \`${name}\` | ${why} | [${reference.text}](${reference.url}) | ${describeGround(ground)} |`,
+  );
+  const head = '| mutant | what it does | source | search |\n|---|---|---|---|';
+  return `## ${titleOf(part)}\n\n${head}\n${rows.join('\n')}`;
 }
 
 const titleOf = (part: Mutant['part']): string =>
   part === 'succession' ? 'Succession' : part.startsWith('the ') ? `The ${part.slice(4)}` : part;
-
-function cleanSection({ clean }: PageFacts): string {
-  const rows = Object.entries(clean).map(([ground, { seeds }]) => `| ${ground} | ${seeds} |`);
-  return `## The sources as they are
-
-The same hunts find nothing in them.
-
-| hunted by | seeds without a finding |
-|---|--:|
-${rows.join('\n')}`;
-}
