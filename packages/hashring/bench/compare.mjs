@@ -1,5 +1,5 @@
-// Lookup, balance and movement beside the npm packages, as the table of the README. Contenders take turns within each round, and
-// ratios are taken within a round, so that a busy machine slows all of them alike. Time is that of the
+// Lookup, balance and movement beside the npm packages, as the table of bench/README.md. Contenders take turns within each
+// round, and ratios are taken within a round, so that a busy machine slows all of them alike. Time is that of the
 // processor; a turn begins with a collection and some lookups untimed, so that nobody pays for the garbage of the one before.
 // Run after a build: node packages/hashring/bench/compare.mjs
 import { createHash } from 'node:crypto';
