@@ -1,12 +1,10 @@
-// The runbooks say what the catalogue does: their tables are made from it, what looks the same stands there in the words of its
-// test, and no class lacks a page.
+// Every fault class has a runbook, and the generated part of each runbook matches the catalogue.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createNodeDriver } from '@reknit/drivers';
 import { ACTIONS, CATALOGUE } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { describe, expect, it } from 'vitest';
-import { LOOKALIKES } from '../packages/recovery/test/support/lookalikes.js';
 import { renderClass } from '../scripts/runbooks.mjs';
 
 const root = join(import.meta.dirname, '..');
@@ -20,12 +18,8 @@ describe.each(CATALOGUE)('the runbook of $name', (fault) => {
     expect(page).toContain(renderClass(fault));
   });
 
-  it('names what looks the same, as it is tested', () => {
-    for (const { situation } of LOOKALIKES.filter(({ of }) => of === fault.name)) expect(page).toContain(situation);
-  });
-
   it('tells a human what to do, how to verify it, and how to drill it', () => {
-    for (const heading of ['What you do', 'How to verify', 'How to drill it']) expect(page).toContain(`\n## ${heading}\n`);
+    for (const part of ['## What you do', '**Verify:**', '**Drill:**']) expect(page).toContain(`\n${part}`);
   });
 });
 

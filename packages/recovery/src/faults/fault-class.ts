@@ -75,7 +75,7 @@ export type Source =
 export interface EvidenceRule {
   readonly id: string;
   readonly from: Source;
-  /** What it looks for, for the tables of the runbooks. */
+  /** The evidence that the class weighs. Its runbook quotes the strongest. */
   readonly means: string;
   /** In log-odds: +2 makes the class about seven times as likely. */
   readonly weight: number | 'rules-out';
