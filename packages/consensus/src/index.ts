@@ -1,4 +1,5 @@
 export { nextBeat } from './beat.js';
+export { MemoryGroup } from './memory-group.js';
 export { type PaxosMessage, paxos } from './paxos/index.js';
 export { protocols } from './protocols.js';
 export { type RaftMessage, raft } from './raft/index.js';
