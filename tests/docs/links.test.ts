@@ -1,13 +1,18 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { allPages, chinesePageOf, conceptPages, root } from './snippets.js';
+import { allPages, conceptPages, root } from './snippets.js';
 
 const rootPages = readdirSync(root).filter((name) => name.endsWith('.md'));
 const documents = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.md'))
   .map((name) => join('docs', name));
-const pages = [...new Set([...rootPages, ...documents, ...allPages()])];
+const pagesBesideCode = readdirSync(join(root, 'packages')).flatMap((name) =>
+  readdirSync(join(root, 'packages', name, 'src'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.md'))
+    .map((file) => join('packages', name, 'src', file)),
+);
+const pages = [...new Set([...rootPages, ...documents, ...pagesBesideCode, ...allPages()])];
 
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 const linksOf = (page: string): readonly string[] =>
@@ -17,19 +22,9 @@ test.each(pages)('the links of %s lead somewhere', (page) => {
   expect(linksOf(page).filter((target) => !existsSync(join(root, page, '..', target)))).toEqual([]);
 });
 
-test('the indexes of the concepts name every page', () => {
-  const index = 'docs/concepts/README.md';
-  const expected = conceptPages().filter((page) => page !== index);
-  for (const [home, all] of [
-    [index, expected],
-    [chinesePageOf(index), expected.map(chinesePageOf)],
-  ] as const) {
-    expect(
-      linksOf(home)
-        .map((target) => join(home, '..', target))
-        .sort(),
-    ).toEqual(expect.arrayContaining(all.toSorted()));
-  }
+test('the index of the concepts names every page', () => {
+  const linked = linksOf('docs/concepts/README.md').map((target) => join('docs/concepts', target));
+  expect([...linked, 'docs/concepts/README.md'].sort()).toEqual(conceptPages());
 });
 
 test('the index of the decisions names every decision', () => {

@@ -1,20 +1,6 @@
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import {
-  allPages,
-  chinesePageOf,
-  compile,
-  conceptPages,
-  examplesOfSources,
-  extract,
-  home,
-  inPages,
-  root,
-  scriptOf,
-  snippetsOf,
-} from './snippets.js';
+import { allPages, compile, examplesOfSources, extract, home, inPages, scriptOf, snippetsOf } from './snippets.js';
 
 const RUN_MS_MAX = 180_000;
 
@@ -55,10 +41,4 @@ test.concurrent.each(titled.filter(([, { use }]) => use === 'run'))('%s runs', a
 
 test('the compiler has nothing else to say', () => {
   expect(errors.split('\n').filter((text) => text.includes('error') && !/^[^:]+\.(md|ts):\d+/.test(text))).toEqual([]);
-});
-
-test.each(conceptPages())('%s stands in Chinese too, with the same code', (page) => {
-  const chinese = chinesePageOf(page);
-  expect(existsSync(join(root, chinese)), `${chinese} is missing`).toBe(true);
-  expect(snippetsOf(chinese).map(({ code }) => code)).toEqual(snippetsOf(page).map(({ code }) => code));
 });

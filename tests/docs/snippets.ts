@@ -27,11 +27,10 @@ const markdownBelow = (folder: string): readonly string[] =>
     : [];
 
 export const conceptPages = (): readonly string[] => markdownBelow('docs/concepts');
-export const chinesePageOf = (page: string): string => page.replace('docs/', 'docs/zh/');
 
 export function allPages(): readonly string[] {
   const readmes = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/README.md`);
-  return ['README.md', ...readmes, ...conceptPages()].filter((page) => existsSync(join(root, page)));
+  return ['README.md', 'README.zh-CN.md', ...readmes, ...conceptPages()].filter((page) => existsSync(join(root, page)));
 }
 
 export function snippetsOf(page: string): readonly Snippet[] {
