@@ -30,7 +30,7 @@ export function renderClass(fault) {
     BEGIN,
     `- **Strongest [evidence](${source}):** ${strongestEvidence(fault).join('; ')}.`,
     `- **Similar:** ${links(fault.neighbours)}.`,
-    `- **Ladder:** ${ladder}.${fault.mode === 'passive' ? ' Needs approval.' : ''} Cooldown: ${duration(fault.cooldownMs)}.`,
+    `- **Ladder:** ${ladder}.${fault.mode === 'passive' ? ' The repair needs approval.' : ''} Cooldown: ${duration(fault.cooldownMs)}.`,
     END,
   ].join('\n');
 }
