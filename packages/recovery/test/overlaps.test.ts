@@ -42,6 +42,18 @@ describe('an order', () => {
     await program({}, after(0, agentDies(2)), after(0, 'restart'), after(1, 'kill-switch'));
   });
 
+  it('is not replaced by the plan of a diagnosis that began before it', async () => {
+    // The order comes at the moment of the second judgement, whose investigation takes a millisecond.
+    const sick = [after(0, 'pause'), after(0, fault('ill'))];
+    const { changes } = await program({}, ...sick, after(2000, 'reload'), after(10, fault('ill')));
+    expect(changes.filter((change) => change.startsWith('n1'))).toEqual(['n1 start', 'n1 reload']);
+  });
+
+  it('ends although its process falls ill during the verification, and is waited for', async () => {
+    const ladder = [['wait'], ['restart'], ['page']] as const;
+    await program({ ladder }, after(0, 'restart'), after(2500, fault('ill')), after(3000, fault('ill')));
+  });
+
   it('that is held back goes on for a process that stays silent', async () => {
     const { changes } = await store(after(0, 'observe'), after(0, 'sigstop'), after(6000, 'replace'), after(1, 'kill-switch'));
     expect(changes).toContain('n1 replace');
@@ -67,6 +79,12 @@ describe('a ladder', () => {
       expect(changes).toContain('n1 roll-back');
     },
   );
+});
+
+describe('the kill switch', () => {
+  it('holds back an action if it comes during the last look for a process', async () => {
+    await store(after(0, 'replace'), after(2002, 'kill-switch'));
+  });
 });
 
 describe('an agent that finds the process silent for a moment', () => {

@@ -168,7 +168,7 @@ function answered(step: Step, answer: Answered): void {
     case 'epoch':
       return repair.epochRead(step, answer.move, answer.result);
     case 'find':
-      return actions.lookedBeforeAction(step, answer.run, answer.result);
+      return actions.lookedBeforeAction(step, answer);
     case 'act':
       return actions.acted(step, answer.run, answer.result);
     case 'foresee':

@@ -199,7 +199,7 @@ type HookPurpose =
 export type Question =
   /** Does a process of it live, whoever has started it? `search` also asks whether the known one still answers. */
   | { readonly kind: 'search' }
-  | { readonly kind: 'find'; readonly run: StepRun }
+  | { readonly kind: 'find'; readonly run: StepRun; readonly isResumed: boolean }
   /** Which process proves that it is this subject? */
   | { readonly kind: 'identify'; readonly for: 'before-start' | 'start' | 'ready' | 'down' }
   | { readonly kind: 'identify'; readonly for: 'diagnosis'; readonly diagnosis: Diagnosis }

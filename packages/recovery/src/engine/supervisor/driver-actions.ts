@@ -2,7 +2,8 @@
 import { type Millis, unreachable } from '@reknit/base';
 import type { StepRun } from '../../incidents/incident.js';
 import type { ActOutcome } from '../../recover/actions.js';
-import type { Found } from './contract.js';
+import { reasonOf } from '../../recover/why-not.js';
+import type { Answered } from './contract.js';
 import { ENDS_BY_ORDER, TAKES_DOWN } from './course.js';
 import * as record from './incident-record.js';
 import * as repair from './repair.js';
@@ -18,14 +19,23 @@ const PAUSE_MS: Millis = 1000;
 const BUSY_MS: Millis = 5000;
 
 /** Nothing of a subject is touched while a process of it lives. */
-export function lookedBeforeAction(step: Step, run: StepRun, found: Found | undefined): void {
-  if (found === undefined) return repair.order(step, run);
+export function lookedBeforeAction(step: Step, { run, isResumed, result: found }: Answered<'find'>): void {
+  // An earlier agent may have begun it, and sending the same order is the only way to learn its outcome.
+  if (found === undefined) return isResumed ? repair.order(step, run) : orderUnlessRestrained(step, run);
   const { process } = found;
   record.endRun(step, 'interrupted', `pid ${process.pid} lives: nothing of it is touched before its end`);
   // This process is not the one that was sick. An operator's order, however, means whichever one runs.
   if (step.incident.request === undefined) return starts.adopt(step, process, 'operator');
   record.beginRun(step, { step: run.step, action: run.action, process, epoch: run.epoch });
   endForStep(step, process, 'stop');
+}
+
+/** The stop before it takes seconds, and an operator who has stepped in meanwhile counts on the data being left alone. */
+function orderUnlessRestrained(step: Step, run: StepRun): void {
+  const restraint = reasonOf(step.whyNot(run.action), 'kill-switch', 'maintenance', 'observe');
+  if (restraint === undefined) return repair.order(step, run);
+  record.endRun(step, 'interrupted', restraint.text);
+  repair.goOn(step);
 }
 
 export function acted(step: Step, run: StepRun, { kind, detail }: ActOutcome): void {

@@ -33,7 +33,7 @@ function suspect(step: Step, state: Living, facts: Facts): void {
   const { open, handedOver, now } = step;
   if (step.awaits((command) => command.kind === 'investigate' && command.for === 'health')) return;
   // An operator's order may well make it silent or ill until it is verified.
-  if (open?.request !== undefined && open.phase.kind !== 'verifying') return;
+  if (step.isOrderUnderWay) return;
   if (handedOver !== undefined && now - state.investigatedAt < HANDED_OVER_EVERY_MS) return;
   const { boot } = state;
   const { silence } = facts;
@@ -44,7 +44,8 @@ function suspect(step: Step, state: Living, facts: Facts): void {
     const evidence = `${spokenSickness(facts)}${phi}, process ${boot.process.pid} lives`;
     record.suspect(step, { ...onsetOf(facts, step.view.lastHeardAt()), evidence, patient });
   }
-  step.send({ kind: 'investigate', for: 'health', patient, silence }, ['state']);
+  // An order that overtakes the incident has a plan of its own, which this diagnosis must not replace.
+  step.send({ kind: 'investigate', for: 'health', patient, silence }, ['state', 'incident']);
 }
 
 export function diagnosed(step: Step, state: Living, silence: Silence | undefined, diagnosis: Diagnosis): void {
@@ -82,7 +83,7 @@ function wellAgain(step: Step, { boot }: Living): void {
     return step.handedOver === undefined ? step.tell('answers again') : repair.verify(step, boot, 'operator');
   if (open.phase.kind === 'suspected') return record.expire(step, 'it answers again');
   if (open.phase.kind === 'verifying') return;
-  if (open.request !== undefined) return isUntouched(open, boot) ? goOnUntouched(step, boot) : undefined;
+  if (step.isOrderUnderWay) return isUntouched(open, boot) ? goOnUntouched(step, boot) : undefined;
   const run = underWay(open);
   if (run !== undefined && run.action !== 'wait') return;
   // A process that was stopped by a signal does not go on by itself.

@@ -57,7 +57,7 @@ export function treat(step: Step, diagnosis: Diagnosis): void {
 /** Goes on with a step that an earlier agent began. A driver's action is ordered again, and the driver does not act twice. */
 export function resume(step: Step, run: StepRun): void {
   if (run.action === 'fence' || run.action === 'stop') return stepDone(step, 'it is down');
-  if (!course.OWN.has(run.action)) return step.awaits(isOfAction) ? undefined : act(step, run);
+  if (!course.OWN.has(run.action)) return step.awaits(isOfAction) ? undefined : act(step, run, 'resumed');
   record.endRun(step, 'interrupted', 'the agent ended, and the process is not there');
   goOn(step);
 }
@@ -67,12 +67,8 @@ export function stopped(step: Step, detail: string): void {
   const run = underWay(step.incident);
   if (run === undefined) return goOn(step);
   if (run.action === 'restart') return starts.launch(step);
-  if (!course.NEEDS_DOWN.has(run.action)) return stepDone(step, detail);
-  // A stop takes seconds, and an operator who has stepped in meanwhile counts on its data being left alone.
-  const restraint = reasonOf(step.whyNot(run.action), 'kill-switch', 'maintenance', 'observe');
-  if (restraint === undefined) return act(step, run);
-  record.endRun(step, 'interrupted', restraint.text);
-  goOn(step);
+  if (course.NEEDS_DOWN.has(run.action)) return act(step, run);
+  stepDone(step, detail);
 }
 
 export function stepDone(step: Step, detail: string, by: Mender = 'engine'): void {
@@ -186,8 +182,7 @@ function holdBack(step: Step, wanted: WantedStep, reasons: readonly Reason[]): v
 
 /** No judgement moves an order on while its process is silent, ill or still starting. */
 function askAgainForOrder(step: Step): void {
-  const { request, phase } = step.incident;
-  if (request === undefined || phase.kind === 'verifying') return;
+  if (!step.isOrderUnderWay) return;
   if (step.awaits((command) => command.kind === 'wait' && command.for === 'held-order')) return;
   step.send({ kind: 'wait', for: 'held-order' }, ['state', 'phase', 'plan'], ASK_AGAIN_MS);
 }
@@ -257,10 +252,10 @@ function suspendAccusations(step: Step, move: StepMove): void {
 }
 
 /** Hands a step to the driver. Before data are touched it looks again, because somebody may have started the subject. */
-function act(step: Step, run: StepRun): void {
+function act(step: Step, run: StepRun, how: 'new' | 'resumed' = 'new'): void {
   const needsDown = course.NEEDS_DOWN.has(run.action);
   if (needsDown || step.state.kind !== 'living') step.enter({ kind: 'acting' });
-  if (needsDown) step.send({ kind: 'find', run }, ['state', 'phase']);
+  if (needsDown) step.send({ kind: 'find', run, isResumed: how === 'resumed' }, ['state', 'phase']);
   else order(step, run);
 }
 

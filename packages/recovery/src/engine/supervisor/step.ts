@@ -89,6 +89,12 @@ export class Step {
     return isUsed ? 'engine' : 'operator';
   }
 
+  /** An operator's plan is being carried out. A diagnosis or a verification ends that: from then on judgements count again. */
+  get isOrderUnderWay(): boolean {
+    const { open } = this;
+    return open?.request !== undefined && open.diagnosis === undefined && open.phase.kind !== 'verifying';
+  }
+
   /** An operator's command waits for the outcome of a retry. If that is held back the order fails, so that the command ends. */
   get isRetryOfOrder(): boolean {
     const { open } = this;
