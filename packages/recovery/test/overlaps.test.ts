@@ -66,6 +66,11 @@ describe('an order', () => {
 });
 
 describe('a ladder', () => {
+  it('verifies again if the process recovers while the next rung is held back', async () => {
+    const ladder = [['run'], ['restart'], ['page']] as const;
+    await program({ ladder }, after(0, 'sigstop'), after(3000, 'pause'), after(15_000, 'sigcont'));
+  });
+
   it('goes on when a new plan begins at a later step than the old one had reached', async () => {
     const ladder = [['wait'], ['fence', 'restart'], ['page']] as const;
     const { changes } = await program({ ladder }, after(0, 'sigstop'), after(3000, 'kill'));

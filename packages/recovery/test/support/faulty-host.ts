@@ -242,7 +242,8 @@ export class FaultyAgent {
     if (this.#has(subject, 'missing')) throw new Error('no such file');
     const { identity } = world.launch(subject, token, this.name);
     world.watch(identity.pid, (end) => this.alive && onEnd(end));
-    if (this.#has(subject, 'exits')) world.clock.after(10, () => world.end(identity.pid, { code: 1 }));
+    const isPortTaken = this.#processes(subject).length > 1;
+    if (isPortTaken || this.#has(subject, 'exits')) world.clock.after(10, () => world.end(identity.pid, { code: 1 }));
     else if (policies.get(subject)?.oneShot) world.clock.after(JOB_MS, () => world.end(identity.pid, { code: 0 }));
     return identity;
   }

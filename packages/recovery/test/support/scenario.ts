@@ -332,7 +332,9 @@ class Run {
     // A member's repair is not proven while another member waits for a human.
     const lacksPeer = this.site.isStore && agent.engine.status().subjects.some((each) => each.state === 'halted');
     if (state === 'living' && escalated !== undefined && lacksPeer) return true;
-    if (stage === 'faults') return state === 'halted' && until === undefined && escalated !== undefined;
+    // A halt follows a page, and outlasts its incident if the subject was retired for a while.
+    if (state === 'halted') return stage === 'restraints' || until === undefined;
+    if (stage === 'faults') return false;
     // Whoever asked for the stop was told that the process is still there.
     if (state === 'stopping' && process?.unkillable === true) return true;
     // A step that stays held back is paged after five minutes.

@@ -59,6 +59,24 @@ const event: fc.Arbitrary<Event> = fc
   )
   .map(([what, afterMs, subject]) => ({ ...what, afterMs, subject }));
 
+/** A repair begins under an adverse condition, and a few things happen in the middle of it. */
+const disturbedRepair: fc.Arbitrary<Event[]> = fc
+  .tuple(
+    fc.oneof(
+      fc.record({ kind: fc.constant('agent-dies'), afterEffects: fc.integer({ min: 1, max: 20 }) }),
+      fc.record({ kind: fc.constant('fault'), fault: fc.constantFrom('exits', 'missing', 'never-ready', 'unkillable') }),
+      happening,
+    ),
+    fc.oneof(
+      fc.record({ kind: fc.constantFrom('kill', 'sigstop', 'exit-0', 'restart', 'reload', 'replace') }),
+      fc.constant({ kind: 'fault', fault: 'ill' }),
+    ),
+    fc.array(fc.tuple(happening, fc.constantFrom(0, 1, 2, 100, 400, 1000, 1001, 2000, 2500)), { minLength: 2, maxLength: 6 }),
+  )
+  .map(([condition, cause, later]) =>
+    [[condition, 2000] as const, [cause, 0] as const, ...later].map(([what, afterMs]) => ({ ...what, afterMs, subject: 'n1' })),
+  );
+
 const POLICIES: Readonly<Record<Scenario['kind'], fc.Arbitrary<readonly Partial<Policy>[]>>> = {
   programs: fc.tuple(programPolicy, sometimes(fc.constant({ dependsOn: ['n1'] }))),
   store: fc.constant([{}, {}, {}]),
@@ -70,5 +88,5 @@ export const scenarios = (kind: Scenario['kind']): fc.Arbitrary<Scenario> =>
     kind: fc.constant(kind),
     slowMs: fc.constantFrom(1, 300, 2000),
     policies: POLICIES[kind],
-    events: fc.array(event, { minLength: 2, maxLength: 24, size: 'max' }),
+    events: fc.oneof(disturbedRepair, fc.array(event, { minLength: 2, maxLength: 24, size: 'max' })),
   });

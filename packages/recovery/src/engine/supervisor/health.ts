@@ -82,7 +82,8 @@ function wellAgain(step: Step, { boot }: Living): void {
   if (open === undefined)
     return step.handedOver === undefined ? step.tell('answers again') : repair.verify(step, boot, 'operator');
   if (open.phase.kind === 'suspected') return record.expire(step, 'it answers again');
-  if (open.phase.kind === 'verifying') return;
+  // After a verification that has failed, the next rung may have been held back until now.
+  if (open.phase.kind === 'verifying') return step.awaits(repair.followsRung) ? undefined : repair.verify(step, boot, 'itself');
   if (step.isOrderUnderWay) return isUntouched(open, boot) ? goOnUntouched(step, boot) : undefined;
   const run = underWay(open);
   if (run !== undefined && run.action !== 'wait') return;

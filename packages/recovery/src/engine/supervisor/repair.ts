@@ -268,6 +268,9 @@ export function order(step: Step, run: StepRun, delayMs: Millis = 0): void {
 /** A driver's action is in this agent's hands, or about to be tried again. */
 export const isOfAction = (command: Command): boolean => 'run' in command;
 const isBeforeStep = (command: Command): boolean => 'move' in command;
+/** The verification of a rung, the diagnosis after its failure, or a question before the next rung. */
+export const followsRung = (command: Command): boolean =>
+  command.kind === 'verify' || (command.kind === 'investigate' && command.for === 'failed-verification') || isBeforeStep(command);
 
 export function verify(step: Step, boot: Boot, by: Mender): void {
   const { phase } = step.incident;
