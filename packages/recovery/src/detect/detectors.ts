@@ -36,26 +36,28 @@ const DETECTORS_MAX = 64;
 
 export class Detectors {
   readonly #options: DetectorsOptions;
-  readonly #bench: Omit<Bench, 'warn' | 'redact'>;
-  readonly #self: SelfWatch;
+  readonly #bench: Omit<Bench, 'warn' | 'redact' | 'self'>;
+  /** It wakes the agent often, so it begins only with the first detector. */
+  #self: SelfWatch | undefined;
   readonly #subjects: Map<string, Watched> = new Map();
 
   constructor(options: DetectorsOptions) {
     const { runtime, instruments, lanes } = options;
     const { clock } = runtime;
     this.#options = options;
-    this.#self = new SelfWatch(clock);
     const stamp = steadyStamp(clock);
-    this.#bench = { clock, instruments, lanes: new Lanes(lanes), self: this.#self, stamp };
+    this.#bench = { clock, instruments, lanes: new Lanes(lanes), stamp };
   }
 
   /** Begins anew with a subject: its earlier signals are forgotten. */
   watch(subject: string, { specs, output, secrets = [] }: Watch): void {
     assert(specs.length <= DETECTORS_MAX, 'a component has a handful of detectors', () => specs.length);
     this.unwatch(subject);
+    if (specs.length === 0) return;
+    this.#self ??= new SelfWatch(this.#bench.clock);
     const warn = (text: string): void => this.#options.runtime.log.log('warn', text, { subject });
     const watched = new Watched(subject, this.#options.onTurn);
-    watched.begin(specs, { ...this.#bench, warn, redact: createRedactor(secrets) }, output);
+    watched.begin(specs, { ...this.#bench, self: this.#self, warn, redact: createRedactor(secrets) }, output);
     this.#subjects.set(subject, watched);
   }
 
@@ -77,12 +79,12 @@ export class Detectors {
 
   /** How late this observer itself was of late, fading: ms. */
   get lateMs(): number {
-    return this.#self.lateMs;
+    return this.#self?.lateMs ?? 0;
   }
 
   end(): void {
     for (const subject of [...this.#subjects.keys()]) this.unwatch(subject);
-    this.#self.end();
+    this.#self?.end();
   }
 }
 

@@ -115,7 +115,9 @@ function identify(pid: number): ProcessIdentity | undefined {
 
 function state(identity: ProcessIdentity): ProcessState {
   const status = readProcessStatus(identity.pid);
-  return status === undefined || status.startTime !== identity.startTime ? 'gone' : toProcessState(status);
+  const found = status === undefined || status.startTime !== identity.startTime ? 'gone' : toProcessState(status);
+  tellWatches(identity, found);
+  return found;
 }
 
 function signal(identity: ProcessIdentity, name: NodeJS.Signals): boolean {
@@ -128,23 +130,44 @@ function signal(identity: ProcessIdentity, name: NodeJS.Signals): boolean {
   }
 }
 
-const watched: Set<{ readonly identity: ProcessIdentity; readonly onGone: () => void }> = new Set();
-let nextLook: NodeJS.Timeout | undefined;
+interface Watch {
+  readonly identity: ProcessIdentity;
+  readonly onGone: () => void;
+  /** Somebody has asked for its state since the last poll, so the next poll need not. */
+  wasRead: boolean;
+}
+
+const watches: Set<Watch> = new Set();
+let nextPoll: NodeJS.Timeout | undefined;
 
 function watch(identity: ProcessIdentity, onGone: () => void): () => void {
   let notice: NodeJS.Immediate | undefined;
-  // Pending signals are handled first: the one that ended it may have been sent to this process too.
-  const entry = { identity, onGone: () => void (notice = setImmediate(onGone)) };
-  watched.add(entry);
-  if (nextLook === undefined) nextLook = setTimeout(lookAtWatched, WATCH_EVERY_MS_MIN).unref();
+  const notify = (): void => {
+    // Pending signals are handled first: the one that ended it may have been sent to this process too.
+    notice = setImmediate(onGone);
+  };
+  const entry = { identity, onGone: notify, wasRead: false };
+  watches.add(entry);
+  if (nextPoll === undefined) nextPoll = setTimeout(poll, WATCH_EVERY_MS_MIN).unref();
   return () => {
-    watched.delete(entry);
+    watches.delete(entry);
     clearImmediate(notice);
   };
 }
 
-function lookAtWatched(): void {
-  for (const entry of watched) if (state(entry.identity) === 'gone' && watched.delete(entry)) entry.onGone();
-  const pauseMs = Math.min(Math.max(watched.size * WATCH_MS_EACH, WATCH_EVERY_MS_MIN), WATCH_EVERY_MS_MAX);
-  nextLook = watched.size === 0 ? undefined : setTimeout(lookAtWatched, pauseMs).unref();
+function tellWatches({ pid, startTime }: ProcessIdentity, found: ProcessState): void {
+  for (const entry of watches) {
+    if (entry.identity.pid !== pid || entry.identity.startTime !== startTime) continue;
+    entry.wasRead = true;
+    if (found === 'gone' && watches.delete(entry)) entry.onGone();
+  }
+}
+
+function poll(): void {
+  for (const entry of watches) {
+    if (!entry.wasRead) state(entry.identity);
+    entry.wasRead = false;
+  }
+  const pauseMs = Math.min(Math.max(watches.size * WATCH_MS_EACH, WATCH_EVERY_MS_MIN), WATCH_EVERY_MS_MAX);
+  nextPoll = watches.size === 0 ? undefined : setTimeout(poll, pauseMs).unref();
 }
