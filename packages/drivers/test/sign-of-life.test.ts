@@ -58,3 +58,25 @@ describe('the pulse of a component', () => {
     expect(asked.every(({ timeoutMs }) => timeoutMs === 5000)).toBe(true);
   });
 });
+
+test('a probe that a detector asks is not asked again for the pulse, until the detector gets no good answer in time', async () => {
+  const world = createWorld({ seed: 'shared' });
+  const { clock } = world.machine('a').boot();
+  let asked = 0;
+  let stallsAt = Number.POSITIVE_INFINITY;
+  const heartbeat = new Heartbeat(clock, {
+    ask: () => Promise.resolve({ outcome: ++asked === 1 ? 'good' : 'bad', detail: '' }),
+  });
+  const detectedAt = () => Math.floor(Math.min(clock.now(), stallsAt) / 1000) * 1000;
+  const pulse = async (): Promise<Probe> => {
+    const answers: Probe[] = [];
+    void heartbeat.ask('web', http as PacedProbe, detectedAt).then((answer) => answers.push(answer));
+    for (; answers.length === 0; world.run(world.now + 10)) for (let turn = 0; turn < 10; turn++) await Promise.resolve();
+    return answers[0]!;
+  };
+  while (clock.now() < 20_000) expect((await pulse()).health).toBe('good');
+  expect(asked).toBe(1);
+  stallsAt = clock.now();
+  while ((await pulse()).health === 'good') expect(clock.now() - stallsAt).toBeLessThan(1100);
+  expect(asked).toBe(2);
+});
