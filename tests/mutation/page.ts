@@ -1,4 +1,4 @@
-// Renders docs/museum.md from the list of mutants: what each one does, where the bug is known from, and which search finds it.
+// Renders docs/mutation-tests.md from the list of mutants: what each one does, where the bug is known from, and which search finds it.
 import { describeGround, type Mutant } from './mutant.js';
 
 const PARTS: readonly Mutant['part'][] = ['Raft', 'Multi-Paxos', 'Zab', 'succession', 'the log', 'mvcc', 'the store'];
@@ -13,15 +13,15 @@ export function renderPage(mutants: readonly Mutant[]): string {
 
 const intro = (mutants: readonly Mutant[]): string => `# Mutation tests
 
-A checker that finds nothing may be blind. \`npm run museum\` therefore puts ${mutants.length} known bugs into the code, one at a time, and searches for each
+A checker that finds nothing may be blind. \`npm run test:mutation\` therefore puts ${mutants.length} known bugs into the code, one at a time, and searches for each
 in seeded runs. A mutant is a patch of a few lines that is applied while a bundle is built, so the source tree does not change. The command exits
 with code 1 if a mutant survives, or if the same searches find a violation in the unchanged code.
 
 \`\`\`sh
-npm run museum                          # five searches for each mutant; prints the median seeds and seconds
-npm run museum -- --only old-term-commit
-npm run museum -- --quick               # one search each, as in CI
-npm run museum -- --docs                # generates this page from tests/museum
+npm run test:mutation                          # five searches for each mutant; prints the median seeds and seconds
+npm run test:mutation -- --only old-term-commit
+npm run test:mutation -- --quick               # one search each, as in CI
+npm run test:mutation -- --docs                # generates this page from tests/mutation
 \`\`\`
 
 | search | what it runs |

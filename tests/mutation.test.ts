@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { MUTANTS } from './museum/index.js';
+import { MUTANTS } from './mutation/index.js';
 
 const read = (file: string): string => readFileSync(new URL(`../${file}`, import.meta.url), 'utf8');
 
@@ -15,6 +15,6 @@ test.each(MUTANTS.flatMap(({ name, edits }) => edits.map((edit) => [name, edit] 
   },
 );
 
-test.each(MUTANTS)('docs/museum.md shows $name', ({ name }) => {
-  expect(read('docs/museum.md')).toContain(`\`${name}\``);
+test.each(MUTANTS)('docs/mutation-tests.md shows $name', ({ name }) => {
+  expect(read('docs/mutation-tests.md')).toContain(`\`${name}\``);
 });

@@ -1,4 +1,4 @@
-// What the runner (scripts/museum.mjs) needs of this folder, in one bundle.
+// What the runner (scripts/mutation-tests.mjs) needs of this folder, in one bundle.
 export { describeGround } from './mutant.js';
 export { MUTANTS } from './mutants/index.js';
 export { renderPage } from './page.js';

@@ -9,22 +9,22 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
 
-const USAGE = `npm run museum -- [--quick | --sample] [--only A,B] [--hunts 5] [--workers N] [--docs] [--json FILE]
+const USAGE = `npm run test:mutation -- [--quick | --sample] [--only A,B] [--hunts 5] [--workers N] [--docs] [--json FILE]
 
   --quick        one hunt for each mutant instead of five: a minute and a half instead of three
   --sample       one hunt for one mutant of each part, and none in the sources as they are: a few seconds
   --only A,B     these mutants
   --hunts N      for each mutant; what is printed is their median
   --workers N    processes (default: one a core)
-  --docs         only writes docs/museum.md
+  --docs         only writes docs/mutation-tests.md
   --json FILE    the findings as JSON
 
 Examples
-  npm run museum
-  npm run museum -- --only old-term-commit,stale-read --hunts 9`;
+  npm run test:mutation
+  npm run test:mutation -- --only old-term-commit,stale-read --hunts 9`;
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const home = join(root, 'tmp/museum');
+const home = join(root, 'tmp/mutation');
 /** Most of what a hunt allocates dies young. */
 const HUNTER_OPTIONS = ['--max-semi-space-size=32', '--enable-source-maps'];
 /** Hunters tell every few seconds that they live: one seed that takes so long runs in a circle, on the slowest machine too. */
@@ -89,7 +89,7 @@ async function hunt(job, order) {
   const { ground } = order;
   const file = join(home, `${job.name.replaceAll(/[^\w-]+/g, '-')}.mjs`);
   const plugins = job.mutant === undefined ? [] : [mutate(job.mutant)];
-  await bundle(`tests/museum/grounds/${ground.kind.replace(' ', '-')}.ts`, file, plugins);
+  await bundle(`tests/mutation/searches/${ground.kind.replace(' ', '-')}.ts`, file, plugins);
   const news = await new Promise((resolve, reject) => {
     const told = [];
     const hunter = fork(file, { execArgv: HUNTER_OPTIONS });
@@ -156,10 +156,10 @@ async function lead() {
   }
   mkdirSync(home, { recursive: true });
   const { MUTANTS, describeGround, renderPage } = await import(
-    pathToFileURL(await bundle('tests/museum/index.ts', join(home, 'index.mjs')))
+    pathToFileURL(await bundle('tests/mutation/index.ts', join(home, 'index.mjs')))
   );
   if (values.docs) {
-    writeFileSync(join(root, 'docs/museum.md'), renderPage(MUTANTS));
+    writeFileSync(join(root, 'docs/mutation-tests.md'), renderPage(MUTANTS));
     return 0;
   }
   describe = describeGround;
@@ -215,12 +215,12 @@ function writeResults({ json, sample }, results) {
   const folder = join(root, 'tmp/test-results');
   mkdirSync(folder, { recursive: true });
   const files = results.map(({ name, passed, flaky }) => ({
-    path: `museum: ${name}`,
+    path: `mutant: ${name}`,
     outcome: flaky ? 'flaky' : passed ? 'passed' : 'failed',
     passedTests: Number(passed),
     failedTests: Number(!passed),
   }));
-  writeFileSync(join(folder, `museum${sample ? '-sample' : ''}.json`), JSON.stringify({ files }));
+  writeFileSync(join(folder, `mutation${sample ? '-sample' : ''}.json`), JSON.stringify({ files }));
 }
 
 process.exitCode = await lead();
