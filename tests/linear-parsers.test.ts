@@ -15,7 +15,8 @@ import { harmless } from '../packages/cli/src/output/harmless.js';
 import { wrap } from '../packages/cli/src/output/table.js';
 import { parseCommandLine } from '../packages/host/src/components/command-line.js';
 import { isAddress, parseBytes, parseShare } from '../packages/host/src/components/units.js';
-import { readMemberFlags } from '../packages/host/src/member/member-flags.js';
+import { Flags, flagsFromWords } from '../packages/host/src/member/flags/given-flags.js';
+import { readSettings } from '../packages/host/src/member/flags/read-settings.js';
 
 const SHORT = 300;
 const TIMES_LONGER = 320;
@@ -90,6 +91,10 @@ const READERS: Readonly<Record<string, readonly [read: Read, pieces: readonly st
   'text for a terminal': [harmless, ['a', '\u001b', '[', '1', ';', 'm', '\u009b']],
   'lines of a terminal': [(text) => wrap(text, Number.POSITIVE_INFINITY, ''), ['a', ' ', '\u001b[1m']],
 };
+
+function readMemberFlags(words: readonly string[]): unknown {
+  return readSettings(new Flags([flagsFromWords(words)], []), []);
+}
 
 function orRefuse(read: Read): Read {
   return (text) => {

@@ -1,4 +1,4 @@
-// What a member or an agent writes must be its own files: checked before anything is written.
+// A member or an agent may write only to files that it owns. This check runs before anything is written.
 import { findUntrusted } from '@reknit/runtime/node';
 
 export interface Objection {
@@ -6,7 +6,7 @@ export interface Objection {
   readonly cure: string;
 }
 
-/** Why a data directory is not to be used; undefined when it may, or is not there yet. */
+/** Returns why a data directory must not be used, or undefined if it is fine or does not exist yet. */
 export function objectionTo(directory: string): Objection | undefined {
   const found = findUntrusted(directory);
   if (found === undefined) return undefined;

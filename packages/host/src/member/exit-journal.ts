@@ -1,5 +1,5 @@
-// Why a member's process ended, for whoever finds it gone: written at every end that the process itself knows of. After a
-// kill there is none, or one of an earlier life, which the boot id tells apart.
+// A member writes `exit.json` whenever it ends by itself, so that the agent can read why. A killed member writes nothing; a
+// record from an earlier run is recognised by its boot id.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeOwnFile } from '@reknit/runtime/node';
@@ -7,18 +7,18 @@ import { writeOwnFile } from '@reknit/runtime/node';
 export interface ExitRecord {
   readonly bootId: string;
   readonly pid: number;
-  /** Wall clock, milliseconds. */
+  /** Wall-clock time in milliseconds. */
   readonly at: number;
   readonly reason: string;
 }
 
-/** Best effort: an end is never held up by it. */
-export function writeExitRecord(dataDirectory: string, life: Omit<ExitRecord, 'pid'>): void {
-  const record: ExitRecord = { ...life, pid: process.pid };
+/** Never throws, because a failed write must not delay the exit. */
+export function writeExitRecord(dataDirectory: string, run: Omit<ExitRecord, 'pid'>): void {
+  const record: ExitRecord = { ...run, pid: process.pid };
   try {
     mkdirSync(dataDirectory, { recursive: true });
     writeOwnFile(join(dataDirectory, 'exit.json'), `${JSON.stringify(record)}\n`);
   } catch {
-    // The disk may be what ends this process.
+    // A broken disk may be the very reason for this exit.
   }
 }

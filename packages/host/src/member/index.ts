@@ -1,6 +1,7 @@
+export * from './deprecated.js';
 export { type ExitRecord, writeExitRecord } from './exit-journal.js';
-export type { Fault } from './fault.js';
-export { disarmExits } from './fault-switches.js';
+export type { Fault } from './faults/fault.js';
+export { disarmExits } from './faults/fault-switches.js';
+export { injectFault } from './faults/inject-fault.js';
 export { createLogger } from './logger.js';
 export { runMember } from './run-member.js';
-export { throwFault } from './throw-fault.js';

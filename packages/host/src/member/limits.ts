@@ -1,8 +1,8 @@
 import { type MemberOptions, systemRequestBytesMax } from '@reknit/store';
 
-/** gRPC messages may exceed a request by this much: etcd's grpcOverheadBytes. */
+/** A gRPC message may be this much larger than the request in it, as with etcd's grpcOverheadBytes. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
 
-/** Of one message: each service judges for itself what it takes. */
+/** Returns the size of the largest message that the server reads. Each service applies its own, smaller limit. */
 export const receiveBytesMax = (options: Pick<MemberOptions, 'requestBytesMax'>): number =>
   systemRequestBytesMax(options) + GRPC_OVERHEAD_BYTES;

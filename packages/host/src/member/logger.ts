@@ -1,10 +1,25 @@
-// Structured log lines as etcd's operators know them: one JSON object with level, ts, msg, written whole and at once.
-import { escapedJson } from '@reknit/base';
+// Log lines as etcd's operators know them: one JSON object with `level`, `ts` and `msg`, or the same in columns. Every line is written
+// synchronously, so the last one before an exit is never lost.
+import { openSync } from 'node:fs';
+import { escapedJson, printable, printableJson } from '@reknit/base';
 import type { Logger, LogLevel } from '@reknit/runtime';
 import { pino } from 'pino';
+import { FlagError } from './flags/flag-values.js';
+import type { LogSettings } from './flags/settings.js';
 
-/** Lines go to standard error, synchronously: the last one before an exit is never lost. */
-export function createLogger(level: LogLevel, bindings: Readonly<Record<string, unknown>> = {}): Logger {
+type Bindings = Readonly<Record<string, unknown>>;
+
+/** Returns a logger that writes JSON to standard error. Every line has the fields of `bindings`. */
+export const createLogger = (level: LogLevel, bindings: Bindings = {}): Logger =>
+  openLogger({ level, format: 'json', outputs: ['stderr'] }, bindings);
+
+/** Throws FlagError if a log file cannot be opened. */
+export function openLogger({ level, format, outputs }: LogSettings, bindings: Bindings): Logger {
+  const destinations = outputs.map((output) => pino.destination({ fd: openOutput(output), sync: true }));
+  const write = (json: string): void => {
+    const line = format === 'json' ? json : inColumns(json);
+    for (const destination of destinations) destination.write(line);
+  };
   const logger = pino(
     {
       level,
@@ -14,7 +29,23 @@ export function createLogger(level: LogLevel, bindings: Readonly<Record<string, 
       hooks: { streamWrite: escapedJson },
       formatters: { level: (label) => ({ level: label }) },
     },
-    pino.destination({ fd: 2, sync: true }),
+    { write },
   );
   return { log: (at, message, fields) => logger[at](fields ?? {}, message) };
+}
+
+function inColumns(json: string): string {
+  const { ts, level, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
+  return `${ts}\t${level}\t${printable(String(msg))}\t${printableJson(fields)}\n`;
+}
+
+function openOutput(output: string): number {
+  if (output === 'stdout' || output === '/dev/stdout') return 1;
+  if (output === 'stderr' || output === '/dev/stderr') return 2;
+  try {
+    return openSync(output, 'a', 0o640);
+  } catch (error) {
+    const cause = error instanceof Error ? error.message : String(error);
+    throw new FlagError(`cannot write the log to ${output}: ${cause}; create its directory, or change --log-outputs`);
+  }
 }

@@ -1,2 +1,2 @@
-/** @param address `host:port` */
+/** Returns whether `address`, given as `host:port`, is a loopback address. */
 export const isLoopback = (address: string): boolean => /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]):/.test(address);

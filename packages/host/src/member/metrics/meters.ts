@@ -1,8 +1,8 @@
-// Histograms of what is measured while it happens: etcd's names and buckets where etcd has the figure.
+// Histograms of durations, with etcd's names and buckets where etcd has the same metric.
 import type { MemberMeters } from '@reknit/store';
 import { exponentialBuckets, Histogram, type Registry } from 'prom-client';
 
-/** etcd's: 1 ms to 8 s. */
+/** These are etcd's buckets, from 1 ms to 8 s. */
 const DISK_BUCKETS = exponentialBuckets(0.001, 2, 14);
 const LOOP_BUCKETS = exponentialBuckets(0.001, 2, 13);
 const MS_PER_SECOND = 1000;

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import type { DiskError, DiskFile } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type SickDisk, sickDisk } from '../../src/member/sick-disk.js';
+import { createFaultyDisk, type FaultyDisk } from '../../../src/member/faults/faulty-disk.js';
 
 let directory: string;
 let now: number;
 let timers: { readonly at: number; readonly run: () => void }[];
-let sick: SickDisk;
+let faulty: FaultyDisk;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'reknit-sick-'));
+  directory = mkdtempSync(join(tmpdir(), 'reknit-faulty-'));
   now = 0;
   timers = [];
   const clock = {
@@ -24,7 +24,7 @@ beforeEach(() => {
       return { cancel: () => undefined };
     },
   };
-  sick = sickDisk(createNodeRuntime({ log: { log: () => undefined } }).disk, clock);
+  faulty = createFaultyDisk(createNodeRuntime({ log: { log: () => undefined } }).disk, clock);
 });
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
@@ -32,32 +32,32 @@ const written = (file: DiskFile): Promise<DiskError | undefined> =>
   new Promise((resolve) => file.writeAndSync(0, [Uint8Array.of(1, 2)], resolve));
 
 test('a full disk takes nothing that needs room, keeps what it has room for, and is well again', () => {
-  const file = sick.disk.open(join(directory, 'log'), 'create');
+  const file = faulty.disk.open(join(directory, 'log'), 'create');
   file.preallocate(4096);
-  sick.fill(100);
-  expect(sick.disk.freeBytes(directory)).toBe(0);
+  faulty.fill(100);
+  expect(faulty.disk.freeBytes(directory)).toBe(0);
   expect(() => file.preallocate(8192)).toThrow(/no space left/);
   expect(() => file.write(4095, Uint8Array.of(1, 2))).toThrow(/no space left/);
   file.write(0, Uint8Array.of(1));
   now = 100;
   file.preallocate(8192);
-  expect(sick.disk.freeBytes(directory)).toBeGreaterThan(0);
+  expect(faulty.disk.freeBytes(directory)).toBeGreaterThan(0);
   file.close();
 });
 
 test('one sync fails, and the next one does not', async () => {
-  const file = sick.disk.open(join(directory, 'log'), 'create');
-  sick.failNextSync();
+  const file = faulty.disk.open(join(directory, 'log'), 'create');
+  faulty.failNextSync();
   expect(await written(file)).toMatchObject({ code: 'io' });
   expect(await written(file)).toBeUndefined();
   file.close();
 });
 
 test('a torn write lacks its last sector, and nobody is told of it', async () => {
-  const file = sick.disk.open(join(directory, 'wal-1.log'), 'create');
+  const file = faulty.disk.open(join(directory, 'wal-1.log'), 'create');
   file.preallocate(4096);
   await new Promise<void>((resolve, reject) => {
-    sick.tearNextWrite(resolve);
+    faulty.tearNextWrite(resolve);
     file.writeAndSync(512, [new Uint8Array(512).fill(1), new Uint8Array(1024).fill(2)], () => reject(new Error('told')));
   });
   const kept = file.read(512, 1536);
@@ -66,8 +66,8 @@ test('a torn write lacks its last sector, and nobody is told of it', async () =>
 });
 
 test('a slow disk is done with a write so much later', async () => {
-  const file = sick.disk.open(join(directory, 'log'), 'create');
-  sick.slow(40, 100);
+  const file = faulty.disk.open(join(directory, 'log'), 'create');
+  faulty.slow(40, 100);
   const late = written(file);
   await expect.poll(() => timers.length).toBe(1);
   expect(timers[0]?.at).toBe(40);

@@ -1,13 +1,13 @@
-// A clock whose wall time can be set wrong for a while, for drills; the monotonic one goes on as it was.
+// A clock for drills whose wall time can be shifted for a while. The monotonic time is not affected.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 
-export interface SickClock {
+export interface FaultyClock {
   readonly clock: Clock;
   shift(offsetMs: Millis, forMs: Millis): void;
 }
 
-export function sickClock(clock: Clock): SickClock {
+export function createFaultyClock(clock: Clock): FaultyClock {
   let [offset, until] = [0, 0];
   return {
     clock: {

@@ -1,16 +1,16 @@
-// The way to a member's fault switches, for drills.
+// The client of a member's fault switches, for drills.
 import { request } from 'node:http';
 import type { Fault } from './fault.js';
 import { FAULT_SWITCHES_PATH, proveFault } from './fault-switches.js';
 
-/** A member on the same machine answers in a millisecond; one that does not within this is not fit to be drilled. */
+/** A local member answers within a millisecond. One that takes longer than this is in no state for a drill. */
 const ANSWER_WITHIN_MS = 2000;
 
 /**
- * @param clientUrl `http://host:port` of the member
- * @throws Error with the member's own words when it refuses, e.g. because it runs without --fault-switches
+ * Injects a fault into the member at `clientUrl` (`http://host:port`). Rejects with the member's reason if it refuses, for
+ * example because it runs without --fault-switches.
  */
-export async function throwFault(clientUrl: string, secret: Uint8Array, fault: Fault): Promise<void> {
+export async function injectFault(clientUrl: string, secret: Uint8Array, fault: Fault): Promise<void> {
   const url = `${clientUrl}${FAULT_SWITCHES_PATH}`;
   const { challenge } = await ask(url, 'GET');
   if (typeof challenge !== 'string') throw new Error(`${clientUrl} gave no challenge: it is not a member with fault switches`);
@@ -25,7 +25,7 @@ export async function throwFault(clientUrl: string, secret: Uint8Array, fault: F
   await ask(`${url}?${query}`, 'POST');
 }
 
-/** Over a connection of its own: one that was kept may be that of a life that is over. */
+/** Uses a new connection each time, because a pooled one may lead to a process that has ended. */
 async function ask(url: string, method: 'GET' | 'POST'): Promise<Readonly<Record<string, unknown>>> {
   const { status, text } = await answerTo(url, method);
   const answer = parse(text);

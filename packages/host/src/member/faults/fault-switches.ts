@@ -1,25 +1,23 @@
-// Faults that a member causes itself on request, for drills: in its event loop, its links, its disk, its clock and its next starts.
-// They exist only in a member that was started with --fault-switches, and obey only who proves the cluster's secret over
-// a challenge that serves once.
-//
-// Surprising: an armed exit lies in the data directory (`fault-switches.json`), because it must outlive the process.
+// Fault switches let a drill inject faults into a member: into its event loop, links, disk, clock and next starts. They exist
+// only with --fault-switches, and a request must prove the cluster's secret over a single-use challenge.
+// An armed exit is stored in the data directory (`fault-switches.json`), because it must outlive the process.
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unreachable } from '@reknit/base';
 import type { HttpHandler, HttpResponse } from '@reknit/grpc';
-import type { Clock } from '@reknit/runtime';
-import type { CuttableNetwork } from './cuttable-network.js';
+import type { Clock, Runtime } from '@reknit/runtime';
 import { describeFault, type Fault, KNOWN_FAULTS, parseFault } from './fault.js';
-import type { SickClock } from './sick-clock.js';
-import type { SickDisk } from './sick-disk.js';
+import { createFaultyClock, type FaultyClock } from './faulty-clock.js';
+import { createFaultyDisk, type FaultyDisk } from './faulty-disk.js';
+import { createFaultyNetwork, type FaultyNetwork } from './faulty-network.js';
 
 export const FAULT_SWITCHES_PATH = '/reknit/fault-switches';
 
 const CHALLENGE_FOR_MS = 10_000;
-/** One drill asks for one at a time; older ones are forgotten. */
+/** A drill asks for one challenge at a time, so the oldest is dropped beyond this number. */
 const CHALLENGES_MAX = 16;
-/** The answer has left by then. */
+/** A fault that stops the member waits this long, so that the HTTP answer is sent first. */
 const AFTER_ANSWER_MS = 20;
 
 export interface FaultSwitchOptions {
@@ -27,17 +25,28 @@ export interface FaultSwitchOptions {
   readonly clock: Clock;
   readonly secret: Uint8Array;
   readonly dataDirectory: string;
-  readonly illnesses: Illnesses;
+  readonly injectors: FaultInjectors;
 }
 
-/** What can be made sick of what the member stands on. */
-export interface Illnesses {
-  readonly links: Pick<CuttableNetwork, 'cut' | 'delay'>;
-  readonly disk: Pick<SickDisk, 'slow' | 'fill' | 'failNextSync' | 'tearNextWrite'>;
-  readonly clock: Pick<SickClock, 'shift'>;
+/** The parts of the runtime into which faults can be injected. */
+export interface FaultInjectors {
+  readonly links: Pick<FaultyNetwork, 'cut' | 'delay'>;
+  readonly disk: Pick<FaultyDisk, 'slow' | 'fill' | 'failNextSync' | 'tearNextWrite'>;
+  readonly clock: Pick<FaultyClock, 'shift'>;
 }
 
-/** Answers for the fault switches; everything else goes on to `next`. */
+/** Wraps the network, the disk and the clock of a runtime, so that faults can be injected into them. */
+export function faultyRuntime(runtime: Runtime): { readonly runtime: Runtime; readonly injectors: FaultInjectors } {
+  const links = createFaultyNetwork(runtime.network, runtime.clock);
+  const disk = createFaultyDisk(runtime.disk, runtime.clock);
+  const clock = createFaultyClock(runtime.clock);
+  return {
+    runtime: { ...runtime, network: links.network, disk: disk.disk, clock: clock.clock },
+    injectors: { links, disk, clock },
+  };
+}
+
+/** Handles requests for the fault switches, and passes all others to `next`. */
 export function withFaultSwitches(options: FaultSwitchOptions, next: HttpHandler): HttpHandler {
   const challenges = new Map<string, number>();
   return (request, respond) => {
@@ -46,17 +55,17 @@ export function withFaultSwitches(options: FaultSwitchOptions, next: HttpHandler
     if (!options.enabled)
       return respond(refusal(403, 'fault switches are off: they exist only in a node that was started with --fault-switches'));
     if (request.method === 'GET') return respond(json(200, { challenge: newChallenge(challenges, options.clock) }));
-    respond(obey(new URLSearchParams(query), challenges, options));
+    respond(authorizeAndInject(new URLSearchParams(query), challenges, options));
   };
 }
 
-/** What the one who throws a switch sends as its proof. */
+/** Computes the proof that must accompany a request for a fault. */
 export const proveFault = (secret: Uint8Array, challenge: string, fault: Fault): string =>
   createHmac('sha256', secret)
     .update(`reknit fault switch|${challenge}|${describeFault(fault)}`)
     .digest('hex');
 
-/** Counts one armed exit down; the code with which this start has to end, if it has to. */
+/** Consumes one armed exit. Returns the code with which this start must exit, or undefined if none is armed. */
 export function exitDueAtStart(dataDirectory: string): number | undefined {
   const path = fileIn(dataDirectory);
   const armed = readArmed(path);
@@ -66,7 +75,7 @@ export function exitDueAtStart(dataDirectory: string): number | undefined {
   return armed.code;
 }
 
-/** Takes back the exits that are still armed; the member need not be running. */
+/** Cancels the exits that are still armed. The member need not be running. */
 export const disarmExits = (dataDirectory: string): void => rmSync(fileIn(dataDirectory), { force: true });
 
 const fileIn = (dataDirectory: string): string => join(dataDirectory, 'fault-switches.json');
@@ -79,7 +88,7 @@ function newChallenge(challenges: Map<string, number>, clock: Clock): string {
   return challenge;
 }
 
-function obey(query: URLSearchParams, challenges: Map<string, number>, options: FaultSwitchOptions): HttpResponse {
+function authorizeAndInject(query: URLSearchParams, challenges: Map<string, number>, options: FaultSwitchOptions): HttpResponse {
   const fault = parseFault(query);
   if (fault === undefined) return refusal(400, `unknown fault: ${KNOWN_FAULTS}`);
   const challenge = query.get('challenge') ?? '';
@@ -90,28 +99,28 @@ function obey(query: URLSearchParams, challenges: Map<string, number>, options: 
   const proves = proof.length === expected.length && timingSafeEqual(proof, expected);
   if (!proves || until < options.clock.now())
     return refusal(401, 'not authenticated: the cluster secret differs, or the challenge is old');
-  cause(fault, options);
+  inject(fault, options);
   return json(200, { done: fault });
 }
 
-function cause(fault: Fault, { clock, dataDirectory, illnesses }: FaultSwitchOptions): void {
+function inject(fault: Fault, { clock, dataDirectory, injectors }: FaultSwitchOptions): void {
   switch (fault.kind) {
     case 'block-loop':
       return void clock.after(AFTER_ANSWER_MS, () => compute(clock, fault.ms));
     case 'cut-links':
-      return illnesses.links.cut(peersOf(fault), fault.ms);
+      return injectors.links.cut(peersOf(fault), fault.ms);
     case 'delay-links':
-      return illnesses.links.delay(peersOf(fault), fault.delayMs, fault.ms);
+      return injectors.links.delay(peersOf(fault), fault.delayMs, fault.ms);
     case 'slow-disk':
-      return illnesses.disk.slow(fault.delayMs, fault.ms);
+      return injectors.disk.slow(fault.delayMs, fault.ms);
     case 'full-disk':
-      return illnesses.disk.fill(fault.ms);
+      return injectors.disk.fill(fault.ms);
     case 'failed-sync':
-      return illnesses.disk.failNextSync();
+      return injectors.disk.failNextSync();
     case 'torn-write':
-      return void clock.after(AFTER_ANSWER_MS, () => illnesses.disk.tearNextWrite(() => process.kill(process.pid, 'SIGKILL')));
+      return void clock.after(AFTER_ANSWER_MS, () => injectors.disk.tearNextWrite(() => process.kill(process.pid, 'SIGKILL')));
     case 'clock-offset':
-      return illnesses.clock.shift(fault.offsetMs, fault.ms);
+      return injectors.clock.shift(fault.offsetMs, fault.ms);
     case 'exit-at-start':
       mkdirSync(dataDirectory, { recursive: true });
       return writeFileSync(fileIn(dataDirectory), JSON.stringify({ times: fault.times, code: fault.code }), { mode: 0o600 });

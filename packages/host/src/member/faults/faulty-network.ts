@@ -1,25 +1,25 @@
-// A network whose outgoing sessions can be cut or slowed for a while, for drills: what is sent meanwhile waits, as in the send
-// buffer of a TCP connection whose packets are lost, and leaves in its order when the cut ends, or after the delay. Neither end
-// notices that anything ended. To cut a link in both directions, both members are told.
+// A network for drills whose outgoing sessions can be cut or slowed for a while. What is sent meanwhile waits, as in the send
+// buffer of a TCP connection that loses its packets, and leaves in order when the cut or the delay ends. Neither side sees a
+// closed connection. To cut a link in both directions, cut it on both members.
 import type { Millis } from '@reknit/base';
 import type { Clock, Network, Session, SessionHandlers } from '@reknit/runtime';
 
-export interface CuttableNetwork {
+export interface FaultyNetwork {
   readonly network: Network;
-  /** What is sent to these addresses (`host:port`, as they are dialled; all when none is named) waits for so long, from now. */
+  /** Holds back what is sent to `addresses` for `forMs`. They are spelled as they are dialled; an empty list means all. */
   cut(addresses: readonly string[], forMs: Millis): void;
-  /** What is sent to these leaves so much later, for so long. */
+  /** Delays what is sent to `addresses` by `delayMs`, for `forMs`. */
   delay(addresses: readonly string[], delayMs: Millis, forMs: Millis): void;
 }
 
-export function cuttable(network: Network, clock: Clock): CuttableNetwork {
-  const sessions = new Set<CutSession>();
+export function createFaultyNetwork(network: Network, clock: Clock): FaultyNetwork {
+  const sessions = new Set<FaultySession>();
   let cuts: readonly Cut[] = [];
   let delays: readonly Delay[] = [];
-  const isCut = (address: string): boolean => cuts.some((cut) => isOf(cut, address));
+  const isCut = (address: string): boolean => cuts.some((cut) => appliesTo(cut, address));
   const delayOf = (address: string): Millis =>
-    Math.max(0, ...delays.filter((each) => isOf(each, address)).map(({ delayMs }) => delayMs));
-  const mend = (cut: Cut): void => {
+    Math.max(0, ...delays.filter((each) => appliesTo(each, address)).map(({ delayMs }) => delayMs));
+  const endCut = (cut: Cut): void => {
     cuts = cuts.filter((other) => other !== cut);
     for (const session of sessions) if (!isCut(session.address)) session.release();
   };
@@ -27,7 +27,7 @@ export function cuttable(network: Network, clock: Clock): CuttableNetwork {
     network: {
       listen: (address, accept, ready) => network.listen(address, accept, ready),
       connect: (address, handlers) => {
-        const session = new CutSession(address, clock, { isCut: () => isCut(address), delay: () => delayOf(address) });
+        const session = new FaultySession(address, clock, { isCut: () => isCut(address), delay: () => delayOf(address) });
         sessions.add(session);
         return session.over(network, handlers, () => sessions.delete(session));
       },
@@ -35,7 +35,7 @@ export function cuttable(network: Network, clock: Clock): CuttableNetwork {
     cut: (addresses, forMs) => {
       const cut = { addresses };
       cuts = [...cuts, cut];
-      clock.after(forMs, () => mend(cut));
+      clock.after(forMs, () => endCut(cut));
     },
     delay: (addresses, delayMs, forMs) => {
       const begun = { addresses, delayMs };
@@ -55,28 +55,28 @@ interface Delay extends Cut {
   readonly delayMs: Millis;
 }
 
-const isOf = ({ addresses }: Cut, address: string): boolean => addresses.length === 0 || addresses.includes(address);
+const appliesTo = ({ addresses }: Cut, address: string): boolean => addresses.length === 0 || addresses.includes(address);
 
-interface Illness {
+interface LinkFaults {
   readonly isCut: () => boolean;
   readonly delay: () => Millis;
 }
 
-class CutSession implements Session {
+class FaultySession implements Session {
   readonly address: string;
   readonly #clock: Clock;
-  readonly #illness: Illness;
-  /** What was delayed, in its order: nothing overtakes it. */
-  readonly #onTheWay: { readonly leavesAt: Millis; readonly chunks: readonly Uint8Array[] }[] = [];
+  readonly #faults: LinkFaults;
+  /** Delayed frames wait here in order, and later frames queue behind them. */
+  readonly #delayed: { readonly leavesAt: Millis; readonly chunks: readonly Uint8Array[] }[] = [];
   #session!: Session;
-  /** Senders bound it by `bufferedBytes`, as they bound a socket. */
+  /** Held frames count towards `bufferedBytes`, so that senders limit them as they would limit a socket's buffer. */
   #held: (readonly Uint8Array[])[] = [];
   #heldBytes = 0;
 
-  constructor(address: string, clock: Clock, illness: Illness) {
+  constructor(address: string, clock: Clock, faults: LinkFaults) {
     this.address = address;
     this.#clock = clock;
-    this.#illness = illness;
+    this.#faults = faults;
   }
 
   over(network: Network, handlers: SessionHandlers, closed: () => void): this {
@@ -108,11 +108,11 @@ class CutSession implements Session {
   }
 
   send(chunks: readonly Uint8Array[]): void {
-    if (this.#illness.isCut()) return this.#hold(chunks);
-    const delay = this.#illness.delay();
-    if (delay === 0 && this.#onTheWay.length === 0) return this.#session.send(chunks);
-    this.#onTheWay.push({ leavesAt: this.#clock.now() + delay, chunks });
-    this.#clock.after(delay, () => this.#leave());
+    if (this.#faults.isCut()) return this.#hold(chunks);
+    const delay = this.#faults.delay();
+    if (delay === 0 && this.#delayed.length === 0) return this.#session.send(chunks);
+    this.#delayed.push({ leavesAt: this.#clock.now() + delay, chunks });
+    this.#clock.after(delay, () => this.#sendDue());
   }
 
   flush(): void {
@@ -123,9 +123,9 @@ class CutSession implements Session {
     this.#session.close();
   }
 
-  #leave(): void {
+  #sendDue(): void {
     const now = this.#clock.now();
-    while (this.#onTheWay.length > 0 && this.#onTheWay[0]!.leavesAt <= now) this.#session.send(this.#onTheWay.shift()!.chunks);
+    while (this.#delayed.length > 0 && this.#delayed[0]!.leavesAt <= now) this.#session.send(this.#delayed.shift()!.chunks);
   }
 
   #hold(chunks: readonly Uint8Array[]): void {
@@ -133,7 +133,7 @@ class CutSession implements Session {
     for (const chunk of chunks) this.#heldBytes += chunk.length;
   }
 
-  /** The cut has ended. */
+  /** Sends what was held back during a cut. */
   release(): void {
     const held = this.#held;
     this.#held = [];

@@ -1,7 +1,7 @@
 import perfHooks from 'node:perf_hooks';
 import { Registry } from 'prom-client';
 import { expect, test, vi } from 'vitest';
-import { collectProcessMetrics } from '../../src/member/process-metrics.js';
+import { collectProcessMetrics } from '../../../src/member/metrics/process-metrics.js';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
-import { createMeters } from '../../src/member/meters.js';
+import { createMeters } from '../../../src/member/metrics/meters.js';
 
 test('durations go into histograms in seconds, under etcd’s names where it has them', async () => {
   const registry = new Registry();

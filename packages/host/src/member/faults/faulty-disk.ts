@@ -1,31 +1,31 @@
-// A disk that can be made slow, full, or fail once, for drills: what the member sees is what it would see of a real one. Only
-// what goes through the runtime is struck: the log, and the notes beside it.
+// A disk for drills that can be made slow or full, or fail once, with the errors of a real one. It affects only what is written
+// through the runtime: the log and the small files beside it, but not LMDB.
 import type { Millis } from '@reknit/base';
 import { type Clock, type Disk, DiskError, type DiskFile } from '@reknit/runtime';
 
-export interface SickDisk {
+export interface FaultyDisk {
   readonly disk: Disk;
-  /** Each write of the log becomes durable so much later, for so long. */
+  /** Delays each durable write of the log by `delayMs`, for `forMs`. */
   slow(delayMs: Millis, forMs: Millis): void;
-  /** Nothing that needs new room is written, for so long. */
+  /** Refuses every write that needs new space, for `forMs`. */
   fill(forMs: Millis): void;
   /** The next sync of the log fails. */
   failNextSync(): void;
-  /** Of the next write of the log all but the last sector is written; then nothing more is heard of it. */
+  /** Writes all but the last sector of the log's next write, calls `then`, and never completes that write. */
   tearNextWrite(then: () => void): void;
 }
 
-/** What a disk writes whole or not at all. */
+/** A disk writes a sector completely or not at all. */
 const SECTOR_BYTES = 512;
 
-export function sickDisk(disk: Disk, clock: Clock): SickDisk {
-  const illness = { delayMs: 0, slowUntil: 0, fullUntil: 0, failsNext: false };
+export function createFaultyDisk(disk: Disk, clock: Clock): FaultyDisk {
+  const faults = { delayMs: 0, slowUntil: 0, fullUntil: 0, failsNext: false };
   let torn: (() => void) | undefined;
-  const full = (): boolean => clock.now() < illness.fullUntil;
+  const full = (): boolean => clock.now() < faults.fullUntil;
   const refuseIfFull = (path: string): void => {
     if (full()) throw new DiskError('no-space', path, `${path}: no space left on device (a fault switch says so)`);
   };
-  const struck = (file: DiskFile): DiskFile => ({
+  const withFaults = (file: DiskFile): DiskFile => ({
     path: file.path,
     size: () => file.size(),
     read: (offset, length) => file.read(offset, length),
@@ -35,18 +35,18 @@ export function sickDisk(disk: Disk, clock: Clock): SickDisk {
     },
     sync: () => file.sync(),
     writeAndSync: (offset, chunks, done) => {
-      // A segment that is being prepared has another name.
+      // A segment that is still being preallocated has another suffix.
       if (torn !== undefined && file.path.endsWith('.log')) {
         file.write(offset, Buffer.concat(chunks).subarray(0, -SECTOR_BYTES));
         return torn();
       }
-      const fails = illness.failsNext;
-      illness.failsNext = false;
+      const fails = faults.failsNext;
+      faults.failsNext = false;
       file.writeAndSync(offset, chunks, (error) => {
         const outcome = fails
           ? new DiskError('io', file.path, `${file.path}: input/output error (a fault switch says so)`)
           : error;
-        if (clock.now() < illness.slowUntil) clock.after(illness.delayMs, () => done(outcome));
+        if (clock.now() < faults.slowUntil) clock.after(faults.delayMs, () => done(outcome));
         else done(outcome);
       });
     },
@@ -62,7 +62,7 @@ export function sickDisk(disk: Disk, clock: Clock): SickDisk {
       makeDirectory: (path) => disk.makeDirectory(path),
       list: (path) => disk.list(path),
       exists: (path) => disk.exists(path),
-      open: (path, mode) => struck(disk.open(path, mode)),
+      open: (path, mode) => withFaults(disk.open(path, mode)),
       rename: (from, to) => disk.rename(from, to),
       remove: (path) => disk.remove(path),
       syncDirectory: (path) => disk.syncDirectory(path),
@@ -70,14 +70,14 @@ export function sickDisk(disk: Disk, clock: Clock): SickDisk {
       lock: (path) => disk.lock(path),
     },
     slow: (delayMs, forMs) => {
-      illness.delayMs = delayMs;
-      illness.slowUntil = clock.now() + forMs;
+      faults.delayMs = delayMs;
+      faults.slowUntil = clock.now() + forMs;
     },
     fill: (forMs) => {
-      illness.fullUntil = clock.now() + forMs;
+      faults.fullUntil = clock.now() + forMs;
     },
     failNextSync: () => {
-      illness.failsNext = true;
+      faults.failsNext = true;
     },
     tearNextWrite: (then) => {
       torn = then;

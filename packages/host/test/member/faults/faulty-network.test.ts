@@ -1,6 +1,6 @@
 import type { Clock, Network, Session, SessionHandlers } from '@reknit/runtime';
 import { expect, test } from 'vitest';
-import { cuttable } from '../../src/member/cuttable-network.js';
+import { createFaultyNetwork } from '../../../src/member/faults/faulty-network.js';
 
 /** Keeps what was sent to each address, and runs timers when told. */
 function fixture() {
@@ -36,7 +36,7 @@ function fixture() {
     now += ms;
     for (const timer of timers.splice(0)) timer.at <= now ? timer.run() : timers.push(timer);
   };
-  return { sent, handlersOf, advance, ...cuttable(under, clock) };
+  return { sent, handlersOf, advance, ...createFaultyNetwork(under, clock) };
 }
 
 const silent: SessionHandlers = { onFrame: () => {}, onClose: () => {} };

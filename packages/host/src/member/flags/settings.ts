@@ -1,0 +1,126 @@
+// The settings of `reknit node` after parsing, in one group for each part of the member. Durations are in milliseconds, and
+// undefined means that the flag was not given.
+import type { Millis } from '@reknit/base';
+import type { InitialMember, MemberOptions, ProtocolName } from '@reknit/store';
+
+export interface MemberSettings {
+  readonly name: string;
+  readonly dataDirectory: string;
+  /** These options go to the store unchanged. */
+  readonly limits: Pick<
+    MemberOptions,
+    | 'electionTimeout'
+    | 'heartbeatInterval'
+    | 'snapshotCount'
+    | 'catchupEntries'
+    | 'requestBytesMax'
+    | 'transactionOperationsMax'
+    | 'watchProgressInterval'
+  >;
+  readonly listeners: ListenerSettings;
+  readonly advertiseClientUrls: readonly string[];
+  readonly membership: MembershipSettings;
+  readonly tls: MemberTlsSettings;
+  readonly auth: AuthSettings;
+  readonly compaction: CompactionSettings | undefined;
+  /** `bytes` is undefined when only the disk limits the data. */
+  readonly quota: { readonly bytes: number | undefined };
+  readonly corruptionChecks: CorruptionCheckSettings;
+  /** `stopsServing` makes gRPC health checks fail during a defragmentation. */
+  readonly defragmentation: { readonly stopsServing: boolean };
+  readonly log: LogSettings;
+  readonly faultSwitches: boolean;
+}
+
+export interface ListenerSettings {
+  readonly clientUrls: readonly string[];
+  readonly httpUrls: readonly string[];
+  readonly metricsUrls: readonly string[];
+  readonly cors: readonly string[];
+  readonly hostWhitelist: readonly string[];
+  readonly gateway: boolean;
+  readonly streamsMax?: number;
+  readonly keepAlive: { readonly minTime?: Millis; readonly interval: Millis; readonly timeout: Millis };
+  readonly measureHandling: boolean;
+}
+
+export interface MembershipSettings {
+  readonly listenPeerUrls: readonly string[];
+  /** The `--initial-*` flags. They count only until the cluster has begun. */
+  readonly initial: {
+    readonly cluster: readonly InitialMember[] | undefined;
+    readonly advertisePeerUrls: readonly string[] | undefined;
+    readonly state: 'new' | 'existing';
+    readonly token: string | undefined;
+  };
+  readonly protocol: ProtocolName | undefined;
+  /** The content of --secret-file. Without it the secret is derived from the cluster token. */
+  readonly secret: Uint8Array | undefined;
+  readonly strictReconfigCheck: boolean;
+  readonly learnersMax: number | undefined;
+  readonly forceNewCluster: boolean;
+}
+
+export interface MemberTlsSettings {
+  readonly client: EndpointTlsSettings;
+  readonly peer: EndpointTlsSettings;
+  readonly selfSignedValidityYears: number;
+}
+
+export interface EndpointTlsSettings {
+  readonly settings: {
+    readonly certFile?: string;
+    readonly keyFile?: string;
+    readonly clientCertFile?: string;
+    readonly clientKeyFile?: string;
+    readonly trustedCaFile?: string;
+    readonly crlFile?: string;
+    readonly clientCertAuth: boolean;
+    readonly allowedCommonNames: readonly string[];
+    readonly allowedHostnames: readonly string[];
+    readonly checkClientAddress: boolean;
+    readonly minVersion?: TlsVersion;
+    readonly maxVersion?: TlsVersion;
+    readonly cipherSuites: readonly string[];
+  };
+  /** Whether to generate a self-signed certificate if none is given. */
+  readonly auto: boolean;
+  /** All URLs on which this side listens, with or without TLS. */
+  readonly urls: readonly string[];
+}
+
+export type TlsVersion = 'TLS1.2' | 'TLS1.3';
+
+export interface AuthSettings {
+  readonly token:
+    | { readonly kind: 'simple'; readonly ttl: Millis }
+    | {
+        readonly kind: 'jwt';
+        readonly signMethod: string;
+        readonly privateKeyFile: string | undefined;
+        readonly publicKeyFile: string | undefined;
+        readonly ttl: Millis;
+      };
+  readonly bcryptCost: number;
+  /** Whether the common name of a client's certificate names its user. */
+  readonly usersByCertificate: boolean;
+}
+
+export type CompactionSettings =
+  | { readonly mode: 'periodic'; readonly retention: Millis }
+  | { readonly mode: 'revision'; readonly revisions: number };
+
+export interface CorruptionCheckSettings {
+  readonly atStart: boolean;
+  /** How often the leader compares the current data of the members. */
+  readonly interval: Millis | undefined;
+  /** How often the leader compares the hashes that the members took at compactions. */
+  readonly compactHashInterval: Millis | undefined;
+}
+
+export interface LogSettings {
+  readonly level: 'debug' | 'info' | 'warn' | 'error' | 'fatal';
+  readonly format: 'json' | 'console';
+  /** Each is `stderr`, `stdout` or the path of a file. */
+  readonly outputs: readonly string[];
+}

@@ -1,0 +1,33 @@
+// Maps the settings of `reknit node` to the options of the store.
+import { utf8Encode } from '@reknit/base';
+import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
+import type { MemberOptions } from '@reknit/store';
+import type { Bootstrap } from './bootstrap.js';
+import { splitUrl } from './flags/flag-values.js';
+import type { MemberSettings } from './flags/settings.js';
+
+export function memberOptions(settings: MemberSettings, { initialCluster, token }: Bootstrap): MemberOptions {
+  const { membership, quota } = settings;
+  return {
+    name: settings.name,
+    dataDirectory: settings.dataDirectory,
+    ...settings.limits,
+    initialCluster,
+    initialClusterState: membership.initial.state,
+    token,
+    secret: membership.secret ?? utf8Encode(`reknit cluster secret of ${token}`),
+    listenPeers: membership.listenPeerUrls.map((url) => splitUrl(url).address),
+    advertiseClientUrls: settings.advertiseClientUrls,
+    ...(membership.protocol === undefined ? {} : { protocol: membership.protocol }),
+    ...(quota.bytes === undefined ? {} : { quotaBytes: quota.bytes }),
+    supervised: process.env.REKNIT_LAUNCH !== undefined,
+    processorTime,
+    pagesHome: (_keyspace, directory) => lmdbPagesHome({ directory }),
+  };
+}
+
+/** Returns the CPU time of all threads of this process, in milliseconds. */
+function processorTime(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}

@@ -1,0 +1,132 @@
+// The life of a member process, from its settings to its exit: check, open, listen, announce, stop.
+import { setFlagsFromString } from 'node:v8';
+import type { GrpcServer } from '@reknit/grpc';
+import { createFramedServer } from '@reknit/grpc/node-http2';
+import type { Runtime } from '@reknit/runtime';
+import { createNodeRuntime } from '@reknit/runtime/node';
+import {
+  carryOutRecovery,
+  httpHandler,
+  joinCluster,
+  type MemberOptions,
+  mustJoin,
+  StartError,
+  StoreMember,
+  servicesOf,
+} from '@reknit/store';
+import { Registry } from 'prom-client';
+import { announceReady } from './announce-ready.js';
+import { chooseBootstrap } from './bootstrap.js';
+import { checkDirectory } from './check-directory.js';
+import { checkPorts } from './check-ports.js';
+import { writeExitRecord } from './exit-journal.js';
+import { exitDueAtStart, faultyRuntime, withFaultSwitches } from './faults/fault-switches.js';
+import { FlagError, splitUrl } from './flags/flag-values.js';
+import type { FlagWarning } from './flags/given-flags.js';
+import type { MemberSettings } from './flags/settings.js';
+import { receiveBytesMax } from './limits.js';
+import { openLogger } from './logger.js';
+import { memberOptions } from './member-options.js';
+import { createMetrics } from './metrics/member-metrics.js';
+import { createMeters } from './metrics/meters.js';
+import { stopMember, withStopSignal } from './shutdown.js';
+
+/** Resolves to the exit code. Rejects with FlagError or StartError if the member cannot start or cannot go on. */
+export async function serveMember(settings: MemberSettings, warnings: FlagWarning[]): Promise<number> {
+  const { dataDirectory } = settings;
+  tuneHeap();
+  const log = openLogger(settings.log, { member: settings.name });
+  const exitCode = settings.faultSwitches ? exitDueAtStart(dataDirectory) : undefined;
+  if (exitCode !== undefined) {
+    log.log('error', 'ending: a fault switch says so', { exitCode });
+    return exitCode;
+  }
+  const options = memberOptions(settings, chooseBootstrap(settings, warnings));
+  for (const { message, ...fields } of warnings) log.log('warn', message, fields);
+  checkDirectory(dataDirectory);
+  await checkPorts(settings);
+  refuseUnservedUrls(settings);
+
+  let bootId = '';
+  const recordExit = (reason: string): void => writeExitRecord(dataDirectory, { bootId, at: runtime.clock.wall(), reason });
+  const plain = createNodeRuntime({ log, onFatal: (reason) => recordExit(`fatal: ${reason}`) });
+  const faults = faultyRuntime(plain);
+  const runtime = settings.faultSwitches ? faults.runtime : plain;
+
+  return withStopSignal(log, async (signalled) => {
+    const prepared = prepareDirectory(runtime, options);
+    if ((await Promise.race([prepared, signalled])) !== undefined) return 0;
+
+    let fail!: (error: StartError) => void;
+    const failed = new Promise<StartError>((resolve) => {
+      fail = (error) => {
+        recordExit(`fatal: ${error.message}`);
+        resolve(error);
+      };
+    });
+    const registry = new Registry();
+    const member: StoreMember = new StoreMember(
+      runtime,
+      { ...options, meters: createMeters(registry) },
+      { ready: () => announceReady(log, settings, member.self.id), failed: fail },
+    );
+    bootId = member.bootId;
+
+    const metrics = createMetrics(registry, member, () => server);
+    const switches = { enabled: settings.faultSwitches, clock: runtime.clock, secret: options.secret, dataDirectory };
+    const server: GrpcServer = createFramedServer({
+      addresses: settings.listeners.clientUrls.map((url) => splitUrl(url).address),
+      services: servicesOf(member),
+      http: withFaultSwitches({ ...switches, injectors: faults.injectors }, httpHandler(member, metrics)),
+      receiveBytesMax: receiveBytesMax(options),
+    });
+    listen(member, server, settings).catch(fail);
+
+    const outcome = await Promise.race([failed, signalled]);
+    if (outcome instanceof StartError) throw outcome;
+    await stopMember(member, server);
+    recordExit(`signal ${outcome}`);
+    log.log('info', 'closed etcd server');
+    return 0;
+  });
+}
+
+function refuseUnservedUrls({ tls, listeners }: MemberSettings): void {
+  const unserved = [...tls.client.urls, ...tls.peer.urls].find((url) => !url.startsWith('http://')) ?? listeners.httpUrls[0];
+  if (unserved !== undefined)
+    throw new FlagError(`${unserved} is not served by this version: use http:// in --listen-client-urls`);
+}
+
+/** Carries out an unsafe recovery that was ordered, and joins the cluster if the member is new in it. Rejects with StartError. */
+async function prepareDirectory(runtime: Runtime, options: MemberOptions): Promise<undefined> {
+  await completion((done) => carryOutRecovery(runtime, options, done));
+  if (mustJoin(runtime, options)) await completion((done) => joinCluster(runtime, options, done));
+}
+
+/** Listens for clients and then for peers. Rejects with StartError if another process has taken a port since it was checked. */
+async function listen(member: StoreMember, server: GrpcServer, { listeners }: MemberSettings): Promise<void> {
+  const clients = listeners.clientUrls.map((url) => splitUrl(url).address);
+  await server.listen().catch((cause: unknown) => {
+    throw new StartError(
+      'address-in-use',
+      `cannot listen for clients on ${clients.join(', ')}: ${cause instanceof Error ? cause.message : String(cause)}`,
+      'end the process that holds it, or choose another with --listen-client-urls',
+      { cause },
+    );
+  });
+  if (member.closed) return;
+  await completion((done) => member.start(done));
+  const members = member.cluster.members.map(({ name }) => name).join(', ');
+  member.runtime.log.log('info', 'listening; it serves once it has met a majority', { members, clients });
+}
+
+const completion = (start: (done: (error: StartError | undefined) => void) => void): Promise<void> =>
+  new Promise((resolve, reject) => start((error) => (error === undefined ? resolve() : reject(error))));
+
+/** V8's defaults favour throughput, but a member needs short pauses for its heartbeats. Call this before much is allocated. */
+function tuneHeap(): void {
+  // On busy processors the event loop would wait tens of milliseconds for helper threads, where it needs a few on its own.
+  setFlagsFromString('--no-parallel-scavenge');
+  // Answers under construction count as growth. With the default, every nine megabytes of them caused a full collection.
+  setFlagsFromString('--heap-growing-percent=300');
+}
