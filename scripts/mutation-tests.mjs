@@ -1,6 +1,6 @@
-// Known bugs, put back one at a time: each must be found, and nothing in the sources as they are. Makes a bundle of the mutant's
-// hunting ground, with the mutant's text in place of the file's, and lets it hunt in a process of its own. Ends with 1 when a
-// mutant survives, when its patch does not fit the sources, or when the sources as they are break a rule.
+// Runs the mutation tests (docs/mutation-tests.md). For each mutant it bundles the mutant's search with the patched sources and
+// runs it in a worker process. It exits with code 1 if a mutant survives, if a patch does not fit the sources, or if the unchanged
+// sources break a rule.
 import { fork } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -9,28 +9,28 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
 
-const USAGE = `npm run test:mutation -- [--quick | --sample] [--only A,B] [--hunts 5] [--workers N] [--docs] [--json FILE]
+const USAGE = `npm run test:mutation -- [--quick | --sample | --list] [--only A,B] [--repeats 5] [--workers N] [--json FILE]
 
-  --quick        one hunt for each mutant instead of five: a minute and a half instead of three
-  --sample       one hunt for one mutant of each part, and none in the sources as they are: a few seconds
-  --only A,B     these mutants
-  --hunts N      for each mutant; what is printed is their median
-  --workers N    processes (default: one a core)
-  --docs         only writes docs/mutation-tests.md
-  --json FILE    the findings as JSON
+  --quick        search for each mutant once instead of five times
+  --sample       search once for one mutant of each part, and skip the unchanged sources (a few seconds)
+  --list         print the mutants with their description and source, and run nothing
+  --only A,B     use only these mutants
+  --repeats N    search for each mutant N times, and print the median (also accepted as --hunts)
+  --workers N    number of processes (default: one per core)
+  --json FILE    write the findings as JSON
 
 Examples
   npm run test:mutation
-  npm run test:mutation -- --only old-term-commit,stale-read --hunts 9`;
+  npm run test:mutation -- --only old-term-commit,stale-read --repeats 9`;
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const home = join(root, 'tmp/mutation');
-/** Most of what a hunt allocates dies young. */
-const HUNTER_OPTIONS = ['--max-semi-space-size=32', '--enable-source-maps'];
-/** Hunters tell every few seconds that they live: one seed that takes so long runs in a circle, on the slowest machine too. */
+/** Most objects that a search allocates die young. */
+const WORKER_OPTIONS = ['--max-semi-space-size=32', '--enable-source-maps'];
+/** Workers report every few seconds. A seed that takes this long is in an endless loop, even on the slowest machine. */
 const SILENCE_MS_MAX = 300_000;
 
-/** Of every part and every ground, one that is found at once. */
+/** One quickly found mutant for every part and every kind of search. */
 const SAMPLE = [
   'vote-before-sync',
   'accepted-before-sync',
@@ -42,10 +42,13 @@ const SAMPLE = [
   'revoke-by-deposed-leader',
 ];
 
-/** By ground. Of one hunt: several times what the slowest mutant needs, so that a change of what seeds draw fails no build. */
-const SEEDS_MAX = { walks: 20_000, stages: 1000, log: 2000, 'key space': 4000, watches: 2000, simulator: 150 };
-/** That the sources as they are go through. */
-const SEEDS_CLEAN = { walks: 1000, stages: 40, log: 150, 'key space': 100, watches: 300, simulator: 8 };
+/**
+ * The seeds after which a search gives up. It is several times what the slowest mutant needs, so that new random draws fail no
+ * build.
+ */
+const SEEDS_MAX = { walks: 20_000, reconfiguration: 1000, log: 2000, 'key space': 4000, watches: 2000, simulator: 150 };
+/** The seeds that each search runs on the unchanged sources. */
+const SEEDS_CLEAN = { walks: 1000, reconfiguration: 40, log: 150, 'key space': 100, watches: 300, simulator: 8 };
 
 async function bundle(input, file, plugins = []) {
   await build({
@@ -61,7 +64,7 @@ async function bundle(input, file, plugins = []) {
   return file;
 }
 
-/** Hands out the mutant's text. Each of its edits must fit in one place. */
+/** A bundler plugin that applies the mutant's edits. Each edit must fit in exactly one place. */
 function mutate({ name, edits }) {
   const files = new Set(edits.map(({ file }) => file));
   return {
@@ -73,7 +76,7 @@ function mutate({ name, edits }) {
       return { code: own.reduce((text, edit) => applied(name, text, edit), code) };
     },
     generateBundle() {
-      if (files.size > 0) throw new Error(`${name}: its hunting ground does not use ${[...files].join()}`);
+      if (files.size > 0) throw new Error(`${name}: its search does not use ${[...files].join()}`);
     },
   };
 }
@@ -84,68 +87,78 @@ function applied(name, code, { file, find, replace }) {
   return code.replace(find, () => replace);
 }
 
-/** @returns what the hunter told, one line a hunt */
-async function hunt(job, order) {
-  const { ground } = order;
+/** @returns the worker's reports, one for each repetition */
+async function runWorker(job, order) {
+  const { search } = order;
   const file = join(home, `${job.name.replaceAll(/[^\w-]+/g, '-')}.mjs`);
   const plugins = job.mutant === undefined ? [] : [mutate(job.mutant)];
-  await bundle(`tests/mutation/searches/${ground.kind.replace(' ', '-')}.ts`, file, plugins);
-  const news = await new Promise((resolve, reject) => {
-    const told = [];
-    const hunter = fork(file, { execArgv: HUNTER_OPTIONS });
-    let watchdog = setTimeout(() => hunter.kill(), SILENCE_MS_MAX);
-    hunter.on('message', (one) => {
+  await bundle(`tests/mutation/searches/${search.kind.replace(' ', '-')}.ts`, file, plugins);
+  const reports = await new Promise((resolve, reject) => {
+    const received = [];
+    const worker = fork(file, { execArgv: WORKER_OPTIONS });
+    let watchdog = setTimeout(() => worker.kill(), SILENCE_MS_MAX);
+    worker.on('message', (one) => {
       watchdog.refresh();
-      if (one.kind !== 'alive') told.push(one);
+      if (one.kind !== 'alive') received.push(one);
     });
-    hunter.once('exit', (code) => {
+    worker.once('exit', (code) => {
       clearTimeout(watchdog);
       watchdog = undefined;
-      if (code === 0 || told.length > 0) resolve(told);
-      else reject(new Error(`the hunter of ${job.name} ended with ${code ?? 'no answer'}`));
+      if (code === 0 || received.length > 0) resolve(received);
+      else reject(new Error(`the worker of ${job.name} ended with ${code ?? 'no answer'}`));
     });
-    hunter.send(order);
+    worker.send(order);
   });
   rmSync(file, { force: true });
-  return news;
+  return reports;
 }
 
 const median = (values) => values.toSorted((left, right) => left - right)[Math.floor((values.length - 1) / 2)];
 
-async function hunted(mutant, hunts) {
+async function testMutant(mutant, repeats) {
   const job = { name: mutant.name, mutant };
-  const { ground } = mutant;
-  const news = await hunt(job, { ground, hunts, seedsMax: SEEDS_MAX[ground.kind] });
-  const found = news.filter(({ kind }) => kind === 'found');
-  if (found.length < hunts) {
-    const { seeds = 0 } = news.at(-1) ?? {};
-    return { name: mutant.name, passed: false, line: `survived ${seeds} seeds of ${describe(ground)}` };
+  const { search } = mutant;
+  const reports = await runWorker(job, { search, repeats, seedsMax: SEEDS_MAX[search.kind] });
+  const found = reports.filter(({ kind }) => kind === 'found');
+  if (found.length < repeats) {
+    const { seeds = 0 } = reports.at(-1) ?? {};
+    return { name: mutant.name, passed: false, line: `survived ${seeds} seeds of ${describe(search)}` };
   }
   const [seeds, seconds] = [median(found.map((one) => one.seeds)), median(found.map((one) => one.seconds))];
   const line = `${String(seeds).padStart(5)} seeds ${seconds.toFixed(2).padStart(6)} s  ${found[0].finding.slice(0, 110)}`;
   return { name: mutant.name, passed: true, found: { seeds, seconds }, line };
 }
 
-/** Of a bundle that could not be made: what the plugin said, not where it stood. */
+/** Extracts the plugin's message from the error of a failed bundle. */
 const reasonOf = ({ message }) => /^Error: (.*)$/m.exec(message)?.[1] ?? message;
 
-async function unchanged(ground) {
-  const name = `unchanged: ${describe(ground)}`;
-  const [news] = await hunt({ name }, { ground, hunts: 1, seedsMax: SEEDS_CLEAN[ground.kind] });
-  if (news?.kind !== 'survived') return { name, passed: false, line: `seed ${news?.seeds}: ${news?.finding ?? 'no answer'}` };
-  return { name, passed: true, clean: { seeds: news.seeds, seconds: news.seconds }, line: `${news.seeds} seeds, nothing found` };
+async function testUnchanged(search) {
+  const name = `unchanged: ${describe(search)}`;
+  const [reports] = await runWorker({ name }, { search, repeats: 1, seedsMax: SEEDS_CLEAN[search.kind] });
+  if (reports?.kind !== 'survived')
+    return { name, passed: false, line: `seed ${reports?.seeds}: ${reports?.finding ?? 'no answer'}` };
+  return {
+    name,
+    passed: true,
+    clean: { seeds: reports.seeds, seconds: reports.seconds },
+    line: `${reports.seeds} seeds, nothing found`,
+  };
 }
 
 let describe;
 
-async function lead() {
+const listEntry = ({ name, part, search, why, reference }) =>
+  `${name} (${part}; search: ${describe(search)})\n  ${why}\n  Source: ${reference.text}, ${reference.url}`;
+
+async function main() {
   const options = {
     quick: { type: 'boolean', default: false },
     sample: { type: 'boolean', default: false },
     only: { type: 'string' },
+    repeats: { type: 'string' },
     hunts: { type: 'string' },
     workers: { type: 'string', default: String(availableParallelism()) },
-    docs: { type: 'boolean', default: false },
+    list: { type: 'boolean', default: false },
     json: { type: 'string' },
     help: { type: 'boolean', default: false },
   };
@@ -155,32 +168,30 @@ async function lead() {
     return 0;
   }
   mkdirSync(home, { recursive: true });
-  const { MUTANTS, describeGround, renderPage } = await import(
+  const { MUTANTS, describeSearch } = await import(
     pathToFileURL(await bundle('tests/mutation/index.ts', join(home, 'index.mjs')))
   );
-  if (values.docs) {
-    writeFileSync(join(root, 'docs/mutation-tests.md'), renderPage(MUTANTS));
-    return 0;
-  }
-  describe = describeGround;
+  describe = describeSearch;
   const names = values.only?.split(',') ?? (values.sample ? SAMPLE : undefined);
   const unknown = names?.find((name) => !MUTANTS.some((mutant) => mutant.name === name));
   if (unknown !== undefined)
     throw new Error(`no mutant is called ${unknown}; they are ${MUTANTS.map(({ name }) => name).join(', ')}`);
   const mutants = MUTANTS.filter(({ name }) => names?.includes(name) ?? true);
-  const hunts = Number(values.hunts ?? (values.quick || values.sample ? 1 : 5));
-  const results = await runAll(mutants, hunts, Number(values.workers), names === undefined);
+  if (values.list) {
+    console.log(mutants.map(listEntry).join('\n\n'));
+    return 0;
+  }
+  const repeats = Number(values.repeats ?? values.hunts ?? (values.quick || values.sample ? 1 : 5));
+  const results = await runAll(mutants, repeats, Number(values.workers), names === undefined);
   const failed = results.filter(({ passed }) => !passed);
   writeResults(values, results);
   console.log(
-    failed.length === 0
-      ? `all ${mutants.length} mutants are found`
-      : `not as it should be: ${failed.map(({ name }) => name).join(', ')}`,
+    failed.length === 0 ? `all ${mutants.length} mutants are found` : `failed: ${failed.map(({ name }) => name).join(', ')}`,
   );
   return failed.length === 0 ? 0 : 1;
 }
 
-/** In CI what fails has a second try, as test files have (run-tests.mjs). */
+/** In CI a failed job gets a second try, as test files do (run-tests.mjs). */
 async function attempt(job) {
   const run = () => job.run().catch((error) => ({ name: job.name, passed: false, line: reasonOf(error) }));
   const first = await run();
@@ -189,14 +200,14 @@ async function attempt(job) {
   return { ...second, flaky: second.passed };
 }
 
-/** What takes longest begins first. */
-async function runAll(mutants, hunts, workers, andUnchanged) {
-  const grounds = andUnchanged ? new Map(mutants.map(({ ground }) => [describe(ground), ground])) : new Map();
+/** The longest jobs start first. */
+async function runAll(mutants, repeats, workers, andUnchanged) {
+  const searches = andUnchanged ? new Map(mutants.map(({ search }) => [describe(search), search])) : new Map();
   const jobs = [
-    ...[...grounds.values()].map((ground) => ({ ground, name: describe(ground), run: () => unchanged(ground) })),
-    ...mutants.map((mutant) => ({ ground: mutant.ground, name: mutant.name, run: () => hunted(mutant, hunts) })),
-  ].sort((left, right) => Number(right.ground.kind === 'simulator') - Number(left.ground.kind === 'simulator'));
-  console.log(`${mutants.length} mutants, ${hunts === 1 ? 'one hunt' : `${hunts} hunts`} each, on ${workers} processes`);
+    ...[...searches.values()].map((search) => ({ search, name: describe(search), run: () => testUnchanged(search) })),
+    ...mutants.map((mutant) => ({ search: mutant.search, name: mutant.name, run: () => testMutant(mutant, repeats) })),
+  ].sort((left, right) => Number(right.search.kind === 'simulator') - Number(left.search.kind === 'simulator'));
+  console.log(`${mutants.length} mutants, ${repeats === 1 ? 'one search' : `${repeats} searches`} each, on ${workers} processes`);
   const results = [];
   const work = async () => {
     for (let job = jobs.shift(); job !== undefined; job = jobs.shift()) {
@@ -223,4 +234,4 @@ function writeResults({ json, sample }, results) {
   writeFileSync(join(folder, `mutation${sample ? '-sample' : ''}.json`), JSON.stringify({ files }));
 }
 
-process.exitCode = await lead();
+process.exitCode = await main();

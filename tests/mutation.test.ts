@@ -14,7 +14,3 @@ test.each(MUTANTS.flatMap(({ name, edits }) => edits.map((edit) => [name, edit] 
     expect(read(file).split(find)).toHaveLength(2);
   },
 );
-
-test.each(MUTANTS)('docs/mutation-tests.md shows $name', ({ name }) => {
-  expect(read('docs/mutation-tests.md')).toContain(`\`${name}\``);
-});

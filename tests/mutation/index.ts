@@ -1,4 +1,3 @@
-// What the runner (scripts/mutation-tests.mjs) needs of this folder, in one bundle.
-export { describeGround } from './mutant.js';
+// The entry point that the runner (scripts/mutation-tests.mjs) bundles.
+export { describeSearch } from './mutant.js';
 export { MUTANTS } from './mutants/index.js';
-export { renderPage } from './page.js';

@@ -1,29 +1,29 @@
-// A known way to break a promise: one small change to the sources as they are. No switch in the sources knows of it: the runner
-// puts the changed text into a bundle of its own, and the tree stays as it is.
+// A mutant is a known bug, written as a small patch to the sources. The runner applies it in a bundle of its own, so the sources
+// need no switch for it and the tree stays unchanged.
 import type { ProtocolName } from '@reknit/consensus';
 import type { FaultKind, WorkloadKind } from '@reknit/simulator';
 
 export interface Edit {
-  /** From the root of the repository. */
+  /** The path from the root of the repository. */
   readonly file: string;
-  /** Stands in it exactly once. */
+  /** This text must occur in the file exactly once. */
   readonly find: string;
   readonly replace: string;
 }
 
-/** Where a seed may show the damage soonest: where the bug lives, or, for what only clients see, the whole cluster. */
-export type Ground =
-  /** Pure replicas through short lives: campaigns without a cause, crashes, messages in any order. */
+/** The randomised test that finds the bug soonest: that of its component, or the whole cluster if only clients can see it. */
+export type Search =
+  /** Short runs of pure replicas, with spontaneous campaigns, crashes and reordered messages. */
   | { readonly kind: 'walks'; readonly protocol: ProtocolName }
-  /** Groups that change their voters and their protocol, through all of it. */
-  | { readonly kind: 'stages' }
+  /** Groups of pure replicas that change their voters and their protocol under the same faults. */
+  | { readonly kind: 'reconfiguration' }
   /** Whole members on simulated machines, with checked clients. */
   | {
       readonly kind: 'simulator';
       readonly protocol: ProtocolName;
-      /** Exactly these beside the registers, where nothing else could find it. */
+      /** The workloads that run beside the registers, for bugs that nothing else can find. */
       readonly workloads: readonly WorkloadKind[];
-      /** Exactly these; where not given, what each seed draws. */
+      /** The faults to inject. By default each seed draws its own. */
       readonly faults?: readonly FaultKind[];
     }
   /** The log alone, against a model, through crashes and rot. */
@@ -35,22 +35,22 @@ export type Ground =
 
 export interface Mutant {
   readonly name: string;
-  /** What it does, in one or two sentences. */
+  /** One or two sentences on what the bug does. */
   readonly why: string;
-  /** Where it was seen in public: an issue, a paper. */
+  /** The public issue or paper that describes the bug. */
   readonly reference: { readonly text: string; readonly url: string };
-  readonly part: 'Raft' | 'Multi-Paxos' | 'Zab' | 'succession' | 'the log' | 'mvcc' | 'the store';
-  readonly ground: Ground;
+  readonly part: 'Raft' | 'Multi-Paxos' | 'Zab' | 'reconfiguration' | 'the log' | 'mvcc' | 'the store';
+  readonly search: Search;
   readonly edits: readonly Edit[];
 }
 
-export const describeGround = (ground: Ground): string => {
-  switch (ground.kind) {
+export const describeSearch = (search: Search): string => {
+  switch (search.kind) {
     case 'walks':
-      return `walks (${ground.protocol})`;
+      return `walks (${search.protocol})`;
     case 'simulator':
-      return `simulator (${[ground.protocol, ...ground.workloads, ...(ground.faults ?? [])].join(', ')})`;
+      return `simulator (${[search.protocol, ...search.workloads, ...(search.faults ?? [])].join(', ')})`;
     default:
-      return ground.kind;
+      return search.kind;
   }
 };

@@ -1,12 +1,12 @@
 // Invariants are checked in production too: a broken one must stop the process before it
 // can write or acknowledge anything that follows from it.
 
-/** A broken invariant: a bug in Reknit, never a fault of the environment. Nothing may catch it to go on. */
+/** A broken invariant is a bug in Reknit, never a fault of the environment. No code may catch it and carry on. */
 export class InvariantError extends Error {
   override readonly name: string = 'InvariantError';
 }
 
-/** @param detail the values at hand; evaluated only on failure when given as a function */
+/** @param detail returns the values to report. It is called only on failure. */
 export function assert(condition: boolean, invariant: string, detail?: () => unknown): asserts condition {
   if (condition) return;
   const values = detail === undefined ? '' : ` (${JSON.stringify(detail(), stringifyBigint)})`;

@@ -38,7 +38,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** A safe, non-negative integer in eight bytes. */
+  /** Writes a safe, non-negative integer in eight bytes. */
   u64(value: number): this {
     assert(Number.isSafeInteger(value) && value >= 0, 'a u64 is a safe non-negative integer', () => value);
     const at = this.#grow(8);
@@ -63,14 +63,14 @@ export class ByteWriter {
     return this.u8(value ? 1 : 0);
   }
 
-  /** Raw bytes, without a length. */
+  /** Writes the bytes without a length. */
   raw(bytes: Uint8Array): this {
     const at = this.#grow(bytes.length);
     this.#bytes.set(bytes, at);
     return this;
   }
 
-  /** A u32 length, then the bytes. */
+  /** Writes a u32 length and then the bytes. */
   bytes(bytes: Uint8Array): this {
     return this.u32(bytes.length).raw(bytes);
   }
@@ -126,8 +126,8 @@ export class ByteReader {
   #at: number;
 
   /**
-   * Of the bytes from `from` up to, not including, `to`: spares hot paths a view. Without a DataView, too, which would cost more
-   * than most readers read.
+   * Reads the bytes from `from` up to, not including, `to`, which spares hot paths a view. It uses no DataView, whose creation
+   * would cost more than most readers spend on reading.
    */
   constructor(bytes: Uint8Array, from: number = 0, to: number = bytes.length) {
     this.#bytes = bytes;

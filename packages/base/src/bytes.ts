@@ -27,7 +27,7 @@ export function fromBinaryString(text: string): Uint8Array {
   return bytes;
 }
 
-/** Negative, zero or positive, as the bytes order; a prefix sorts before what it begins. */
+/** Returns a negative number, zero or a positive number by byte order. A prefix sorts first. */
 export function compareBytes(left: Uint8Array, right: Uint8Array): number {
   const length = Math.min(left.length, right.length);
   for (let at = 0; at < length; at++) {

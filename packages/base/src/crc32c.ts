@@ -6,7 +6,7 @@ const TABLE = buildTable();
 /** @param seed the checksum of what precedes, to continue it; 0 to begin */
 export const crc32c = (bytes: Uint8Array, seed: number = 0): number => crc32cOf(bytes, 0, bytes.length, seed);
 
-/** Of the bytes from `from` up to, not including, `to`: spares hot paths a view. */
+/** Computes the checksum of the bytes from `from` up to, not including, `to`, which spares hot paths a view. */
 export function crc32cOf(bytes: Uint8Array, from: number, to: number, seed: number = 0): number {
   let crc = ~seed;
   let at = from;

@@ -1,20 +1,20 @@
-// Which formats and features came with which *level* of a cluster. Members and agents say which level they speak; the cluster has a
-// level of its own, which only rises, and uses nothing that came with a later one. So two versions work side by side, and the older
-// one can be started again, until the level has risen. When it rises: packages/store/src/configuration/upgrade.ts.
+// Lists the formats and features that came with each *level* of a cluster. Members and agents announce the level that they speak.
+// The cluster has its own level, which only rises, and uses nothing from a later one. Two versions thus work side by side, and the
+// older one can be started again until the level has risen. packages/store/src/configuration/upgrade.ts decides when it rises.
 //
-// To add a format or a feature, give it a line below with the level after that of the last release, and one in docs/upgrading.md.
-// Whoever writes it asks `formatAt`, `mayWrite` or `speaks`; whoever reads takes the older formats, too.
+// To add a format or a feature, add a line below with the level after that of the last release, and one in docs/upgrading.md.
+// Writers ask `formatAt`, `mayWrite` or `speaks`. Readers also accept the older formats.
 
 export interface FormatSince {
   readonly level: number;
   readonly format: number;
 }
 
-/** Of a cluster that has not said one, and of members that do not. */
+/** The level that is assumed for a cluster or a member that has not announced one. */
 export const FIRST_LEVEL = 1;
 /**
- * Of the first release. No older version has to be waited for, so a level rises to it by itself everywhere; and an agent that
- * announces none speaks it.
+ * The level of the first release. No older version exists, so every cluster rises to it by itself. An agent that announces no
+ * level speaks this one.
  */
 export const FIRST_RELEASED_LEVEL = 3;
 
@@ -31,19 +31,22 @@ export type Format =
   | 'reknit/placement/'
   | 'reknit/turns/';
 
-/** The oldest first. */
+/** Each list starts with the oldest format. */
 export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
-  /** Of a segment of the log, as its header says: packages/wal/src/format. */
+  /** The format of a log segment, as its header states it: packages/wal/src/format. */
   log: [{ level: 1, format: 2 }],
-  /** Of the record that ends each flush of a state, and each snapshot: packages/mvcc/src/meta.ts. */
+  /** The format of the record that ends each flush and each snapshot: packages/mvcc/src/meta.ts. */
   state: [{ level: 1, format: 3 }],
   /** The highest operation of an entry: packages/store/src/group/envelope.ts. */
   operation: [{ level: 1, format: 9 }],
   /** The highest kind of a part in the frames between members: packages/store/src/peers/frames.ts. */
   part: [{ level: 1, format: 14 }],
-  /** Of the cluster's record: packages/store/src/configuration/record.ts. A member drops the fields that it does not know, so a new one is a format. */
+  /**
+   * The format of the cluster's record: packages/store/src/configuration/record.ts. A member drops fields that it does not know,
+   * so a new field needs a new format.
+   */
   configuration: [{ level: 1, format: 1 }],
-  // What agents share in `_system`, by the beginnings of the keys. A record that does not name its format is of the first.
+  // The records that agents share in `_system`, by key prefix. A record that names no format has the first.
   'reknit/agents/': [{ level: 1, format: 1 }],
   'reknit/canary/': [{ level: 1, format: 1 }],
   'reknit/controller': [{ level: 1, format: 1 }],
@@ -54,14 +57,14 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
 
 export type Feature = 'alarms' | 'log-positions' | 'withdrawals';
 
-/** What older versions would misunderstand, though no format changes. */
+/** Features that older versions would misunderstand although no format changes. */
 export const FEATURES: Readonly<Record<Feature, number>> = {
   alarms: 2,
   'log-positions': 2,
   withdrawals: 3,
 };
 
-/** That this version speaks. */
+/** The level that this version speaks. */
 export const newestLevel = (): number =>
   Math.max(
     FIRST_RELEASED_LEVEL,
@@ -71,14 +74,14 @@ export const newestLevel = (): number =>
       .map(({ level }) => level),
   );
 
-/** In which a cluster of this level writes. */
+/** The format that a cluster of this level writes. */
 export const formatAt = (what: Format, level: number): number => FORMATS[what].findLast((since) => since.level <= level)!.format;
 
-/** Cheap for what every version reads. */
+/** Whether the cluster's level allows this format. `level` is not called for a format that every version reads. */
 export const mayWrite = (what: Format, format: number, level: () => number): boolean =>
   format <= FORMATS[what][0]!.format || format <= formatAt(what, level());
 
-/** That this version reads; what came before the first one of the table is for the reader to know. */
+/** The newest format that this version reads. Each reader handles formats older than the table's first by itself. */
 export const newestFormat = (what: Format): number => FORMATS[what].at(-1)!.format;
 
 export const speaks = (level: number, feature: Feature): boolean => level >= FEATURES[feature];

@@ -1,4 +1,4 @@
-// What every JavaScript platform has and the ES2023 library does not declare.
+// Declares globals that every JavaScript platform has and the ES2023 library omits.
 interface TextEncoder {
   encode(text: string): Uint8Array;
 }

@@ -1,5 +1,5 @@
-// Texts that programs, logs and other people have written, on their way to a terminal: there some characters are orders. They erase what
-// stands above, set colours, or let a text run backwards so that it reads as another one.
+// Makes foreign text safe for a terminal. Control characters could otherwise erase earlier lines, set colours, or reverse a text
+// so that it reads as a different one.
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it is about
 const ORDERS = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
@@ -8,9 +8,9 @@ const ORDERS = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028
 export const printable = (text: string): string =>
   text.replace(ORDERS, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`);
 
-/** JSON with the same meaning, in which such characters stand as `\u` sequences. */
+/** Returns equivalent JSON in which such characters are `\u` sequences. */
 export const printableJson = (value: unknown, indent?: number): string => escapedJson(JSON.stringify(value, null, indent));
 
-/** @param json in which these characters can stand within texts only */
+/** @param json JSON in which these characters occur only within strings */
 export const escapedJson = (json: string): string =>
   json.replace(ORDERS, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

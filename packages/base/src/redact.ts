@@ -1,13 +1,12 @@
-// What must not leave the machine, or stay longer than the program that said it, is taken out of a text: values that are known to
-// be secret, wherever they stand, and what looks like a secret. It is done where texts are taken in or packed, so that no reader
-// can forget it.
+// Removes secrets from a text: values that are known to be secret, wherever they occur, and anything that looks like a secret. It
+// is applied where texts are collected or packed, so that no reader can forget it.
 import { namedSecrets, type Span, webTokens } from './secret-spans.js';
 
-/** Shorter ones are words like "1" or "prod", and would tear holes into everything. */
+/** Shorter values are words like "1" or "prod", whose removal would make every text unreadable. */
 const KNOWN_LENGTH_MIN = 6;
 export const LEFT_OUT = '(left out)';
 
-/** Each keeps its first group, and in place of the rest says that something stood there. No text makes them look twice at the same part. */
+/** Each pattern keeps its first group and replaces the rest with a marker. No text makes them scan the same part twice. */
 const MARKED: readonly RegExp[] = [
   /(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\s\S]*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)/g,
   /(\b\w+:\/\/[^\s:/@]*:)[^\s/@]+(?=@)/g,
@@ -15,7 +14,7 @@ const MARKED: readonly RegExp[] = [
   /(\bbearer\s+)[\w.~+/-]+=*/gi,
 ];
 
-/** Whole by their shape: a user in a URL without a password, and what well-known services give out. */
+/** These are secret by their shape alone: a user in a URL without a password, and the tokens of well-known services. */
 const SHAPED: readonly RegExp[] = [
   /(\b\w+:\/\/)[^\s:/@]{20,}(?=@)/g,
   /()\b(?:gh[opsru]_\w{20,}|github_pat_\w{20,}|xox[a-z]-[\w-]{10,}|sk-[\w-]{20,}|A[KS]IA[A-Z0-9]{16})/g,
@@ -23,13 +22,13 @@ const SHAPED: readonly RegExp[] = [
 
 export interface Redactor {
   (text: string): string;
-  /** How often something was taken out. */
+  /** Returns the number of secrets removed so far. */
   readonly taken: () => number;
 }
 
 /** @param known values that are secret */
 export function createRedactor(known: Iterable<string>): Redactor {
-  // A text of JSON may hold it with its quotes and line ends escaped.
+  // JSON may contain the value with its quotes and line ends escaped.
   const spelled = [...known].flatMap((value) => [value, JSON.stringify(value).slice(1, -1)]);
   const values = [...new Set(spelled)].filter((value) => value.length >= KNOWN_LENGTH_MIN).sort((a, b) => b.length - a.length);
   let taken = 0;

@@ -1,5 +1,5 @@
-// Where in a text values stand that are secret by the name before them, as in `DB_PASSWORD=x`, or by their shape. Names may be long, and one
-// expression for name and value would look at each of them again from each of its characters: here a name is looked at once.
+// Finds the values in a text that are secret by the name before them, as in `DB_PASSWORD=x`, or by their shape. Each name is
+// scanned once. A single expression for name and value would rescan a long name from each of its characters.
 
 export interface Span {
   readonly from: number;
@@ -9,21 +9,21 @@ export interface Span {
 const TELLING = /passw(?:or)?d|passphrase|secret|token|credential|api[_-]?key|private[_-]?key|access[_-]?key/gi;
 const REST_OF_NAME = /[\w.-]*/y;
 const NAME_CHARACTER = /[\w.-]/;
-/** Of files only the path is told, and that is no secret. */
+/** A name that ends in "file" holds a path, which is no secret. */
 const OF_FILE = /file$/i;
 const OF_PASSWORD = /passw(?:or)?d$/i;
 
 interface Name {
-  /** Up to its end. */
+  /** The text of the name up to its end. */
   readonly text: string;
   readonly isQuoted: boolean;
-  /** As in `--api-token`. */
+  /** Whether the name is a flag, as in `--api-token`. */
   readonly isFlag: boolean;
 }
 
 interface Form {
   readonly fits: (name: Name) => boolean;
-  /** Between name and value. */
+  /** The separator between name and value. */
   readonly between: RegExp;
   readonly value: RegExp;
 }
@@ -31,16 +31,16 @@ interface Form {
 const isOfSecret = ({ text }: Name): boolean => !OF_FILE.test(text);
 
 const FORMS: readonly Form[] = [
-  // As JSON has it, also where that stands within a text of JSON.
+  // This is the form of JSON, also when it is nested in a JSON string.
   { fits: (name) => name.isQuoted && isOfSecret(name), between: /\\*"\s*:\s*\\*"/y, value: /[^"\\]+/y },
   { fits: (name) => name.isFlag && isOfSecret(name), between: /["']?,?\s+["']?/y, value: /[^\s"',\\]+/y },
   { fits: isOfSecret, between: /\s*=\s*["']?/y, value: /[^\s"',;&\\]+/y },
-  // As programs print objects, and as people write it.
+  // This is the form in which programs print objects and people write settings.
   { fits: isOfSecret, between: /'?\s*:\s*'/y, value: /[^']+/y },
   { fits: ({ text }) => OF_PASSWORD.test(text), between: /\s*:\s*/y, value: /[^\s"',;]+/y },
 ];
 
-/** In their order. */
+/** Yields the spans in text order. */
 export function* namedSecrets(text: string): Generator<Span> {
   let end = 0;
   TELLING.lastIndex = 0;
@@ -76,7 +76,7 @@ function valueBehind(text: string, name: Name, at: number): Span | undefined {
   return undefined;
 }
 
-/** @param pattern sticky */
+/** @param pattern a sticky expression */
 function endOf(pattern: RegExp, text: string, at: number): number | undefined {
   pattern.lastIndex = at;
   return pattern.test(text) ? pattern.lastIndex : undefined;

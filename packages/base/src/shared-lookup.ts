@@ -1,5 +1,5 @@
-// Name resolution for whoever dials several times a second. A resolver behind a cut blocks a thread for seconds on each
-// question, so only one question for a name is under way; callers that come meanwhile get the last good answer.
+// Name resolution for callers that dial several times a second. An unreachable resolver blocks a thread for seconds on each query,
+// so only one query per name is under way. Callers that come meanwhile get the last good answer.
 
 type Callback<Answer extends unknown[]> = (error: Error | null, ...answer: Answer) => void;
 type Lookup<Options, Answer extends unknown[]> = (name: string, options: Options, callback: Callback<Answer>) => void;

@@ -1,4 +1,4 @@
-// Branded numbers lose their brand in sums; these give it back, in one place.
+// Arithmetic drops the brand of a number. These functions restore it.
 import type { Index, Round } from './types.js';
 
 export const shift = (index: Index, by: number): Index => (index + by) as Index;

@@ -1,5 +1,5 @@
-// Which hard state is durable, and which has been handed out for storing. A replica may act on a promise (a vote, a
-// round) only once `durable` shows it.
+// Tracks which hard state is durable and which has been handed out for storing. A replica may act on a promise (a vote, a round)
+// only once `durable` shows it.
 import { assert } from '@reknit/base';
 import type { HardState } from './types.js';
 
@@ -22,7 +22,7 @@ export class HardStateLedger {
     return this.durableState;
   }
 
-  /** Whether `current` holds a promise that was not yet handed out. A risen commit index alone is none. */
+  /** Whether `current` holds a promise that has not been handed out. A higher commit index alone is not a promise. */
   mustStore(current: HardState): boolean {
     const known = this.handedOut;
     return current.round !== known.round || current.vote !== known.vote || current.history !== known.history;

@@ -1,15 +1,18 @@
 // The whole log as a replica sees it: the durable part (LogReader) joined with the tail in memory.
 //
-// Guarantees that nothing is read back from the LogReader before it was acknowledged as durable, and that an
-// acknowledgement never covers an entry that was truncated while its store effect was under way. The surprising thing:
-// after a truncation the LogReader may still show the removed entries for a while; `stored` keeps readers away from them.
-// Entries stay in memory until they are both durable and handed to the state machine, so that the usual path reads nothing back.
+// It guarantees that nothing is read from the LogReader before it was acknowledged as durable, and that an acknowledgement never
+// covers an entry that was truncated while its store effect was under way. After a truncation the LogReader may still show the
+// removed entries for a while; `stored` keeps readers away from them. Entries stay in memory until they are both durable and
+// handed to the state machine, so the usual path reads nothing back.
 import { assert } from '@reknit/base';
 import { following, higher, lower, preceding, shift } from './arithmetic.js';
 import type { LogReader } from './replica.js';
 import type { Entry, Index, Round } from './types.js';
 
-/** Durable entries that wait in memory for their decision; beyond it they are dropped and read back from the LogReader. */
+/**
+ * The limit for durable entries that wait in memory for their decision. Beyond it they are dropped and later read from the
+ * LogReader.
+ */
 const RETAINED_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface Unstored {
@@ -19,13 +22,13 @@ export interface Unstored {
 
 interface UnderWay {
   readonly sequence: number;
-  /** Lowered when a truncation voids what the effect stores. */
+  /** It is lowered when a truncation voids entries of this effect. */
   through: Index;
 }
 
 export class LogTail {
   private readonly durable: LogReader;
-  /** Contiguous, ends at `last`. */
+  /** These entries are contiguous and end at `last`. */
   private entries: Entry[] = [];
   private bytes = 0;
   private lastIndex: Index;
@@ -45,7 +48,7 @@ export class LogTail {
     return this.durable.base;
   }
 
-  /** All of it: a log without holes. */
+  /** This log has no holes, so it equals `last`. */
   get contiguous(): Index {
     return this.lastIndex;
   }
@@ -102,7 +105,7 @@ export class LogTail {
     for (const effect of this.underWay) effect.through = lower(effect.through, kept);
   }
 
-  /** From `from` to `to`, cut once `bytesMax` is exceeded, but at least one when there is one. */
+  /** Reads from `from` to `to` and stops once `bytesMax` is exceeded, but returns at least one entry if there is one. */
   read(from: Index, to: Index, bytesMax: number): readonly Entry[] {
     const end = lower(to, this.lastIndex);
     if (from > end) return [];
@@ -119,7 +122,7 @@ export class LogTail {
     return this.handedOut < this.lastIndex || this.truncation !== undefined;
   }
 
-  /** What the store effect with this sequence must make durable. Each entry is handed out once. */
+  /** Returns what the store effect with this sequence must make durable. Each entry is handed out once. */
   handOut(sequence: number): Unstored {
     const entries = this.handedOut < this.lastIndex ? this.entries.slice(this.handedOut + 1 - this.first) : [];
     const truncateFrom = this.truncation;
@@ -135,7 +138,7 @@ export class LogTail {
     }
   }
 
-  /** Frees what is durable and no longer needed in memory because it was handed out as decided up to `decided`. */
+  /** Frees the durable entries up to `decided`, which have been handed to the state machine. */
   release(decided: Index): void {
     const through = this.bytes > RETAINED_BYTES_MAX ? this.storedIndex : lower(this.storedIndex, decided);
     const count = through - this.first + 1;
@@ -144,10 +147,10 @@ export class LogTail {
   }
 
   /**
-   * A snapshot has taken the place of what the log held up to its end: the LogReader's base stands there. What lies beyond stays, unless
-   * the log holds something else at that end; what lies before is not stored any more, if it has not been handed out.
+   * A snapshot has replaced the log up to `index`, where the LogReader's base now is. Later entries stay unless the log holds a
+   * different entry at that index. Earlier entries that have not been handed out are no longer stored.
    *
-   * @returns whether anything stayed
+   * @returns whether any entry stayed
    */
   replaceBySnapshot(index: Index): boolean {
     const { base } = this.durable;
@@ -159,7 +162,7 @@ export class LogTail {
       this.bytes = 0;
       this.lastIndex = index;
     } else if (index <= this.handedOut) return true;
-    // Stale entries may lie beyond, if what was cut has come back in the same turn.
+    // Stale entries may lie beyond it, if truncated entries were appended again in the same turn.
     this.truncation = this.truncation === undefined ? undefined : following(index);
     this.handedOut = index;
     this.storedIndex = index;

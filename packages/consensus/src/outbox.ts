@@ -1,11 +1,11 @@
-// Messages on their way out of a replica, parted by whether they promise durability.
+// The outgoing messages of a replica, separated by whether they promise durability.
 //
-// A promise made in this turn rides on the turn's store effect (`unlocks`). When the turn stores nothing because what is
-// promised is already under way, the message waits here for that earlier effect.
+// A promise made in this turn travels with the turn's store effect (`unlocks`). If the turn stores nothing because the promised
+// data is already being written, the message waits here for that earlier effect.
 import type { Outbound } from './replica.js';
 import type { NodeId } from './types.js';
 
-/** Promises that wait for a disk that has stalled; above it the oldest are dropped, as a network may drop them. */
+/** The most promises that wait for a stalled disk. Beyond it the oldest are dropped, as a network may drop them. */
 const HELD_MAX = 256;
 
 interface Held<Message> {
@@ -18,17 +18,17 @@ export class Outbox<Message> {
   private promises: Outbound<Message>[] = [];
   private readonly held: Held<Message>[] = [];
 
-  /** Promises nothing that is not durable already. */
+  /** Sends a message that promises only what is already durable. */
   send(to: NodeId, message: Message): void {
     this.free.push({ to, message });
   }
 
-  /** Leaves once all that was handed out for storing up to the end of this turn is durable. */
+  /** Sends a message once everything that was handed out for storing up to the end of this turn is durable. */
   sendOnceStored(to: NodeId, message: Message): void {
     this.promises.push({ to, message });
   }
 
-  /** Something leaves at the end of this turn, or once it is durable. */
+  /** Whether no message of this turn is waiting to leave. */
   get isEmpty(): boolean {
     return this.free.length === 0 && this.promises.length === 0 && this.held.length === 0;
   }
@@ -44,7 +44,7 @@ export class Outbox<Message> {
     return promises;
   }
 
-  /** This turn stores nothing: its promises wait for the newest effect under way, or for nothing when there is none. */
+  /** Called if this turn stores nothing. Its promises wait for the newest effect under way, or leave at once if there is none. */
   settlePromises(newestUnderWay: number | undefined): void {
     for (const outbound of this.promises) {
       if (newestUnderWay === undefined) this.free.push(outbound);

@@ -1,8 +1,8 @@
-// What a leader knows of one follower, and how much it may send: etcd's probe, replicate and snapshot.
+// A leader's record of one follower, and how much it may send. The states are those of etcd:
 //
-// probe: the follower's log end is a guess; one message with entries, then only empty ones until an answer.
-// replicate: the guess was right; messages are pipelined up to a limit, `next` runs ahead of the answers.
-// snapshot: what it needs is gone from the log; entries rest until an answer shows that it is past the gap.
+// - probe: the end of the follower's log is a guess. One message carries entries, then only empty ones follow until an answer.
+// - replicate: the guess was right. Messages are pipelined up to a limit, and `next` runs ahead of the answers.
+// - snapshot: the entries that it needs are gone. None are sent until an answer shows that it is past the gap.
 import { assert, type Millis } from '@reknit/base';
 import { following, higher } from './arithmetic.js';
 import { type Index, type NodeId, noIndex } from './types.js';
@@ -26,9 +26,9 @@ export class Progress {
   acknowledged = 0;
   heardAt: Millis;
   sentAt: Millis;
-  /** False from the loss of its connection until it is back: entries would be read for nothing. */
+  /** It is false while the connection is lost, when entries would be read for nothing. */
   reachable = true;
-  /** False once its disk is known to have lost something: until this leadership ends. */
+  /** It is false for the rest of this leadership once the follower's disk is known to have lost data. */
   trusted = true;
 
   constructor(id: NodeId, next: Index, now: Millis) {
@@ -66,13 +66,13 @@ export class Progress {
     }
   }
 
-  /** @param next where its log may agree; never at or below what it has acknowledged */
+  /** @param next an index at which the logs may agree; never at or below what the follower has acknowledged */
   probeFrom(next: Index): void {
     this.next = higher(next, following(this.match));
     this.flow = { kind: 'probe', sentThrough: undefined };
   }
 
-  /** Its disk loses what it acknowledges: it counts for nothing. */
+  /** Stops counting this follower, because its disk loses what it acknowledges. */
   distrust(): void {
     this.match = noIndex;
     this.acknowledged = 0;
@@ -89,7 +89,7 @@ export class Progress {
     return this.flow.kind === 'replicate' ? this.flow.inFlight.length : 0;
   }
 
-  /** What the probe carried needs no repetition: it came with what the follower has just agreed to. */
+  /** The probe's entries need not be sent again, because they came in the message that the follower has just accepted. */
   private replicate(sentThrough: Index | undefined): void {
     const underWay = sentThrough !== undefined && sentThrough > this.match;
     this.flow = { kind: 'replicate', inFlight: underWay ? [sentThrough] : [] };

@@ -4,5 +4,5 @@ import { raft } from './raft/index.js';
 import type { Protocol, ProtocolName } from './replica.js';
 import { zab } from './zab/index.js';
 
-/** What a host can run. */
+/** The protocols that a host can run. */
 export const protocols: Readonly<Record<ProtocolName, Protocol<unknown>>> = { raft, paxos, zab };

@@ -5,8 +5,8 @@ import { assert } from '@reknit/base';
 export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
 /**
- * The highest value that a majority has reached: of n values sorted downwards, the one at the majority's place.
- * Sorts `values` in place: the caller's scratch array, refilled for each question.
+ * Returns the highest value that a majority has reached: for example 5 for [7, 5, 2]. It sorts `values` in place, so callers pass
+ * a scratch array.
  */
 export function reachedByMajority<Value extends number>(values: Value[]): Value {
   assert(values.length > 0, 'a quorum has voters');
@@ -14,7 +14,10 @@ export function reachedByMajority<Value extends number>(values: Value[]): Value 
   return values[majorityOf(values.length) - 1]!;
 }
 
-/** By insertion: asked several times a turn about a handful of voters, where `Array.sort` costs more to call than its work. */
+/**
+ * This is an insertion sort. It runs several times a turn on a handful of voters, where calling `Array.sort` costs more than the
+ * work.
+ */
 function sortDownwards(values: number[]): void {
   for (let next = 1; next < values.length; next++) {
     const value = values[next]!;

@@ -22,17 +22,17 @@ import type { Configuration, Entry, EntryKind, HardState, Index, NodeId, Round }
 export interface LogReader {
   /** Everything up to and including `base.index` is in the state machine's durable state and may be gone from the log. */
   readonly base: { readonly index: Index; readonly round: Round };
-  /** The highest that is present, holes before it or not; `base.index` when the log is empty. */
+  /** The highest index that is present, even beyond holes. It is `base.index` if the log is empty. */
   readonly lastIndex: Index;
-  /** Undefined below the base, above the last index and in a hole. */
+  /** Returns undefined below the base, above the last index and in a hole. */
   roundAt(index: Index): Round | undefined;
-  /** Undefined where no slot is. */
+  /** Returns undefined unless a slot is at that index. */
   ballotAt(index: Index): Round | undefined;
-  /** Of an entry that is there and cannot be read, where the log still knows it. */
+  /** Returns the kind of a damaged entry, if the log still knows it. */
   kindAt?(index: Index): EntryKind | undefined;
   /**
-   * Entries from `from` to `to` inclusive, cut before the first hole, and once `bytesMax` is exceeded, but at least one when
-   * there is one at `from`.
+   * Reads from `from` to `to` inclusive. It stops at the first hole or once `bytesMax` is exceeded, but returns at least one entry
+   * if there is one at `from`.
    */
   read(from: Index, to: Index, bytesMax: number): readonly Entry[];
 }
@@ -44,11 +44,11 @@ export interface ReplicaOptions {
   readonly hardState: HardState;
   /** Highest index that the state machine's durable state already contains: `commit` effects begin after it. */
   readonly applied: Index;
-  /** Follower waits between 1 and 2 of these, drawn anew each time. Default 1000 ms, as etcd. */
+  /** A follower waits between one and two of these, drawn anew each time. The default is 1000 ms, as in etcd. */
   readonly electionTimeout: Millis;
-  /** Default 100 ms. Well below the election timeout. */
+  /** It must be well below the election timeout. The default is 100 ms. */
   readonly heartbeatInterval: Millis;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform number in [0, 1). */
   readonly random: () => number;
   readonly limits?: Partial<ReplicaLimits>;
 }
@@ -63,12 +63,15 @@ export interface ReplicaLimits {
 }
 
 export type Input<Message> =
-  /** Time passes. `now` is monotonic and the same clock for all inputs; at `dueAt`, and at least every heartbeat interval. */
+  /**
+   * Time passes. `now` is monotonic and the same clock for all inputs. Tick at `nextDeadline()`, and at least every heartbeat
+   * interval.
+   */
   | { readonly kind: 'tick'; readonly now: Millis }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message }
   /** The store effect with this sequence, and all before it, are durable. */
   | { readonly kind: 'stored'; readonly sequence: number }
-  /** It has made some of what is under way durable: a store effect may take long, and its disk answers all the same. */
+  /** The disk has made part of the pending writes durable, so it is not stalled even if a store effect takes long. */
   | { readonly kind: 'disk-answers' }
   /** The state machine has applied up to here. */
   | { readonly kind: 'applied'; readonly index: Index }
@@ -77,11 +80,11 @@ export type Input<Message> =
   /** A session to a peer began: whatever was in flight to it is lost. */
   | { readonly kind: 'peer-connected'; readonly peer: NodeId }
   /**
-   * The peer is silent beyond what its rhythm explains, though its connection stands. Weaker than a loss: what is under
-   * way to it may still arrive.
+   * The peer has been silent for unusually long, although its connection is open. This is weaker than a loss: messages to it may
+   * still arrive.
    */
   | { readonly kind: 'peer-suspected'; readonly peer: NodeId }
-  /** A suspected peer gave a sign of life. Stepped before whatever it said. */
+  /** A suspected peer gave a sign of life. The host steps this before the peer's message. */
   | { readonly kind: 'peer-trusted'; readonly peer: NodeId }
   /**
    * The peer's disk has lost what it had acknowledged: nothing that it said counts any more. The host steps no message of it from
@@ -90,24 +93,24 @@ export type Input<Message> =
   | { readonly kind: 'peer-distrusted'; readonly peer: NodeId }
   /** A linearizable read is wanted; `token` comes back in `reads`. */
   | { readonly kind: 'read'; readonly token: number }
-  /** Hand leadership to this voter, if leader. */
+  /** Asks a leader to hand leadership to this voter. */
   | { readonly kind: 'transfer'; readonly to: NodeId }
-  /** The learners from now on, all of them: a decided entry said so. */
+  /** The complete list of learners from now on, as a decided entry named it. */
   | { readonly kind: 'learners'; readonly learners: readonly NodeId[] }
-  /** In a round 0 that nobody has begun: this voter is to lead the new configuration, and campaigns at once. */
+  /** This voter is to lead the new configuration and campaigns at once. It applies only in round 0. */
   | { readonly kind: 'campaign' }
   /**
-   * Others have been in this round, as the state shows that was taken over from them. Who did not know would follow a leader of an
-   * earlier one, and confirm more of that leader's log than the leader has.
+   * An installed snapshot shows that others have been in this round. A replica that did not know this would follow a leader of an
+   * earlier round, and confirm more of that leader's log than the leader has.
    */
   | { readonly kind: 'heard-of'; readonly round: Round }
-  /** The configuration has ended. What waits is failed; the replica is drained once more and then dropped. */
+  /** The configuration has ended. Waiting requests fail, and the replica is drained once more and then dropped. */
   | { readonly kind: 'stop' }
   /** The snapshot asked for by `install` is loaded and durable, and the log's base stands at it. */
   | { readonly kind: 'installed'; readonly index: Index; readonly round: Round }
-  /** It could not be had: ask again when there is cause. */
+  /** The snapshot could not be fetched. The replica asks again at the next offer. */
   | { readonly kind: 'install-failed'; readonly index: Index }
-  /** From the `unreadable` one on, without a gap; each of the round that `LogReader` shows in its place. */
+  /** Consecutive copies from the `unreadable` entry on. Each has the round that `LogReader` shows at its index. */
   | { readonly kind: 'mended'; readonly entries: readonly Entry[] };
 
 export type Proposed =
@@ -130,13 +133,13 @@ export interface StoreEffect<Message> {
   /** Once this effect is durable, every index up to here is durably in the log, without a hole. */
   readonly durableThrough: Index;
   readonly hardState: HardState | undefined;
-  /** Leave once this effect is durable. */
+  /** These messages leave once this effect is durable. */
   readonly unlocks: readonly Outbound<Message>[];
 }
 
 export type ReadOutcome =
   | { readonly token: number; readonly ok: true; readonly index: Index }
-  /** No leader that a majority confirms: the caller may try again. */
+  /** No majority confirmed a leader. The caller may try again. */
   | { readonly token: number; readonly ok: false };
 
 export interface SnapshotOffer {
@@ -145,20 +148,20 @@ export interface SnapshotOffer {
   readonly round: Round;
 }
 
-/** In the order in which the host must attend to them. Empty parts are empty arrays or undefined. */
+/** The fields are in the order in which the host must handle them. Empty parts are empty arrays or undefined. */
 export interface Effects<Message> {
   readonly send: readonly Outbound<Message>[];
   readonly store: StoreEffect<Message> | undefined;
   readonly commit: readonly Entry[];
   readonly reads: readonly ReadOutcome[];
   readonly install: SnapshotOffer | undefined;
-  /** What is decided, due, and cannot be read. Told in every turn until it is mended or passed. */
+  /** The next decided entry, if it cannot be read. It is reported in every turn until it is repaired or a snapshot covers it. */
   readonly unreadable: Index | undefined;
 }
 
 export type RoleName = 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'learner';
 
-/** Why a leader gave up, though nobody had taken its place. For people. */
+/** Why a leader resigned although nobody had replaced it. The text is meant for people. */
 export type Resignation = 'no majority answers' | 'its disk does not answer' | 'its log cannot be read';
 
 export interface PeerProgress {
@@ -177,33 +180,45 @@ export interface ReplicaStatus {
   readonly last: Index;
   /** A leader may serve once it knows all that was ever decided. */
   readonly ready: boolean;
-  /** What the role is busy with, where the protocol names it: Paxos 'phase 1', Zab 'synchronization'. For people. */
+  /** The protocol's name for the current step, such as Paxos' 'phase 1' or Zab's 'synchronization'. The text is meant for people. */
   readonly phase: string | undefined;
   /** The first stop-sign in this replica's log, decided or not. */
   readonly stopSign: Index | undefined;
-  /** Until it follows, stands or leads again. */
+  /** It stays set until the replica follows, campaigns or leads again. */
   readonly resigned: Resignation | undefined;
-  /** Of a leader only. */
+  /** It is empty unless this replica leads. */
   readonly progress: readonly PeerProgress[];
 }
 
-export interface Replica<Message> {
+/** Tells a host when it has to take a turn. */
+export interface Schedulable {
+  /**
+   * Returns false if a turn would find nothing to do: everything is decided, delivered and durable, nobody waits, and no message
+   * is due. It is also true while waiting for a peer or the disk, so a host sets its timer by `nextDeadline` alone.
+   */
+  hasWork(): boolean;
+  /** Returns the time before which a tick changes nothing unless an input arrives, or -Infinity if a turn is due without one. */
+  nextDeadline(): Millis;
+}
+
+/** The methods of `Schedulable` are optional so that older implementations still fit. Without them the deprecated fields are read. */
+export interface Replica<Message> extends Partial<Schedulable> {
   step(input: Input<Message>): void;
   /**
    * Appends a batch if leader. The payloads are owned by the replica from now on.
    * @param kind 'stop-sign' ends the configuration: every later proposal is refused as 'stopped'. Default 'normal'
    */
   propose(payloads: readonly Uint8Array[], kind?: 'normal' | 'stop-sign'): Proposed;
-  /** Drained: a second call without a step in between returns nothing. */
+  /** Drains the effects. A second call without a step in between returns nothing. */
   effects(): Effects<Message>;
   status(): ReplicaStatus;
-  /** Everything is decided, delivered and durable, nobody waits, and no message is due: a turn would find nothing to do. */
+  /** @deprecated Use `!hasWork()`. */
   readonly atRest: boolean;
-  /** A turn has something to do, though nothing comes in. */
+  /** @deprecated `nextDeadline()` returns -Infinity in this case. */
   readonly restless: boolean;
-  /** If nothing comes in, a tick before that time changes nothing. Only as long as nothing does. */
+  /** @deprecated Use `nextDeadline()`. */
   readonly dueAt: Millis;
-  /** Time has come so far when what follows comes in. What was due is left to the next tick. */
+  /** Sets the clock for the following inputs. Work that has become due is left to the next tick. */
   advance(now: Millis): void;
 }
 
@@ -212,7 +227,7 @@ export type ProtocolName = 'raft' | 'paxos' | 'zab';
 /** One protocol as the host sees it: how to make a replica, and how its messages travel. */
 export interface Protocol<Message> {
   readonly name: ProtocolName;
-  /** What the protocol's own literature calls a round. */
+  /** The name of a round in the protocol's own literature. */
   readonly roundName: 'term' | 'ballot' | 'epoch';
   create(options: ReplicaOptions): Replica<Message>;
   encode(message: Message, writer: ByteWriter): void;

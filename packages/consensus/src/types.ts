@@ -1,4 +1,4 @@
-// The words that all three protocols share.
+// The types that all three protocols share.
 import type { Brand } from '@reknit/base';
 
 /** A member's identity within a group; constant for the life of a configuration. */
@@ -16,15 +16,15 @@ export type EntryKind = 'normal' | 'noop' | 'stop-sign';
 /** In every protocol (index, round) names one value, on every replica and for ever: hosts need not know which protocol they run. */
 export interface Entry {
   readonly index: Index;
-  /** Whose leader first proposed this value. */
+  /** The round whose leader first proposed this value. */
   readonly round: Round;
   /**
-   * Of Paxos only: the ballot at which this copy was accepted. An entry with a ballot is a *slot*: it replaces whatever stands
-   * at its index, may leave holes before it, and truncates nothing.
+   * The ballot at which this copy was accepted, which only Paxos sets. An entry with a ballot is a *slot*: it replaces whatever
+   * stands at its index, may leave holes before it, and truncates nothing.
    */
   readonly ballot?: Round;
   readonly kind: EntryKind;
-  /** Opaque to the protocol; never changed, never copied. */
+  /** The protocol never reads, changes or copies the payload. */
   readonly payload: Uint8Array;
 }
 
@@ -42,7 +42,7 @@ export interface HardState {
 export interface Configuration {
   readonly epoch: Epoch;
   readonly voters: readonly NodeId[];
-  /** Receive the log, never count. */
+  /** Learners receive the log but never count towards a majority. */
   readonly learners: readonly NodeId[];
 }
 

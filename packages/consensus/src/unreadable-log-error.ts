@@ -1,5 +1,5 @@
-// A replica cannot begin: an entry stands in its log, and its bytes are not what was written. Where one that runs meets such an
-// entry it goes on without it, and has it from others; one that begins does not even know yet whether its stage has ended.
+// A replica cannot start because an entry in its log is damaged. A running replica carries on and fetches such an entry from
+// others, but a starting one does not yet know whether its epoch has ended.
 import type { Index } from './types.js';
 
 export class UnreadableLogError extends Error {

@@ -5,7 +5,7 @@ import { EMPTY_BYTES, MalformedBytesError, utf8Decode } from '@reknit/base';
 
 const TWO_32 = 0x1_0000_0000;
 
-/** Messages within messages; protobuf's own parsers stop at this depth too. It keeps hostile input from exhausting the stack. */
+/** The limit for nested messages, as in protobuf's own parsers. It keeps hostile input from exhausting the stack. */
 const DEPTH_MAX = 100;
 
 /** Turns two 32-bit halves into a bigint without bigint arithmetic. */
@@ -27,7 +27,7 @@ export class WireReader {
     this.end = bytes.length;
   }
 
-  /** A tag, a length, an enum's low bits. */
+  /** Reads a tag, a length or the low bits of an enum. */
   u32(): number {
     const byte = this.#bytes[this.at]!;
     if (byte < 0x80) {
@@ -52,7 +52,7 @@ export class WireReader {
     return (this.#low | this.#high) !== 0;
   }
 
-  /** Beyond 2^53 the nearest number: still larger than any real revision or count, which is all that such values can mean. */
+  /** Beyond 2^53 it returns the nearest number, which is still larger than any real revision or count. */
   i64Number(): number {
     const byte = this.#bytes[this.at]!;
     if (byte < 0x80) {
@@ -103,7 +103,7 @@ export class WireReader {
     this.end = outerEnd;
   }
 
-  /** At the end of each message: its last field must not reach beyond it. */
+  /** Called at the end of each message, to check that its last field does not reach beyond it. */
   finish(): void {
     if (this.at !== this.end) throw new MalformedBytesError(`a field ends at ${this.at}, its message at ${this.end}`);
   }
@@ -144,7 +144,7 @@ export class WireReader {
     return true;
   }
 
-  /** Ten bytes at most, into two signed 32-bit halves. */
+  /** Reads at most ten bytes into two signed 32-bit halves. */
   #varint(): void {
     const bytes = this.#bytes;
     let low = 0;
@@ -158,7 +158,7 @@ export class WireReader {
     if (byte >= 0x80) this.#varintRest();
   }
 
-  /** The fifth byte lies astride both halves. */
+  /** The fifth byte spans both halves. */
   #varintRest(): void {
     const bytes = this.#bytes;
     let byte = bytes[this.at++]!;

@@ -10,7 +10,7 @@ const TWO_63 = 2 ** 63;
 /** Holds hundreds of usual responses, and is small enough that a forgotten view does little harm. */
 const SLAB_BYTES = 64 * 1024;
 
-/** For the small fields beside a large one. */
+/** Extra room for the small fields beside a large one. */
 const SPARE_BYTES = 1024;
 
 /** Tag (two bytes for the numbers in use) and the longest varint. */
@@ -27,7 +27,7 @@ export class WireWriter {
   #limit: number = SLAB_BYTES;
   #at: number = SLAB_BYTES;
 
-  /** Drops what an encoder that threw has left. */
+  /** Discards whatever an encoder that threw has left behind. */
   begin(): this {
     this.#at = this.#limit;
     return this;
@@ -53,7 +53,7 @@ export class WireWriter {
     this.#tag(tag);
   }
 
-  /** A safe integer of either sign, as int32, int64, uint32, uint64 or an enum. */
+  /** Writes a safe integer of either sign as int32, int64, uint32, uint64 or an enum. */
   number(tag: number, value: number): void {
     this.#reserve(SCALAR_BYTES_MAX);
     this.#varint(value);
@@ -69,7 +69,7 @@ export class WireWriter {
 
   bytes(tag: number, value: Uint8Array): void {
     const { length } = value;
-    // Whoever calls without types may bring a number: one without a length would spoil this writer for everybody.
+    // An untyped caller may pass a number. A value without a length would corrupt this shared writer.
     if (!(length >= 0)) throw new TypeError(`bytes are wanted, not ${String(value)}`);
     this.#reserve(length + SCALAR_BYTES_MAX);
     const at = this.#at - length;
@@ -144,7 +144,10 @@ export class WireWriter {
     if (this.#at < bytes) this.#grow(bytes);
   }
 
-  /** Moves the unfinished message to the end of a new slab: of twice its size, but a single large field gets only what it takes. */
+  /**
+   * Moves the unfinished message to the end of a new slab of twice its size. A single large field gets only the room that it
+   * needs.
+   */
   #grow(bytes: number): void {
     const written = this.#slab.subarray(this.#at, this.#limit);
     this.#useSlab(new Uint8Array(Math.max(written.length * 2 + bytes + SPARE_BYTES, SLAB_BYTES)));

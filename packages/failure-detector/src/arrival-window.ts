@@ -1,5 +1,5 @@
-// The last so many intervals between signs of life, with their mean and deviation. Both are computed anew from the samples when
-// they are asked for after a change: running sums would drift, and a window is small.
+// The most recent intervals between heartbeats, with their mean and deviation. Both are recomputed from the samples on demand
+// after a change, because running sums would drift and a window is small.
 import { assert } from '@reknit/base';
 
 export class ArrivalWindow {
@@ -21,7 +21,7 @@ export class ArrivalWindow {
     return this.#mean;
   }
 
-  /** Of the population in the window. */
+  /** The population standard deviation of the window. */
   get deviation(): number {
     if (!this.#measured) this.#measure();
     return this.#deviation;

@@ -1,5 +1,4 @@
-// The worst value of late: a maximum that halves again and again, so that one bad moment is neither forgotten at once nor
-// remembered for ever.
+// A maximum that decays exponentially, so that one bad moment is neither forgotten at once nor remembered for ever.
 import { assert, type Millis } from '@reknit/base';
 
 export class FadingMax {
@@ -7,7 +6,7 @@ export class FadingMax {
   #worst = 0;
   #at: Millis = 0;
 
-  /** @param halfLife ms in which what is remembered halves */
+  /** @param halfLife the time in ms in which the remembered value halves */
   constructor(halfLife: Millis) {
     assert(halfLife > 0, 'what is remembered fades', () => halfLife);
     this.#halfLife = halfLife;

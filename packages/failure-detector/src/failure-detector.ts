@@ -1,9 +1,9 @@
-// Suspicion of any number of subjects by phi, with an observer that doubts itself first:
-//  - time during which the observer did not run counts for nobody (its own clock stands still);
-//  - its recent worst lateness is added to everybody's acceptable pause, within limits;
-//  - so is the lateness that a subject has lately found in itself, and has told;
-//  - when all of several subjects fall silent at once, it is the observer that is suspect, for a while.
-// A suspicion is withdrawn by the very next sign of life.
+// Suspects any number of subjects by their phi. The observer doubts itself first:
+// - Time during which the observer did not run counts against nobody, because its own clock stands still.
+// - Its worst recent lateness is added to every subject's acceptable pause, within limits.
+// - So is the lateness that a subject has recently reported of itself.
+// - If all of several subjects fall silent at once, the observer suspects itself for a while.
+// The next sign of life withdraws a suspicion.
 import { assert, type Millis } from '@reknit/base';
 import { deviationsAt } from './normal-tail.js';
 import { OwnClock } from './own-clock.js';
@@ -16,11 +16,11 @@ export interface DetectorOptions {
   readonly checkEvery: Millis;
   /** Phi from which a subject is suspected. Default 8: one silence in 10^8, if intervals were normally distributed. */
   readonly threshold?: number;
-  /** ms. Default 3 intervals. */
+  /** The silence in ms beyond the usual interval that is always tolerated. The default is 3 intervals. */
   readonly acceptablePause?: Millis;
-  /** ms. Default half an interval. */
+  /** The floor of the deviation in ms. The default is half an interval. */
   readonly deviationMin?: Millis;
-  /** Default 200. */
+  /** The number of intervals that are remembered. The default is 200. */
   readonly samplesMax?: number;
   /** How long all subjects' silence counts as the observer's own fault, in ms of its own time. Default 20 intervals. */
   readonly selfDoubt?: Millis;
@@ -30,13 +30,13 @@ export interface Change<Subject> {
   readonly subject: Subject;
   readonly to: 'suspected' | 'trusted';
   readonly phi: number;
-  /** ms of the observer's own time since the last sign of life before this. */
+  /** The time since the previous sign of life, in ms of the observer's own time. */
   readonly silence: Millis;
 }
 
 interface Watched {
   readonly accrual: PhiAccrual;
-  /** How late the subject says it was of late. */
+  /** The recent lateness that the subject has reported of itself. */
   ownLateness: Millis;
   suspected: boolean;
 }
@@ -51,19 +51,19 @@ const LENIENCE_MAX_PAUSES = 0.5;
 /** However late a subject says it was, its own acceptable pause grows by this many times as much at most. */
 const ADMITTED_MAX_PAUSES = 2;
 
-/** Of a silence as long as expected: half of all are longer. */
+/** The phi of a silence of exactly the expected length, which half of all silences exceed. */
 const PHI_ON_TIME = Math.log10(2);
 
 export class FailureDetector<Subject> {
   readonly #options: Required<DetectorOptions>;
   readonly #clock: OwnClock;
-  /** Beyond what is expected, from which a subject is suspected. */
+  /** A subject is suspected this many deviations beyond the expected silence. */
   readonly #deviations: number;
   readonly #watched = new Map<Subject, Watched>();
-  /** Own time since when nobody at all was heard. */
+  /** The observer's own time since which all subjects have been late. */
   #allLateSince: Millis | undefined;
 
-  /** @param now ms of any monotonic clock; the same clock for all calls */
+  /** @param now the time in ms on any monotonic clock, which all calls must share */
   constructor(options: DetectorOptions, now: Millis) {
     const { interval, checkEvery } = options;
     this.#options = {
@@ -79,7 +79,7 @@ export class FailureDetector<Subject> {
     this.#clock = new OwnClock(checkEvery, checkEvery, now);
   }
 
-  /** Begins (anew) with a subject that has just given a sign of life. */
+  /** Starts or restarts watching a subject that has just given a sign of life. */
   watch(subject: Subject, now: Millis): void {
     this.#watched.set(subject, {
       accrual: new PhiAccrual(this.#options, this.#clock.own(now)),
@@ -88,12 +88,12 @@ export class FailureDetector<Subject> {
     });
   }
 
-  /** Its end is known otherwise, or it no longer matters. */
+  /** Stops watching a subject, because it is known to have ended or no longer matters. */
   forget(subject: Subject): void {
     this.#watched.delete(subject);
   }
 
-  /** A sign of life. The result is the withdrawal of a suspicion, if there was one. Of a subject that is not watched: nothing. */
+  /** Records a sign of life, and returns the withdrawal of a suspicion if there was one. Unwatched subjects are ignored. */
   heard(subject: Subject, now: Millis): Change<Subject> | undefined {
     const watched = this.#watched.get(subject);
     if (watched === undefined) return undefined;
@@ -103,13 +103,13 @@ export class FailureDetector<Subject> {
     return refuted;
   }
 
-  /** A subject has told how late its own loop was of late, in ms: who is starved of a processor is late, not gone. */
+  /** Records the event loop delay in ms that a subject has reported. A subject that is short of CPU is late, not gone. */
   admitted(subject: Subject, lateness: Millis): void {
     const watched = this.#watched.get(subject);
     if (watched !== undefined) watched.ownLateness = lateness;
   }
 
-  /** Call it every `checkEvery`, or when it was said to be expected. Who is suspected from now on. */
+  /** Returns the subjects that have become suspected. Call it every `checkEvery`, or at the time given to `expect`. */
   check(now: Millis): readonly Change<Subject>[] {
     this.#clock.tick(now);
     const late: [Subject, Watched][] = [];
@@ -122,24 +122,27 @@ export class FailureDetector<Subject> {
     });
   }
 
-  /** The next `check` will come then, and not be late before. Not after `quietUntil`. */
+  /** Announces the time of the next `check`, which does not count as late before then. It must not be after `quietUntil`. */
   expect(at: Millis): void {
     this.#clock.expect(at);
   }
 
-  /** Whoever is heard by then, or not: nobody becomes suspected before. `now` or earlier: from now on anybody may be. @param most later is as good */
+  /**
+   * Returns the time before which no subject can become suspected. A result at or before `now` means that any may be.
+   * @param most the caller has no use for a later time than this
+   */
   quietUntil(now: Millis, most: Millis = Number.POSITIVE_INFINITY): Millis {
     const lost = now - this.#clock.own(now);
     let until = most - lost;
     for (const { accrual, suspected } of this.#watched.values()) {
-      // Nearly always the pause alone is longer than anybody wants to know.
+      // Nearly always the acceptable pause alone reaches beyond the time that matters.
       if (!suspected && (this.#deviations < 0 || accrual.expectedBy < until))
         until = Math.min(until, accrual.reachedAt(this.#deviations));
     }
     return until + lost;
   }
 
-  /** 0 for a subject that is not watched. */
+  /** Returns 0 for a subject that is not watched. */
   phi(subject: Subject, now: Millis): number {
     const watched = this.#watched.get(subject);
     return watched === undefined ? 0 : this.#phiOf(watched, now);
@@ -154,12 +157,15 @@ export class FailureDetector<Subject> {
     return this.#clock.own(now);
   }
 
-  /** How late this observer itself was of late, in ms, fading. */
+  /** Returns the observer's own recent lateness in ms, which fades over time. */
   ownLateness(now: Millis): Millis {
     return this.#clock.recentLateness(now);
   }
 
-  /** The silence of one is about that one. That of several at once is more likely a fault here, until it has lasted. */
+  /**
+   * One silent subject is probably at fault itself. If several fall silent at once, the fault is more likely here, until it has
+   * lasted.
+   */
   #doubtsItself(late: number, now: Millis): boolean {
     const all = late === this.#watched.size && late > 1;
     if (!all) {
@@ -173,7 +179,7 @@ export class FailureDetector<Subject> {
 
   readonly #isLate = (watched: Watched, now: Millis): boolean => {
     const { acceptablePause, threshold } = this.#options;
-    // Nobody is late before that, and nearly every check ends here: the tail of the distribution costs more than all else.
+    // No subject is late before that time. Nearly every check ends here, which avoids the costly tail of the distribution.
     if (threshold > PHI_ON_TIME && watched.accrual.silence(this.#clock.own(now)) <= acceptablePause) return false;
     return this.#phiOf(watched, now) >= threshold;
   };

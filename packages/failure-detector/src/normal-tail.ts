@@ -6,7 +6,7 @@
 const LN_10 = Math.LN10;
 const LN_2 = Math.LN2;
 
-/** Of 1.26551223 + 1.00002368 t + ..., highest power first. */
+/** The coefficients of 1.26551223 + 1.00002368 t + ..., highest power first. */
 const FIT = [
   0.17087277, -0.82215223, 1.48851587, -1.13520398, 0.27886807, -0.18628806, 0.09678418, 0.37409196, 1.00002368, -1.26551223,
 ] as const;

@@ -1,11 +1,11 @@
-// The observer's own time: it stands still while the observer itself does not run. What arrived meanwhile lies unread in its
+// The observer's own time, which stands still while the observer does not run. Messages that arrived meanwhile lie unread in its
 // sockets, so silence during that time is no evidence against anybody (Lifeguard: Dadgar, Phillips and Currey, 2018).
 //
-// Surprising: own time never jumps. From the moment when a tick is due it waits for the tick, however late that comes.
+// This time never jumps. From the moment when a tick is due it waits for that tick, however late it comes.
 import { assert, type Millis } from '@reknit/base';
 import { FadingMax } from './fading-max.js';
 
-/** The memory of one's own worst lateness halves in this time: who was slow just now may be slow again. */
+/** The remembered worst lateness halves in this time. A process that was slow just now may be slow again. */
 const HALF_LIFE: Millis = 1000;
 
 export class OwnClock {
@@ -35,22 +35,22 @@ export class OwnClock {
     return late;
   }
 
-  /** The next tick is intended for then, be it sooner or later than `tickEvery` after the last one. */
+  /** Announces the time of the next tick, which may be sooner or later than `tickEvery` after the last one. */
   expect(at: Millis): void {
     this.#dueAt = at + this.#tolerance;
   }
 
-  /** Own time, in ms: what the clock shows less all that was lost. */
+  /** Returns the observer's own time in ms: the clock's time minus all lateness. */
   own(now: Millis): Millis {
     return Math.min(now, this.#dueAt) - this.#lost;
   }
 
-  /** The worst lateness of late, fading: in ms. */
+  /** Returns the worst recent lateness in ms, which fades over time. */
   recentLateness(now: Millis): Millis {
     return this.#recent.value(now);
   }
 
-  /** All lateness since the start, in ms: it only rises. */
+  /** The total lateness since the start in ms. It never falls. */
   get lost(): Millis {
     return this.#lost;
   }

@@ -2,8 +2,8 @@
 // surprising the silence is: phi = -log10 P(a sign of life comes still later), the intervals being taken as normally distributed
 // with the mean and deviation of the last ones. At phi = 3 one silence in a thousand is a false alarm, if they are.
 //
-// Surprising: only gaps that could be a heartbeat's count as samples. A subject under load speaks a thousand times a second; were
-// that its rhythm, it would be suspected as soon as the load ends.
+// Only gaps long enough for a heartbeat count as samples. A subject under load sends a thousand messages a second; if that were
+// learned as its rhythm, it would be suspected as soon as the load ends.
 import { assert, type Millis } from '@reknit/base';
 import { ArrivalWindow } from './arrival-window.js';
 import { log10NormalTail } from './normal-tail.js';
@@ -15,7 +15,7 @@ export interface PhiOptions {
   readonly acceptablePause: Millis;
   /** Floor of the deviation: a rhythm that was perfect so far must not make one late packet a catastrophe. */
   readonly deviationMin: Millis;
-  /** Intervals remembered. The more, the slower it learns and the surer it judges. */
+  /** The number of intervals that are remembered. With more it learns more slowly and judges more reliably. */
   readonly samplesMax: number;
 }
 
@@ -27,11 +27,11 @@ const FIRST_SPREAD = 0.25;
 export class PhiAccrual {
   readonly #options: PhiOptions;
   readonly #window: ArrivalWindow;
-  /** One outage must not teach the detector patience with the next. */
+  /** Samples are capped, so that one outage does not delay the detection of the next. */
   readonly #sampleMax: Millis;
   #heardAt: Millis;
 
-  /** @param now ms of any monotonic clock; the same clock for all calls. The silence counts from here. */
+  /** @param now the time in ms on any monotonic clock, which all calls must share. The silence counts from here. */
   constructor(options: PhiOptions, now: Millis) {
     const { interval, acceptablePause, deviationMin, samplesMax } = options;
     assert(interval > 0 && deviationMin > 0 && acceptablePause >= 0, 'a rhythm has positive times', () => options);
@@ -56,18 +56,18 @@ export class PhiAccrual {
     return Math.max(0, -log10NormalTail((this.silence(now) - expected) / deviation));
   }
 
-  /** Before this no silence is long, whatever the rhythm. */
+  /** Before this time no silence is suspicious, whatever the rhythm. */
   get expectedBy(): Millis {
     return this.#heardAt + this.#options.acceptablePause;
   }
 
-  /** When phi is reached that stands so many deviations out, if nothing is heard until then. */
+  /** Returns the time at which the silence lies this many deviations out, if nothing is heard until then. */
   reachedAt(deviations: number): Millis {
     const deviation = Math.max(this.#window.deviation, this.#options.deviationMin);
     return this.#heardAt + this.#window.mean + this.#options.acceptablePause + deviations * deviation;
   }
 
-  /** ms since the last sign of life. */
+  /** Returns the time in ms since the last sign of life. */
   silence(now: Millis): Millis {
     return Math.max(0, now - this.#heardAt);
   }

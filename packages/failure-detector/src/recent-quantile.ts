@@ -1,5 +1,5 @@
-// A quantile over what was measured of late: the last so many values, none older than so long. What most of a stream is like,
-// where a maximum would only tell of its worst moment.
+// A quantile over the most recent values, bounded in number and age. It shows what is typical of a stream, where a maximum would
+// show only its worst moment.
 import { assert, type Millis } from '@reknit/base';
 
 export class RecentQuantile {
@@ -24,8 +24,9 @@ export class RecentQuantile {
   }
 
   /**
-   * The smallest value that this share of all does not exceed; 0 where there is none. Of too few to tell a share below 1, the worst one is
-   * left out: after a restart, one slow moment among ten would speak for all of them. Sorts: for who asks now and then.
+   * Returns the smallest value that this share of all values does not exceed, or 0 if there is none. If there are too few values
+   * for a share below 1, the worst is left out; otherwise one slow moment among ten would dominate after a restart. It sorts the
+   * values, so call it only occasionally.
    */
   value(share: number, now: Millis): number {
     const recent: number[] = [];

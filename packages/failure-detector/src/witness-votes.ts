@@ -1,12 +1,12 @@
-// What witnesses say of a subject, and what follows from it. A verdict needs a strict majority of all that were *expected* to
-// speak, each fresh; whoever is silent or outdated counts against every verdict. So it fails closed: with too few witnesses there
-// is no verdict, and nothing that rests on one is done.
+// Counts the votes of witnesses on a subject. A verdict needs fresh votes from a strict majority of all *expected* witnesses, so a
+// silent or outdated witness counts against every verdict. It fails closed: with too few witnesses there is no verdict, and no
+// action that needs one is taken.
 //
-// Witnesses of one host share its network and its fate: they have one vote together, and where they differ it is "up", because
-// one of them has seen the subject alive.
+// Witnesses on one host share its network and its fate, so they have one vote together. If they differ it is "up", because one of
+// them has seen the subject alive.
 //
-// Surprising: no clocks are compared. A vote comes with its age by the reporter's own monotonic clock; the listener adds the time
-// since it arrived by its own.
+// No clocks are compared. A vote comes with its age on the reporter's monotonic clock, and the listener adds the time since its
+// arrival on its own clock.
 import { assert, type Millis } from '@reknit/base';
 
 export interface Witness {
@@ -14,35 +14,35 @@ export interface Witness {
   readonly host: string;
 }
 
-export type Ballot = 'up' | 'down';
+export type WitnessVote = 'up' | 'down';
 
-/** As it was reported. */
+/** A vote as it was reported. */
 export interface WitnessReport extends Witness {
   readonly subject: string;
-  readonly vote: Ballot;
-  /** Since it was seen, when it was reported. */
+  readonly vote: WitnessVote;
+  /** The age of the observation when it was reported. */
   readonly ageMs: Millis;
 }
 
-/** What one observer's word is worth now. */
+/** One observer's vote as it counts now. */
 export interface CountedVote extends Witness {
-  readonly vote: Ballot | 'stale';
-  /** Undefined: it has never spoken of the subject. */
+  readonly vote: WitnessVote | 'stale';
+  /** It is undefined if the observer has never reported on the subject. */
   readonly ageMs: Millis | undefined;
 }
 
 export interface VoteCount {
-  readonly verdict: Ballot | 'undecided';
-  /** Hosts by what they say. */
+  readonly verdict: WitnessVote | 'undecided';
+  /** `up`, `down` and `stale` count hosts by their vote. */
   readonly up: number;
   readonly down: number;
   readonly stale: number;
-  /** Hosts that must agree. */
+  /** The number of hosts that must agree. */
   readonly needed: number;
   readonly votes: readonly CountedVote[];
 }
 
-/** @param expected all who should be able to see the subject; whoever is not among them is not heard */
+/** @param expected all witnesses that should be able to see the subject. Votes of others are ignored. */
 export function countVotes(expected: readonly Witness[], votes: readonly CountedVote[]): VoteCount {
   const hosts = new Map<string, CountedVote['vote']>();
   for (const { observer, host } of expected) {
@@ -56,7 +56,7 @@ export function countVotes(expected: readonly Witness[], votes: readonly Counted
   return { verdict, up, down, stale, needed, votes };
 }
 
-/** Of one host. */
+/** Combines two votes from one host. */
 function together(before: CountedVote['vote'] | undefined, vote: CountedVote['vote']): CountedVote['vote'] {
   if (before === 'up' || vote === 'up') return 'up';
   return before === 'down' || vote === 'down' ? 'down' : 'stale';
@@ -67,21 +67,21 @@ interface Kept {
   readonly arrivedAt: Millis;
 }
 
-/** Agents times subjects, with room; the oldest makes way. */
+/** This is well above agents times subjects. Beyond it the oldest report is dropped. */
 const REPORTS_MAX = 16_384;
 
 export class VoteBox {
   readonly #freshMs: Millis;
-  /** By observer and subject, the newest. */
+  /** The newest report for each observer and subject. */
   readonly #kept = new Map<string, Kept>();
 
-  /** @param freshMs an older vote is stale: a few times the pace at which they are given */
+  /** @param freshMs the age at which a vote becomes stale. It should be a few times the reporting interval. */
   constructor(freshMs: Millis) {
     assert(freshMs > 0, 'a vote is fresh for a while', () => freshMs);
     this.#freshMs = freshMs;
   }
 
-  /** @param now of the listener's own time, which stands still while it does not run */
+  /** @param now the listener's own time, which stands still while it does not run */
   note(report: WitnessReport, now: Millis): void {
     const key = keyOf(report);
     this.#kept.delete(key);
@@ -89,7 +89,7 @@ export class VoteBox {
     this.#kept.set(key, { report, arrivedAt: now });
   }
 
-  /** Nothing that it said counts any more, e.g. because it found out that it was itself cut off. */
+  /** Discards all votes of an observer, for example because it found that it was itself cut off. */
   forget(observer: string): void {
     for (const [key, { report }] of this.#kept) if (report.observer === observer) this.#kept.delete(key);
   }

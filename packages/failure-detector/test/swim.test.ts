@@ -4,9 +4,9 @@ import {
   LocalHealth,
   overrides,
   type Rumor,
-  type Standing,
   Suspicion,
   type SwimOptions,
+  type SwimPeerStatus,
   suspicionTimeout,
 } from '../src/index.js';
 import { SwimWorld, type Told } from './support/swim-world.js';
@@ -14,7 +14,7 @@ import { SwimWorld, type Told } from './support/swim-world.js';
 const deaths = (told: readonly Told[]): readonly Told[] => told.filter(({ to }) => to === 'dead');
 
 describe('the order of rumors', () => {
-  const standing = fc.constantFrom<Standing>('alive', 'suspect', 'dead', 'left');
+  const standing = fc.constantFrom<SwimPeerStatus>('alive', 'suspect', 'dead', 'left');
   const said = fc.record({ incarnation: fc.nat(4), standing });
 
   test('whatever the order in which rumors arrive, and how often, all come to believe the same', () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Ballot, type CountedVote, countVotes, VoteBox, type Witness } from '../src/index.js';
+import { type CountedVote, countVotes, VoteBox, type Witness, type WitnessVote } from '../src/index.js';
 
 const witness = (host: number, agent = 0): Witness => ({ observer: `agent ${host}.${agent}`, host: `h${host}` });
 const vote = (of: Witness, said: CountedVote['vote']): CountedVote => ({ ...of, vote: said, ageMs: 0 });
@@ -54,7 +54,7 @@ describe('a verdict', () => {
 });
 
 describe('votes that were reported', () => {
-  const report = (host: number, said: Ballot, ageMs = 0) => ({ ...witness(host), subject: 'n1', vote: said, ageMs });
+  const report = (host: number, said: WitnessVote, ageMs = 0) => ({ ...witness(host), subject: 'n1', vote: said, ageMs });
   const expected = [witness(1), witness(2), witness(3)];
 
   test('age by the reporter until they are told, and by the listener afterwards', () => {

@@ -1,12 +1,12 @@
 // Consistent hashing with bounded loads (Mirrokni, Thorup, Zadimoghaddam, 2018), over any hash, for any number of replicas: no
-// node ever holds more than ⌈(1 + ε) · its fair share⌉. A replica goes to the first node of the key's order of preference
-// that has room, failure domains first.
+// node ever holds more than ⌈(1 + ε) · its fair share⌉. A replica goes to the first node of the key's order of preference that has
+// room, failure domains first.
 //
-// Good at: a balance that is promised and not only likely, at the least movement that keeps the promise. Poor at: it remembers
-// where every key is; a second process must be told (`placement`), it cannot compute it.
+// Good at: a balance that is promised and not only likely, at the least movement that keeps the promise.
+// Poor at: it remembers where every key is; a second process must be told (`placement`), it cannot compute it.
 //
-// The surprising thing, where it departs from the paper: what is placed stays until its node leaves or is over its bound. So a
-// change moves what was lost and what is in excess, and nothing else, where the paper's rule cascades.
+// Unlike in the paper, a replica stays until its node leaves or is over its bound. A change thus moves only lost and excess
+// replicas, where the paper's rule cascades.
 import { type BoundedMove, Changes, type MoveReason } from './changes.js';
 import { refuse } from './errors.js';
 import { fairShares } from './fair-share.js';
@@ -18,12 +18,12 @@ import type { ConsistentHash } from './types.js';
 export interface BoundedLoadsOptions {
   /** How far above its fair share a node may go: 0.05 is 5 %. The smaller, the more keys sit away from their first choice. */
   readonly epsilon: number;
-  /** 1 if not given. */
+  /** The number of replicas of each key. The default is 1. */
   readonly replicas?: number;
   readonly spread?: ReplicaPolicy['spread'];
 }
 
-/** Larger than the rounding of a product of three doubles, smaller than any part of a key. */
+/** It is larger than the rounding error of a product of three doubles, and smaller than any share of a key. */
 const ROUNDING = 1e-9;
 
 export class BoundedLoads {
@@ -77,7 +77,10 @@ export class BoundedLoads {
     return { nodes, moves: changes.moves(this.#placedOf) };
   }
 
-  /** The bounds may fall with the number of keys: @returns the moves by which they are kept */
+  /**
+   * Removes a key. The bounds may fall with the number of keys.
+   * @returns the moves that restore the bounds
+   */
   release(key: string): readonly BoundedMove[] {
     const placed = this.#keys.get(key);
     if (placed === undefined) return [];
@@ -86,7 +89,10 @@ export class BoundedLoads {
     return this.#rebalance(new Changes());
   }
 
-  /** Other nodes. @returns the moves that they make necessary */
+  /**
+   * Switches to a hash with other nodes.
+   * @returns the moves that this requires
+   */
   update(hash: ConsistentHash): readonly BoundedMove[] {
     const topology = topologyOf(hash);
     this.#adopt(hash);
@@ -110,7 +116,10 @@ export class BoundedLoads {
     };
   }
 
-  /** Goes on from a placement of the same nodes: keys beyond today's bound move. @returns these moves */
+  /**
+   * Continues from a placement of the same nodes. Keys beyond the current bound move.
+   * @returns these moves
+   */
   restore({ keys, replicas }: Placement): readonly BoundedMove[] {
     if (replicas !== this.#policy.replicas || this.#keys.size > 0)
       refuse('other-plan', 'a placement can be restored only into empty loads with as many replicas');
@@ -152,7 +161,7 @@ export class BoundedLoads {
     return changes.moves(this.#placedOf);
   }
 
-  /** First the keys that the hash itself would have elsewhere. */
+  /** The keys that the hash itself would put elsewhere move first. */
   #shed(id: string, changes: Changes): void {
     const held = this.#held.get(id)!;
     let excess = held.size - this.bound(id);
@@ -189,11 +198,11 @@ export class BoundedLoads {
       hasRoom: this.#hasRoom,
     });
     for (const move of chain?.moves ?? []) this.#relocate(move, changes);
-    // Without a chain a shared domain is worse than a full node.
+    // If no chain of moves exists, a full node is better than a shared domain.
     return chain?.start ?? wanted;
   }
 
-  /** The usual case, without the whole walk: room in an unshared domain among the first of the walk. */
+  /** Handles the usual case without the whole walk: one of its first nodes has room and an unshared domain. */
   #chooseNear(key: string, placed: readonly string[]): string | undefined {
     const owner = this.#hash.locate(key);
     if (placed.length === 0 && this.#hasRoom(owner)) return owner;

@@ -1,5 +1,5 @@
-// What one operation on bounded loads has done to each key in the end. A replica may be taken and put back, or passed on
-// twice; who copies data wants to know only where it was and where it is.
+// The net effect of one operation of bounded loads on each key. A replica may be removed and put back, or moved twice, but the
+// caller that copies data needs only its old and its new node.
 
 export type MoveReason = 'left' | 'over-bound' | 'crowded' | 'made-room';
 
@@ -12,26 +12,29 @@ export interface BoundedMove {
 
 interface Change {
   readonly before: readonly string[];
-  /** Why each node lost its replica, at first. */
+  /** The first reason for which each node lost its replica. */
   readonly reasons: Map<string, MoveReason>;
 }
 
 export class Changes {
-  /** In the order of their last change: what makes room comes before what takes it. */
+  /** The keys are in the order of their last change, so a move that makes room precedes the move that takes it. */
   readonly #byKey = new Map<string, Change>();
 
   get keys(): readonly string[] {
     return [...this.#byKey.keys()];
   }
 
-  /** To be told before the replica goes. @param placed where the key is until then */
+  /**
+   * Call it before the replica is removed.
+   * @param placed the key's nodes until then
+   */
   goes(key: string, placed: readonly string[], from: string, why: MoveReason): void {
     const change = this.#byKey.get(key) ?? { before: [...placed], reasons: new Map() };
     if (!change.reasons.has(from)) change.reasons.set(from, why);
     this.#toEnd(key, change);
   }
 
-  /** A replica found another node. */
+  /** Records that a replica has found another node. */
   settled(key: string): void {
     const change = this.#byKey.get(key);
     if (change !== undefined) this.#toEnd(key, change);

@@ -1,35 +1,35 @@
-// Everything that this package refuses, in one table. The code is stable; the message names the culprit and the cure.
+// All errors of this package. The code is stable, and the message names the cause and the cure.
 
 export type HashRingErrorCode =
   /** A ring of no nodes can answer nothing. */
   | 'empty-ring'
   | 'duplicate-node'
-  /** An id that is not a string, or empty. */
+  /** An id is empty or not a string. */
   | 'bad-id'
-  /** Zero, negative, infinite or not a number. */
+  /** A weight is zero, negative, infinite or not a number. */
   | 'bad-weight'
   /** Jump hash has no weights. */
   | 'weights-unsupported'
-  /** Paths of different length, or too deep. */
+  /** The domain paths differ in length or are too deep. */
   | 'bad-domain'
-  /** A setting out of its range. */
+  /** A setting is out of range. */
   | 'bad-option'
   | 'unknown-node'
-  /** More replicas than nodes. */
+  /** There are more replicas than nodes. */
   | 'too-many-replicas'
-  /** More replicas than failure domains, where each must have its own. */
+  /** There are more replicas than failure domains, and each replica must have its own. */
   | 'too-few-domains'
-  /** More virtual nodes than are worth their memory. */
+  /** The virtual nodes would take too much memory. */
   | 'too-many-points'
-  /** Not something that this package has written. */
+  /** This package did not write the text. */
   | 'foreign'
-  /** Written by this package, but changed since. */
+  /** This package wrote the text, but it was changed since. */
   | 'damaged'
-  /** Written by a later version of this package. */
+  /** A later version of this package wrote the text. */
   | 'later-format'
   /** Too many replicas of a key are dead to move it without losing what was acknowledged. */
   | 'quorum-lost'
-  /** Progress or a placement that belongs to another plan. */
+  /** The progress or placement belongs to another plan. */
   | 'other-plan';
 
 export class HashRingError extends Error {

@@ -1,9 +1,10 @@
-// What part of every key's replicas a node should hold: by weight, but never more than one replica of a key, and no
-// more in a zone than an even spread puts there. A heavy node in a small zone cannot have its whole weight's worth.
+// Computes the share of every key's replicas that a node should hold. It follows the weights, but a node never holds more than one
+// replica of a key, and a zone no more than an even spread gives it. A heavy node in a small zone may thus get less than its
+// weight.
 import type { ReplicaPolicy, Topology } from './topology.js';
 import type { HashNode } from './types.js';
 
-/** @returns for each node, in the order of the topology, its part; together they make `replicas` */
+/** @returns each node's share, in the order of the topology. The shares add up to `replicas`. */
 export function fairShares(topology: Topology, { replicas }: ReplicaPolicy): readonly number[] {
   const members = zonesOf(topology);
   const perZone = zoneShares(members, replicas);
@@ -45,7 +46,7 @@ function zoneShares(zones: readonly (readonly HashNode[])[], replicas: number): 
   return shares;
 }
 
-/** `total` over vessels by weight; what exceeds a vessel's limit goes to the others. The limits hold `total` together. */
+/** Divides `total` by weight, and passes what exceeds one limit on to the others. The limits must add up to at least `total`. */
 function pour(total: number, weights: readonly number[], limits: readonly number[]): readonly number[] {
   const parts = weights.map(() => 0);
   let open = weights.map((_, at) => at);

@@ -1,10 +1,11 @@
 // Jump consistent hash, Lamping and Veach (2014): from a 64-bit key to one of n seats, in O(log n) steps and no memory.
 //
-// Good at: perfect balance, minimal movement when a node joins, memory of the list of nodes alone. Poor at: removal. Seats are
-// numbered, and only the last can go at the price of its own keys; when another goes, the last node takes its seat, which
-// moves up to twice the minimum. No weights. Made for shards that are replaced, not removed: `replace` is exact.
+// Good at: perfect balance, minimal movement when a node joins, memory of the list of nodes alone.
+// Poor at: removal. Seats are numbered, and only the last can go at the price of its own keys; when another goes, the last node
+// takes its seat, which moves up to twice the minimum. No weights. Made for shards that are replaced, not removed: `replace` is
+// exact.
 //
-// The surprising thing: the 64-bit generator runs in two 32-bit halves, because a BigInt would cost twenty times as much.
+// The 64-bit generator runs in two 32-bit halves, because a BigInt would cost twenty times as much.
 import { refuse } from './errors.js';
 import { hashWords, KEY_SEED, mix32 } from './hash.js';
 import { indexOfNode, nodesReplaced, requireReplicas, toNodes } from './nodes.js';
@@ -46,13 +47,16 @@ export function jump(high: number, low: number, seats: number): number {
 
 const scratch = new Uint32Array(2);
 
-/** Tries before the rest of the replicas are taken in order of seats: enough for all but nearly all nodes. */
+/**
+ * After this many tries per node, the remaining replicas are taken in seat order. That happens only if nearly all nodes are
+ * wanted.
+ */
 const TRIES_PER_NODE = 8;
 
 export class JumpHash implements ConsistentHash {
   readonly kind = 'jump';
   readonly version: number;
-  /** In the order of their seats: the order is part of the answer. */
+  /** The nodes in seat order, which affects the results. */
   readonly nodes: readonly HashNode[];
   readonly #ids: readonly string[];
 

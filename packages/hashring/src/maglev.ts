@@ -1,11 +1,12 @@
-// Maglev hashing, Eisenbud et al. (2016): every node fills a table of prime size in its own order, one place a turn; a
-// key looks its place up.
+// Maglev hashing, Eisenbud et al. (2016): every node fills a table of prime size in its own order, one place a turn; a key looks
+// its place up.
 //
-// Good at: the fastest lookup there is, one hash and one read; balance within n / table. Poor at: movement. When nodes change,
-// some places change hands between nodes that stayed (0.6 % of all at the default size and a hundred nodes), and the table is
-// computed anew, some milliseconds. Made for load balancers, where a rare move costs a connection and not a copy of data.
+// Good at: the fastest lookup there is, one hash and one read; balance within n / table.
+// Poor at: movement. When nodes change, some places change hands between nodes that stayed (0.6 % of all at the default size and a
+// hundred nodes), and the table is computed anew, some milliseconds. Made for load balancers, where a rare move costs a connection
+// and not a copy of data.
 //
-// The surprising thing: weights work by turns. A node of half the greatest weight fills a place in every other turn.
+// Weights work by turns. A node of half the greatest weight fills a place in every other turn.
 import { refuse, requireWhole } from './errors.js';
 import { hash64, hashWords, KEY_SEED, mix32, NODE_SEED } from './hash.js';
 import { byId, nodesReplaced, nodesWithout, requireReplicas, toNodes } from './nodes.js';
@@ -17,7 +18,7 @@ const TABLE_SIZE_MAX = 1 << 24;
 const EMPTY = 0xffff_ffff;
 
 export interface MaglevOptions {
-  /** A prime, at least as large as the number of nodes; a hundred times as large for a balance within 1 %. */
+  /** It must be a prime no smaller than the number of nodes. A hundred times that number gives a balance within 1 %. */
   readonly tableSize?: number;
   readonly version?: number;
 }
@@ -28,7 +29,7 @@ export class Maglev implements ConsistentHash {
   readonly kind = 'maglev';
   readonly version: number;
   readonly tableSize: number;
-  /** In the order of their ids, so that the order in which they came does not matter. */
+  /** The nodes are sorted by id, so the order in which they were added does not matter. */
   readonly nodes: readonly HashNode[];
   readonly #ids: readonly string[];
   readonly #table: Uint32Array;
@@ -88,7 +89,7 @@ export class Maglev implements ConsistentHash {
 function fillTable(nodes: readonly HashNode[], size: number): Uint32Array {
   const table = new Uint32Array(size).fill(EMPTY);
   const heaviest = Math.max(...nodes.map(({ weight }) => weight));
-  // By seats, so that a replacement takes the turn of what it replaces.
+  // The nodes are sorted by seat, so that a replacement takes its predecessor's turn.
   const turns = nodes
     .map(({ seat, weight }, index) => {
       const { high, low } = hash64(seat, NODE_SEED);

@@ -1,10 +1,10 @@
-// What an algorithm is judged by: balance of one hash, movement between two. Over keys that the caller gives, so that the
-// figures are those of real use and not of the formula.
+// Measures the balance of one hash and the movement between two. It uses the caller's keys, so the figures reflect real use and
+// not the formula.
 import type { ConsistentHash } from './types.js';
 
 export interface Balance {
   readonly keys: number;
-  /** Of each node, in the order of the hash. */
+  /** The load of each node, in the order of the hash. */
   readonly loads: readonly { readonly id: string; readonly load: number; readonly fair: number }[];
   /** The greatest load over its node's fair share: 1 is perfect. */
   readonly peak: number;
@@ -40,9 +40,9 @@ export interface Movement {
   readonly keys: number;
   /** How many keys have another owner. */
   readonly moved: number;
-  /** Σ max(0, after - before): no way from these loads to those moves fewer. */
+  /** The lower bound Σ max(0, after - before) for a change between these loads. */
   readonly least: number;
-  /** What a perfectly balanced hash would have to move. */
+  /** The number of keys that a perfectly balanced hash would move. */
   readonly ideal: number;
 }
 

@@ -2,7 +2,7 @@
 import { refuse } from './errors.js';
 import type { HashNode, NodeSpec } from './types.js';
 
-/** Deeper paths are not failure domains any more. Also keeps the rank of a spread an exact number. */
+/** The deepest domain path. The limit also keeps the rank of a spread an exact number. */
 const DOMAIN_LEVELS_MAX = 4;
 
 export function toNodes(specs: readonly NodeSpec[]): readonly HashNode[] {

@@ -15,7 +15,7 @@ export interface Placement {
   readonly keys: ReadonlyMap<string, readonly string[]>;
 }
 
-/** So many nodes of the walk usually have replicas in as many zones; else the whole walk is taken. */
+/** This many nodes of the walk per replica usually cover enough zones. Otherwise the whole walk is used. */
 const PREFIX_PER_REPLICA = 4;
 
 /**
@@ -32,7 +32,7 @@ export function placeReplicas(hash: ConsistentHash, key: string, policy: Replica
     : takeLeastCrowding(topology, hash.replicas(key, hash.nodes.length), policy.replicas);
 }
 
-/** The first node of each widest domain, in order: what the full choice below takes too while there are enough. */
+/** Takes the first node of each widest domain, in order. The full choice below does the same while there are enough domains. */
 function takeApart(topology: Topology, walk: readonly string[], count: number): readonly string[] {
   const placed: string[] = [];
   const domains = new Set<number>();
@@ -72,7 +72,7 @@ export function leastCrowding(
   return best;
 }
 
-/** The replicas of all keys. A function of hash and policy alone: every process that has them finds the same. */
+/** Places the replicas of all keys. The result depends only on hash and policy, so every process computes the same. */
 export function placeAll(hash: ConsistentHash, keys: Iterable<string>, policy: ReplicaPolicy): Placement {
   return {
     version: hash.version,

@@ -3,14 +3,14 @@
 // memory is what a lookup waits for.
 
 export const CIRCLE: number = 2 ** 32;
-/** How a point comes: its position times this, plus the index of its owner, in one exact number. */
+/** A point is passed as one exact number: its position times this factor, plus the index of its owner. */
 export const INDEX_SPAN: number = 2 ** 21;
 
 export class Points {
   readonly size: number;
   /** One beyond the end repeats the first point: a key after the last point belongs to it. */
   readonly #words: Uint32Array;
-  /** For each bucket, the place of its first point; one more for the end. */
+  /** The index of each bucket's first point, followed by the end. */
   readonly #starts: Uint32Array;
   readonly #topBits: number;
   readonly #ownerBits: number;
@@ -19,7 +19,7 @@ export class Points {
   constructor(sorted: Float64Array, owners: number) {
     this.size = sorted.length;
     this.#ownerBits = 32 - Math.clz32(owners - 1);
-    // Two to four points a bucket; and at least as many top bits as the owner needs, for the word to hold both.
+    // There are two to four points per bucket, and at least as many top bits as the owner needs, so that one word holds both.
     this.#topBits = Math.max(1, this.#ownerBits, 30 - Math.clz32(sorted.length));
     this.#ownerMask = 2 ** this.#ownerBits - 1;
     this.#words = new Uint32Array(sorted.length + 1);
@@ -61,7 +61,7 @@ export class Points {
     return ((((position << this.#topBits) >>> this.#topBits) << this.#ownerBits) | owner) >>> 0;
   }
 
-  /** The last bucket that starts at or before a place, by halving. */
+  /** Finds by binary search the last bucket that starts at or before a point. */
   #bucketOf(at: number): number {
     let low = 0;
     let high = this.#starts.length - 2;

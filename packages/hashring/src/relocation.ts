@@ -1,5 +1,5 @@
-// When every node that may take a replica is full: the shortest chain of moves that makes room in one of them. Each move
-// takes a replica of some other key one node further, without crowding that key's domains more than before.
+// Finds the shortest chain of moves that makes room for a replica when all eligible nodes are full. Each move takes a replica of
+// another key one node further, without crowding that key's domains more than before.
 import type { Topology } from './topology.js';
 
 export interface Relocation {
@@ -30,7 +30,7 @@ export function findRelocation(
   return undefined;
 }
 
-/** Breadth first without a queue: a Map is walked in the order in which it grows. */
+/** The search is breadth first without a queue, because a Map is iterated in insertion order. */
 function unwind(
   end: string,
   cameBy: ReadonlyMap<string, Relocation | undefined>,

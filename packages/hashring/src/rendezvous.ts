@@ -1,13 +1,14 @@
-// Rendezvous hashing (highest random weight), Thaler and Ravishankar (1998): every node draws a number for the key, the
-// highest wins. With weights the number is -w / ln u, whose maximum falls to each node in proportion to its weight (Schindelhauer
-// and Schomaker, 2005).
+// Rendezvous hashing (highest random weight), Thaler and Ravishankar (1998): every node draws a number for the key, the highest
+// wins. With weights the number is -w / ln u, whose maximum falls to each node in proportion to its weight (Schindelhauer and
+// Schomaker, 2005).
 //
 // Good at: perfect balance and weights, minimal movement whatever comes or goes, no memory, a full order of preference for each
-// key, so replicas are stable too. Poor at: lookup is O(n), some 5 ns a node, three times that with weights. Right up to a few dozen nodes, or where a
-// lookup is rare.
+// key, so replicas are stable too.
+// Poor at: lookup is O(n), some 5 ns a node, three times that with weights. Right up to a few dozen nodes, or where a lookup is
+// rare.
 //
-// The surprising thing: the logarithm is our own. `Math.log` may differ in the last bit between engines, and then two
-// processes would rarely, but for ever, disagree about a key. Additions, products and quotients are exact to the bit.
+// The logarithm is our own. `Math.log` may differ in the last bit between engines, and then two processes would rarely, but for
+// ever, disagree about a key. Additions, products and quotients are exact to the bit.
 import { hash64, hashWords, KEY_SEED, mix32, NODE_SEED } from './hash.js';
 import { byId, nodesReplaced, nodesWithout, requireReplicas, toNodes } from './nodes.js';
 import type { ConsistentHash, HashDescription, HashNode, NodeSpec } from './types.js';
@@ -38,7 +39,7 @@ export function portableLog(word: number): number {
 export class Rendezvous implements ConsistentHash {
   readonly kind = 'rendezvous';
   readonly version: number;
-  /** In the order of their ids, so that the order in which they came does not matter. */
+  /** The nodes are sorted by id, so the order in which they were added does not matter. */
   readonly nodes: readonly HashNode[];
   readonly #seats: Uint32Array;
   readonly #weights: Float64Array | undefined;

@@ -1,29 +1,33 @@
-// The ring of Karger et al. (1997): every node owns many points of a circle of 2³² positions; a key belongs to the first point
-// at or after its own position.
+// The ring of Karger et al. (1997): every node owns many points of a circle of 2³² positions; a key belongs to the first point at
+// or after its own position.
 //
-// Good at: lookup in constant time, any node may come or go, weights of any ratio. Poor at: balance is bought with memory.
-// The share of a node varies by 1/√V of itself, so V = 2048 gives a peak of about 1.06 of the mean at a hundred nodes for
-// five to six bytes a point (1.1 MB). A join moves keys to the joiner only, a leave from the leaver only: the least that the shares permit.
+// Good at: lookup in constant time, any node may come or go, weights of any ratio.
+// Poor at: balance is bought with memory. The share of a node varies by 1/√V of itself, so V = 2048 gives a peak of about 1.06 of
+// the mean at a hundred nodes for five to six bytes a point (1.1 MB). A join moves keys to the joiner only, a leave from the
+// leaver only: the least that the shares permit.
 //
-// The surprising thing: there is no binary search. Points are spread evenly because they are hashes, so a table over the top
-// bits of the position leads next to the right one (points.ts).
+// There is no binary search. Points are spread evenly because they are hashes, so a table over the top bits of the position leads
+// next to the right one (points.ts).
 import { refuse, requireWhole } from './errors.js';
 import { hash64, hashWords, KEY_SEED, mix32, NODE_SEED } from './hash.js';
 import { byId, indexOfNode, nodesReplaced, nodesWithout, requireReplicas, toNodes } from './nodes.js';
 import { CIRCLE, INDEX_SPAN, Points } from './points.js';
 import type { ConsistentHash, HashDescription, HashNode, NodeSpec } from './types.js';
 
-/** By the formula above the smallest power of two with which a hundred nodes stay within 1.10 of their mean, whatever their names. */
+/**
+ * By the formula above, this is the smallest power of two that keeps a hundred nodes within 1.10 of their mean, whatever their
+ * names.
+ */
 export const VIRTUAL_NODES_DEFAULT = 2048;
 const VIRTUAL_NODES_MAX = 1 << 20;
-/** 2²³ points are 50 MB; whoever needs more wants rendezvous or bounded loads. */
+/** 2²³ points take 50 MB. For more, use rendezvous hashing or bounded loads. */
 const POINTS_MAX = 1 << 23;
 const GOLDEN = 0x9e3779b9;
 
 export interface RingOptions {
   /** Points of a node of weight 1; a node of weight w has w times as many, at least one. */
   readonly virtualNodes?: number;
-  /** To start from; 1 if not given. */
+  /** The initial version. The default is 1. */
   readonly version?: number;
 }
 
@@ -33,11 +37,11 @@ export class Ring implements ConsistentHash {
   readonly kind = 'ring';
   readonly version: number;
   readonly virtualNodes: number;
-  /** In the order of their ids, so that the order in which they came does not matter. */
+  /** The nodes are sorted by id, so the order in which they were added does not matter. */
   readonly nodes: readonly HashNode[];
   readonly #ids: readonly string[];
   readonly #points: Points;
-  /** Which walk has met a node last: saves a set in each walk. */
+  /** The number of the last walk that met each node. It saves allocating a set for each walk. */
   readonly #met: Uint32Array;
   #walk = 0;
 

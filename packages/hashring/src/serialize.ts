@@ -68,7 +68,7 @@ const CREATE: Readonly<Record<HashKind, Create>> = {
 
 export const HASH_KINDS: readonly HashKind[] = ['ring', 'jump', 'rendezvous', 'maglev'];
 
-/** Any of them by name, as a setting might give it. */
+/** Creates a hash of any kind from its description, as a setting might give it. */
 export function createHash(description: HashDescription): ConsistentHash {
   const create = Object.hasOwn(CREATE, description.kind) ? CREATE[description.kind] : undefined;
   return (

@@ -11,14 +11,14 @@ export type Spread = 'require' | 'prefer';
 
 export interface ReplicaPolicy {
   readonly replicas: number;
-  /** 'require' if not given. */
+  /** The default is 'require'. */
   readonly spread?: Spread;
 }
 
 export class Topology {
   readonly nodes: readonly HashNode[];
   readonly #at: ReadonlyMap<string, number>;
-  /** For each node, widest first, the number of its domain: a node without domains is one of its own. */
+  /** The numbers of each node's domains, widest first. A node without domains forms its own. */
   readonly #paths: readonly (readonly number[])[];
   /** How many of the widest domains there are. */
   readonly widest: number;
@@ -73,8 +73,8 @@ export class Topology {
   }
 
   /**
-   * Which of `placed` an even spread over the widest domains would have elsewhere; of each domain the last ones.
-   * @param replicas how many there will be: what is missing goes where there are fewest
+   * Returns those of `placed` that an even spread over the widest domains would put elsewhere: the last ones of each domain.
+   * @param replicas the final number of replicas. The missing ones go to the emptiest domains.
    */
   crowdedOf(placed: readonly string[], replicas: number): readonly string[] {
     const held = new Map<number, string[]>();
@@ -92,7 +92,7 @@ export class Topology {
     }
   }
 
-  /** @returns how many it had; infinite where all nodes are taken */
+  /** @returns the domain's previous count, or infinity if all nodes are taken */
   #addToEmptiest(counts: Map<number, number>): number {
     let emptiest = -1;
     let least = Number.POSITIVE_INFINITY;

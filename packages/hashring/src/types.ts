@@ -12,14 +12,14 @@
 // | Maglev       | O(table) | O(1), the fastest | 1 + n / table        | 1.6 times minimal  | 1.6 times minimal     | yes     |
 // | BoundedLoads | O(keys)  | a Map             | 1 + ε, guaranteed    | minimal for bound  | minimal for its bound | yes     |
 
-/** What a caller says of a node. */
+/** A node as the caller describes it. */
 export interface NodeSpec {
   readonly id: string;
-  /** Relative to the other nodes'; 1 if not given. Positive and finite. */
+  /** The weight relative to the other nodes. It must be positive and finite, and the default is 1. */
   readonly weight?: number;
   /** Failure domains from the widest to the narrowest: `['zone-a', 'rack-7']`. All nodes have as many, at most four. */
   readonly domain?: readonly string[];
-  /** Where it sits, if not under its own id: a replacement takes the seat of what it replaces, and so exactly its keys. */
+  /** The name under which it is hashed, by default its id. A replacement takes its predecessor's seat, and so exactly its keys. */
   readonly seat?: string;
 }
 
@@ -32,14 +32,14 @@ export interface HashNode {
 
 export type HashKind = 'ring' | 'jump' | 'rendezvous' | 'maglev';
 
-/** All that a hash is made of: plain data, from which any process builds the same one. */
+/** The plain data from which any process builds the same hash. */
 export interface HashDescription {
   readonly kind: HashKind;
   readonly version: number;
   readonly nodes: readonly HashNode[];
-  /** Of a ring. */
+  /** It applies only to a ring. */
   readonly virtualNodes?: number;
-  /** Of Maglev. */
+  /** It applies only to Maglev. */
   readonly tableSize?: number;
 }
 
@@ -66,10 +66,7 @@ export interface ConsistentHash {
   /** @throws 'unknown-node'; 'empty-ring' if it is the last */
   without(id: string): ConsistentHash;
 
-  /**
-   * Another node in the place of one: only the keys of `id` move, all of them to `node`. A `with` and a `without` would move
-   * up to twice as many.
-   */
+  /** Replaces a node. Only the keys of `id` move, all of them to `node`; a `with` and a `without` would move up to twice as many. */
   replace(id: string, node: NodeSpec): ConsistentHash;
 
   describe(): HashDescription;

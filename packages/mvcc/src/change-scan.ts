@@ -1,25 +1,24 @@
-// The changes of a keyspace in the order of revisions, from some revision on: first those in the pages, then those in the
-// layers. Revisions below the compact revision must not be asked for; above it every revision is there.
+// Reads the changes of a keyspace in revision order, first from the pages and then from the layers. The start must not lie below
+// the compact revision; above it every revision is present.
 //
-// It is for use within one turn: it does not hold on to its cut. What it hands out does not depend on it.
+// A scan must be used within one turn, because it does not retain its read view. The events that it returns stay valid afterwards.
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
-import type { Cut } from './cut.js';
 import type { Entry } from './layer.js';
 import { mainOfRecord, RECORDS, recordKey, subOfRecord } from './page-keys.js';
+import type { ReadView } from './read-view.js';
 import { checkRecord, type Head, headOfRecord, recordKeyView, recordValueView } from './record-codec.js';
-import type { KeyValue } from './types.js';
-import type { Changes, WatchEvent } from './watch/types.js';
+import type { Changes, KeyValue, WatchEvent } from './types.js';
 
 const PUT = 0;
 const DELETE = 1;
 const NO_BYTES = new Uint8Array(0);
 
 export class ChangeScan implements Changes {
-  readonly #cut: Cut;
+  readonly #readView: ReadView;
   readonly #compactRevision: number;
   readonly #pages: IterableIterator<readonly [Uint8Array, Uint8Array]> | undefined;
-  /** Oldest layer last, so that the next one is popped. */
+  /** The oldest layer comes last, so that `pop` yields the next one. */
   readonly #layers: (readonly Entry[])[];
   readonly #from: number;
   #inPages: boolean;
@@ -31,16 +30,16 @@ export class ChangeScan implements Changes {
   #event: WatchEvent | undefined;
   #eventWithPrevious: WatchEvent | undefined;
 
-  constructor(cut: Cut, from: number, compactRevision: number) {
-    this.#cut = cut;
+  constructor(readView: ReadView, from: number, compactRevision: number) {
+    this.#readView = readView;
     this.#from = from;
     this.#compactRevision = compactRevision;
-    this.#inPages = from <= cut.flushedRevision;
+    this.#inPages = from <= readView.flushedRevision;
     if (this.#inPages) {
-      const range = { from: recordKey(from, 0).slice(), to: recordKey(cut.flushedRevision + 1, 0).slice(), verified: true };
-      this.#pages = cut.view.range(RECORDS, range);
+      const range = { from: recordKey(from, 0).slice(), to: recordKey(readView.flushedRevision + 1, 0).slice(), verified: true };
+      this.#pages = readView.view.range(RECORDS, range);
     }
-    this.#layers = cut.layers.map((layer) => layer.entries);
+    this.#layers = readView.layers.map((layer) => layer.entries);
   }
 
   get key(): string {
@@ -88,7 +87,7 @@ export class ChangeScan implements Changes {
     const [at, record] = next.value;
     const main = mainOfRecord(at);
     const sub = subOfRecord(at);
-    checkRecord(main, sub, record, this.#cut.salt);
+    checkRecord(main, sub, record, this.#readView.salt);
     this.#record = copyOf(record);
     this.#head = headOfRecord(main, sub, this.#record);
     this.#key = toBinaryString(recordKeyView(this.#record));
@@ -120,9 +119,9 @@ export class ChangeScan implements Changes {
     const { main, create } = this.#head!;
     const event = this.event;
     if (create === main || main - 1 < this.#compactRevision) return event;
-    const before = this.#cut.headAt(this.#key, main - 1);
+    const before = this.#readView.headAt(this.#key, main - 1);
     if (before === undefined || before.deleted) return event;
-    return { type: event.type, kv: event.kv, prevKv: this.#cut.keyValue(this.#key, before, true) };
+    return { type: event.type, kv: event.kv, prevKv: this.#readView.keyValue(this.#key, before, true) };
   }
 }
 
@@ -130,7 +129,7 @@ export class ChangeScan implements Changes {
 function firstFrom(entries: readonly Entry[], main: number): number {
   let low = 0;
   let high = entries.length;
-  // Most often only the last few are new.
+  // Usually only the last few entries are new, so the search starts at the end.
   for (let step = 1; high - step > 0 && step < 64; step *= 2) {
     if (entries[high - step]!.main < main) {
       low = high - step;

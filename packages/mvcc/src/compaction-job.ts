@@ -1,13 +1,12 @@
-// Physical compaction: removes from the pages what a compaction has made invisible, in bounded batches. It only works up
-// to a compact revision that is itself flushed, so that no crash can leave a state whose readers may ask for what is gone.
+// Physical compaction removes from the pages what a compaction has made invisible, in bounded batches. It only works up to a
+// compact revision that is itself flushed, so that after a crash no reader may ask for a version that is gone.
 //
-// It visits the versions written since the last one, oldest first: whatever each of them supersedes goes, and it goes
-// itself if it is a key's last word and a tombstone. What an earlier crash left half done is simply met again. The order
-// within a batch keeps every prefix sound: a superseded record goes before the index entry through which it is found, a
-// tombstone's index entry before the record through which it is found.
+// It visits the versions written since the last compaction, oldest first. It removes the version that each one supersedes, and the
+// version itself if it is a tombstone and the newest of its key. Work that a crash interrupted is simply repeated. The order
+// within a batch makes every prefix safe: a superseded record is removed before the index entry that leads to it, and a
+// tombstone's index entry before the record that leads to it.
 import { toBinaryString, unreachable } from '@reknit/base';
 import { copyOf } from './copy.js';
-import type { Cut } from './cut.js';
 import { compactedWrite } from './meta.js';
 import {
   INDEX,
@@ -25,27 +24,31 @@ import {
   subOfRecord,
 } from './page-keys.js';
 import type { PageWrite } from './pages.js';
+import type { ReadView } from './read-view.js';
 import { checkRecord, recordDeleted, recordKeyView } from './record-codec.js';
-import { extraCost } from './slice-cost.js';
+import { extraCost } from './slicing.js';
 import type { Job } from './types.js';
 
 /** About half a millisecond of work. */
 const RECORDS_PER_STEP = 100;
-/** What may gather behind a batch that is under way: more than one flush writes, or compaction would fall behind writers. */
+/**
+ * The writes that may accumulate while a batch is under way. It must exceed one flush, or compaction would fall behind the
+ * writers.
+ */
 const BATCH_WRITES_MAX = 50_000;
 
 export interface CompactionTarget {
   /** Physical compaction is complete up to here. */
   readonly from: number;
   readonly to: number;
-  /** The newest there is. Taken anew for every step, so that no old view keeps pages from being used again. */
-  cut(): Cut;
-  /** False once an installed snapshot has replaced the pages: there is nothing left to do. */
+  /** Returns the newest read view. Every step asks again, so that no old view prevents the reuse of pages. */
+  readView(): ReadView;
+  /** Returns false once an installed snapshot has replaced the pages, which leaves nothing to do. */
   isCurrent(): boolean;
   write(batch: readonly PageWrite[], done: (error: Error | undefined) => void): void;
-  /** A batch is durable and there are more. */
+  /** Called when a batch is durable and more will follow. */
   advanced(): void;
-  /** Called once: all of it is durable. */
+  /** Called once, when all removals are durable. */
   finished(): void;
   /** Called once if it ends without having finished. */
   cancelled(): void;
@@ -59,7 +62,7 @@ type State =
 
 export class CompactionJob implements Job<true> {
   readonly #target: CompactionTarget;
-  /** Where the scan goes on. */
+  /** The key at which the scan continues. */
   #from: Uint8Array;
   #batch: PageWrite[] = [];
   #writing = false;
@@ -75,7 +78,7 @@ export class CompactionJob implements Job<true> {
     const state = this.#state;
     switch (state.kind) {
       case 'scanning':
-        if (this.#batch.length < BATCH_WRITES_MAX) this.#scanSome(this.#target.cut());
+        if (this.#batch.length < BATCH_WRITES_MAX) this.#scanSome(this.#target.readView());
         this.#writeNext();
         return undefined;
       case 'scanned':
@@ -98,15 +101,15 @@ export class CompactionJob implements Job<true> {
     this.#target.cancelled();
   }
 
-  #scanSome(cut: Cut): void {
+  #scanSome(readView: ReadView): void {
     const range = { from: this.#from, to: copyOf(recordKey(this.#target.to + 1, 0)) };
-    const records = cut.view.range(RECORDS, { ...range, verified: true });
+    const records = readView.view.range(RECORDS, { ...range, verified: true });
     try {
       for (let left = RECORDS_PER_STEP; left > 0; left--) {
         const next = records.next();
-        if (next.done === true) return this.#endScan(cut.salt);
+        if (next.done === true) return this.#endScan(readView.salt);
         left -= extraCost(next.value[1].length);
-        this.#visit(cut, next.value[0], next.value[1], this.#batch);
+        this.#visit(readView, next.value[0], next.value[1], this.#batch);
       }
     } finally {
       records.return?.();
@@ -139,46 +142,46 @@ export class CompactionJob implements Job<true> {
     else this.#target.advanced();
   }
 
-  #visit(cut: Cut, at: Uint8Array, record: Uint8Array, batch: PageWrite[]): void {
+  #visit(readView: ReadView, at: Uint8Array, record: Uint8Array, batch: PageWrite[]): void {
     const main = mainOfRecord(at);
     const sub = subOfRecord(at);
     this.#from = copyOf(recordKey(main, sub + 1));
-    checkRecord(main, sub, record, cut.salt);
+    checkRecord(main, sub, record, readView.salt);
     const key = toBinaryString(recordKeyView(record));
     const tombstone = recordDeleted(record) && main < this.#target.to;
     const table = isLong(key) ? LONG : INDEX;
-    const older = this.#indexFrom(cut, key, sub > 0 ? main : main - 1, sub > 0 ? sub - 1 : SUB_MAX);
-    // What was written exactly there stays: a watch may still start at it.
+    const older = this.#indexFrom(readView, key, sub > 0 ? main : main - 1, sub > 0 ? sub - 1 : SUB_MAX);
+    // A version written exactly at the compact revision stays, because a watch may still start at it.
     if (older !== undefined && mainOfIndex(older) < this.#target.to) {
       batch.push(removal(RECORDS, recordKey(mainOfIndex(older), subOfIndex(older)).slice()), removal(table, older));
     }
-    if (tombstone) this.#removeTombstone(cut, key, main, sub, batch);
+    if (tombstone) this.#removeTombstone(readView, key, main, sub, batch);
   }
 
-  /** Unless it is superseded: then it goes with the version that supersedes it. */
-  #removeTombstone(cut: Cut, key: string, main: number, sub: number, batch: PageWrite[]): void {
-    const newest = this.#indexFrom(cut, key, this.#target.to, SUB_MAX);
+  /** A superseded tombstone is skipped here. It is removed when the version that supersedes it is visited. */
+  #removeTombstone(readView: ReadView, key: string, main: number, sub: number, batch: PageWrite[]): void {
+    const newest = this.#indexFrom(readView, key, this.#target.to, SUB_MAX);
     if (newest !== undefined && isVersion(newest, main, sub)) {
       batch.push(removal(isLong(key) ? LONG : INDEX, newest), removal(RECORDS, recordKey(main, sub).slice()));
       return;
     }
-    const own = this.#indexFrom(cut, key, main, sub);
+    const own = this.#indexFrom(readView, key, main, sub);
     const halfRemoved = own === undefined || !isVersion(own, main, sub);
     if (halfRemoved) batch.push(removal(RECORDS, recordKey(main, sub).slice()));
   }
 
   /** The place in the index of the newest version at or before (main, sub). */
-  #indexFrom(cut: Cut, key: string, main: number, sub: number): Uint8Array | undefined {
-    const from = place(cut, key, main, sub);
+  #indexFrom(readView: ReadView, key: string, main: number, sub: number): Uint8Array | undefined {
+    const from = place(readView, key, main, sub);
     if (from === undefined) return undefined;
-    const entry = cut.view.first(isLong(key) ? LONG : INDEX, { from });
+    const entry = readView.view.first(isLong(key) ? LONG : INDEX, { from });
     return entry !== undefined && isSameKey(entry[0], from) ? copyOf(entry[0]) : undefined;
   }
 }
 
-function place(cut: Cut, key: string, main: number, sub: number): Uint8Array | undefined {
+function place(readView: ReadView, key: string, main: number, sub: number): Uint8Array | undefined {
   if (!isLong(key)) return indexKey(key, main, sub);
-  const id = cut.longKeys.idOf(key);
+  const id = readView.longKeys.idOf(key);
   return id === undefined ? undefined : longIndexKey(id, main, sub);
 }
 

@@ -1,27 +1,27 @@
-// The conditions of a transaction, as etcd reads them: over a range all keys must satisfy, and a key that does not exist
-// counts as one with zero in every field, except that its value compares with nothing (not even as unequal).
+// Evaluates the conditions of a transaction as etcd does. Over a range, all keys must satisfy the condition. A missing key counts
+// as zero in every field, but every comparison of its value fails, even "not equal".
 import { compareBytes } from '@reknit/base';
-import type { Cut } from './cut.js';
 import { select } from './interval.js';
 import { KeyScan } from './key-scan.js';
+import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
 import type { Compare } from './types.js';
 
 const TARGET_VALUE = 3;
 
-export function compareHolds(cut: Cut, compare: Compare, revision: number): boolean {
+export function compareHolds(readView: ReadView, compare: Compare, revision: number): boolean {
   const selection = select(compare.key, compare.rangeEnd);
   if (selection.kind === 'nothing') return missingHolds(compare);
-  if (selection.kind === 'interval') return allHold(cut, compare, new KeyScan(cut, selection.interval, revision));
-  const head = cut.headAt(selection.key, revision);
-  return head === undefined || head.deleted ? missingHolds(compare) : keyHolds(cut, compare, selection.key, head);
+  if (selection.kind === 'interval') return allHold(readView, compare, new KeyScan(readView, selection.interval, revision));
+  const head = readView.headAt(selection.key, revision);
+  return head === undefined || head.deleted ? missingHolds(compare) : keyHolds(readView, compare, selection.key, head);
 }
 
-function allHold(cut: Cut, compare: Compare, scan: KeyScan): boolean {
+function allHold(readView: ReadView, compare: Compare, scan: KeyScan): boolean {
   try {
     if (!scan.next()) return missingHolds(compare);
     do {
-      if (!keyHolds(cut, compare, scan.key, scan.head)) return false;
+      if (!keyHolds(readView, compare, scan.key, scan.head)) return false;
     } while (scan.next());
     return true;
   } finally {
@@ -34,8 +34,9 @@ const MISSING: Head = { main: 0, sub: 0, create: 0, version: 0, lease: 0n, delet
 const missingHolds = (compare: Compare): boolean =>
   compare.target !== TARGET_VALUE && resultHolds(compare.result, compareField(compare, MISSING));
 
-function keyHolds(cut: Cut, compare: Compare, key: string, head: Head): boolean {
-  const order = compare.target === TARGET_VALUE ? compareBytes(cut.value(key, head), compare.value) : compareField(compare, head);
+function keyHolds(readView: ReadView, compare: Compare, key: string, head: Head): boolean {
+  const order =
+    compare.target === TARGET_VALUE ? compareBytes(readView.value(key, head), compare.value) : compareField(compare, head);
   return resultHolds(compare.result, order);
 }
 

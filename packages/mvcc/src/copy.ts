@@ -1,5 +1,2 @@
-/**
- * The caller's own copy of borrowed bytes. Not `slice`, which for a Node Buffer is one more view of the same memory, and
- * borrowed bytes may be Buffers.
- */
+/** Copies borrowed bytes. `slice` would not do: the bytes may be a Node Buffer, whose `slice` is another view of the same memory. */
 export const copyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);

@@ -1,23 +1,24 @@
-// The deletion of many keys by one entry, in slices. Nothing of it is seen before it ends, since readers name revisions and
-// its own is given out last; but the entry is half done in memory meanwhile: no other may be applied, and nothing flushed.
-import type { Cut } from './cut.js';
+// Deletes many keys for one entry, in slices. Readers see nothing of it before it ends, because its revision is published last.
+// Meanwhile the entry is half applied in memory, so no other entry may be applied and no flush may begin.
+
 import { type KeyInterval, KeyScan } from './key-scan.js';
+import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
-import { extraCost } from './slice-cost.js';
+import { extraCost } from './slicing.js';
 import type { DeleteRangeResult, Job, KeyValue, Outcome } from './types.js';
 import type { Writer } from './writer.js';
 
-/** About two milliseconds. */
+/** About two milliseconds of work. */
 const KEYS_PER_STEP = 500;
 
 export interface DeletionParts {
-  readonly cut: Cut;
+  readonly readView: ReadView;
   readonly writer: Writer;
   readonly interval: KeyInterval;
   readonly prevKv: boolean;
-  /** The entry is whole: its revision may be given out. */
+  /** Called when the entry is complete and its revision may be published. */
   finished(): void;
-  /** It never will be: the key space is to be closed or replaced. */
+  /** Called when the entry will never be complete, because the key space is about to be closed or replaced. */
   cancelled(): void;
 }
 
@@ -36,8 +37,8 @@ export class DeletionJob implements Job<Outcome<DeleteRangeResult>> {
 
   constructor(parts: DeletionParts) {
     this.#parts = parts;
-    this.#scan = new KeyScan(parts.cut, parts.interval, parts.writer.main);
-    parts.cut.retain();
+    this.#scan = new KeyScan(parts.readView, parts.interval, parts.writer.main);
+    parts.readView.retain();
   }
 
   step(): Outcome<DeleteRangeResult> | undefined {
@@ -68,15 +69,15 @@ export class DeletionJob implements Job<Outcome<DeleteRangeResult>> {
   }
 
   #deleteSome(): void {
-    const { cut, writer, prevKv } = this.#parts;
+    const { readView, writer, prevKv } = this.#parts;
     for (let left = KEYS_PER_STEP; left > 0 && this.#deleted < this.#found.length; left--, this.#deleted++) {
       const { key, head } = this.#found[this.#deleted]!;
-      if (prevKv) left -= this.#keepPrevious(cut.keyValue(key, head, true));
+      if (prevKv) left -= this.#keepPrevious(readView.keyValue(key, head, true));
       writer.delete(key, head.lease);
     }
   }
 
-  /** @returns what it has cost besides */
+  /** @returns the extra cost, in records */
   #keepPrevious(kv: KeyValue): number {
     this.#prevKvs.push(kv);
     return extraCost(kv.value.length);
@@ -84,6 +85,6 @@ export class DeletionJob implements Job<Outcome<DeleteRangeResult>> {
 
   #end(): void {
     this.#stage = 'ended';
-    this.#parts.cut.release();
+    this.#parts.readView.release();
   }
 }

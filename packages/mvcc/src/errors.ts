@@ -1,10 +1,10 @@
-// What may go wrong below the semantics: never a wrong answer, always one of these.
+// The storage errors of a keyspace. Damage leads to one of these errors and never to a wrong answer.
 import { toHex } from '@reknit/base';
 import { copyOf } from './copy.js';
 
 const KEY_BYTES_SHOWN = 64;
 
-/** A stored record does not have the bytes that were written: the disk's fault. Serve it from a peer, never from here. */
+/** The disk returned other bytes for a record than were written. The data must come from a peer instead. */
 export class CorruptRecordError extends Error {
   override readonly name: string = 'CorruptRecordError';
   readonly table: string;
@@ -27,12 +27,12 @@ export class FormatError extends Error {
   override readonly name: string = 'FormatError';
 }
 
-/** A file of the state is not what was written, so that nobody may read it. Nothing was changed. */
+/** A file of the state differs from what was written and must not be read. Nothing was changed. */
 export class DamagedStateError extends Error {
   override readonly name: string = 'DamagedStateError';
 }
 
-/** The disk refuses the files of the state: full, not this user's, or broken. Nothing was changed. */
+/** The files of the state cannot be accessed: the disk is full or broken, or permission is denied. Nothing was changed. */
 export class AccessError extends Error {
   override readonly name: string = 'AccessError';
 }

@@ -1,6 +1,6 @@
-// What a flush writes, made while it is taken: all records in the order of revisions, then all index entries in the order of
-// keys, the state last. In these orders each page of the trees is touched once, however many transactions it takes. After a
-// crash in between, records beyond the stored state are leftovers: unseen, and removed by the next flush.
+// Generates the writes of a flush lazily: all records in revision order, then all index entries in key order, and the state last.
+// In this order each page of the trees is touched once, however many transactions the flush takes. If a crash interrupts it, the
+// records beyond the stored state are leftovers: readers do not see them, and the next flush removes them.
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
 import type { Entry, Layer } from './layer.js';
@@ -38,7 +38,7 @@ function indexWrite(entry: Entry, longKeys: LongKeys, salt: number): PageWrite {
   return { table: isLong(entry.key) ? LONG : INDEX, key, value: encodeIndexValue(key, entry, salt) };
 }
 
-/** A view of scratch space. */
+/** Returns a view of scratch space. */
 const indexPlace = (key: string, main: number, sub: number, longKeys: LongKeys): Uint8Array =>
   isLong(key) ? longIndexKey(longKeys.idFor(key), main, sub) : indexKey(key, main, sub);
 

@@ -1,6 +1,6 @@
 // HashKV: CRC-32C over the visible records in the order of revisions, each preceded by its revision. Equal on all members
 // for equal (revision, compact revision), whatever each of them has flushed or removed.
-import type { Cut } from './cut.js';
+import type { ReadView } from './read-view.js';
 import { hashRecord } from './record-codec.js';
 import { RecordScan } from './record-scan.js';
 import type { HashResult, Job, Outcome } from './types.js';
@@ -9,16 +9,16 @@ import type { HashResult, Job, Outcome } from './types.js';
 const RECORDS_PER_STEP = 200;
 
 export class HashJob implements Job<Outcome<HashResult>> {
-  readonly #cut: Cut;
+  readonly #readView: ReadView;
   readonly #scan: RecordScan;
   readonly #revision: number;
   readonly #compactRevision: number;
   #hash = 0;
   #open = true;
 
-  constructor(cut: Cut, revision: number, compactRevision: number) {
-    this.#scan = new RecordScan(cut, revision, compactRevision);
-    this.#cut = cut.retain();
+  constructor(readView: ReadView, revision: number, compactRevision: number) {
+    this.#scan = new RecordScan(readView, revision, compactRevision);
+    this.#readView = readView.retain();
     this.#revision = revision;
     this.#compactRevision = compactRevision;
   }
@@ -36,7 +36,7 @@ export class HashJob implements Job<Outcome<HashResult>> {
     if (!this.#open) return;
     this.#open = false;
     this.#scan.close();
-    this.#cut.release();
+    this.#readView.release();
   }
 
   #add(): void {

@@ -1,4 +1,4 @@
-// etcd's way to name a set of keys: no range end means one key, a single zero byte means all from the key on.
+// etcd's key ranges: an empty range end selects one key, and a single zero byte selects everything from the key on.
 import { toBinaryString } from '@reknit/base';
 import type { KeyInterval } from './key-scan.js';
 

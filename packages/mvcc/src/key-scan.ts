@@ -1,9 +1,9 @@
 // All live keys of a range at one revision, in order, merged from the layers, the pages' index and the long keys.
 import { copyOf } from './copy.js';
-import type { Cut } from './cut.js';
 import type { Layer } from './layer.js';
 import { INDEX, indexCeiling, indexFloor, indexKey, isSameKey, keyOfIndex, mainOfIndex, SUB_MAX } from './page-keys.js';
 import type { PagesView } from './pages.js';
+import type { ReadView } from './read-view.js';
 import { decodeIndexEntry, type Head } from './record-codec.js';
 import type { SortedCursor } from './sorted-map.js';
 
@@ -14,9 +14,9 @@ export interface KeyInterval {
 }
 
 interface KeySource {
-  /** Undefined at the end. */
+  /** It is undefined at the end. */
   readonly key: string | undefined;
-  /** Of the current key, if this source has a version of it at the revision. */
+  /** Returns the head of the current key, if this source has a version of it at the revision. */
   head(): Head | undefined;
   advance(): void;
   close(): void;
@@ -27,13 +27,13 @@ export class KeyScan {
   #key = '';
   #head: Head | undefined;
 
-  constructor(cut: Cut, interval: KeyInterval, revision: number) {
-    const layers = cut.layers.map((layer) => new LayerSource(layer, interval, revision));
-    const pages = new PagesSource(cut, interval, revision);
-    this.#sources = [...layers, pages, new LongSource(cut, interval, revision)];
+  constructor(readView: ReadView, interval: KeyInterval, revision: number) {
+    const layers = readView.layers.map((layer) => new LayerSource(layer, interval, revision));
+    const pages = new PagesSource(readView, interval, revision);
+    this.#sources = [...layers, pages, new LongSource(readView, interval, revision)];
   }
 
-  /** Of the key that `next` found. */
+  /** The key that `next` found. */
   get key(): string {
     return this.#key;
   }
@@ -42,7 +42,7 @@ export class KeyScan {
     return this.#head!;
   }
 
-  /** False at the end. Tombstones are passed over. */
+  /** Moves to the next key, skipping tombstones. Returns false at the end. */
   next(): boolean {
     for (let key = this.#smallest(); key !== undefined; key = this.#smallest()) {
       const head = this.#take(key);
@@ -108,14 +108,14 @@ class LayerSource implements KeySource {
 }
 
 class LongSource implements KeySource {
-  readonly #cut: Cut;
+  readonly #readView: ReadView;
   readonly #cursor: SortedCursor<number>;
   readonly #to: string | undefined;
   readonly #revision: number;
 
-  constructor(cut: Cut, interval: KeyInterval, revision: number) {
-    this.#cut = cut;
-    this.#cursor = cut.longKeys.cursor(interval.from);
+  constructor(readView: ReadView, interval: KeyInterval, revision: number) {
+    this.#readView = readView;
+    this.#cursor = readView.longKeys.cursor(interval.from);
     this.#to = interval.to;
     this.#revision = revision;
   }
@@ -125,7 +125,7 @@ class LongSource implements KeySource {
   }
 
   head(): Head | undefined {
-    return this.#cut.pagesHeadAt(this.#cursor.key!, this.#revision);
+    return this.#readView.pagesHeadAt(this.#cursor.key!, this.#revision);
   }
 
   advance(): void {
@@ -138,7 +138,7 @@ class LongSource implements KeySource {
 const within = (key: string | undefined, to: string | undefined): string | undefined =>
   key !== undefined && (to === undefined || key < to) ? key : undefined;
 
-/** Entries of one key that are passed one by one before the index is searched for the next instead. */
+/** After this many entries of one key, the scan seeks to the next key instead of stepping over them. */
 const STEPS_BEFORE_SEEK = 8;
 
 const NO_ENTRY = new Uint8Array(0);
@@ -151,15 +151,15 @@ class PagesSource implements KeySource {
   readonly #revision: number;
   readonly #end: Uint8Array | undefined;
   #iterator: IndexIterator;
-  /** The entry that was taken last: what follows of its key is older. */
+  /** The entry that was taken last. Further entries of its key are older. */
   #passed: Uint8Array = NO_ENTRY;
   #key: string | undefined = undefined;
   #head: Head | undefined = undefined;
 
-  constructor(cut: Cut, interval: KeyInterval, revision: number) {
-    this.#view = cut.view;
-    this.#salt = cut.salt;
-    this.#revision = Math.min(revision, cut.flushedRevision);
+  constructor(readView: ReadView, interval: KeyInterval, revision: number) {
+    this.#view = readView.view;
+    this.#salt = readView.salt;
+    this.#revision = Math.min(revision, readView.flushedRevision);
     this.#end = interval.to === undefined ? undefined : indexFloor(interval.to);
     this.#iterator = this.#open(indexFloor(interval.from));
     this.advance();
@@ -173,7 +173,7 @@ class PagesSource implements KeySource {
     return this.#head;
   }
 
-  /** To the next key that has a version at the revision. */
+  /** Moves to the next key that has a version at the revision. */
   advance(): void {
     let steps = 0;
     for (let next = this.#iterator.next(); next.done !== true; next = this.#iterator.next()) {

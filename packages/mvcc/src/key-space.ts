@@ -1,13 +1,11 @@
 // One keyspace: revision logic over layers of recent versions in memory, over durable pages. See types.ts for the contract.
 //
-// A flush freezes the growing layer and writes it while a fresh one takes the new versions; once it is durable, readers
-// move to a view of the pages that has it and the frozen layer is dropped. Jobs that began before keep what they began on.
+// A flush freezes the growing layer and writes it while a fresh one takes the new versions; once it is durable, readers move to a
+// view of the pages that has it and the frozen layer is dropped. Jobs that are already running keep their read view.
 import { assert, crc32c, FIRST_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
 import { ChangeScan } from './change-scan.js';
 import { CompactionJob } from './compaction-job.js';
-import { Cut, SharedView } from './cut.js';
 import { DeletionJob } from './deletion-job.js';
-import { finishedJob } from './finished-job.js';
 import { flushWrites, leftoverRemovals } from './flush.js';
 import { HashJob } from './hash-job.js';
 import { select } from './interval.js';
@@ -19,8 +17,10 @@ import { emptyState, readCompacted, readState, type StoredState } from './meta.j
 import { PageCounts } from './page-counts.js';
 import type { Pages, PagesHome, PageWrite } from './pages.js';
 import { EMPTY_RANGE, hasFilters, RangeJob, RangeTask } from './range-task.js';
-import { ScrubJob, type ScrubResult } from './scrub-job.js';
-import { CutSnapshot } from './snapshot.js';
+import { ReadView, SharedView } from './read-view.js';
+import { ScrubJob } from './scrub-job.js';
+import { finishedJob } from './slicing.js';
+import { ViewSnapshot } from './snapshot.js';
 import { type Installed, SnapshotInstall } from './snapshot-install.js';
 import { checkPut, checkRange, checkTxn, planTxn, TxnRun, type TxnState } from './txn.js';
 import type {
@@ -42,6 +42,7 @@ import type {
   RangeRequest,
   RangeResult,
   Revision,
+  ScrubResult,
   SnapshotSink,
   SnapshotSource,
   TxnRequest,
@@ -50,25 +51,28 @@ import type {
 import { Writer } from './writer.js';
 
 export interface KeySpaceOptions {
-  /** Of the group, for a keyspace that has applied nothing yet. */
+  /** The group's branch. It is used only if the keyspace has applied nothing yet. */
   readonly branch: string;
   /** Covered by every checksum, so that one keyspace's records never pass for another's. Must not change. Default ''. */
   readonly keyspace?: string;
   /** Memory for versions that are not flushed yet, beyond which `overlayFull` holds. Default 64 MiB. */
   readonly overlayBytesMax?: number;
-  /** `flushDue` holds from here on. Larger: fewer and longer flushes, longer replay after a crash. Default 8 MiB. */
+  /**
+   * The overlay size at which `flushDue` becomes true. A larger one means fewer, longer flushes and a longer replay. Default 8
+   * MiB.
+   */
   readonly flushBytes?: number;
-  /** Of the cluster: it decides in which format a flush is written. Default: the first. */
+  /** Returns the cluster's level, which decides the format of a flush. The default is the first level. */
   readonly level?: () => number;
 }
 
 const OVERLAY_BYTES_MAX = 64 * 1024 * 1024;
 const FLUSH_BYTES = 8 * 1024 * 1024;
-/** The usual answer, made once. */
+/** The usual answer is allocated only once. */
 const PUT_DONE: Outcome<PutResult> = { ok: true, value: { prevKv: undefined } };
 const DONE: Outcome<undefined> = { ok: true, value: undefined };
 
-/** The state of `home`'s current generation; the log is to be replayed from `flushed.index` + 1. */
+/** Opens the current generation of `home`. The caller replays the log from `flushed.index` + 1. */
 export const openKeySpace = (home: PagesHome, options: KeySpaceOptions): KeySpace => new PagedKeySpace(home, options);
 
 class PagedKeySpace implements KeySpace {
@@ -80,7 +84,7 @@ class PagedKeySpace implements KeySpace {
   #pages: Pages;
   #longKeys: LongKeys;
   #leases: LeaseTable;
-  #cut: Cut;
+  #readView: ReadView;
   #active: Layer;
   #frozen: Layer | undefined;
   #stored: StoredState;
@@ -122,8 +126,8 @@ class PagedKeySpace implements KeySpace {
     this.#keys = this.#stored.keys;
     this.#configuration = this.#stored.configuration;
     this.#active = new Layer(this.#salt);
-    this.#cut = this.#newCut(new SharedView(view)).retain();
-    this.#writer = new Writer(this.#cut, this.#active, this.#leases);
+    this.#readView = this.#newReadView(new SharedView(view)).retain();
+    this.#writer = new Writer(this.#readView, this.#active, this.#leases);
   }
 
   get revision(): Revision {
@@ -161,7 +165,7 @@ class PagedKeySpace implements KeySpace {
     const error = checkRange(this.#state(), request);
     if (error !== undefined) return finishedJob(refuse(error));
     const revision = request.revision > 0 ? request.revision : this.#revision;
-    return new RangeJob(this.#cut, request, revision, { sink, counts: this.#pageCounts });
+    return new RangeJob(this.#readView, request, revision, { sink, counts: this.#pageCounts });
   }
 
   put(request: PutRequest): Outcome<PutResult> {
@@ -186,7 +190,7 @@ class PagedKeySpace implements KeySpace {
     const writer = this.#beginWrite();
     this.#midEntry = true;
     return new DeletionJob({
-      cut: this.#cut,
+      readView: this.#readView,
       writer,
       interval: selection.interval,
       prevKv: request.prevKv,
@@ -210,7 +214,7 @@ class PagedKeySpace implements KeySpace {
     const error = checkTxn(state, plan);
     if (error !== undefined) return refuse(error);
     const writer = this.#beginWrite();
-    const run = new TxnRun(this.#cut, writer, results);
+    const run = new TxnRun(this.#readView, writer, results);
     const { succeeded, responses } = run.run(plan);
     this.#take(writer);
     return { ok: true, value: { succeeded, responses, rest: run.rest() } };
@@ -241,7 +245,7 @@ class PagedKeySpace implements KeySpace {
     const started = new CompactionJob({
       from,
       to,
-      cut: () => this.#cut,
+      readView: () => this.#readView,
       isCurrent: () => pages === this.#pages,
       write: (batch, done) => pages.write(batch, done),
       advanced: () => this.#refresh(pages),
@@ -253,7 +257,7 @@ class PagedKeySpace implements KeySpace {
   }
 
   scrubJob(): Job<ScrubResult> {
-    return new ScrubJob(() => (this.#closed ? undefined : { cut: this.#cut, stored: this.#stored }));
+    return new ScrubJob(() => (this.#closed ? undefined : { readView: this.#readView, stored: this.#stored }));
   }
 
   get leases(): Leases {
@@ -314,7 +318,7 @@ class PagedKeySpace implements KeySpace {
     const state = this.#stateToStore();
     this.#frozen = this.#active;
     this.#active = new Layer(this.#salt);
-    this.#replaceCut(this.#cut.pages);
+    this.#replaceReadView(this.#readView.pages);
     const parts = {
       leftovers: this.#leftovers,
       layer: this.#frozen,
@@ -327,23 +331,23 @@ class PagedKeySpace implements KeySpace {
       if (error === undefined && pages === this.#pages && !this.#closed) this.#flushed(state);
       done(error);
     };
-    // Not when a compaction waits for it, and not once the next flush is due already.
+    // A flush may take its time unless a compaction waits for it or the next flush is already due.
     const routine = this.#compactRevision === this.#stored.compactRevision;
     pages.write(flushWrites(parts), flushed, () => routine && this.#unflushedBytes() < this.#flushBytes);
   }
 
   changesFrom(revision: number): ChangeScan {
-    return new ChangeScan(this.#cut, revision, this.#compactRevision);
+    return new ChangeScan(this.#readView, revision, this.#compactRevision);
   }
 
   hashJob(revision: number): Job<Outcome<HashResult>> {
     if (revision > this.#revision) return finishedJob(refuse('future-revision'));
     if (revision > 0 && revision < this.#compactRevision) return finishedJob(refuse('compacted'));
-    return new HashJob(this.#cut, revision > 0 ? revision : this.#revision, this.#compactRevision);
+    return new HashJob(this.#readView, revision > 0 ? revision : this.#revision, this.#compactRevision);
   }
 
   snapshot(): SnapshotSource {
-    return new CutSnapshot(this.#cut, this.#stored, this.#pages.sizeBytes().inUse);
+    return new ViewSnapshot(this.#readView, this.#stored, this.#pages.sizeBytes().inUse);
   }
 
   beginInstall(position: AppliedPosition): SnapshotSink {
@@ -359,36 +363,36 @@ class PagedKeySpace implements KeySpace {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#cut.release();
+    this.#readView.release();
     this.#pages.close();
   }
 
   #read(request: RangeRequest, newest: number): RangeResult {
     const revision = request.revision > 0 ? request.revision : newest;
-    return isPlainPoint(request) ? this.#readPoint(request, revision) : readAll(new RangeTask(this.#cut, request, revision));
+    return isPlainPoint(request) ? this.#readPoint(request, revision) : readAll(new RangeTask(this.#readView, request, revision));
   }
 
   #readPoint(request: RangeRequest, revision: number): RangeResult {
     const key = toBinaryString(request.key);
-    const head = this.#cut.headAt(key, revision);
+    const head = this.#readView.headAt(key, revision);
     if (head === undefined || head.deleted) return EMPTY_RANGE;
     if (request.countOnly) return { kvs: [], more: false, count: 1 };
-    return { kvs: [this.#cut.keyValue(key, head, !request.keysOnly)], more: false, count: 1 };
+    return { kvs: [this.#readView.keyValue(key, head, !request.keysOnly)], more: false, count: 1 };
   }
 
   #state(): TxnState {
     return {
-      cut: this.#cut,
+      readView: this.#readView,
       revision: this.#revision,
       compactRevision: this.#compactRevision,
       leases: this.#leases,
     };
   }
 
-  /** While an entry is half applied its writer is not to be disturbed; what only reads gets another. */
+  /** A half applied entry keeps its writer, so read-only transactions get a separate one meanwhile. */
   #beginWrite(): Writer {
-    const writer = this.#midEntry ? new Writer(this.#cut, this.#active, this.#leases) : this.#writer;
-    return writer.begin(this.#cut, this.#active, this.#leases, this.#revision + 1);
+    const writer = this.#midEntry ? new Writer(this.#readView, this.#active, this.#leases) : this.#writer;
+    return writer.begin(this.#readView, this.#active, this.#leases, this.#revision + 1);
   }
 
   #take(writer: Writer): void {
@@ -421,7 +425,7 @@ class PagedKeySpace implements KeySpace {
     this.#stored = state;
     this.#leftovers = [];
     this.#frozen = undefined;
-    this.#replaceCut(new SharedView(this.#pages.view()));
+    this.#replaceReadView(new SharedView(this.#pages.view()));
   }
 
   #compactionEnded(pages: Pages, revision: number): void {
@@ -432,7 +436,7 @@ class PagedKeySpace implements KeySpace {
 
   #refresh(pages: Pages): void {
     if (pages !== this.#pages || this.#closed) return;
-    this.#replaceCut(new SharedView(pages.view()));
+    this.#replaceReadView(new SharedView(pages.view()));
   }
 
   #adopt(installed: Installed): void {
@@ -454,18 +458,18 @@ class PagedKeySpace implements KeySpace {
     this.#frozen = undefined;
     const view = this.#pages.view();
     this.#leases = LeaseTable.read(view, installed.state.flush, this.#salt);
-    this.#replaceCut(new SharedView(view));
+    this.#replaceReadView(new SharedView(view));
     old.close();
   }
 
-  #replaceCut(pages: SharedView): void {
-    const old = this.#cut;
-    this.#cut = this.#newCut(pages).retain();
+  #replaceReadView(pages: SharedView): void {
+    const old = this.#readView;
+    this.#readView = this.#newReadView(pages).retain();
     old.release();
   }
 
-  #newCut(pages: SharedView): Cut {
-    return new Cut({
+  #newReadView(pages: SharedView): ReadView {
+    return new ReadView({
       layers: this.#frozen === undefined ? [this.#active] : [this.#active, this.#frozen],
       pages,
       flushedRevision: this.#stored.revision,
@@ -477,7 +481,7 @@ class PagedKeySpace implements KeySpace {
 
 const refuse = (error: MvccError): { readonly ok: false; readonly error: MvccError } => ({ ok: false, error });
 
-/** Nothing about it depends on the state. */
+/** A plain put does not depend on the current state. */
 const isPlainPut = ({ lease, ignoreLease, ignoreValue }: PutRequest): boolean => lease === 0n && !ignoreLease && !ignoreValue;
 
 const isPlainPoint = (request: RangeRequest): boolean => request.rangeEnd.length === 0 && !hasFilters(request);

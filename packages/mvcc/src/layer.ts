@@ -1,16 +1,16 @@
-// Recent revisions in memory. A version is written once, as the very bytes of its durable record, into a slab that
-// nothing changes afterwards: reads hand out views of it and a flush hands it on as it is.
+// Holds recent revisions in memory. Each version is written once, in the format of its durable record, into a slab that never
+// changes afterwards. Reads return views of the slab, and a flush writes it as it is.
 //
-// A layer only grows, and everything in it carries its revision. So a reader that keeps to the revision at which it began
-// sees an immutable cut, though the layer goes on being written.
+// A layer only grows, and each version carries its revision. A reader that keeps to the revision at which it began therefore sees
+// an unchanging state while the layer is being written.
 import { CRC_BYTES, type Head, RECORD_HEADER_BYTES, type RecordSpace, recordBytes, writeRecord } from './record-codec.js';
 import { type SortedCursor, SortedMap } from './sorted-map.js';
 
 const SLAB_BYTES_MIN = 16 * 1024;
 const SLAB_BYTES_MAX = 1024 * 1024;
-/** What an entry costs besides its record: the object, its key as a string, and its places in map, list and index. */
+/** The memory that an entry takes besides its record: the object, its key as a string, and its slots in map, list and index. */
 const ENTRY_OVERHEAD_BYTES = 250;
-/** New keys find their places together, which is sooner done than one by one; and no range finds more of them to do. */
+/** New keys are sorted in batches, which is faster than one by one. The limit also bounds the sorting that a range may have to do. */
 const UNORDERED_MAX = 256;
 
 export class Entry implements Head {
@@ -74,7 +74,7 @@ export class Layer {
     return this.#bytes;
   }
 
-  /** In the order of their revisions. */
+  /** The entries in revision order. */
   get entries(): readonly Entry[] {
     return this.#entries;
   }

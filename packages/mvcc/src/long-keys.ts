@@ -1,8 +1,8 @@
-// Keys that are too long for the durable index stand there under a number; which number means which key, and their order
-// among all keys, is kept here in memory (as etcd keeps all keys), read again from the records at every start.
+// Keys that are too long for the durable index are stored there under a number. This table maps numbers to keys and keeps the keys
+// in order, in memory (as etcd does for all keys). It is rebuilt from the records at every start.
 //
-// The numbers are this member's own: nothing that leaves it or is compared with others depends on them. A key keeps its
-// number until the process ends, even when all of its versions are gone, so that long-running readers stay right.
+// The numbers are local to this member: nothing that is sent or compared depends on them. A key keeps its number until the process
+// ends, even when all its versions are gone, so that long-running readers stay correct.
 import { toBinaryString } from '@reknit/base';
 import { CorruptRecordError } from './errors.js';
 import { idOfLong, LONG, longCeiling, mainOfIndex, RECORDS, recordKey, subOfIndex } from './page-keys.js';

@@ -1,7 +1,7 @@
-// Pages in memory, for simulations, tests and browsers. The home is the disk: it outlives a simulated crash, and what was
-// under way then has happened as far as the crash decides.
+// Pages in memory, for simulations, tests and browsers. The home plays the disk: it survives a simulated crash, and the crash
+// decides how much of the unfinished writes survives.
 //
-// When a write becomes durable is the scheduler's choice, so that a simulator can let it take virtual time.
+// The scheduler decides when a write becomes durable, so that a simulator can let it take virtual time.
 import { assert, fromBinaryString, toBinaryString } from '@reknit/base';
 import { DamagedStateError } from './errors.js';
 import { TABLES } from './page-keys.js';
@@ -13,7 +13,7 @@ type Tables = ReadonlyMap<string, SortedMap<Uint8Array>>;
 const emptyTables = (): Tables => new Map(TABLES.map((name) => [name, new SortedMap<Uint8Array>()]));
 
 export interface MemoryPagesHomeOptions {
-  /** Runs what makes a write durable, later and in order; by default in a microtask. */
+  /** Runs the step that makes a write durable, later and in order. The default is a microtask. */
   readonly schedule?: (run: () => void) => void;
 }
 
@@ -113,9 +113,9 @@ class MemoryPages implements Pages {
   readonly #tables: Tables;
   readonly #schedule: (run: () => void) => void;
   readonly #pending: PendingWrite[] = [];
-  /** Counted when asked for, and again after a write. */
+  /** The size is computed on demand and forgotten after a write. */
   #bytes: number | undefined;
-  /** As a file that never shrinks. */
+  /** The largest size so far, which imitates a file that never shrinks. */
   #bytesMost = 0;
 
   constructor(tables: Tables, schedule: (run: () => void) => void) {

@@ -1,5 +1,5 @@
-// What is stored beside the tables: how far the log was applied, the revisions and the counters, in one checksummed record
-// that is the last write of every flush. And, apart from it, how far the physical compaction has come.
+// The metadata beside the tables. One checksummed record, the last write of every flush, holds the applied position, the revisions
+// and the counters. A second record holds the progress of the physical compaction.
 import { ByteReader, ByteWriter, crc32c, EMPTY_BYTES, FIRST_LEVEL, formatAt, newestFormat, utf8Encode } from '@reknit/base';
 import { copyOf } from './copy.js';
 import { CorruptRecordError, FormatError } from './errors.js';
@@ -7,11 +7,11 @@ import { META } from './page-keys.js';
 import type { PagesView, PageWrite } from './pages.js';
 import type { AppliedPosition } from './types.js';
 
-/** The first that a released version wrote. */
+/** The first format that a released version wrote. */
 const FORMAT_WITH_ALL = 3;
-/** Knew no configuration. */
+/** This format has no configuration. */
 const FORMAT_WITHOUT_CONFIGURATION = 2;
-/** Knew no leases and did not count its flushes. */
+/** This format has no leases and no flush counter. */
 const FORMAT_WITHOUT_LEASES = 1;
 const STATE_KEY = utf8Encode('state');
 const COMPACTED_KEY = utf8Encode('compacted');
@@ -20,20 +20,20 @@ const FIRST_REVISION = 1;
 const NEVER_COMPACTED = -1;
 
 export interface StoredState {
-  /** In which it is written: one that the cluster's level allows. */
+  /** The format in which the state is written. The cluster's level must allow it. */
   readonly format: number;
   readonly position: AppliedPosition;
   readonly revision: number;
-  /** -1: never compacted. */
+  /** It is -1 if the keyspace was never compacted. */
   readonly compactRevision: number;
   readonly keys: number;
   /** Rises by one with each flush. */
   readonly flush: number;
-  /** The caller's record; empty: none. */
+  /** The caller's own record, which may be empty. */
   readonly configuration: Uint8Array;
 }
 
-/** Of a keyspace that has applied nothing yet. */
+/** The state of a keyspace that has applied nothing yet. */
 export const emptyState = (branch: string): StoredState => ({
   format: formatAt('state', FIRST_LEVEL),
   position: { branch, epoch: 0, index: 0, round: 0 },
@@ -76,7 +76,7 @@ export const stateWrite = (state: StoredState, salt: number): PageWrite => ({
   value: encodeState(state, salt),
 });
 
-/** Undefined in an empty generation. */
+/** Returns undefined for an empty generation. */
 export function readState(view: PagesView, salt: number): StoredState | undefined {
   const bytes = view.get(META, STATE_KEY);
   return bytes === undefined ? undefined : decodeState(bytes, salt);

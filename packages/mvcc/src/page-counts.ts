@@ -1,5 +1,5 @@
-// How many keys follow the last one of a page. Whoever reads a large range in pages asks for the next one right behind it, at the same
-// revision, where nothing ever changes: the rest is counted once, not for each page.
+// Remembers how many keys follow a page of a paginated range. A client asks for the next page at the same revision, where nothing
+// changes, so the rest is counted once instead of for each page.
 
 /** A range whose first page has been read. */
 export interface PagePlace {
@@ -9,12 +9,12 @@ export interface PagePlace {
   readonly to: string | undefined;
 }
 
-/** So many readers at once; who is forgotten waits for one more count. */
+/** The number of readers that are remembered. A reader that is forgotten pays for one more count. */
 const PLACES_MAX = 1000;
 const KEYS_BYTES_MAX = 2000;
 
 export class PageCounts {
-  /** The oldest first. */
+  /** The oldest entry comes first. */
   readonly #counts = new Map<string, number>();
 
   get(place: PagePlace): number | undefined {

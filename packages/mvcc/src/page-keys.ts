@@ -29,7 +29,7 @@ const recordScratch = new Uint8Array(REVISION_BYTES);
 
 export const isLong = (key: string): boolean => key.length > SHORT_KEY_BYTES_MAX;
 
-/** Where the version of a short key stands, or would: a view of scratch space, valid until the next call. */
+/** Returns the index key for a version of a short key. It is a view of scratch space, valid until the next call. */
 export function indexKey(key: string, main: number, sub: number): Uint8Array {
   const at = writeTerminated(key);
   writeInverted(scratch, at, main, sub);
@@ -42,13 +42,13 @@ export function longIndexKey(id: number, main: number, sub: number): Uint8Array 
   return scratch.subarray(0, ID_BYTES + REVISION_BYTES);
 }
 
-/** The caller's own: before every version of `key` in the index, and, of a long key, after all short ones below it. */
+/** Returns new bytes that sort before every version of `key` and, for a long key, after all short keys below it. */
 export function indexFloor(key: string): Uint8Array {
   if (isLong(key)) return indexCeiling(key.slice(0, SHORT_KEY_BYTES_MAX));
   return scratch.slice(0, writeTerminated(key));
 }
 
-/** The caller's own: after every version of `key`. */
+/** Returns new bytes that sort after every version of `key`. */
 export function indexCeiling(key: string): Uint8Array {
   const ceiling = scratch.slice(0, writeTerminated(key));
   ceiling[ceiling.length - 1] = 1;
@@ -67,7 +67,7 @@ export function recordKey(main: number, sub: number): Uint8Array {
   return recordScratch;
 }
 
-/** The caller's own: before the newest version, at that revision, of the key whose entry stands at `at`. */
+/** Returns new bytes that sort just before the newest version, at that revision, of the key whose index entry is `at`. */
 export function placeAtRevision(at: Uint8Array, main: number): Uint8Array {
   const place = new Uint8Array(at);
   writeInverted(place, at.length - REVISION_BYTES, main, SUB_MAX);

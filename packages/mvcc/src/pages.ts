@@ -5,16 +5,16 @@ export type TableName = string;
 
 export interface PageWrite {
   readonly table: TableName;
-  /** Borrowed: the next write of the batch may stand in the same bytes. */
+  /** The key is borrowed: the next write of the batch may reuse its bytes. */
   readonly key: Uint8Array;
-  /** Never changes again. Undefined removes the key. */
+  /** The value's bytes never change again. Undefined removes the key. */
   readonly value: Uint8Array | undefined;
 }
 
 export interface PageRange {
-  /** Inclusive; undefined: from the first. */
+  /** The inclusive start. The default is the first key. */
   readonly from?: Uint8Array;
-  /** Exclusive; undefined: to the last. */
+  /** The exclusive end. By default the range includes the last key. */
   readonly to?: Uint8Array;
   readonly reverse?: boolean;
   /** The pages of a forward range are checked however short it is and however busy the store. */
@@ -25,9 +25,9 @@ export interface PageRange {
 export interface PagesView {
   /** The result may be reused by the next call, and may be a Buffer: copy what must last, by `new Uint8Array(bytes)`. */
   get(table: TableName, key: Uint8Array): Uint8Array | undefined;
-  /** Keys and values as for `get`. The iterator must be finished or returned before the view is closed. */
+  /** Keys and values are borrowed as in `get`. The iterator must be finished or returned before the view is closed. */
   range(table: TableName, range: PageRange): IterableIterator<readonly [key: Uint8Array, value: Uint8Array]>;
-  /** The first entry of the range, without the cost of an iterator. Borrowed as for `get`. */
+  /** Returns the first entry of the range without the cost of an iterator. It is borrowed as in `get`. */
   first(table: TableName, range: PageRange): readonly [key: Uint8Array, value: Uint8Array] | undefined;
   close(): void;
 }
@@ -35,11 +35,11 @@ export interface PagesView {
 export interface Pages {
   view(): PagesView;
   /**
-   * Durable once `done` is called without an error; off the event loop where the platform can. Batches are written in
-   * the order of the calls. A batch is taken lazily, over several turns, and a crash before `done` may leave a *prefix*
-   * of it, never anything else: whoever writes orders a batch so that every prefix is harmless (its meta record last).
-   * @param mayTakeTime asked again and again: while it is true, the batch goes in small pieces with pauses, so that neither the
-   * event loop nor the disk is taken from others for long
+   * Writes a batch, off the event loop where the platform can. It is durable once `done` is called without an error. Batches are
+   * written in the order of the calls. A batch is consumed lazily over several turns, and a crash before `done` may leave a
+   * *prefix* of it, but nothing else. The caller must order it so that every prefix is safe (the meta record comes last).
+   * @param mayTakeTime is asked repeatedly. While it returns true, the batch is written in small pieces with pauses, which leaves
+   * the event loop and the disk to others.
    */
   write(batch: Iterable<PageWrite>, done: (error: Error | undefined) => void, mayTakeTime?: () => boolean): void;
   sizeBytes(): { readonly total: number; readonly inUse: number };
@@ -47,13 +47,13 @@ export interface Pages {
   close(): void;
 }
 
-/** Where generations of pages live; exactly one is current. */
+/** Holds the generations of pages. Exactly one is current. */
 export interface PagesHome {
-  /** Throws DamagedStateError when it is known that nobody may read them. */
+  /** Throws DamagedStateError if the pages are known to be unsafe to read. */
   openCurrent(): Pages;
-  /** For pages that cannot be used: an empty generation takes their place, and they are kept where nobody opens them. Durable when it returns. */
+  /** Durably replaces unusable pages with an empty generation. The old pages are kept under a name that is never opened. */
   setAside(): void;
-  /** An empty generation beside the current one; leftovers of an unfinished one are removed first. */
+  /** Creates an empty generation beside the current one, after removing the leftovers of an unfinished one. */
   create(): Pages;
   /** Makes the created generation the current one, atomically and durably, and drops the old. */
   promote(done: (error: Error | undefined) => void): void;

@@ -1,17 +1,17 @@
-// One Range request over one cut, in slices. In the order of keys, what is found is loaded at once; otherwise heads are
-// collected, sorted in slices and cut off, and only then values are loaded. Where only the first few of many are wanted, the
-// others are forgotten on the way: a million of them that live for a second cost pauses of the garbage collector.
+// Runs one Range request over one read view, in slices. In key order, values are loaded as they are found. For other orders the
+// heads are collected, sorted in slices and cut to the limit, and only then are values loaded. If only the first few of many are
+// wanted, the rest are dropped along the way, because a million short-lived objects cause garbage collection pauses.
 //
-// Surprising, and etcd's: without a sort order and filters only the first `limit` keys (and one more, to know of more) are
-// collected, and with a sort target but no order it is those that are sorted.
+// As in etcd, a request without sort order and filters collects only the first `limit` keys (and one more, to set `more`). If it
+// has a sort target but no order, only those keys are sorted.
 import { compareBytes, unreachable } from '@reknit/base';
-import type { Cut } from './cut.js';
 import { select } from './interval.js';
 import { KeyScan } from './key-scan.js';
 import type { PageCounts, PagePlace } from './page-counts.js';
+import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
-import { extraCost } from './slice-cost.js';
 import { SlicedSort } from './sliced-sort.js';
+import { extraCost } from './slicing.js';
 import type { Job, KeyValue, KeyValueSink, Outcome, RangeRequest, RangeResult } from './types.js';
 
 const SORT_BY_VALUE = 4;
@@ -20,19 +20,19 @@ const ORDER_DESCENDING = 2;
 
 export const EMPTY_RANGE: RangeResult = { kvs: [], more: false, count: 0 };
 
-/** Up to here the first ones are kept while collecting: so many, and as many candidates, are sorted within a slice. */
+/** Up to this limit, only the best keys are kept while collecting. That many, plus as many candidates, can be sorted in one slice. */
 const KEPT_LIMIT_MAX = 2048;
-/** Sorted at once at least, so that a limit of one does not sort at each key. */
+/** At least this many candidates are sorted together, so that a limit of one does not sort at each key. */
 const CANDIDATES_MIN = 1024;
 
 interface Found {
   readonly key: string;
   readonly head: Head;
-  /** Loaded early only where the order depends on it. */
+  /** The value is loaded early only if the order depends on it. */
   value: Uint8Array | undefined;
 }
 
-type Stage =
+type RangePhase =
   | { readonly kind: 'scan' }
   | { readonly kind: 'sort'; readonly sort: SlicedSort<Found> }
   | { readonly kind: 'load'; readonly sorted: readonly Found[]; readonly end: number; at: number }
@@ -40,34 +40,34 @@ type Stage =
 
 /** @param revision the one to read at, already checked */
 export class RangeTask {
-  readonly #cut: Cut;
+  readonly #readView: ReadView;
   readonly #request: RangeRequest;
   readonly #collectMax: number;
   readonly #filters: boolean;
-  /** Whether the answer's order is another than that of the keys. */
+  /** Whether the answer is in another order than key order. */
   readonly #sorts: boolean;
   readonly #compare: (left: Found, right: Found) => number;
-  /** How many to collect before the best are kept. */
+  /** The number of candidates to collect before all but the best are dropped. */
   readonly #candidatesMax: number;
   readonly #scan: KeyScan | undefined;
-  /** Where the answer may be a page of many. */
+  /** It is set if the answer may be one page of a paginated range. */
   readonly #place: PagePlace | undefined;
   readonly #counts: PageCounts | undefined;
-  /** Of the whole range, where an earlier page has told. */
+  /** The count of the whole range, if an earlier page has determined it. */
   readonly #known: number | undefined;
   #found: Found[] = [];
   #kvs: KeyValue[] = [];
-  #stage: Stage = { kind: 'scan' };
+  #stage: RangePhase = { kind: 'scan' };
   #count = 0;
-  /** Of those, how many the filters let pass. */
+  /** The number of counted keys that passed the filters. */
   #passed = 0;
-  /** Of the slice that runs, in records. */
+  /** The remaining budget of the current slice, in records. */
   #left = 0;
   /** The last key that was loaded in the order of keys. */
   #last = '';
 
-  constructor(cut: Cut, request: RangeRequest, revision: number, counts?: PageCounts) {
-    this.#cut = cut;
+  constructor(readView: ReadView, request: RangeRequest, revision: number, counts?: PageCounts) {
+    this.#readView = readView;
     this.#request = request;
     this.#filters = hasFilters(request);
     this.#sorts = request.sortTarget !== 0 || request.sortOrder === ORDER_DESCENDING;
@@ -78,16 +78,19 @@ export class RangeTask {
     const mayForget = needsAll && request.limit > 0 && request.limit <= KEPT_LIMIT_MAX;
     this.#candidatesMax = mayForget ? Math.max(CANDIDATES_MIN, 2 * request.limit) : Number.POSITIVE_INFINITY;
     const selection = select(request.key, request.rangeEnd);
-    if (selection.kind === 'interval') this.#scan = new KeyScan(cut, selection.interval, revision);
+    if (selection.kind === 'interval') this.#scan = new KeyScan(readView, selection.interval, revision);
     if (selection.kind === 'interval' && this.#collectMax === request.limit && !this.#filters) {
       this.#place = { revision, ...selection.interval };
       this.#counts = counts;
       this.#known = counts?.get(this.#place);
     }
-    if (selection.kind === 'point') this.#collect(selection.key, cut.headAt(selection.key, revision));
+    if (selection.kind === 'point') this.#collect(selection.key, readView.headAt(selection.key, revision));
   }
 
-  /** @param records how many to look at before returning, fewer if they are large; undefined: not finished */
+  /**
+   * Returns undefined until it has finished.
+   * @param records how many to look at before returning, fewer if they are large
+   */
   step(records: number): RangeResult | undefined {
     const stage = this.#stage;
     this.#left = records;
@@ -114,7 +117,7 @@ export class RangeTask {
     return { kvs: this.#kvs, more, count: this.#known ?? this.#count };
   }
 
-  /** What was loaded since the last call; the result holds the rest. */
+  /** Returns the key values loaded since the last call. The result holds the rest. */
   take(): readonly KeyValue[] {
     const kvs = this.#kvs;
     if (kvs.length > 0) this.#kvs = [];
@@ -125,7 +128,7 @@ export class RangeTask {
     this.#scan?.close();
   }
 
-  /** True once the whole range was seen. */
+  /** Returns true once the whole range has been scanned. */
   #scanSome(): boolean {
     const scan = this.#scan;
     if (scan === undefined) return true;
@@ -146,13 +149,13 @@ export class RangeTask {
       this.#last = key;
       return;
     }
-    const value = this.#request.sortTarget === SORT_BY_VALUE ? this.#cut.value(key, head) : undefined;
+    const value = this.#request.sortTarget === SORT_BY_VALUE ? this.#readView.value(key, head) : undefined;
     if (value !== undefined) this.#left -= extraCost(value.length);
     this.#found.push({ key, head, value });
     if (this.#found.length >= this.#candidatesMax) this.#keepBest();
   }
 
-  /** The sort is stable, so of equals those that came first stay, as if all had been sorted at the end. */
+  /** The sort is stable, so among equal keys the earlier ones stay, as if all had been sorted at the end. */
   #keepBest(): void {
     this.#found.sort(this.#compare);
     this.#found.length = this.#request.limit;
@@ -175,7 +178,7 @@ export class RangeTask {
     this.#stage = { kind: 'load', sorted, end: limit > 0 ? Math.min(limit, sorted.length) : sorted.length, at: 0 };
   }
 
-  #loadSome(stage: Stage & { readonly kind: 'load' }): void {
+  #loadSome(stage: RangePhase & { readonly kind: 'load' }): void {
     for (; stage.at < stage.end && this.#left > 0; stage.at++, this.#left--) {
       const { key, head } = stage.sorted[stage.at]!;
       this.#kvs.push(this.#load(key, head));
@@ -184,7 +187,7 @@ export class RangeTask {
   }
 
   #load(key: string, head: Head): KeyValue {
-    const kv = this.#cut.keyValue(key, head, !this.#request.keysOnly);
+    const kv = this.#readView.keyValue(key, head, !this.#request.keysOnly);
     this.#left -= extraCost(kv.value.length);
     return kv;
   }
@@ -223,17 +226,17 @@ export interface RangeJobOptions {
   readonly counts?: PageCounts;
 }
 
-/** Owns a reference to the cut until it is finished or cancelled. */
+/** Retains the read view until it is finished or cancelled. */
 export class RangeJob implements Job<Outcome<RangeResult>> {
-  readonly #cut: Cut;
+  readonly #readView: ReadView;
   readonly #task: RangeTask;
   readonly #sink: KeyValueSink | undefined;
   #open = true;
 
-  constructor(cut: Cut, request: RangeRequest, revision: number, { sink, counts }: RangeJobOptions = {}) {
+  constructor(readView: ReadView, request: RangeRequest, revision: number, { sink, counts }: RangeJobOptions = {}) {
     this.#sink = sink;
-    this.#task = new RangeTask(cut, request, revision, counts);
-    this.#cut = cut.retain();
+    this.#task = new RangeTask(readView, request, revision, counts);
+    this.#readView = readView.retain();
   }
 
   step(): Outcome<RangeResult> | undefined {
@@ -251,6 +254,6 @@ export class RangeJob implements Job<Outcome<RangeResult>> {
     if (!this.#open) return;
     this.#open = false;
     this.#task.close();
-    this.#cut.release();
+    this.#readView.release();
   }
 }

@@ -14,7 +14,7 @@ export const CRC_BYTES = 4;
 const INDEX_VALUE_BYTES = HEAD_BYTES + CRC_BYTES;
 const TWO_32 = 0x1_0000_0000;
 
-/** What is known of one version of a key without its value. */
+/** The metadata of one version of a key, without its value. */
 export interface Head {
   readonly main: number;
   readonly sub: number;
@@ -27,7 +27,7 @@ export interface Head {
 export const recordBytes = (keyBytes: number, valueBytes: number): number =>
   RECORD_HEADER_BYTES + keyBytes + valueBytes + CRC_BYTES;
 
-/** Where records are written: bytes, and a view of the same bytes. */
+/** A buffer for records, with a DataView of the same bytes. */
 export interface RecordSpace {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -53,8 +53,8 @@ export function checkRecord(main: number, sub: number, record: Uint8Array, salt:
 }
 
 /**
- * Continues a hash over records. Without their own checksums, on purpose: a CRC that runs over data and the data's CRC
- * comes out the same whatever the data is.
+ * Continues a hash over records. It omits their checksums on purpose: a CRC over data followed by the data's CRC is the same for
+ * all data.
  */
 export const hashRecord = (hash: number, main: number, sub: number, record: Uint8Array): number =>
   recordChecksum(main, sub, record, hash);
@@ -74,7 +74,7 @@ export function isRecordOf(key: string, record: Uint8Array): boolean {
 
 export const recordDeleted = (record: Uint8Array): boolean => (record[0]! & DELETED) !== 0;
 
-/** Of all but its own. */
+/** The checksum covers everything except its own bytes. */
 const recordChecksum = (main: number, sub: number, record: Uint8Array, seed: number): number =>
   crc32cOf(record, 0, record.length - CRC_BYTES, crc32c(recordKey(main, sub), seed));
 
@@ -83,7 +83,10 @@ const INDEX_SLAB_BYTES = 256 * INDEX_VALUE_BYTES;
 let indexSlab: RecordSpace = newIndexSlab();
 let indexSlabUsed = 0;
 
-/** Never changes again. @param at the entry's whole key */
+/**
+ * The returned bytes never change again.
+ * @param at the entry's whole key
+ */
 export function encodeIndexValue(at: Uint8Array, head: Head, salt: number): Uint8Array {
   if (indexSlabUsed === INDEX_SLAB_BYTES) {
     indexSlab = newIndexSlab();
@@ -110,7 +113,7 @@ export function decodeIndexEntry(key: string, at: Uint8Array, value: Uint8Array,
   return headOfRecord(mainOfIndex(at), subOfIndex(at), value);
 }
 
-/** Of an entry whose key and value stand at these places of a page. */
+/** Checks the checksum of an entry whose key and value are at these offsets of a page. */
 export function isWholeIndexEntry(page: Uint8Array, keyAt: number, valueAt: number, end: number, salt: number): boolean {
   const checksumAt = valueAt + HEAD_BYTES;
   if (end - valueAt !== INDEX_VALUE_BYTES) return false;

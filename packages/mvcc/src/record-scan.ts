@@ -5,21 +5,21 @@
 // A tombstone written exactly at the compact revision stays (as in etcd since 3.5.19): a watch may still start there.
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
-import type { Cut } from './cut.js';
 import type { Entry } from './layer.js';
 import { readCompacted } from './meta.js';
 import { mainOfRecord, RECORDS, recordKey, subOfRecord } from './page-keys.js';
+import type { ReadView } from './read-view.js';
 import { checkRecord, recordDeleted, recordKeyView } from './record-codec.js';
-import { extraCost } from './slice-cost.js';
+import { extraCost } from './slicing.js';
 
-/** To find a key's newest version takes as long as to read so many records. */
+/** Finding a key's newest version takes as long as reading this many records. */
 const LOOK_UP_COST = 10;
 
 export class RecordScan {
-  readonly #cut: Cut;
+  readonly #readView: ReadView;
   readonly #revision: number;
   readonly #compactRevision: number;
-  /** In this view nothing superseded at or below it is left. */
+  /** In this view, no superseded version at or below this revision is left. */
   readonly #compactedRevision: number;
   readonly #pages: IterableIterator<readonly [Uint8Array, Uint8Array]>;
   readonly #entries: Iterator<Entry>;
@@ -30,14 +30,14 @@ export class RecordScan {
   #cost = 0;
 
   /** @param revision the last to be visited */
-  constructor(cut: Cut, revision: number, compactRevision: number) {
-    this.#cut = cut;
+  constructor(readView: ReadView, revision: number, compactRevision: number) {
+    this.#readView = readView;
     this.#revision = revision;
     this.#compactRevision = compactRevision;
-    this.#compactedRevision = readCompacted(cut.view, cut.salt);
-    const to = recordKey(Math.min(revision, cut.flushedRevision) + 1, 0).slice();
-    this.#pages = cut.view.range(RECORDS, { to, verified: true });
-    this.#entries = entriesOf(cut);
+    this.#compactedRevision = readCompacted(readView.view, readView.salt);
+    const to = recordKey(Math.min(revision, readView.flushedRevision) + 1, 0).slice();
+    this.#pages = readView.view.range(RECORDS, { to, verified: true });
+    this.#entries = entriesOf(readView);
   }
 
   get main(): number {
@@ -53,12 +53,12 @@ export class RecordScan {
     return this.#record;
   }
 
-  /** Of the last step, in small records that were only read: for who bounds a slice of work. */
+  /** The cost of the last step, measured in reads of small records. Callers use it to bound a slice. */
   get cost(): number {
     return this.#cost;
   }
 
-  /** 'skipped': a version was passed that is not visible; 'end': there are no more. */
+  /** Returns 'skipped' after an invisible version, and 'end' when there are no more. */
   step(): 'visible' | 'skipped' | 'end' {
     this.#cost = 1;
     const step = this.#inPages ? this.#stepInPages() : this.#stepInLayers();
@@ -79,7 +79,7 @@ export class RecordScan {
     const [at, record] = next.value;
     this.#main = mainOfRecord(at);
     this.#sub = subOfRecord(at);
-    checkRecord(this.#main, this.#sub, record, this.#cut.salt);
+    checkRecord(this.#main, this.#sub, record, this.#readView.salt);
     this.#record = record;
     if (this.#main >= this.#compactRevision || this.#compactedRevision >= this.#compactRevision) return 'visible';
     this.#record = copyOf(record);
@@ -99,14 +99,14 @@ export class RecordScan {
   #survives(key: string, deleted: boolean): boolean {
     if (deleted && this.#main < this.#compactRevision) return false;
     this.#cost = LOOK_UP_COST;
-    const newest = this.#cut.headAt(key, this.#compactRevision);
+    const newest = this.#readView.headAt(key, this.#compactRevision);
     return newest !== undefined && newest.main === this.#main && newest.sub === this.#sub;
   }
 }
 
 const NO_RECORD = new Uint8Array(0);
 
-/** Oldest layer first. Goes on with what is appended meanwhile, which lies above every revision that is asked for. */
-function* entriesOf(cut: Cut): Generator<Entry> {
-  for (const layer of cut.layers.toReversed()) yield* layer.entries;
+/** Starts with the oldest layer. Entries that are appended meanwhile are yielded too; they lie above every requested revision. */
+function* entriesOf(readView: ReadView): Generator<Entry> {
+  for (const layer of readView.layers.toReversed()) yield* layer.entries;
 }

@@ -4,7 +4,6 @@
 // Versions that are stored after the first step are left to the next scrub, or steady writes would keep this one from ending.
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
-import type { Cut } from './cut.js';
 import { CorruptRecordError } from './errors.js';
 import { decodeRow } from './leases/lease-rows.js';
 import { readCompacted, readState, type StoredState } from './meta.js';
@@ -24,24 +23,20 @@ import {
   subOfIndex,
   subOfRecord,
 } from './page-keys.js';
+import type { ReadView } from './read-view.js';
 import { checkRecord, decodeIndexEntry, recordDeleted, recordKeyView } from './record-codec.js';
-import { extraCost } from './slice-cost.js';
-import type { Job } from './types.js';
+import { extraCost } from './slicing.js';
+import type { Job, ScrubResult } from './types.js';
 
-/** About a millisecond at 256-byte values. */
+/** About a millisecond of work at 256-byte values. */
 const CHECKED_PER_STEP = 200;
 /** New index entries lie among the old ones. Passing one costs this share of a check. */
 const SKIP_COST = 1 / 20;
-/** Of one scan: a disk with more of it needs no longer list. */
+/** One scan reports at most this many damaged rows. A longer list would not change what has to be done. */
 const FOUND_MAX = 16;
 
-export interface ScrubResult {
-  readonly checked: number;
-  readonly damaged: readonly CorruptRecordError[];
-}
-
 export interface ScrubTarget {
-  readonly cut: Cut;
+  readonly readView: ReadView;
   readonly stored: StoredState;
 }
 
@@ -53,7 +48,7 @@ export class ScrubJob implements Job<ScrubResult> {
   #checked = 0;
   readonly #damaged: CorruptRecordError[] = [];
 
-  /** @param target the newest; undefined once the key space is closed: there is nothing left to do */
+  /** @param target returns the newest target, or undefined once the key space is closed */
   constructor(target: () => ScrubTarget | undefined) {
     this.#target = target;
   }
@@ -76,7 +71,7 @@ export class ScrubJob implements Job<ScrubResult> {
   #scanSome(table: string, target: ScrubTarget): 'more' | 'done' {
     this.#lastRevision ??= target.stored.revision;
     let left = CHECKED_PER_STEP;
-    for (const [borrowed, value] of target.cut.view.range(table, { from: this.#from, verified: true })) {
+    for (const [borrowed, value] of target.readView.view.range(table, { from: this.#from, verified: true })) {
       if (left <= 0) {
         this.#from = copyOf(borrowed);
         return 'more';
@@ -89,7 +84,7 @@ export class ScrubJob implements Job<ScrubResult> {
       left -= 1 + extraCost(value.length);
       this.#checked++;
       this.#noting(() => checkRow(table, at, value, target));
-      // After the check, because a damaged key can look like a new one.
+      // This test follows the check, because a damaged key can look like a new one.
       if (table === RECORDS && mainOfRecord(at) > this.#lastRevision) break;
     }
     return 'done';
@@ -107,7 +102,7 @@ export class ScrubJob implements Job<ScrubResult> {
 }
 
 function checkRow(table: string, at: Uint8Array, value: Uint8Array, target: ScrubTarget): void {
-  const { view, salt } = target.cut;
+  const { view, salt } = target.readView;
   if (table === RECORDS) return checkIndexed(at, value, target);
   if (table === LEASES) return void decodeRow(at, value, salt);
   if (table !== META) return checkRecorded(table, at, value, target);
@@ -115,25 +110,25 @@ function checkRow(table: string, at: Uint8Array, value: Uint8Array, target: Scru
   if (readState(view, salt) === undefined) throw new CorruptRecordError(META, at, 'the state record is missing');
 }
 
-function checkIndexed(at: Uint8Array, record: Uint8Array, { cut, stored }: ScrubTarget): void {
+function checkIndexed(at: Uint8Array, record: Uint8Array, { readView, stored }: ScrubTarget): void {
   const [main, sub] = [mainOfRecord(at), subOfRecord(at)];
-  checkRecord(main, sub, record, cut.salt);
+  checkRecord(main, sub, record, readView.salt);
   // An unfinished flush has written the record first. An unfinished compaction has removed a tombstone's index entry first.
   if (main > stored.revision || (main < stored.compactRevision && recordDeleted(record))) return;
   const key = toBinaryString(recordKeyView(record));
   const [table, place] = isLong(key)
-    ? [LONG, longIndexKey(cut.longKeys.idOf(key) ?? 0, main, sub)]
+    ? [LONG, longIndexKey(readView.longKeys.idOf(key) ?? 0, main, sub)]
     : [INDEX, indexKey(key, main, sub)];
-  if (cut.view.get(table, place) === undefined)
+  if (readView.view.get(table, place) === undefined)
     throw new CorruptRecordError(table, place, 'the entry of a stored record is missing');
 }
 
-function checkRecorded(table: string, at: Uint8Array, value: Uint8Array, { cut, stored }: ScrubTarget): void {
-  const { main, sub, deleted } = decodeIndexEntry('', at, value, cut.salt);
-  if (main > stored.revision || cut.view.get(RECORDS, recordKey(main, sub)) !== undefined) return;
+function checkRecorded(table: string, at: Uint8Array, value: Uint8Array, { readView, stored }: ScrubTarget): void {
+  const { main, sub, deleted } = decodeIndexEntry('', at, value, readView.salt);
+  if (main > stored.revision || readView.view.get(RECORDS, recordKey(main, sub)) !== undefined) return;
   // An unfinished compaction has removed the record of a superseded version first.
   if (main < stored.compactRevision) {
-    const newest = cut.view.first(table, { from: placeAtRevision(at, stored.compactRevision) });
+    const newest = readView.view.first(table, { from: placeAtRevision(at, stored.compactRevision) });
     if (deleted || newest === undefined || mainOfIndex(newest[0]) !== main || subOfIndex(newest[0]) !== sub) return;
   }
   throw new CorruptRecordError(RECORDS, recordKey(main, sub), 'a record that the index names is missing');

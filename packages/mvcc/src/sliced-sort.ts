@@ -1,16 +1,16 @@
 // A stable merge sort that can be interrupted: a million keys are sorted without holding the event loop for the half second
 // that `Array.sort` takes. Runs are sorted natively, then merged bottom-up between two arrays.
 
-/** Sorted natively, well below a millisecond. */
+/** A run of this length is sorted natively in well below a millisecond. */
 const RUN_ITEMS = 512;
 
 export class SlicedSort<T> {
   readonly #compare: (left: T, right: T) => number;
   #from: T[];
   #to: T[];
-  /** Of the runs that are merged now; zero while runs are still being made. */
+  /** The length of the runs that are being merged. It is zero while the first runs are still being sorted. */
   #width = 0;
-  /** Where the next run begins, or the next item of the merged array stands. */
+  /** The start of the next run, or the position of the next item in the merged array. */
   #at = 0;
   #left = 0;
   #right = 0;
@@ -22,7 +22,10 @@ export class SlicedSort<T> {
     this.#to = [];
   }
 
-  /** @param items about how many to handle; undefined: not finished */
+  /**
+   * Returns undefined until it has finished.
+   * @param items about how many to handle
+   */
   step(items: number): T[] | undefined {
     let left = items;
     while (left > 0) {
@@ -52,7 +55,7 @@ export class SlicedSort<T> {
     return merged;
   }
 
-  /** Within the pair of runs that stands at `#at`, no further than `until`. */
+  /** Merges the pair of runs at `#at`, but no further than `until`. */
   #mergeTo(until: number): void {
     const width = this.#width;
     const pairStart = this.#at - (this.#at % (2 * width));

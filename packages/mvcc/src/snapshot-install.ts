@@ -1,5 +1,5 @@
-// Takes a snapshot into a generation of pages of its own; nothing of it is seen until it is whole, verified and promoted.
-// What goes wrong on the way is told at `finish`: the old generation goes on unharmed.
+// Writes a snapshot into a new generation of pages, which stays invisible until it is complete, verified and promoted. `finish`
+// reports any error along the way, and the old generation is then unharmed.
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
 import { SnapshotError } from './errors.js';
@@ -22,7 +22,7 @@ export interface InstallOptions {
   readonly home: PagesHome;
   readonly position: AppliedPosition;
   readonly salt: number;
-  /** The new generation is current and durable. */
+  /** Called when the new generation is current and durable. */
   adopt(installed: Installed): void;
 }
 
@@ -97,7 +97,7 @@ export class SnapshotInstall implements SnapshotSink {
     return same ? undefined : new SnapshotError('a snapshot is of another position than announced');
   }
 
-  /** The state comes last: before it the generation is empty to whoever opens it. */
+  /** The state is written last. Until then the generation opens as an empty one. */
   #lastWrites(state: StoredState): PageWrite[] {
     return [compactedWrite(state.compactRevision, this.#options.salt), stateWrite(state, this.#options.salt)];
   }

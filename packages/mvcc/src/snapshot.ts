@@ -7,10 +7,10 @@
 //
 // The hash is the very HashKV of the state, so whoever installs a snapshot has proved that it is equal to its source.
 import { ByteReader, ByteWriter, crc32c } from '@reknit/base';
-import type { Cut } from './cut.js';
 import { SnapshotError } from './errors.js';
 import { type LeaseRow, liveLeaseRows, readContent, writeContent } from './leases/lease-rows.js';
 import { decodeState, encodeState, type StoredState } from './meta.js';
+import type { ReadView } from './read-view.js';
 import { checkRecord, hashRecord } from './record-codec.js';
 import { RecordScan } from './record-scan.js';
 import type { AppliedPosition, SnapshotSource } from './types.js';
@@ -19,10 +19,10 @@ const ITEM_RECORD = 1;
 const ITEM_END = 2;
 const ITEM_LEASE = 3;
 
-export class CutSnapshot implements SnapshotSource {
+export class ViewSnapshot implements SnapshotSource {
   readonly position: AppliedPosition;
   readonly bytes: number;
-  readonly #cut: Cut;
+  readonly #readView: ReadView;
   readonly #state: StoredState;
   readonly #scan: RecordScan;
   readonly #leases: Iterator<LeaseRow, undefined>;
@@ -33,12 +33,12 @@ export class CutSnapshot implements SnapshotSource {
   #ended = false;
   #open = true;
 
-  constructor(cut: Cut, state: StoredState, bytes: number) {
+  constructor(readView: ReadView, state: StoredState, bytes: number) {
     this.position = state.position;
     this.bytes = bytes;
-    this.#scan = new RecordScan(cut, state.revision, state.compactRevision);
-    this.#cut = cut.retain();
-    this.#leases = liveLeaseRows(cut.view, state.flush, cut.salt);
+    this.#scan = new RecordScan(readView, state.revision, state.compactRevision);
+    this.#readView = readView.retain();
+    this.#leases = liveLeaseRows(readView.view, state.flush, readView.salt);
     this.#state = state;
   }
 
@@ -54,7 +54,7 @@ export class CutSnapshot implements SnapshotSource {
     this.#open = false;
     this.#scan.close();
     this.#leases.return?.();
-    this.#cut.release();
+    this.#readView.release();
   }
 
   #addNext(out: ByteWriter): void {
@@ -62,7 +62,7 @@ export class CutSnapshot implements SnapshotSource {
     const next = this.#leases.next();
     if (next.done === true) return this.#addEnd(out);
     const item = leaseItem(next.value);
-    out.raw(item).u32(crc32c(item, this.#cut.salt));
+    out.raw(item).u32(crc32c(item, this.#readView.salt));
     this.#leaseCount++;
   }
 
@@ -77,15 +77,15 @@ export class CutSnapshot implements SnapshotSource {
   }
 
   #addEnd(out: ByteWriter): void {
-    out.u8(ITEM_END).bytes(encodeState(this.#state, this.#cut.salt)).u64(this.#count).u32(this.#hash).u64(this.#leaseCount);
+    out.u8(ITEM_END).bytes(encodeState(this.#state, this.#readView.salt)).u64(this.#count).u32(this.#hash).u64(this.#leaseCount);
     this.#ended = true;
   }
 }
 
 export interface SnapshotReader {
-  /** Checked, and borrowed. */
+  /** The record is checked and borrowed. */
   record(main: number, sub: number, record: Uint8Array): void;
-  /** Checked, and the reader's own. */
+  /** The row is checked, and the reader may keep it. */
   lease(row: LeaseRow): void;
 }
 
@@ -103,7 +103,7 @@ export class SnapshotDecoder {
     this.#reader = reader;
   }
 
-  /** Defined once the last piece was taken and everything agreed. */
+  /** The state is defined once the last piece has been taken and all checks have passed. */
   get state(): StoredState | undefined {
     return this.#state;
   }

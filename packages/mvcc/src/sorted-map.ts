@@ -66,7 +66,7 @@ export class SortedMap<V> {
     return true;
   }
 
-  /** An independent copy that shares what neither side changes. */
+  /** Returns an independent copy. Both maps share the chunks that neither changes. */
   snapshot(): SortedMap<V> {
     const copy = new SortedMap<V>();
     for (const chunk of this.#chunks) copy.#chunks.push(chunk);
@@ -75,7 +75,7 @@ export class SortedMap<V> {
     return copy;
   }
 
-  /** From the first key at or after `from`. */
+  /** Returns a cursor at the first key at or after `from`. */
   cursor(from: string): SortedCursor<V> {
     return new SortedCursor(this, from);
   }
@@ -90,14 +90,14 @@ export class SortedMap<V> {
     return at > 0 ? chunk?.keys[at - 1] : this.#chunks[index - 1]?.keys.at(-1);
   }
 
-  /** Of the first key at or after `key`, as [chunk, offset]; the chunk is undefined at the end. */
+  /** Returns the chunk and offset of the first key at or after `key`. At the end, the index names no chunk. */
   locate(key: string): { readonly chunk: number; readonly at: number } {
     const chunk = this.#chunkOf(key);
     const found = this.#chunks[chunk];
     return { chunk, at: found === undefined ? 0 : lowerBound(found.keys, key) };
   }
 
-  /** For cursors only. */
+  /** Only cursors call this. */
   chunkAt(index: number): { readonly keys: readonly string[]; readonly values: readonly V[] } | undefined {
     return this.#chunks[index];
   }
@@ -151,7 +151,7 @@ export class SortedCursor<V> {
     this.#load();
   }
 
-  /** Undefined at the end. */
+  /** It is undefined at the end. */
   get key(): string | undefined {
     return this.#key;
   }

@@ -1,13 +1,12 @@
-// A transaction in etcd's three steps: choose the branches (nested ones too) on the state before it, check everything on
-// the chosen path, and only then run it. So a refused transaction has changed nothing.
+// Runs a transaction in etcd's three steps: it chooses the branches (nested ones too) on the state before the transaction, checks
+// everything on the chosen path, and only then executes it. A refused transaction has therefore changed nothing.
 //
-// Surprising, and etcd's: a nested transaction's conditions do not see what was written before it in the outer one; its
-// reads do.
+// As in etcd, the conditions of a nested transaction do not see earlier writes of the outer one, but its reads do.
 import { assert, toBinaryString } from '@reknit/base';
 import { compareHolds } from './compare.js';
-import type { Cut } from './cut.js';
 import { EMPTY_RANGE, RangeJob } from './range-task.js';
-import { extraCost } from './slice-cost.js';
+import type { ReadView } from './read-view.js';
+import { extraCost } from './slicing.js';
 import type {
   Job,
   Leases,
@@ -23,7 +22,7 @@ import type {
 } from './types.js';
 import type { Writer } from './writer.js';
 
-/** What a transaction will do, chosen and not yet done. */
+/** The operations that a transaction has chosen and not yet executed. */
 export interface TxnPlan {
   readonly succeeded: boolean;
   readonly steps: readonly TxnStep[];
@@ -33,14 +32,14 @@ type TxnStep = { readonly op: RequestOp; readonly nested: TxnPlan | undefined };
 
 /** The state that a transaction is planned and checked on. */
 export interface TxnState {
-  readonly cut: Cut;
+  readonly readView: ReadView;
   readonly revision: number;
   readonly compactRevision: number;
   readonly leases: Leases;
 }
 
 export function planTxn(state: TxnState, request: TxnRequest): TxnPlan {
-  const succeeded = request.compare.every((compare) => compareHolds(state.cut, compare, state.revision));
+  const succeeded = request.compare.every((compare) => compareHolds(state.readView, compare, state.revision));
   const ops = succeeded ? request.success : request.failure;
   return { succeeded, steps: ops.map((op) => ({ op, nested: op.requestTxn && planTxn(state, op.requestTxn) })) };
 }
@@ -71,7 +70,7 @@ export function checkPut(state: TxnState, request: PutRequest): MvccError | unde
 }
 
 function exists(state: TxnState, key: Uint8Array): boolean {
-  const head = state.cut.headAt(toBinaryString(key), state.revision);
+  const head = state.readView.headAt(toBinaryString(key), state.revision);
   return head !== undefined && !head.deleted;
 }
 
@@ -79,26 +78,26 @@ function exists(state: TxnState, key: Uint8Array): boolean {
 interface UnfinishedRange {
   readonly response: { kind: 'range'; result: RangeResult };
   readonly job: RangeJob;
-  /** Reads at the transaction's own revision: what it writes next would be seen. */
+  /** Whether it reads at the transaction's own revision, where the transaction's next write would be visible. */
   readonly seesOwn: boolean;
 }
 
-/** So many keys are read at once, fewer if they are large, whatever number of ranges they are in: about half a millisecond of work. */
+/** This many keys are read at once over all ranges, or fewer if they are large. That is about half a millisecond of work. */
 const KEYS_AT_ONCE = 100;
 
 /**
- * Carries a plan out. Ranges that are large are only begun: each reads one revision of one cut, which later entries do not
- * touch, so the rest can be read in slices while the log goes on.
+ * Executes a plan. Large ranges are only started. Each reads one revision of one read view, which later entries do not change, so
+ * the rest can be read in slices while more entries are applied.
  */
 export class TxnRun {
-  readonly #cut: Cut;
+  readonly #readView: ReadView;
   readonly #writer: Writer;
   readonly #results: TxnResults;
   #unfinished: UnfinishedRange[] = [];
   #keysRead = 0;
 
-  constructor(cut: Cut, writer: Writer, results: TxnResults) {
-    this.#cut = cut;
+  constructor(readView: ReadView, writer: Writer, results: TxnResults) {
+    this.#readView = readView;
     this.#writer = writer;
     this.#results = results;
   }
@@ -107,7 +106,7 @@ export class TxnRun {
     return { succeeded: plan.succeeded, responses: plan.steps.map((step) => this.#runStep(step)) };
   }
 
-  /** Undefined when everything is read. */
+  /** Returns undefined if everything has been read. */
   rest(): Job<true> | undefined {
     return this.#unfinished.length === 0 ? undefined : new RangesJob(this.#unfinished);
   }
@@ -126,7 +125,7 @@ export class TxnRun {
     if (this.#results === 'unread') return response;
     const newest = this.#writer.readRevision;
     const revision = request.revision > 0 ? request.revision : newest;
-    const job = new RangeJob(this.#cut, request, revision);
+    const job = new RangeJob(this.#readView, request, revision);
     const unfinished = { response, job, seesOwn: revision === this.#writer.main };
     const finished = this.#keysRead < KEYS_AT_ONCE && advance(unfinished);
     this.#keysRead += finished ? costOf(response.result) : KEYS_AT_ONCE;
@@ -142,7 +141,7 @@ export class TxnRun {
 
 const costOf = ({ kvs, count }: RangeResult): number => kvs.reduce((cost, { value }) => cost + extraCost(value.length), count);
 
-/** True once the range has its result. */
+/** Returns true once the range has its result. */
 function advance({ job, response }: UnfinishedRange): boolean {
   const outcome = job.step();
   if (outcome === undefined) return false;

@@ -1,10 +1,12 @@
-// The key space of one group as its state machine and its readers see it. The request and response shapes are those of
-// the etcd v3 API in TypeScript's clothes (so decoded messages fit without conversion), but nothing here knows of a wire.
+// The key space of one group, as its state machine and its readers see it. Requests and responses have the shapes of the etcd v3
+// API, so decoded messages fit without conversion, but nothing here depends on the wire format.
 import type { Brand } from '@reknit/base';
-import type { ScrubResult } from './scrub-job.js';
-import type { Changes } from './watch/types.js';
+import type { CorruptRecordError } from './errors.js';
 
-/** Counts the changes of a keyspace; an empty one stands at 1, so the first write gets 2. As a compact revision, -1 says: never. */
+/**
+ * Counts the changes of a keyspace. An empty one is at 1, so the first write gets 2. A compact revision of -1 means never
+ * compacted.
+ */
 export type Revision = Brand<number, 'Revision'>;
 
 export interface KeyValue {
@@ -18,11 +20,11 @@ export interface KeyValue {
 
 export interface RangeRequest {
   readonly key: Uint8Array;
-  /** Empty: just `key`. A single zero byte: everything from `key` on. */
+  /** An empty end selects only `key`. A single zero byte selects everything from `key` on. */
   readonly rangeEnd: Uint8Array;
-  /** 0: no limit. */
+  /** 0 means no limit. */
   readonly limit: number;
-  /** 0 or less: the newest. */
+  /** 0 or less means the newest revision. */
   readonly revision: number;
   /** 0 none, 1 ascending, 2 descending. */
   readonly sortOrder: number;
@@ -112,35 +114,35 @@ export interface TxnResult {
 export type TxnResults = 'read' | 'unread';
 
 export interface AppliedTxn extends TxnResult {
-  /** Large ranges are still to be read; `responses` is complete once this has run. Undefined: it is complete. */
+  /** The job that reads the rest of large ranges, after which `responses` is complete. It is undefined if nothing is left. */
   readonly rest: Job<true> | undefined;
 }
 
-/** Deterministic refusals: the same on every replica, nothing changed. */
+/** These refusals are the same on every replica and change nothing. */
 export type MvccError = 'compacted' | 'future-revision' | 'key-not-found' | 'lease-not-found' | 'lease-exists';
 
 export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: MvccError };
 
 export interface Lease {
   readonly id: bigint;
-  /** Index of the entry that granted it: tells one life of an id from the next. */
+  /** The index of the entry that granted it. It distinguishes two leases that had the same id. */
   readonly granted: number;
-  /** As granted, in seconds. */
+  /** The granted time to live in seconds. */
   readonly ttl: number;
   readonly keyCount: number;
-  /** Attached now, in order. Made for each call. */
+  /** Returns the attached keys in order, in a new array. */
   keys(): readonly Uint8Array[];
 }
 
 export interface LeaseGrant {
   readonly id: bigint;
-  /** In seconds. */
+  /** The time to live in seconds. */
   readonly ttl: number;
-  /** Of the entry that grants it. */
+  /** The index of the entry that grants the lease. */
   readonly index: number;
 }
 
-/** All leases as of the last entry applied. Iteration goes on with what is granted meanwhile. */
+/** All leases as of the last applied entry. An iteration also yields leases that are granted meanwhile. */
 export interface Leases extends Iterable<Lease> {
   readonly size: number;
   has(id: bigint): boolean;
@@ -162,9 +164,38 @@ export interface HashResult {
   readonly revision: number;
 }
 
+export interface ScrubResult {
+  readonly checked: number;
+  readonly damaged: readonly CorruptRecordError[];
+}
+
+/** An event with etcd's numbering. For a deletion, `kv` has only the key and the revision. The bytes never change. */
+export interface WatchEvent {
+  /** 0 put, 1 delete. */
+  readonly type: 0 | 1;
+  readonly kv: KeyValue;
+  readonly prevKv: KeyValue | undefined;
+}
+
+/** A cursor over a keyspace's changes in revision order. The fields describe the current change. */
+export interface Changes {
+  readonly key: string;
+  readonly main: number;
+  readonly deleted: boolean;
+  /** The approximate size of the change. */
+  readonly bytes: number;
+  /** Repeated reads return the same object. That also holds for `eventWithPrevious`. */
+  readonly event: WatchEvent;
+  /** The event with the key's previous version, which is absent if there was none or if it is compacted. */
+  readonly eventWithPrevious: WatchEvent;
+  /** Returns false at the end. */
+  next(): boolean;
+  close(): void;
+}
+
 /** Long work in bounded slices: the caller decides when the next one runs. */
 export interface Job<T> {
-  /** Undefined: not finished, call again in another turn. Must not be called after it gave a result. */
+  /** Returns undefined if it must be called again in another turn. It must not be called after it has returned a result. */
   step(): T | undefined;
   /** Idempotent; frees what the job holds (read transactions). */
   cancel(): void;
@@ -173,7 +204,7 @@ export interface Job<T> {
 /** A consistent state at one applied position, as pieces to send elsewhere. */
 export interface SnapshotSource {
   readonly position: AppliedPosition;
-  /** Approximate, for progress. */
+  /** The approximate size, for progress reports. */
   readonly bytes: number;
   /** The next piece of at most about `bytesMax` (one record may exceed it), undefined at the end; the last piece carries the whole's hash. */
   next(bytesMax: number): Uint8Array | undefined;
@@ -182,7 +213,7 @@ export interface SnapshotSource {
 
 /** Takes the pieces, in order, into a new generation beside the current one. */
 export interface SnapshotSink {
-  /** @param written called once it no longer takes memory: it is on the disk, or the install has failed, which `finish` will tell */
+  /** @param written called once the piece no longer takes memory: it is on disk, or the install has failed, which `finish` reports */
   add(piece: Uint8Array, written?: () => void): void;
   /** Verifies the hash and makes the new generation the current one, atomically and durably; the old one is dropped. */
   finish(done: (error: Error | undefined) => void): void;
@@ -191,7 +222,7 @@ export interface SnapshotSink {
 
 export interface MvccStatistics {
   readonly keys: number | undefined;
-  /** Bytes on disk, and of those, in use. */
+  /** The size on disk. `inUseBytes` is the part of it that is in use. */
   readonly sizeBytes: number;
   readonly inUseBytes: number;
   readonly overlayBytes: number;
@@ -204,46 +235,52 @@ export interface MvccStatistics {
 export interface KeySpace {
   readonly revision: Revision;
   readonly compactRevision: Revision;
-  /** Of the last `end`. */
+  /** The position of the last `end`. */
   readonly applied: AppliedPosition;
-  /** Of the last durable flush; the log below it may go. */
+  /** The position of the last durable flush. The log below it may be removed. */
   readonly flushed: AppliedPosition;
 
   range(request: RangeRequest): Outcome<RangeResult>;
-  /** For ranges that may be large: the same result, in slices, over one consistent view. @param sink gets the key values; the result has none then */
+  /**
+   * Computes the same result in slices over one consistent view, for large ranges.
+   * @param sink receives the key values, which the result then omits
+   */
   rangeJob(request: RangeRequest, sink?: KeyValueSink): Job<Outcome<RangeResult>>;
 
   put(request: PutRequest): Outcome<PutResult>;
   deleteRange(request: DeleteRangeRequest): Outcome<DeleteRangeResult>;
   /**
-   * The same in slices, for ranges that may be large. Until it has given its result, nothing else may be applied, and the
-   * entry does not exist for readers; `midEntry` holds. Cancelled only before the key space is closed or replaced.
+   * Deletes a large range in slices. Until the job has returned its result, `midEntry` is true, nothing else may be applied, and
+   * readers do not see the entry. It may be cancelled only just before the key space is closed or replaced.
    */
   deletionJob(request: DeleteRangeRequest): Job<Outcome<DeleteRangeResult>>;
   /** An entry is half applied: no flush may begin. */
   readonly midEntry: boolean;
   /** All checks come before any write; all writes share one revision. */
   txn(request: TxnRequest, results?: TxnResults): Outcome<AppliedTxn>;
-  /** Logical at once; the physical removal is `compactionJob`'s. */
+  /** The compaction is visible at once. `compactionJob` removes the data later. */
   compact(revision: number): Outcome<undefined>;
-  /** Within an entry: everything up to that revision, which must not have been reached, counts as issued, and as compacted. */
+  /** Jumps to a revision that has not been reached yet; all up to it count as issued and as compacted. Call it within an entry. */
   leap(revision: number): void;
-  /** Undefined when nothing is left to remove. Its removals are invisible to every read. */
+  /** Returns undefined if nothing is left to remove. No read can see the job's removals. */
   compactionJob(): Job<true> | undefined;
-  /** Nothing is left of what was ever compacted. A compaction begins to be removed once it is flushed. */
+  /** Whether all compacted data has been removed. Removal begins once a compaction is flushed. */
   readonly compactionFinished: boolean;
   /** Checks what is stored, row by row, and that no row is missing. */
   scrubJob(): Job<ScrubResult>;
   readonly leases: Leases;
-  /** That its time is over is for others to find, by their clocks, and to say by `revokeLease`. */
+  /** The key space has no clock. The caller detects expiry and calls `revokeLease`. */
   grantLease(grant: LeaseGrant): Outcome<undefined>;
-  /** Its keys are deleted in one revision; without keys none is used. */
+  /** Deletes the lease's keys in one revision. A lease without keys uses no revision. */
   revokeLease(id: bigint): Outcome<undefined>;
-  /** The same in slices, as `deletionJob`. */
+  /** Revokes in slices, under the same rules as `deletionJob`. */
   revocationJob(id: bigint): Job<Outcome<undefined>>;
-  /** What the caller keeps beside the keys, durable with them and part of every snapshot; empty until `configure`. */
+  /** The caller's own record. It is durable with the keys and part of every snapshot, and empty until `configure` is called. */
   readonly configuration: Uint8Array;
-  /** Within an entry. @param configuration the key space's own from now on */
+  /**
+   * Call it within an entry.
+   * @param configuration belongs to the key space from now on
+   */
   configure(configuration: Uint8Array): void;
   /** Marks an entry of the log as applied, whether or not it wrote. */
   end(position: AppliedPosition): void;
@@ -258,7 +295,7 @@ export interface KeySpace {
    */
   flush(done: (error: Error | undefined) => void): void;
 
-  /** From a revision on, which must not lie below the compact revision. For use within one turn; must be closed. */
+  /** Reads from a revision that is not below the compact revision. The cursor must be used within one turn and then closed. */
   changesFrom(revision: number): Changes;
   /** @param revision 0 for the current one */
   hashJob(revision: number): Job<Outcome<HashResult>>;

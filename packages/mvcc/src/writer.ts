@@ -1,23 +1,23 @@
-// One entry's changes: they share a main revision and are numbered by sub revisions. What it wrote is seen by its own
-// later operations at once; `main` becomes the keyspace's revision when the entry is done, if anything was written.
+// Collects one entry's changes, which share a main revision and are numbered by sub revisions. Later operations of the entry see
+// them at once. If anything was written, `main` becomes the keyspace's revision when the entry is done.
 import { toBinaryString } from '@reknit/base';
-import type { Cut } from './cut.js';
 import { select } from './interval.js';
 import { KeyScan } from './key-scan.js';
 import type { Layer } from './layer.js';
 import type { LeaseTable } from './leases/lease-table.js';
+import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
 import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, PutRequest, PutResult } from './types.js';
 
-/** One serves entry after entry, so that a put costs no objects but the version that it leaves behind. */
+/** One writer is reused for all entries, so that a put allocates nothing but its version. */
 export class Writer {
-  cut: Cut;
+  readView: ReadView;
   main = 0;
   #layer: Layer;
   #leases: LeaseTable;
   #changes = 0;
   #keysAdded = 0;
-  /** What `Layer.add` reads at once and does not keep. */
+  /** This object is reused: `Layer.add` reads it at once and does not keep it. */
   readonly #head: { -readonly [Field in keyof Head]: Head[Field] } = {
     main: 0,
     sub: 0,
@@ -27,15 +27,15 @@ export class Writer {
     deleted: false,
   };
 
-  constructor(cut: Cut, layer: Layer, leases: LeaseTable) {
-    this.cut = cut;
+  constructor(readView: ReadView, layer: Layer, leases: LeaseTable) {
+    this.readView = readView;
     this.#layer = layer;
     this.#leases = leases;
   }
 
-  /** For the next entry: nothing of the one before is left. */
-  begin(cut: Cut, layer: Layer, leases: LeaseTable, main: number): this {
-    this.cut = cut;
+  /** Resets the writer for the next entry. */
+  begin(readView: ReadView, layer: Layer, leases: LeaseTable, main: number): this {
+    this.readView = readView;
     this.#layer = layer;
     this.#leases = leases;
     this.main = main;
@@ -48,7 +48,7 @@ export class Writer {
     return this.#changes;
   }
 
-  /** Live keys more than before; negative after deletions. */
+  /** The change in the number of live keys. It is negative after deletions. */
   get keysAdded(): number {
     return this.#keysAdded;
   }
@@ -61,8 +61,8 @@ export class Writer {
   put(request: PutRequest): PutResult {
     const key = toBinaryString(request.key);
     const before = this.#live(key);
-    const prevKv = request.prevKv && before !== undefined ? this.cut.keyValue(key, before, true) : undefined;
-    const value = request.ignoreValue && before !== undefined ? this.cut.value(key, before) : request.value;
+    const prevKv = request.prevKv && before !== undefined ? this.readView.keyValue(key, before, true) : undefined;
+    const value = request.ignoreValue && before !== undefined ? this.readView.value(key, before) : request.value;
     const head = this.#head;
     head.create = before === undefined ? this.main : before.create;
     head.version = before === undefined ? 1 : before.version + 1;
@@ -77,17 +77,20 @@ export class Writer {
   deleteRange(request: DeleteRangeRequest): DeleteRangeResult {
     const keys = this.#liveKeys(request);
     const prevKvs: KeyValue[] = [];
-    if (request.prevKv) for (const found of keys) prevKvs.push(this.cut.keyValue(found.key, found.head, true));
+    if (request.prevKv) for (const found of keys) prevKvs.push(this.readView.keyValue(found.key, found.head, true));
     for (const found of keys) this.delete(found.key, found.head.lease);
     return { deleted: keys.length, prevKvs };
   }
 
-  /** @param keys attached to this lease */
+  /** @param keys the keys that are attached to this lease */
   deleteAttached(keys: readonly string[], lease: bigint): void {
     for (const key of keys) this.delete(key, lease);
   }
 
-  /** @param key alive; @param attachedTo its lease, 0 if it has none */
+  /**
+   * @param key a live key
+   * @param attachedTo its lease, or 0 if it has none
+   */
   delete(key: string, attachedTo: bigint): void {
     this.#leases.move(key, attachedTo, 0n);
     const head = this.#head;
@@ -107,14 +110,14 @@ export class Writer {
   }
 
   #live(key: string): Head | undefined {
-    const head = this.cut.headAt(key, this.main);
+    const head = this.readView.headAt(key, this.main);
     return head === undefined || head.deleted ? undefined : head;
   }
 
   #liveKeys(request: DeleteRangeRequest): { readonly key: string; readonly head: Head }[] {
     const selection = select(request.key, request.rangeEnd);
     if (selection.kind === 'nothing') return [];
-    if (selection.kind === 'interval') return collect(new KeyScan(this.cut, selection.interval, this.main));
+    if (selection.kind === 'interval') return collect(new KeyScan(this.readView, selection.interval, this.main));
     const head = this.#live(selection.key);
     return head === undefined ? [] : [{ key: selection.key, head }];
   }

@@ -15,7 +15,7 @@ type Place = Pick<WalOptions, 'directory' | 'incarnation'>;
 
 const checksumOf = (batch: number, incarnation: string): number => crc32c(utf8Encode(`${incarnation} ${batch}`));
 
-/** A disk that is full or broken does not keep the log from closing. */
+/** A full or broken disk does not prevent the log from closing. */
 export function writeCloseMark(disk: Disk, { directory, incarnation }: Place, batch: number): void {
   const path = pathOf(directory, CLOSE_MARK);
   try {
@@ -30,7 +30,7 @@ export function writeCloseMark(disk: Disk, { directory, incarnation }: Place, ba
   }
 }
 
-/** 0 where there is no valid mark. */
+/** Returns 0 if there is no valid mark. */
 export function readCloseMark(disk: Disk, { directory, incarnation }: Place): number {
   const path = pathOf(directory, CLOSE_MARK);
   if (!disk.exists(path)) return 0;

@@ -1,2 +1,3 @@
+export type * from './deprecated.js';
 export { openWal } from './open.js';
 export type * from './types.js';

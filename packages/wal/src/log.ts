@@ -13,18 +13,18 @@ import { writeBase, writeBeginEpoch, writeCheckpoint, writeEntries, writeHardSta
 import { GroupState } from './state/group-state.js';
 import { PayloadCache } from './state/payload-cache.js';
 import type { Segment } from './state/place.js';
-import type { GroupId, GroupLog, LogAppend, LogBase, LogIdentity, Wal, WalOptions, WalStatistics } from './types.js';
+import type { GroupId, LogAppend, LogBase, LogIdentity, Wal, WalGroupLog, WalOptions, WalStatistics } from './types.js';
 
 /** The next segment is ready when this share of the current one is used. */
 const PREPARED_BY = 0.5;
 
-/** What recovery hands to the running log. */
+/** The state that recovery hands to the running log. */
 export interface LogStart {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly options: Required<WalOptions>;
   readonly groups: Map<GroupId, GroupState>;
-  /** Oldest first; the last one takes the next batch. */
+  /** The segments, oldest first. The last one takes the next batch. */
   readonly segments: readonly Segment[];
   readonly offset: number;
   readonly sequence: number;
@@ -55,7 +55,11 @@ export class WriteAheadLog implements Wal {
     this.#dropSegments(this.#droppableThrough());
   }
 
-  createGroup(identity: LogIdentity, base: { readonly index: number; readonly round: number }, epochStart: number = 0): GroupLog {
+  createGroup(
+    identity: LogIdentity,
+    base: { readonly index: number; readonly round: number },
+    epochStart: number = 0,
+  ): WalGroupLog {
     assert(!this.groups.has(identity.group), 'the number of a group is used once', () => identity);
     const group = new GroupState(identity, base, [{ epoch: identity.epoch, start: epochStart }]);
     this.groups.set(identity.group, group);
@@ -143,7 +147,7 @@ export class WriteAheadLog implements Wal {
     return group;
   }
 
-  /** The current batch, in which the group has been introduced. */
+  /** Returns the current batch, after recording the group in it if the group is new. */
   #batchFor(group: GroupState): PendingBatch {
     const pending = this.#commit.batch();
     if (!group.recorded) {
@@ -197,7 +201,7 @@ export class WriteAheadLog implements Wal {
     return segment;
   }
 
-  /** Only from the old end, and never the segment that is being written or one after it. */
+  /** Segments are dropped only from the old end, and never the one that is being written or a later one. */
   #droppableThrough(): number {
     let through = 0;
     for (const segment of this.#segments) {

@@ -17,7 +17,7 @@ import type { LogDamage, WalOpened, WalOptions } from './types.js';
 
 const SEGMENT_BYTES_DEFAULT = 64 * 1024 * 1024;
 const CACHE_BYTES_DEFAULT = 32 * 1024 * 1024;
-/** Header, and a few batches of a sector or two. */
+/** A segment needs room for its header and a few batches of a sector or two. */
 const SEGMENT_BYTES_MIN = 8 * SECTOR_BYTES;
 
 /**
@@ -79,12 +79,12 @@ function restart(
   });
 }
 
-/** What was made ahead and never written: on a full disk it is the room for the new segment. */
+/** Removes segments that were prepared and never written. On a full disk that makes room for the new segment. */
 function makeRoom(disk: Disk, unused: readonly string[]): void {
   for (const path of unused) disk.remove(path);
 }
 
-/** What the new segment supersedes goes, and so does the space behind the end of what is kept. */
+/** Removes the files that the new segment supersedes, and frees the space after the end of the last kept one. */
 function cleanUp(disk: Disk, directory: string, useless: readonly string[], last: Segment | undefined, end: number): void {
   for (const path of useless) disk.remove(path);
   disk.syncDirectory(directory);

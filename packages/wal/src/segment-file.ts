@@ -11,7 +11,7 @@ export function createUnfinished(disk: Disk, directory: string, sequence: number
   return disk.open(pathOf(directory, segmentName(sequence)) + UNFINISHED_SUFFIX, 'create');
 }
 
-/** The file, whole and durable, becomes the segment of its header. */
+/** Gives a complete, durable file the name of the segment in its header. */
 export function finishSegment(disk: Disk, directory: string, file: DiskFile, header: SegmentHeader): Segment {
   const path = pathOf(directory, segmentName(header.sequence));
   file.close();

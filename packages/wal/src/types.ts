@@ -1,4 +1,5 @@
-// What the log stores, for every group of a node alike. It knows nothing of any protocol: rounds are numbers, payloads bytes.
+// The types of the log, which are the same for every group of a node. The log knows no protocol: rounds are numbers, and payloads
+// are bytes.
 import type { Brand } from '@reknit/base';
 import type { DiskError } from '@reknit/runtime';
 
@@ -10,8 +11,8 @@ export interface LogEntry {
   readonly index: number;
   readonly round: number;
   /**
-   * Of a slot, above 0: the ballot at which this copy was accepted. A slot replaces what stands at its index, may lie beyond
-   * the end and leave a hole, and truncates nothing. What is written last counts; ballots are not compared here.
+   * The ballot at which a slot was accepted, which is above 0. A slot replaces what stands at its index, may lie beyond the end
+   * and leave a hole, and truncates nothing. What is written last counts; ballots are not compared here.
    */
   readonly ballot?: number;
   readonly kind: 'normal' | 'noop' | 'stop-sign';
@@ -25,7 +26,7 @@ export interface LogHardState {
   readonly commit: number;
 }
 
-/** Carried by every record: whose history it belongs to. */
+/** Every record carries this identity, which says whose history it belongs to. */
 export interface LogIdentity {
   readonly group: GroupId;
   /** Random 64 bits as 16 hex digits; a new one after an unsafe recovery. */
@@ -37,7 +38,7 @@ export interface LogIdentity {
 export interface LogAppend extends LogIdentity {
   /** Remove everything from this index on, first. */
   readonly truncateFrom: number | undefined;
-  /** All of them slots, or none. */
+  /** Either all or none of them are slots. */
   readonly entries: readonly LogEntry[];
   readonly hardState: LogHardState | undefined;
 }
@@ -46,37 +47,37 @@ export interface LogAppend extends LogIdentity {
 export interface LogBase extends LogIdentity {
   readonly index: number;
   readonly round: number;
-  /** When the identity is a new one, as after a snapshot that skips epochs: where its epoch began, below `index`. */
+  /** The start of the epoch, below `index`. It is given if the identity is new, as after a snapshot that skips epochs. */
   readonly epochStart?: number;
 }
 
-/** What a replica reads, synchronously. Structurally the consensus package's LogReader. */
+/** The log as a replica reads it, synchronously. It has the structure of the consensus package's LogReader. */
 export interface LogView {
   readonly base: { readonly index: number; readonly round: number };
-  /** The highest that is present, holes before it or not. */
+  /** The highest index that is present, even beyond holes. */
   readonly lastIndex: number;
-  /** Undefined in a hole. */
+  /** Returns undefined in a hole. */
   roundAt(index: number): number | undefined;
-  /** Undefined where no slot is. */
+  /** Returns undefined unless a slot is at that index. */
   ballotAt(index: number): number | undefined;
-  /** Of an entry that is damaged, where the log still knows it. */
+  /** Returns the kind of a damaged entry, if the log still knows it. */
   kindAt(index: number): LogEntry['kind'] | undefined;
   /** Ends before a hole, and before an entry that is damaged. */
   read(from: number, to: number, bytesMax: number): readonly LogEntry[];
 }
 
 /** The log of one group with the entries of all its epochs, as far as they lie above the base. */
-export interface GroupLog extends LogView {
+export interface WalGroupLog extends LogView {
   readonly identity: LogIdentity;
   /** The last index of the epoch before: its stop-sign. 0 in the first. */
   readonly epochStart: number;
-  /** Of the current epoch. */
+  /** The hard state of the current epoch. */
   readonly hardState: LogHardState | undefined;
   /** Entries that a read found to be other than what was written. `read` ends before the first of them; appending one again mends it. */
   readonly damaged: readonly number[];
   /** Every index up to here is present: `lastIndex`, unless slots have left a hole. */
   readonly heldThrough: number;
-  /** In which epoch the entry was decided. Undefined below the base and above the last index. */
+  /** Returns the epoch in which the entry was decided, or undefined below the base and above the last index. */
   epochAt(index: number): number | undefined;
   /**
    * The entries of the current epoch alone, for its replica: the base is (`epochStart`, round 0) until the group's own base lies
@@ -91,10 +92,11 @@ export type LogDamage = {
   readonly offset: number;
   readonly length: number;
   /**
-   * torn: above the last durable mark, never acknowledged, and only zeroed or missing sectors: cut.
-   * rot: at or below the durable mark: was acknowledged, must be fetched from a peer; never cut.
-   * suspect: above the mark but not provably torn: treated as rot.
-   * short: the file was cut where nothing had been written.
+   * The kind of damage:
+   * - torn: above the last durable mark, with only zeroed or missing sectors. It was never acknowledged and is cut off.
+   * - rot: at or below the durable mark. It was acknowledged, so it is never cut off and must be fetched from a peer.
+   * - suspect: above the mark but not provably torn. It is treated as rot.
+   * - short: the file was truncated where nothing had been written.
    */
   readonly kind: 'torn' | 'rot' | 'suspect' | 'short';
   readonly detail: string;
@@ -102,7 +104,7 @@ export type LogDamage = {
 
 export interface WalOptions {
   readonly directory: string;
-  /** Of the data directory: random, durable, in every segment's header. A segment of another is refused. */
+  /** The data directory's random, durable id. Every segment's header holds it, and a segment with another id is refused. */
   readonly incarnation: string;
   /**
    * Preallocated size of a segment. Default 64 MiB: one unlink frees much, one rewrite costs little. A single append (one
@@ -111,7 +113,7 @@ export interface WalOptions {
   readonly segmentBytes?: number;
   /** Bytes of recent payloads kept in memory per node for followers that are a little behind. Default 32 MiB. */
   readonly cacheBytes?: number;
-  /** Of the cluster: it decides in which format a new segment is written. Default: the first. */
+  /** Returns the cluster's level, which decides the format of a new segment. The default is the first level. */
   readonly level?: () => number;
   /** One batch was written and synced; it took this many ms. */
   readonly onSynced?: (took: number) => void;
@@ -129,21 +131,24 @@ export interface WalStatistics {
   readonly bytes: number;
   readonly syncs: number;
   readonly appends: number;
-  /** Milliseconds since the oldest append that is not yet durable was handed in; 0 when none is. What a stalled disk shows. */
+  /** Milliseconds since the oldest append that is not yet durable was handed in, or 0 if there is none. It reveals a stalled disk. */
   readonly pendingSince: number;
   /**
    * Bytes that can be appended for certain, even on a full disk: the rest of the current segment, and the next one if it
    * exists. Below a reserve of its own the host takes no more proposals, so that hard state and stop-signs still fit.
    */
   readonly room: number;
-  /** There is no space for the next segment; it is tried again all the time. */
+  /** Whether there is no space for the next segment. The log keeps retrying. */
   readonly diskFull: boolean;
 }
 
 export interface Wal {
-  readonly groups: ReadonlyMap<GroupId, GroupLog>;
-  /** A group that this log has never held. Durable with its first append. @param epochStart default 0 */
-  createGroup(identity: LogIdentity, base: { readonly index: number; readonly round: number }, epochStart?: number): GroupLog;
+  readonly groups: ReadonlyMap<GroupId, WalGroupLog>;
+  /**
+   * Creates a group that this log has never held. It becomes durable with its first append.
+   * @param epochStart default 0
+   */
+  createGroup(identity: LogIdentity, base: { readonly index: number; readonly round: number }, epochStart?: number): WalGroupLog;
   /**
    * Group commit: batches that arrive while a sync is under way share the next one. The group's log reads as appended
    * at once; `durable` is called once it is on disk, in the order of the calls.
@@ -156,12 +161,12 @@ export interface Wal {
    */
   setBase(base: LogBase, durable: () => void): void;
   /**
-   * From here on only this identity, a higher epoch or another branch, is written. `start` is the last index that counts of
-   * what was: everything up to it is there, everything after it is void and goes. The new epoch has no hard state yet.
-   * Durable, it is the proof that this replica has begun the epoch.
+   * Switches to this identity, which has a higher epoch or another branch. `start` is the last valid index of the old log:
+   * everything up to it is present, and everything after it is removed. The new epoch has no hard state yet. Once the record is
+   * durable, it proves that this replica has begun the epoch.
    */
   beginEpoch(identity: LogIdentity, start: number, durable: () => void): void;
   statistics(): WalStatistics;
-  /** Waits for nothing: what was not durable may be lost, as at a crash. */
+  /** Closes without waiting. Appends that are not durable may be lost, as in a crash. */
   close(): void;
 }

@@ -1,7 +1,7 @@
 import { DiskError, type DiskFile } from '@reknit/runtime';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type GroupId, type GroupLog, type LogHardState, openWal, type WalOpened } from '../src/index.js';
+import { type GroupId, type LogHardState, openWal, type WalGroupLog, type WalOpened } from '../src/index.js';
 import { allReadable, appendOf, Bench, contentOf, DIRECTORY, entryOf, find, INCARNATION, identityOf, slotOf } from './support.js';
 
 const GROUP = 1 as GroupId;
@@ -50,7 +50,7 @@ function slotsAfterEntries(): { bench: Bench; content: ReturnType<typeof everyth
 
 const voteOf = (round: number): LogHardState => ({ round, vote: undefined, history: 0, commit: 3 });
 
-function everythingOf(log: GroupLog) {
+function everythingOf(log: WalGroupLog) {
   const indexes = Array.from({ length: log.lastIndex + 1 }, (_, index) => index);
   const { identity, hardState, epochStart, heldThrough } = log;
   return {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { GroupId, GroupLog, Wal } from '../src/index.js';
+import type { GroupId, Wal, WalGroupLog } from '../src/index.js';
 import { appendOf, Bench, entryOf, identityOf, slotOf } from './support.js';
 
 const GROUP = 1 as GroupId;
 const vote = { round: 5, vote: 'node-1', history: 0, commit: 3 };
 
 /** Three entries of epoch 1, two of them decided; then epoch 2 begins after the second. */
-function twoEpochs(): { bench: Bench; wal: Wal; log: GroupLog } {
+function twoEpochs(): { bench: Bench; wal: Wal; log: WalGroupLog } {
   const bench = new Bench();
   const wal = bench.open();
   const log = wal.createGroup(identityOf(1), { index: 0, round: 0 });
@@ -15,7 +15,7 @@ function twoEpochs(): { bench: Bench; wal: Wal; log: GroupLog } {
   return { bench, wal, log };
 }
 
-const reopened = (bench: Bench): GroupLog => bench.open().groups.get(GROUP)!;
+const reopened = (bench: Bench): WalGroupLog => bench.open().groups.get(GROUP)!;
 
 describe('an epoch that begins', () => {
   it('voids what came after its start, keeps what came before, and has no hard state yet; for ever', () => {
@@ -56,7 +56,7 @@ describe('an epoch that begins', () => {
   it('takes the place of the base once the state has everything before it', () => {
     const { bench, wal } = twoEpochs();
     bench.write(wal, appendOf(1, { epoch: 2, entries: [entryOf(3, 1), entryOf(4, 1)] }));
-    const setBase = (index: number, round: number): GroupLog => {
+    const setBase = (index: number, round: number): WalGroupLog => {
       let durable = false;
       wal.setBase({ ...identityOf(1, 2), index, round }, () => {
         durable = true;

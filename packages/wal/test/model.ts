@@ -1,7 +1,7 @@
 // What the log ought to hold: the state after each operation, as text. A log that was opened again must equal one of
 // these states, at or after the last one that was acknowledged.
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
-import type { GroupId, GroupLog, LogEntry, LogHardState, LogIdentity, Wal } from '../src/index.js';
+import type { GroupId, LogEntry, LogHardState, LogIdentity, Wal, WalGroupLog } from '../src/index.js';
 import { appendOf, entryOf, identityOf, slotOf } from './support.js';
 
 interface ModelEntry {
@@ -186,7 +186,7 @@ function contentsOf(wal: Wal): string {
     .join('\n');
 }
 
-function readAll(log: GroupLog): ModelGroup {
+function readAll(log: WalGroupLog): ModelGroup {
   const { identity, base, hardState, lastIndex, epochStart } = log;
   const entries = new Map<number, ModelEntry>();
   let index = base.index + 1;
@@ -209,7 +209,7 @@ function readAll(log: GroupLog): ModelGroup {
 }
 
 /** What the current replica sees is the current epoch's, on its own base. */
-function expectView(log: GroupLog, { base, start, entries }: ModelGroup): void {
+function expectView(log: WalGroupLog, { base, start, entries }: ModelGroup): void {
   const view = log.view();
   deepStrictEqual(view.base, base.index > start ? base : { index: start, round: 0 });
   strictEqual(view.lastIndex, log.lastIndex);

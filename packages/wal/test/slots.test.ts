@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import type { GroupId, GroupLog, Wal } from '../src/index.js';
+import type { GroupId, Wal, WalGroupLog } from '../src/index.js';
 import { appendOf, Bench, contentOf, entryOf, find, identityOf, slotOf } from './support.js';
 
 const GROUP = 1 as GroupId;
 
-function opened(bench: Bench): { wal: Wal; log: GroupLog } {
+function opened(bench: Bench): { wal: Wal; log: WalGroupLog } {
   const wal = bench.open();
   return { wal, log: wal.createGroup(identityOf(1), { index: 0, round: 0 }) };
 }
 
-const reopened = (bench: Bench): { wal: Wal; log: GroupLog } => {
+const reopened = (bench: Bench): { wal: Wal; log: WalGroupLog } => {
   const wal = bench.open();
   return { wal, log: wal.groups.get(GROUP)! };
 };
 
-const indexes = (log: GroupLog, from: number, to: number): number[] => log.read(from, to, 10_000).map(({ index }) => index);
+const indexes = (log: WalGroupLog, from: number, to: number): number[] => log.read(from, to, 10_000).map(({ index }) => index);
 
 describe('slots', () => {
   it('stand where they were put, with holes before them, also after a restart', () => {

@@ -4,12 +4,12 @@ import type { Disk, DiskError } from '@reknit/runtime';
 import { createWorld, type DiskFaults, type Machine, type World } from '@reknit/runtime/simulated';
 import {
   type GroupId,
-  type GroupLog,
   type LogAppend,
   type LogEntry,
   type LogIdentity,
   openWal,
   type Wal,
+  type WalGroupLog,
   type WalOpened,
 } from '../src/index.js';
 
@@ -170,7 +170,7 @@ function endingDisk(disk: Disk, calls: number): Disk {
 }
 
 /** Beyond what is damaged, too. */
-export const allReadable = (log: GroupLog): readonly string[] =>
+export const allReadable = (log: WalGroupLog): readonly string[] =>
   Array.from({ length: log.lastIndex }, (_, at) => log.read(at + 1, at + 1, 1)).flatMap((entries) =>
     entries.map(({ index, round, kind, payload }) => `${index}/${round}/${kind}/${new TextDecoder().decode(payload)}`),
   );

@@ -1,12 +1,12 @@
 import type { Mutant } from '../mutant.js';
 
-const common = { part: 'mvcc', ground: { kind: 'key space' } } as const;
+const common = { part: 'mvcc', search: { kind: 'key space' } } as const;
 
 export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'tombstone-compacted-early',
-    why: 'A compaction at the very revision of a deletion removes the deletion: a watch from there never hears of it.',
+    why: 'A compaction at the revision of a deletion removes the tombstone, so a watch from that revision misses it.',
     reference: {
       text: 'etcd #18089: watch dropping an event when compacting on delete',
       url: 'https://github.com/etcd-io/etcd/issues/18089',
@@ -22,7 +22,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'needed-revision-compacted',
-    why: 'A compaction looks one revision too far, and removes what is still to be read at its own.',
+    why: 'A compaction goes one revision too far and removes a version that must stay readable.',
     reference: { text: 'etcd #10713: range failed to find revision pair', url: 'https://github.com/etcd-io/etcd/issues/10713' },
     edits: [
       {
@@ -35,7 +35,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'index-before-data',
-    why: 'How far the log was applied becomes durable before what it changed: after a crash those entries are never applied again.',
+    why: 'The applied index becomes durable before the data, so a crash loses those entries.',
     reference: {
       text: 'etcd #13766: inconsistent revision and data occurs',
       url: 'https://github.com/etcd-io/etcd/issues/13766',
@@ -51,7 +51,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'put-leaves-old-lease',
-    why: 'A key that is put under another lease stays attached to the first: whose end deletes it.',
+    why: 'A key that moves to another lease stays attached to the old one, whose expiry deletes it.',
     reference: {
       text: 'etcd #6102: a key that changed its lease must outlive the first',
       url: 'https://github.com/etcd-io/etcd/issues/6102',
@@ -67,12 +67,12 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'progress-ahead-of-events',
-    why: 'A progress mark does not wait for the events that are still to be read.',
+    why: 'A progress notification overtakes events that have not been sent yet.',
     reference: {
       text: 'etcd #15220: progress notifications ahead of events',
       url: 'https://github.com/etcd-io/etcd/issues/15220',
     },
-    ground: { kind: 'watches' },
+    search: { kind: 'watches' },
     edits: [
       {
         file: 'packages/mvcc/src/watch/stream.ts',
@@ -84,9 +84,9 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'slow-watcher-skips',
-    why: 'A watcher whose client is slow goes on after the revision that it missed.',
+    why: 'A watcher with a slow client skips the revision that it missed.',
     reference: { text: 'etcd #17529: watch event loss', url: 'https://github.com/etcd-io/etcd/issues/17529' },
-    ground: { kind: 'watches' },
+    search: { kind: 'watches' },
     edits: [
       {
         file: 'packages/mvcc/src/watch/hub.ts',
@@ -98,12 +98,12 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'watch-lost-at-snapshot',
-    why: 'A member that catches up by a snapshot goes on with its watches behind it: what lies in between is never told.',
+    why: 'After a member installs a snapshot, its watchers skip the events that the snapshot covers.',
     reference: {
       text: 'etcd #17529: watchers that miss events',
       url: 'https://github.com/etcd-io/etcd/issues/17529',
     },
-    ground: { kind: 'simulator', protocol: 'raft', workloads: ['watches'], faults: ['exile'] },
+    search: { kind: 'simulator', protocol: 'raft', workloads: ['watches'], faults: ['exile'] },
     edits: [
       {
         file: 'packages/mvcc/src/watch/hub.ts',
@@ -116,18 +116,18 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
   },
   {
     part: 'mvcc',
-    ground: { kind: 'key space' },
+    search: { kind: 'key space' },
     name: 'hidden-key-unnoticed',
-    why: 'The scrubber checks the rows that it meets, and not that the index still names each record.',
+    why: 'The scrubber does not check that each record still has its index entry.',
     reference: {
       text: 'Alagappan et al. 2018, Protocol-Aware Recovery',
       url: 'https://www.usenix.org/conference/fast18/presentation/alagappan',
     },
-    edits: [{ file: 'packages/mvcc/src/scrub-job.ts', find: 'cut.view.get(table, place) === undefined', replace: 'false' }],
+    edits: [{ file: 'packages/mvcc/src/scrub-job.ts', find: 'readView.view.get(table, place) === undefined', replace: 'false' }],
   },
   {
     part: 'mvcc',
-    ground: { kind: 'key space' },
+    search: { kind: 'key space' },
     name: 'hidden-record-unnoticed',
     why: 'The scrubber does not check that the record of each index entry is still there.',
     reference: {
@@ -137,7 +137,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/mvcc/src/scrub-job.ts',
-        find: 'cut.view.get(RECORDS, recordKey(main, sub)) !== undefined',
+        find: 'readView.view.get(RECORDS, recordKey(main, sub)) !== undefined',
         replace: 'true',
       },
     ],

@@ -1,12 +1,12 @@
 import type { Mutant } from '../mutant.js';
 
-const common = { part: 'the log', ground: { kind: 'log' } } as const;
+const common = { part: 'the log', search: { kind: 'log' } } as const;
 
 export const LOG_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'sync-left-out',
-    why: 'What was written counts as durable before it is synced; after a loss of power a member misses what it acknowledged.',
+    why: 'A write counts as durable before it is synced, so a power loss drops acknowledged entries.',
     reference: {
       text: 'etcd #10166: tocommit is out of range, after a sync that was lost',
       url: 'https://github.com/etcd-io/etcd/issues/10166',
@@ -25,7 +25,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'rot-cut-off',
-    why: 'A damaged entry in the middle is taken for the end of the log, and all that follows is cut off, though it was acknowledged.',
+    why: 'A damaged entry is taken for the end of the log, and the acknowledged entries after it are cut off.',
     reference: {
       text: 'Alagappan et al. 2018, Protocol-Aware Recovery: what etcd, ZooKeeper and LogCabin do with a corrupt entry',
       url: 'https://www.usenix.org/conference/fast18/presentation/alagappan',
@@ -46,7 +46,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'torn-tail-as-whole',
-    why: 'A write that a crash cut short is taken for a whole one: nobody asks its checksums.',
+    why: 'A torn write is accepted as complete without a look at its checksums.',
     reference: {
       text: 'Pillai et al. 2014, All File Systems Are Not Created Equal: appends that are not atomic',
       url: 'https://www.usenix.org/conference/osdi14/technical-sessions/presentation/pillai',
@@ -62,7 +62,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'directory-not-synced',
-    why: 'A new segment gets its name, but its directory is not synced: after a loss of power the file is gone, and what it held.',
+    why: 'The directory of a new segment is not synced, so a power loss drops the file.',
     reference: {
       text: 'etcd #6368: possible data loss, fsync parent directories',
       url: 'https://github.com/etcd-io/etcd/issues/6368',
@@ -78,7 +78,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'segment-dropped-early',
-    why: 'A segment goes when memory says that nobody needs it, not when the record that says so is durable.',
+    why: 'A segment is deleted before the record that makes it obsolete is durable.',
     reference: { text: 'etcd #2470: open wal error: wal: file not found', url: 'https://github.com/etcd-io/etcd/issues/2470' },
     edits: [
       {
@@ -91,7 +91,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'cut-file-as-whole',
-    why: 'A log file that was cut short is read as if nothing had been written behind its end.',
+    why: 'A truncated log file is read as if it were complete.',
     reference: {
       text: 'Alagappan et al. 2018, Protocol-Aware Recovery',
       url: 'https://www.usenix.org/conference/fast18/presentation/alagappan',

@@ -1,13 +1,13 @@
 import type { Mutant } from '../mutant.js';
 
-const common = { part: 'Multi-Paxos', ground: { kind: 'walks', protocol: 'paxos' } } as const;
+const common = { part: 'Multi-Paxos', search: { kind: 'walks', protocol: 'paxos' } } as const;
 const SIMPLE = 'https://lamport.azurewebsites.net/pubs/paxos-simple.pdf';
 
 export const PAXOS_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'promise-before-sync',
-    why: 'A promise is given before it is on disk: after a crash the acceptor knows nothing of it, and accepts what it had ruled out.',
+    why: 'An acceptor promises before the promise is on disk, and breaks it after a crash.',
     reference: { text: 'Lamport 2001, section 2.5', url: SIMPLE },
     edits: [
       {
@@ -20,7 +20,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'accepted-before-sync',
-    why: 'An acceptor says that it has accepted what is not yet on its disk.',
+    why: 'An acceptor acknowledges a value before it is on disk.',
     reference: { text: 'Lamport 2001, section 2.5', url: SIMPLE },
     edits: [
       {
@@ -33,7 +33,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'lowest-ballot-adopted',
-    why: 'Of the values that phase 1 reports, a leader adopts one that was accepted, not the one accepted at the highest ballot.',
+    why: 'A new leader does not adopt the value with the highest ballot from phase 1.',
     reference: { text: 'Lamport 2001, section 2.2', url: SIMPLE },
     edits: [
       {
@@ -46,7 +46,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'promised-for-accepted-ballot',
-    why: 'A promise reports values at the ballot that is promised, not at the ones at which they were accepted: one number for two things.',
+    why: 'A promise reports its values with the promised ballot instead of the ballot at which they were accepted.',
     reference: {
       text: 'Sutra 2020, On the correctness of Egalitarian Paxos',
       url: 'https://arxiv.org/abs/1906.10917',
@@ -62,7 +62,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'no-op-over-accepted',
-    why: 'A new leader fills with a no-op what only it has accepted: its own acceptance may be one of those that decided the value.',
+    why: 'A new leader replaces a value that only it reported with a no-op, although the value may be decided.',
     reference: { text: 'Lamport 2001, section 3', url: SIMPLE },
     edits: [
       {
@@ -75,7 +75,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'accepts-counted-across-ballots',
-    why: 'What was accepted at an earlier ballot counts for the present one.',
+    why: 'An acceptance at an earlier ballot counts for the current ballot.',
     reference: { text: 'Lamport 2001, section 2.2', url: SIMPLE },
     edits: [
       {
@@ -88,7 +88,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'first-page-suffices',
-    why: 'Phase 1 ends with the first page of each promise: what stands on the next ones is filled with no-ops.',
+    why: 'Phase 1 reads only the first page of each promise and fills the remaining slots with no-ops.',
     reference: {
       text: 'Chandra et al. 2007, Paxos Made Live',
       url: 'https://research.google/pubs/paxos-made-live-an-engineering-perspective/',
@@ -120,7 +120,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'failed-value-returns',
-    why: 'What one acceptor alone took in, hours ago, is proposed again by a leader that hears of it, over all that was written since.',
+    why: 'A value that one acceptor took hours ago is proposed again and overwrites later writes.',
     reference: {
       text: 'CASSANDRA-12126: CAS reads inconsistencies',
       url: 'https://issues.apache.org/jira/browse/CASSANDRA-12126',

@@ -1,15 +1,14 @@
-// Raft's promises, one after the other. The dissertation's sections are those of Ongaro, "Consensus: bridging theory and
-// practice" (2014).
+// Mutants that break Raft's rules. Section numbers refer to Ongaro, "Consensus: bridging theory and practice" (2014).
 import type { Mutant } from '../mutant.js';
 
 const DISSERTATION = 'https://github.com/ongardie/dissertation';
-const common = { part: 'Raft', ground: { kind: 'walks', protocol: 'raft' } } as const;
+const common = { part: 'Raft', search: { kind: 'walks', protocol: 'raft' } } as const;
 
 export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'vote-before-sync',
-    why: 'A vote is answered before it is on disk: after a crash the voter votes again in the same term.',
+    why: 'A voter answers before its vote is on disk, and votes again in the same term after a crash.',
     reference: { text: 'Ongaro 2014, section 3.8: what a server must persist before it answers', url: DISSERTATION },
     edits: [
       {
@@ -22,14 +21,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'vote-kept-in-memory',
-    why: 'A restarted voter knows its term and not its vote: it elects a second leader of the same term.',
+    why: 'A restarted voter forgets its vote and elects a second leader in the same term.',
     reference: { text: 'Ongaro 2014, section 3.8', url: DISSERTATION },
     edits: [{ file: 'packages/consensus/src/common/core.ts', find: 'vote: hardState.vote,', replace: 'vote: undefined,' }],
   },
   {
     ...common,
     name: 'old-term-commit',
-    why: 'Entries of earlier terms are decided by counting their copies (figure 3.7; figure 8 of the paper).',
+    why: 'A leader commits entries of earlier terms by counting their copies (figure 8 of the Raft paper).',
     reference: { text: 'Ongaro 2014, section 3.6.2', url: DISSERTATION },
     edits: [
       {
@@ -59,7 +58,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'leader-counts-unsynced',
-    why: 'A leader counts its own copy of an entry before it is written (it may be written in parallel, not counted).',
+    why: 'A leader counts its own copy of an entry before it is on disk.',
     reference: { text: 'Ongaro 2014, section 10.2.1', url: DISSERTATION },
     edits: [
       {
@@ -85,7 +84,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'read-before-own-entry',
-    why: 'A new leader serves reads before an entry of its own term is decided: it does not know yet what was decided before.',
+    why: 'A new leader serves reads before it has committed an entry of its own term.',
     reference: { text: 'etcd #7331: ReadIndex may read stale value', url: 'https://github.com/etcd-io/etcd/issues/7331' },
     edits: [
       {
@@ -98,7 +97,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'read-confirmed-by-old-heartbeat',
-    why: 'A read takes over the number of a heartbeat that is under way: answers that predate the read confirm it.',
+    why: 'A read is confirmed by answers to a heartbeat that was sent before the read arrived.',
     reference: {
       text: 'etcd #20418: stale reads caused by process pausing',
       url: 'https://github.com/etcd-io/etcd/issues/20418',
@@ -114,7 +113,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'commit-not-verified',
-    why: 'A follower takes the leader’s commit index for its own log up to its end, though it has not compared all of it.',
+    why: 'A follower commits entries that it has not compared with the leader’s log.',
     reference: {
       text: 'Ongaro & Ousterhout 2014, figure 2: min(leaderCommit, index of last new entry)',
       url: 'https://raft.github.io/raft.pdf',

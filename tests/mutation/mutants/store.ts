@@ -7,7 +7,7 @@ const LEASES = {
   faults: ['pause-leader', 'deaf-leader', 'isolate-leader', 'clock-drift'],
 } as const;
 
-/** Two doors, and either alone keeps the bug out: who is deposed goes on counting, and sends what is over to whoever leads now. */
+/** The bug needs both edits: a deposed leader keeps counting down its leases, and forwards the expiries to the new leader. */
 const COUNTS_ON: Edit = {
   file: 'packages/store/src/group/leases/leases.ts',
   find: "this.#lessor.observe(role === 'leader' && ready ? reignOf(status) : undefined, this.#member.now());",
@@ -48,7 +48,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     why: 'After a stall a deadline counts from the last tick before it and fires early; the client sends the write again.',
     reference: ETCDS_RETRIES,
     part: 'the store',
-    ground: { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['pause', 'pause-leader', 'stall'] },
+    search: { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['pause', 'pause-leader', 'stall'] },
     edits: [
       ANSWERS_DEADLINE_EXCEEDED,
       {
@@ -64,18 +64,18 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     why: 'A member with a fast clock answers DeadlineExceeded for a write that is under way; the client sends it again.',
     reference: ETCDS_RETRIES,
     part: 'the store',
-    ground: { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['clock-drift', 'slow-disk', 'pause-leader', 'clog'] },
+    search: { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['clock-drift', 'slow-disk', 'pause-leader', 'clog'] },
     edits: [ANSWERS_DEADLINE_EXCEEDED],
   },
   {
     name: 'keep-alive-without-barrier',
-    why: 'A keep-alive is answered by who takes itself for the leader, while its successor ends the lease.',
+    why: 'A deposed leader answers a keep-alive while the new leader expires the lease.',
     reference: {
       text: 'etcd #15247: the old leader still handles keep-alives',
       url: 'https://github.com/etcd-io/etcd/issues/15247',
     },
     part: 'the store',
-    ground: LEASES,
+    search: LEASES,
     edits: [
       {
         file: 'packages/store/src/group/leases/leases.ts',
@@ -89,24 +89,24 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'revoke-by-deposed-leader',
-    why: 'What a deposed leader took for over is ended in its name, under a successor that has renewed it.',
+    why: 'A deposed leader expires a lease that the new leader has renewed.',
     reference: {
       text: 'etcd #12528: old leader still revokes lease after it stepped to follower',
       url: 'https://github.com/etcd-io/etcd/issues/12528',
     },
     part: 'the store',
-    ground: LEASES,
+    search: LEASES,
     edits: [COUNTS_ON, FORWARDS],
   },
   {
     name: 'state-ahead-of-log',
-    why: 'The state is flushed up to what is applied, though the own log does not hold it durably yet.',
+    why: 'The state is flushed with entries that are not yet durable in the member’s own log.',
     reference: {
       text: 'ZOOKEEPER-4882: the log lags behind the database, and has a hole after the next start',
       url: 'https://github.com/apache/zookeeper/pull/2268',
     },
     part: 'the store',
-    ground: { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['slow-death'] },
+    search: { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['slow-death'] },
     edits: [
       {
         file: 'packages/store/src/group/keeper.ts',

@@ -1,7 +1,7 @@
 // ZooKeeper's own data losses. Most of them put an epoch, or an acknowledgement, on record before the log that it speaks of.
 import type { Mutant } from '../mutant.js';
 
-const common = { part: 'Zab', ground: { kind: 'walks', protocol: 'zab' } } as const;
+const common = { part: 'Zab', search: { kind: 'walks', protocol: 'zab' } } as const;
 const jira = (number: number, title: string): Mutant['reference'] => ({
   text: `ZOOKEEPER-${number}: ${title}`,
   url: `https://issues.apache.org/jira/browse/ZOOKEEPER-${number}`,
@@ -11,7 +11,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'epoch-before-log',
-    why: 'currentEpoch becomes durable with the first piece of the leader’s history, before the rest of it.',
+    why: 'A follower stores currentEpoch before it has stored all of the leader’s history.',
     reference: jira(4643, 'committed txns may be improperly truncated if a follower crashes between currentEpoch and the txns'),
     edits: [
       {
@@ -24,7 +24,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'newleader-acknowledged-before-log',
-    why: 'NEWLEADER is acknowledged, and what follows it, before the history is on disk.',
+    why: 'A follower acknowledges NEWLEADER and later proposals before the history is on disk.',
     reference: jira(4646, 'committed txns may still be lost if followers crash after the ACK of NEWLEADER'),
     edits: [
       {
@@ -37,7 +37,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'epoch-promised-before-sync',
-    why: 'ACKEPOCH leaves before acceptedEpoch is on disk: after a crash the follower serves an older leader again.',
+    why: 'A follower sends ACKEPOCH before acceptedEpoch is on disk, and follows an older leader after a crash.',
     reference: jira(2307, 'acceptedEpoch is less than the currentEpoch'),
     edits: [
       {
@@ -50,7 +50,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'zxid-before-epoch',
-    why: 'An election looks at the last zxid alone: who holds a longer log of an epoch that was overtaken wins.',
+    why: 'An election compares only the last zxid, so a longer log from an outdated epoch wins.',
     reference: jira(1154, 'data inconsistency when the node with the highest zxid is not present at the election'),
     edits: [
       {
@@ -63,7 +63,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'diff-without-truncation',
-    why: 'A follower that holds more than its leader gets a DIFF and keeps what the leader does not have.',
+    why: 'A follower gets a DIFF and keeps entries that its leader does not have.',
     reference: jira(2846, 'leader follower sync with on disk txns can possibly lead to data inconsistency'),
     edits: [
       {
@@ -77,7 +77,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
   {
     ...common,
     name: 'acks-of-older-epochs',
-    why: 'Copies count on followers that have not acknowledged NEWLEADER: they may yet follow a leader who never knew of them.',
+    why: 'A leader counts copies on followers that have not acknowledged NEWLEADER.',
     reference: jira(3911, 'data inconsistency caused by DIFF sync uncommitted log'),
     edits: [
       {

@@ -2,12 +2,12 @@ import { memoryPagesHome } from '@reknit/mvcc';
 import fc from 'fast-check';
 import { scrubWithHiddenRow } from '../../../packages/mvcc/test/support/hidden-row.js';
 import { historyOf, runHistory } from '../../../packages/mvcc/test/support/model-run.js';
-import { hunter, messageOf } from '../hunter.js';
+import { messageOf, serveSearch } from '../worker.js';
 
-/** Long enough that what was compacted is met again. */
+/** The histories are long enough to read compacted revisions again. */
 const history = historyOf(100, 300);
 
-hunter<'key space'>(async (_ground, seed) => {
+serveSearch<'key space'>(async (_search, seed) => {
   const [steps] = fc.sample(history, { seed, numRuns: 1 });
   try {
     await runHistory(memoryPagesHome({ schedule: setImmediate }), steps!);

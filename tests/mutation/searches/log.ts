@@ -1,20 +1,20 @@
-// The log's random life, and, at another time, one damage to a file: all that was acknowledged is there or named as damaged, or the
-// log is refused with not a byte of it changed.
+// Runs a random scenario on the log, and separately damages one file. Every acknowledged entry must then be present or reported as
+// damaged, or the log must be refused with its files unchanged.
 import { deepStrictEqual, ok } from 'node:assert/strict';
 import { createWorld, SECTOR_BYTES } from '@reknit/runtime/simulated';
 import type { GroupId, Wal } from '@reknit/wal';
 import fc from 'fast-check';
 import { runScenario, scenario } from '../../../packages/wal/test/crash-run.js';
 import { allReadable, appendOf, Bench, contentOf, entryOf, identityOf } from '../../../packages/wal/test/support.js';
-import { hunter, messageOf } from '../hunter.js';
+import { messageOf, serveSearch } from '../worker.js';
 
 const KEEP_SECTOR = [0, 0.5, 1] as const;
 const DAMAGES = ['flip', 'cut', 'zero', 'repeat', 'swap'] as const;
 const ENTRIES = 10;
-/** So that what is flipped is content, more often than not. */
+/** The payloads are large, so that a flipped bit usually hits content. */
 const PAYLOAD_BYTES = 900;
 
-hunter<'log'>((_ground, seed) => {
+serveSearch<'log'>((_search, seed) => {
   try {
     const [life] = fc.sample(scenario, { seed, numRuns: 1 });
     runScenario(life!, KEEP_SECTOR[seed % KEEP_SECTOR.length]!);
@@ -28,7 +28,7 @@ hunter<'log'>((_ground, seed) => {
 function damageOnce(seed: number): void {
   const prng = createWorld({ seed }).prng('rot');
   const kind = DAMAGES[prng.below(DAMAGES.length)]!;
-  // After a kill, a last batch with an empty sector is a torn write for all that anybody can know.
+  // After a kill, a last batch with an empty sector cannot be told from a torn write.
   const { bench, content } = written(kind === 'flip' || kind === 'cut' ? 'killed' : 'closed');
   const segments = bench.segments();
   const path = segments[prng.below(segments.length)]!;

@@ -1,10 +1,10 @@
 import { protocols } from '@reknit/consensus';
 import { walk } from '../../../packages/consensus/test/support/walk.js';
-import { hunter, messageOf } from '../hunter.js';
+import { messageOf, serveSearch } from '../worker.js';
 
-hunter<'walks'>((ground, seed) => {
+serveSearch<'walks'>((search, seed) => {
   try {
-    walk(protocols[ground.protocol], seed);
+    walk(protocols[search.protocol], seed);
     return undefined;
   } catch (error) {
     return messageOf(error);

@@ -1,9 +1,9 @@
 import { memoryPagesHome } from '@reknit/mvcc';
 import fc from 'fast-check';
 import { runWatchHistory, watchHistory } from '../../../packages/mvcc/test/support/watch-run.js';
-import { hunter, messageOf } from '../hunter.js';
+import { messageOf, serveSearch } from '../worker.js';
 
-hunter<'watches'>(async (_ground, seed) => {
+serveSearch<'watches'>(async (_search, seed) => {
   const [steps] = fc.sample(watchHistory, { seed, numRuns: 1 });
   try {
     await runWatchHistory(memoryPagesHome(), steps!);

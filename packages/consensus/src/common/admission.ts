@@ -1,16 +1,16 @@
-// What a leader takes in: bounded by the bytes that are proposed and not yet decided.
+// Admission of proposals. A leader limits the bytes that are proposed and not yet decided.
 import { assert } from '@reknit/base';
 import type { Proposed } from '../replica.js';
 import type { Index } from '../types.js';
 import type { Core } from './core.js';
 import type { Leading } from './roles.js';
 
-/** What an entry costs in memory beside its payload: bounds a flood of empty proposals. */
+/** The memory that an entry takes besides its payload. Counting it bounds a flood of empty proposals. */
 const ENTRY_OVERHEAD_BYTES = 64;
 
 export type Admission = { readonly leader: Leading; readonly bytes: number } | 'not-leader' | 'stopped' | 'busy';
 
-/** @returns the bytes to be noted once they are appended, or why not */
+/** @returns the bytes to record once the entries are appended, or the reason for refusing them */
 export function admit(
   state: Pick<Core, 'role' | 'stopSign' | 'limits' | 'unreadable'>,
   payloads: readonly Uint8Array[],
@@ -18,7 +18,7 @@ export function admit(
   const { role } = state;
   if (role.kind !== 'leader') return 'not-leader';
   if (state.stopSign !== undefined) return 'stopped';
-  // What it takes in while its own state machine stands still is without a bound.
+  // While its own state machine is stuck, nothing would bound the entries that it accepts.
   if (role.transfer !== undefined || state.unreadable !== undefined) return 'busy';
   assert(payloads.length > 0, 'a proposal has payloads');
   const bytes = payloads.reduce((sum, payload) => sum + payload.length + ENTRY_OVERHEAD_BYTES, 0);
@@ -39,7 +39,7 @@ export function forgetDecided({ commit }: Pick<Core, 'commit'>, { undecided }: L
 }
 
 export function refuse({ role, self }: Pick<Core, 'role' | 'self'>, reason: 'not-leader' | 'busy' | 'stopped'): Proposed {
-  // Not one that is only suspected: what is not sent yet had better wait for the outcome.
+  // A suspected leader is not named, because proposals that are not sent yet should wait for the outcome.
   const follows = role.kind === 'follower' || role.kind === 'learner' ? role.leader : undefined;
   return { accepted: false, reason, leader: role.kind === 'leader' ? self : follows };
 }

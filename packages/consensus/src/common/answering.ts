@@ -1,24 +1,24 @@
-// How a follower answers its leader, in every protocol. An answer that names what is held promises that a crash takes back neither
-// that nor the round it was accepted in: were the round lost, an older leader could still overwrite it. So it leaves with the
-// store effect, except that the heartbeat's sequence, which promises nothing, is answered at once with what is durable already: reads
-// do not wait for the disk. All of a turn's messages share one answer.
+// How a follower answers its leader, in every protocol. An answer that names entries promises that a crash loses neither them nor
+// the round in which they were accepted; if the round were lost, an older leader could overwrite them. It therefore leaves with
+// the store effect. A heartbeat's sequence promises nothing and is answered at once with what is already durable, so reads do not
+// wait for the disk. All messages of a turn share one answer.
 import type { NodeId } from '../types.js';
 import { type Core, roundIsDurable } from './core.js';
 
 export interface Owing {
-  /** Of the leader's sequences, the last answered in this round. */
+  /** The last of the leader's sequences that was answered in this round. */
   answeredSequence: number;
-  /** The sequence to answer it with. */
+  /** The sequence for the answer that is owed, if one is owed. */
   answerOwed: number | undefined;
 }
 
-/** What a protocol's answers say. */
+/** Builds a protocol's answers. */
 export interface Answers<State, Message> {
-  /** All that the answer promises beside the round is durable. */
+  /** Whether everything that the answer promises, apart from the round, is durable. */
   isDurable(state: State): boolean;
-  /** As all that is held will have become durable. */
+  /** Builds the answer that is true once all held entries are durable. */
   whole(state: State, sequence: number): Message;
-  /** As it is durable now. */
+  /** Builds the answer that is true now. */
   durablePart(state: State, sequence: number): Message;
 }
 
@@ -27,7 +27,10 @@ type Answering<Message> = Owing &
     readonly outbox: { send(to: NodeId, message: Message): void; sendOnceStored(to: NodeId, message: Message): void };
   };
 
-/** At the end of a turn. @param storing whether this turn makes a store effect, on which a promise can ride */
+/**
+ * Called at the end of a turn.
+ * @param storing whether this turn makes a store effect that can carry a promise
+ */
 export function answerLeader<Message, State extends Answering<Message>>(
   state: State,
   leader: NodeId,
@@ -51,17 +54,17 @@ export function answerLeader<Message, State extends Answering<Message>>(
   answered(state, sequence);
 }
 
-/** @param sequence the last answered, where the leader's message has none of its own */
+/** @param sequence defaults to the last one answered, for messages of the leader that have none */
 export function oweAnswer(state: Owing, sequence: number = state.answeredSequence): void {
   state.answerOwed = Math.max(state.answerOwed ?? 0, sequence);
 }
 
-/** Of a message that brings nothing else: a repetition is not answered. */
+/** Handles a message that carries only a sequence. A repeated sequence is not answered. */
 export function noteSequence(state: Owing, sequence: number): void {
   if (sequence > state.answeredSequence) oweAnswer(state, sequence);
 }
 
-/** Of another round, or of none. */
+/** Called when the round changes or its leader is given up. */
 export function forgetAnswers(state: Owing): void {
   state.answeredSequence = 0;
   state.answerOwed = undefined;

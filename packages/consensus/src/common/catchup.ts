@@ -1,5 +1,5 @@
-// The follower's side of a snapshot where logs have no holes (Raft's chapter 5, Zab's SNAP): what the leader offers is past the gap
-// already, or fetched. An answer shows that it is durable here, and only then does the log go on.
+// The follower's side of a snapshot for logs without holes (Raft's chapter 5, Zab's SNAP). The follower either is past the offered
+// index already or fetches the snapshot. The leader sends more entries only after an answer has shown that it is durable.
 import { assert } from '@reknit/base';
 import { higher } from '../arithmetic.js';
 import type { Index, NodeId, Round } from '../types.js';
@@ -14,8 +14,8 @@ import type { Verifying } from './verified-log.js';
 export function onSnapshotOffer(state: Verifying, from: NodeId, { index, indexRound }: OfferSnapshot): void {
   if (index <= state.commit || state.log.roundAt(index) === indexRound) return passOffer(state, index);
   if (state.installing !== undefined) return;
-  // An own entry of another round at the snapshot's end proves that it and all after it were never decided. What lies
-  // before may have been, and stays until the snapshot is here.
+  // A local entry of another round at the snapshot's end proves that it and all after it were never decided. Earlier entries may
+  // have been decided, and stay until the snapshot has arrived.
   if (state.log.last >= index) truncateLog(state, index);
   beginInstall(state, { from, index, round: indexRound });
 }
@@ -30,7 +30,7 @@ export function onInstalled(state: Verifying, index: Index, round: Round): void 
   passOffer(state, index);
 }
 
-/** The own log agrees with any leader's up to here: it is decided. */
+/** The entries up to this index are decided, so the local log agrees with that of any leader. */
 function passOffer(state: Verifying, index: Index): void {
   state.verified = higher(state.verified, index);
   advanceCommit(state, index);

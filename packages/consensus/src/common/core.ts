@@ -1,5 +1,5 @@
-// What every protocol's replica knows, in one plain record. A protocol's state extends it by its own fields; the functions of
-// this folder take the part of it that they need, so that they serve all protocols and know none.
+// The state that the replicas of all protocols share, in one plain record. Each protocol extends it with its own fields. The
+// functions of this folder take only the part that they need, so they serve all protocols and depend on none.
 import { assert, type Millis } from '@reknit/base';
 import { higher } from '../arithmetic.js';
 import { HardStateLedger } from '../hard-state-ledger.js';
@@ -11,10 +11,10 @@ import { UnreadableLogError } from '../unreadable-log-error.js';
 import type { Probe, SharedMessage } from './messages.js';
 import type { CommonRole, Follower, ForwardedReads } from './roles.js';
 
-/** The whole log, durable or not: what a protocol may keep in `Core.log`. LogTail is one; Paxos has its own, with holes. */
+/** The whole log, durable or not. LogTail implements it; Paxos has its own implementation with holes. */
 export interface ReplicaLog {
   readonly base: LogReader['base'];
-  /** The highest that is present. */
+  /** The highest index that is present. */
   readonly last: Index;
   /** Everything up to here is present: `last`, or the end before the first hole. */
   readonly contiguous: Index;
@@ -25,7 +25,7 @@ export interface ReplicaLog {
   read(from: Index, to: Index, bytesMax: number): readonly Entry[];
   handOut(sequence: number): Unstored;
   acknowledge(sequence: number): void;
-  /** No longer needed in memory once durable: handed to the state machine up to `decided`. */
+  /** Frees durable entries up to `decided`, which have been handed to the state machine. */
   release(decided: Index): void;
 }
 
@@ -35,7 +35,7 @@ export interface Sending {
 
 export interface Core {
   readonly self: NodeId;
-  /** In the order of their ids. */
+  /** The voters, sorted by id. */
   readonly voters: readonly NodeId[];
   learners: readonly NodeId[];
   readonly isVoter: boolean;
@@ -49,7 +49,7 @@ export interface Core {
   readonly outbox: Sending;
 
   round: Round;
-  /** Whom this replica has promised to support in this round. */
+  /** The candidate that this replica has promised to support in this round. */
   vote: NodeId | undefined;
   commit: Index;
   role: CommonRole;
@@ -58,32 +58,35 @@ export interface Core {
   /** The first stop-sign in the log. */
   stopSign: Index | undefined;
 
-  /** Undefined until the first tick. */
+  /** It is undefined until the first tick. */
   now: Millis | undefined;
   /** When this replica stands for election, unless it hears from a leader. */
   electionAt: Millis;
-  /** Until then a leader is held to be alive, and nobody else is helped into its place. */
+  /** Until this time the leader is assumed to be alive, and no other candidate is supported. */
   leaderAliveUntil: Millis;
-  /** Until then, unless somebody leads before, only others stand: this replica led, and could not read what one of them needs. */
+  /**
+   * This replica led and could not read an entry that a peer needs. It does not campaign until this time, or until another one
+   * leads.
+   */
   asideUntil: Millis;
-  /** The leader whose link broke or that fell silent, and nothing has been heard of any leader since. */
+  /** The leader whose link broke or that fell silent, as long as no leader has been heard since. */
   suspected: NodeId | undefined;
-  /** From the loss of a connection until it is back. */
+  /** The peers whose connection is currently lost. */
   readonly lostLinks: Set<NodeId>;
   attempts: number;
-  /** Probes refused because the leader seemed alive: granted should it turn out that it is not. */
+  /** Probes that were refused because the leader seemed alive. They are granted if it turns out to be dead. */
   readonly refused: Map<NodeId, Probe>;
 
-  /** Heartbeats and read barriers sent in this life; shared by all rounds so that it never repeats. */
+  /** Counts the heartbeats and read barriers sent since the start. All rounds share it, so that it never repeats. */
   sequence: number;
   readonly forwarded: ForwardedReads;
   readonly readOutcomes: ReadOutcome[];
 
-  /** Handed to the state machine up to here. */
+  /** The last index that was handed to the state machine. */
   delivered: Index;
-  /** The next one to be handed over is decided, and the own log cannot give it any more: its disk has changed it. */
+  /** The next entry to deliver, if it is decided but damaged in the local log. */
   unreadable: Index | undefined;
-  /** What others gave in its place. */
+  /** The copies that other members sent for the damaged entries. */
   mended: readonly Entry[];
   installing: { readonly offer: SnapshotOffer; announced: boolean } | undefined;
   storeSequence: number;
@@ -95,10 +98,10 @@ export interface Core {
 /** 1 MiB a message keeps a heartbeat's delay behind it below some 10 ms on a gigabit link; 64 of them fill any pipe. */
 const DEFAULT_LIMITS: ReplicaLimits = { messageBytesMax: 1 << 20, inFlightMax: 64, undecidedBytesMax: 64 << 20 };
 
-/** What a protocol makes itself, for its own types. */
+/** The fields that each protocol creates with its own types. */
 type Own = 'log' | 'outbox' | 'role' | 'refused';
 
-/** Of a replica that begins, or begins again. */
+/** Creates the shared state of a replica that starts or restarts. */
 export function createCore(options: ReplicaOptions, log: ReplicaLog): Omit<Core, Own> & { role: Follower } {
   const { configuration, hardState, self } = options;
   const voters = [...configuration.voters].sort();
@@ -151,7 +154,7 @@ export function createCore(options: ReplicaOptions, log: ReplicaLog): Omit<Core,
   };
 }
 
-/** Who is held to lead this round by a replica that does not lead. */
+/** Returns the leader that a replica follows in this round, if it does not lead itself. */
 export function followed({ role }: Pick<Core, 'role'>): NodeId | undefined {
   switch (role.kind) {
     case 'follower':
@@ -164,7 +167,7 @@ export function followed({ role }: Pick<Core, 'role'>): NodeId | undefined {
   }
 }
 
-/** Until it hears of another leader. */
+/** The reason is kept until the replica hears of another leader. */
 export const resignationOf = ({ role }: Pick<Core, 'role'>): Resignation | undefined =>
   role.kind === 'follower' && role.leader === undefined ? role.resigned : undefined;
 
@@ -183,7 +186,7 @@ type Disk = Pick<Core, 'storedSequence' | 'storeSequence' | 'now' | 'diskAnswere
 
 export const diskIsStalled = (state: Disk): boolean => clock(state) >= diskStallsAt(state);
 
-/** Unless it answers before. */
+/** Returns the time at which the disk counts as stalled unless it answers earlier. */
 export const diskStallsAt = ({ storedSequence, storeSequence, diskAnsweredAt, electionTimeout }: Disk): Millis =>
   storedSequence < storeSequence ? diskAnsweredAt + DISK_STALL_TIMEOUTS * electionTimeout : Number.POSITIVE_INFINITY;
 
@@ -193,12 +196,12 @@ export function advanceCommit(state: Pick<Core, 'commit' | 'log'>, to: Index): v
   state.commit = to;
 }
 
-/** Between restarts 2^32 numbers apart; within a life 2^20 requests before the ranges could meet. */
+/** The first id is drawn from 2^32 values, so that the ids of two runs of a replica are unlikely to overlap. */
 const firstRequestId = (random: () => number): number => Math.floor(random() * 0x1_0000_0000) * 0x10_0000;
 
 const SCAN_BYTES = 1 << 20;
 
-/** Before the first hole. What cannot be read is had from others, but must be known to be none. */
+/** Searches up to the first hole. An unreadable entry is fetched from peers later, but it must be known not to be a stop-sign. */
 function findStopSign(log: ReplicaLog, { applied, log: stored, configuration }: ReplicaOptions): Index | undefined {
   let from = applied + 1;
   while (from <= log.contiguous) {

@@ -1,26 +1,26 @@
-// What is decided goes to the state machine in order, each index once, in batches of bounded size. What the own disk has changed
-// since it was written is neither skipped nor guessed: the state machine waits for it, and others are asked (`Effects.unreadable`).
+// Decided entries go to the state machine in order, each index once, in batches of bounded size. An entry that the local disk has
+// damaged is never skipped: the state machine waits while other members are asked for it (`Effects.unreadable`).
 import { assert } from '@reknit/base';
 import { following } from '../arithmetic.js';
 import type { Entry, Index } from '../types.js';
 import type { Core } from './core.js';
 
-/** Handed to the state machine in one turn; the rest follows in the next turns, so that a long log is no long stall. */
+/** The most that the state machine gets in one turn. The rest follows in later turns, so that a long log causes no long stall. */
 const DELIVERY_BYTES_MAX = 16 << 20;
 
 const NONE: readonly Entry[] = [];
 
 type Delivering = Pick<Core, 'delivered' | 'commit' | 'log' | 'unreadable' | 'mended'>;
 
-/** Its configuration has ended: what is decided after the stop-sign is void. */
+/** Whether the configuration has ended. Whatever is decided after the stop-sign is void. */
 export const isStopped = ({ stopSign, commit }: Pick<Core, 'stopSign' | 'commit'>): boolean =>
   stopSign !== undefined && stopSign <= commit;
 
-/** What the state machine is to apply next. */
+/** Returns the entries that the state machine applies next. */
 export function takeDecided(state: Delivering): readonly Entry[] {
   const { unreadable } = state;
   const first = following(state.delivered);
-  // A snapshot has passed it.
+  // A snapshot has replaced the damaged entry.
   if (unreadable !== undefined && unreadable < first) state.unreadable = undefined;
   if (state.delivered >= state.commit) return NONE;
   const entries = unreadable === first ? takeMended(state, first) : state.log.read(first, state.commit, DELIVERY_BYTES_MAX);
@@ -32,7 +32,7 @@ export function takeDecided(state: Delivering): readonly Entry[] {
   return entries;
 }
 
-/** @param entries follow one another */
+/** @param entries consecutive entries */
 export function onMended(state: Delivering, entries: readonly Entry[]): void {
   const { unreadable, log } = state;
   if (unreadable === undefined || entries[0]?.index !== unreadable) return;
@@ -43,7 +43,7 @@ export function onMended(state: Delivering, entries: readonly Entry[]): void {
   }
 }
 
-/** What was read once in vain is not read again: each turn would ask the disk anew. */
+/** A damaged entry is not read again, or every turn would go to the disk. */
 function takeMended(state: Delivering, first: Index): readonly Entry[] {
   const { mended, commit } = state;
   if (mended[0]?.index !== first) return NONE;

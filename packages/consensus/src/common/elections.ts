@@ -1,5 +1,5 @@
-// When a replica that does not lead begins an election. A broken link to the leader, or a silence that the failure detector
-// finds too long, does so at once; the order of ids staggers the followers, so that they do not split the votes.
+// Decides when a replica that does not lead starts an election. It does so at once if its link to the leader breaks or the failure
+// detector suspects the leader. The followers start in the order of their ids, so that they do not split the votes.
 import type { Millis } from '@reknit/base';
 import { type NodeId, noRound } from '../types.js';
 import { type Core, clock, diskIsStalled } from './core.js';
@@ -11,19 +11,19 @@ import { briefTrust, drawTimeout, leaderSeemsAlive, PATIENCE_MS, resume, stagger
 
 type Ticking<Asked extends Probe> = Electing<Asked> & Pick<Core, 'storeSequence' | 'storedSequence' | 'diskAnsweredAt'>;
 
-/** Of a replica that does not lead. */
+/** Handles a tick of a replica that does not lead. */
 export function tickFollower<Asked extends Probe, State extends Ticking<Asked>>(
   state: State,
   rules: ElectionRules<State, Asked>,
 ): void {
   if (state.refused.size > 0 && !leaderSeemsAlive(state)) grantRefused(state, rules);
   if (!state.isVoter) return;
-  // Without a disk its vote would never count.
+  // With a stalled disk its own vote would never become durable.
   if (clock(state) >= state.electionAt) return diskIsStalled(state) ? waitOn(state) : stand(state, rules);
   if (state.role.kind === 'pre-candidate') retryPreVotes(state, state.role, rules);
 }
 
-/** Of a replica that does not lead: when its tick has something to do. */
+/** Returns the time at which a tick has work for a replica that does not lead. */
 export function followerDueAt({ role, refused, isVoter, electionAt, leaderAliveUntil }: Core): Millis {
   const standsAt = isVoter ? electionAt : Number.POSITIVE_INFINITY;
   const grantsAt = refused.size > 0 ? leaderAliveUntil : Number.POSITIVE_INFINITY;
@@ -31,7 +31,7 @@ export function followerDueAt({ role, refused, isVoter, electionAt, leaderAliveU
   return Math.min(standsAt, grantsAt, asksAt);
 }
 
-/** Nobody can lead yet whom that would disturb. */
+/** A new configuration has no leader yet that this campaign could disturb. */
 export function onCampaign<Asked extends Probe, State extends Electing<Asked>>(
   state: State,
   rules: ElectionRules<State, Asked>,
@@ -55,7 +55,7 @@ export function onPeerLost<Asked extends Probe, State extends Electing<Asked>>(
   replaceSoon(state, peer, rules);
 }
 
-/** Followed all the same until another is elected: the suspicion may be wrong, and its answers may be under way. */
+/** A suspected leader is followed until another is elected, because the suspicion may be wrong and its answers may still arrive. */
 export function onPeerSuspected<Asked extends Probe, State extends Electing<Asked>>(
   state: State,
   peer: NodeId,
@@ -64,9 +64,9 @@ export function onPeerSuspected<Asked extends Probe, State extends Electing<Aske
   if (trusts(state.role, state, peer)) replaceSoon(state, peer, rules);
 }
 
-/** The suspected leader gave a sign of life. It is trusted as at any other, for it is suspected again should it be the last. */
+/** The suspected leader gave a sign of life. It gets the usual trust, since it is suspected again if it falls silent again. */
 export function onPeerTrusted(state: Trusting, peer: NodeId): void {
-  standAfterCut(state);
+  standAfterPartition(state);
   if (state.suspected === peer) resume(state, peer, state.electionTimeout);
 }
 
@@ -77,14 +77,14 @@ export function onPeerConnected<Asked extends Probe, State extends Electing<Aske
   rules: ElectionRules<State, Asked>,
 ): void {
   if (state.round === noRound) return standSoon(state);
-  standAfterCut(state);
+  standAfterPartition(state);
   if (state.suspected !== peer || resume(state, peer, briefTrust(state)) === 'not-the-leader') askAgain(state, peer, rules);
 }
 
 const trusts = (role: Core['role'], { vote }: Trusting, peer: NodeId): role is Follower =>
   (role.kind === 'follower' || role.kind === 'learner') && (role.leader ?? vote) === peer;
 
-/** As far as it depends on this replica: it supports whoever asked before, and stands when its turn comes. */
+/** Speeds up the election: this replica grants the probes that it refused, and campaigns when its turn comes. */
 function replaceSoon<Asked extends Probe, State extends Electing<Asked>>(
   state: State,
   peer: NodeId,
@@ -100,8 +100,8 @@ function replaceSoon<Asked extends Probe, State extends Electing<Asked>>(
   state.electionAt = clock(state) + (supports === 'none' ? wait : Math.max(wait, PATIENCE_MS));
 }
 
-/** A leader that resigned during a cut stands as soon as a peer is back: the others may still trust it, and wait for it. */
-function standAfterCut(state: Trusting): void {
+/** A leader that resigned during a partition campaigns as soon as a peer is back, because the others may still be waiting for it. */
+function standAfterPartition(state: Trusting): void {
   const { role } = state;
   if (role.kind === 'follower' && role.leader === undefined && role.resigned === 'no majority answers')
     state.electionAt = Math.min(state.electionAt, clock(state) + PATIENCE_MS);
@@ -111,7 +111,7 @@ function waitOn(state: Trusting): void {
   state.electionAt = clock(state) + drawTimeout(state);
 }
 
-/** A group that was never led has nobody to wait for: as its first links come up, its voters stand in turn. */
+/** A group that never had a leader need not wait for one. Its voters campaign in turn as the first links come up. */
 function standSoon(state: Trusting & Pick<Core, 'self'>): void {
   if (!state.isVoter || state.role.kind !== 'follower') return;
   state.electionAt = Math.min(state.electionAt, clock(state) + staggered(state, 1 + state.voters.indexOf(state.self)));

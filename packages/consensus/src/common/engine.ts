@@ -1,6 +1,6 @@
-// A replica of any protocol behind the common interface: inputs by kind, messages by round, turns and status. This file only
-// dispatches; what a protocol does in its own way stands in its `Engine`, all else in the files beside this one. The engine is
-// no field, so that a replica is nothing but its state: tests copy and compare it.
+// The replica that all protocols share. It dispatches inputs by kind and messages by round, and assembles turns and status. The
+// protocol-specific steps are in its `Engine`, and the rest in the files beside this one. The engine is not a field, so that a
+// replica consists only of its state, which tests copy and compare.
 import { type Millis, unreachable } from '@reknit/base';
 import { following } from '../arithmetic.js';
 import type { Outbox } from '../outbox.js';
@@ -19,7 +19,7 @@ import {
   onPeerTrusted,
   tickFollower,
 } from './elections.js';
-import { abdicateIfUnreadable, beginTransfer, leaderDueAt, onLearners, peersOf, tickLeader } from './leadership.js';
+import { beginTransfer, leaderDueAt, onLearners, peersOf, resignIfUnreadable, tickLeader } from './leadership.js';
 import type { Outdated, PreVoteAnswer, Probe, ReadAnswer, ReadRequest, TimeoutNow } from './messages.js';
 import { type ElectionRules, onPreVote, onPreVoteGranted } from './pre-vote.js';
 import * as reads from './reads.js';
@@ -34,42 +34,45 @@ export interface EngineState<Message, Asked extends Probe> extends Core {
   readonly refused: Map<NodeId, Asked>;
 }
 
-/** What means the same, and is answered in the same way, in every protocol. */
+/** The messages that all protocols handle in the same way. */
 type CommonMessage = PreVoteAnswer | Outdated | TimeoutNow | ReadRequest | ReadAnswer;
 
 /** A protocol's own part of a replica. */
 export interface Engine<State, Leader extends Leading, Message, Asked extends Probe> {
   readonly elections: ElectionRules<State, Asked>;
   hardStateOf(state: State): HardState;
-  /** This leader knows all that was ever decided. */
+  /** Whether this leader knows all that was ever decided. */
   isReady(state: State, leader: Leader): boolean;
   phaseOf(state: State): string | undefined;
 
-  /** Of a request that begins a round, why its sender campaigns; undefined of all else. */
+  /** Returns why the sender campaigns if the message begins a round, and otherwise undefined. */
   causeOf(message: Message): 'time-out' | 'transfer' | undefined;
-  /** Whoever sent this from the past waits for an answer, and is told of the present. Nobody answers an answer. */
+  /** Whether the sender of this outdated message waits for an answer and must be told the current round. Answers get no answer. */
   awaitsAnswer(message: Message): boolean;
-  /** Whatever this replica was, it begins that round as a follower. */
+  /** Makes this replica a follower in that round, whatever its role was. */
   enterRound(state: State, round: Round): void;
-  /** Of the current round, and from another member. */
+  /** Handles a message of the current round from another member. */
   receive(state: State, from: NodeId, message: Exclude<Message, Asked | CommonMessage>): void;
 
-  /** The own promise may count now. */
+  /** Called when a store effect is durable, after which the replica's own promise may count. */
   onStored(state: State): void;
-  /** The leader's own copies may count now. */
+  /** Advances the commit index. The leader's own durable copies count too. */
   commitByCounting(state: State, leader: Leader): void;
   onInstalled(state: State, index: Index, round: Round): void;
   onPeerLost(state: State, leader: Leader, peer: NodeId): void;
   onPeerConnected(state: State, leader: Leader, peer: NodeId): void;
-  /** Beyond its progress. */
+  /** Forgets what the protocol knows about a peer apart from its progress. */
   forgetPeer(leader: Leader, peer: NodeId): void;
   onLearners(state: State, leader: Leader): void;
 
-  /** To the leader's own log; followers get it at the end of the turn. */
+  /** Appends to the leader's own log. Followers get the entries at the end of the turn. */
   append(state: State, payloads: readonly Uint8Array[], kind: EntryKind): void;
-  /** At the end of a leader's turn: whatever is new to this peer. */
+  /** Sends a peer whatever is new to it, at the end of a leader's turn. */
   sendTo(state: State, leader: Leader, progress: Progress, occasion: Occasion): void;
-  /** At the end of a follower's turn. @param storing whether it makes a store effect, on which a promise can ride */
+  /**
+   * Called at the end of a follower's turn.
+   * @param storing whether the turn makes a store effect that can carry a promise
+   */
   answerLeader(state: State, leader: NodeId, storing: 'storing' | 'not-storing'): void;
 }
 
@@ -182,28 +185,39 @@ export abstract class EngineReplica<
     };
   }
 
-  /** Looked at after each tick, so that those which change nothing cost no turn. */
-  get atRest(): boolean {
+  /** The host asks after each tick, so that a tick which changes nothing costs no turn. */
+  hasWork(): boolean {
     const { state } = this;
     const { log, commit, role, forwarded } = state;
-    if (log.last !== commit || state.delivered !== commit || log.hasUnstored) return false;
-    if (state.storedSequence !== state.storeSequence || state.readOutcomes.length > 0 || !state.outbox.isEmpty) return false;
-    if (state.refused.size > 0 || state.installing !== undefined || forwarded.count > 0) return false;
-    if (role.kind === 'leader') return !role.heartbeatDue && role.transfer === undefined && role.reads.count === 0;
-    return role.kind === 'follower' || role.kind === 'learner';
+    if (log.last !== commit || state.delivered !== commit || log.hasUnstored) return true;
+    if (state.storedSequence !== state.storeSequence || state.readOutcomes.length > 0 || !state.outbox.isEmpty) return true;
+    if (state.refused.size > 0 || state.installing !== undefined || forwarded.count > 0) return true;
+    if (role.kind === 'leader') return role.heartbeatDue || role.transfer !== undefined || role.reads.count > 0;
+    return role.kind !== 'follower' && role.kind !== 'learner';
   }
 
-  get restless(): boolean {
-    const { log, delivered, commit, readOutcomes, role } = this.state;
-    if (delivered !== commit || log.hasUnstored || readOutcomes.length > 0) return true;
-    return role.kind === 'leader' && role.heartbeatDue;
-  }
-
-  get dueAt(): Millis {
+  nextDeadline(): Millis {
     const { state } = this;
-    if (state.now === undefined) return Number.NEGATIVE_INFINITY;
-    const due = state.role.kind === 'leader' ? leaderDueAt(state, state.role) : followerDueAt(state);
+    const { log, delivered, commit, readOutcomes, role } = state;
+    if (delivered !== commit || log.hasUnstored || readOutcomes.length > 0) return Number.NEGATIVE_INFINITY;
+    if (state.now === undefined || (role.kind === 'leader' && role.heartbeatDue)) return Number.NEGATIVE_INFINITY;
+    const due = role.kind === 'leader' ? leaderDueAt(state, role) : followerDueAt(state);
     return Math.min(due, reads.forwardedDueAt(state));
+  }
+
+  /** @deprecated Use `!hasWork()`. */
+  get atRest(): boolean {
+    return !this.hasWork();
+  }
+
+  /** @deprecated `nextDeadline()` returns -Infinity in this case. */
+  get restless(): boolean {
+    return this.nextDeadline() === Number.NEGATIVE_INFINITY;
+  }
+
+  /** @deprecated Use `nextDeadline()`. */
+  get dueAt(): Millis {
+    return this.nextDeadline();
   }
 
   advance(now: Millis): void {
@@ -211,7 +225,7 @@ export abstract class EngineReplica<
     if (state.now !== undefined && now > state.now) state.now = now;
   }
 
-  /** A state's leader is its own protocol's: no other puts one into it. */
+  /** The cast is safe because only this protocol puts a leader role into its state. */
   private get leading(): Leader | undefined {
     const { role } = this.state;
     return role.kind === 'leader' ? (role as Leader) : undefined;
@@ -263,7 +277,7 @@ export abstract class EngineReplica<
     if (leading !== undefined) engine.commitByCounting(state, leading);
   }
 
-  /** Pre-votes speak of a round that nobody has entered; all else of the round that its sender is in. */
+  /** Pre-votes name a round that nobody has entered yet. All other messages name their sender's round. */
   private receive(from: NodeId, message: Message): void {
     const { state, engine } = this;
     if (from === state.self || !isMember(state, from)) return;
@@ -279,7 +293,7 @@ export abstract class EngineReplica<
       engine.enterRound(state, message.round);
     }
     if (isCommon(message)) this.receiveCommon(from, message);
-    // What remains is the protocol's own.
+    // All remaining messages belong to the protocol.
     else engine.receive(state, from, message as Exclude<Message, Asked | CommonMessage>);
   }
 
@@ -293,7 +307,7 @@ export abstract class EngineReplica<
         return reads.onReadRequest(state, from, message);
       case 'read-answer':
         return reads.onReadAnswer(state, message);
-      // Their round was all that they had to tell.
+      // These messages carry nothing but their round.
       case 'outdated':
       case 'pre-vote-answer':
         return;
@@ -302,7 +316,7 @@ export abstract class EngineReplica<
     }
   }
 
-  /** What is decided at the end of a turn, so that all of the turn's inputs share it. */
+  /** Does the work that is left to the end of a turn, so that all inputs of the turn share it. */
   private closeTurn(): void {
     const { state, engine, leading } = this;
     if (leading !== undefined) return this.closeLeadersTurn(leading);
@@ -318,7 +332,7 @@ export abstract class EngineReplica<
     const occasion = occasionOf(state, leader, engine.isReady(state, leader) ? 'ready' : 'not-ready');
     for (const progress of leader.progress.values()) engine.sendTo(state, leader, progress, occasion);
     reads.confirmBarriers(state, leader);
-    abdicateIfUnreadable(state, leader);
+    resignIfUnreadable(state, leader);
   }
 }
 

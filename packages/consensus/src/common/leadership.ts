@@ -1,5 +1,5 @@
-// What a leader owes, in every protocol: to give up when no majority answers it (check-quorum, Raft's section 6.2) or when its
-// disk no longer does, to hand over when asked (section 3.10), and to know its peers.
+// A leader's duties in every protocol. It resigns when no majority answers (check-quorum, Raft's section 6.2) or its disk stalls,
+// transfers leadership when asked (section 3.10), and tracks its peers.
 import { assert, type Millis } from '@reknit/base';
 import { following } from '../arithmetic.js';
 import { nextBeat } from '../beat.js';
@@ -12,7 +12,7 @@ import { noReads } from './reads.js';
 import type { Leading } from './roles.js';
 import { renounce, type Trusting } from './trust.js';
 
-/** Of elections: enough for the others to lose one or two and still find out which of them can lead. */
+/** How many election time-outs a resigned leader waits. The others can fail one or two elections and still find a leader. */
 const ASIDE_TIMEOUTS = 4;
 
 type Peers = Pick<Core, 'self' | 'voters' | 'learners' | 'log' | 'now'>;
@@ -35,13 +35,13 @@ export function tickLeader(state: Serving, leader: Leading): void {
   const now = clock(state);
   if (leader.transfer !== undefined && now >= leader.transfer.giveUpAt) leader.transfer = undefined;
   if (!hearsMajority(state, leader)) return renounce(state, 'no majority answers');
-  if (diskIsStalled(state) && state.majority > 1) return abdicate(state, leader, 'its disk does not answer');
+  if (diskIsStalled(state) && state.majority > 1) return resign(state, leader, 'its disk does not answer');
   if (now < leader.heartbeatAt) return;
   leader.heartbeatAt = nextBeat(now, state.heartbeatInterval);
   leader.heartbeatDue = true;
 }
 
-/** Of a leader: when its tick has something to do. */
+/** Returns the time at which a tick has work for a leader. */
 export function leaderDueAt(state: Serving, leader: Leading): Millis {
   const giveUpAt = leader.transfer?.giveUpAt ?? Number.POSITIVE_INFINITY;
   const stalledAt = state.majority > 1 ? diskStallsAt(state) : Number.POSITIVE_INFINITY;
@@ -55,7 +55,7 @@ export function beginTransfer(state: Transferring, to: NodeId): void {
   continueTransfer(state, role);
 }
 
-/** The successor may stand once it holds the whole log. */
+/** The transfer target may campaign once it holds the whole log. */
 export function continueTransfer(state: Transferring, leader: Leading): void {
   const to = leader.transfer?.to;
   if (to === undefined || leader.progress.get(to)!.match !== state.log.last) return;
@@ -69,7 +69,7 @@ export function onLearners(state: Peers & Pick<Core, 'role'>, learners: readonly
   if (state.role.kind === 'leader') observeMembers(state, state.role.progress);
 }
 
-/** After an answer: the peer lives, its link works, and it knows this round. */
+/** Records an answer, which shows that the peer is alive, its link works, and it knows this round. */
 export function heardFrom(state: Pick<Core, 'now' | 'sequence'>, leader: Leading, from: NodeId, sequence: number): Progress {
   const progress = leader.progress.get(from);
   assert(progress !== undefined, 'answers come from other members', () => from);
@@ -80,7 +80,7 @@ export function heardFrom(state: Pick<Core, 'now' | 'sequence'>, leader: Leading
   return progress;
 }
 
-/** Made every turn. */
+/** This runs in every turn. */
 export function peersOf({ progress }: Leading): readonly PeerProgress[] {
   const peers: PeerProgress[] = [];
   for (const { id, match, flow, inFlight } of progress.values()) peers.push({ id, match, state: flow.kind, inFlight });
@@ -104,32 +104,32 @@ function observeMembers(state: Peers, progress: Map<NodeId, Progress>): void {
 /** A leader that a majority no longer answers may have been replaced, and must not keep clients waiting. */
 const hearsMajority = (state: Serving, leader: Leading): boolean => clock(state) < quorumEndsAt(state, leader);
 
-/** A majority has been heard since an election time-out before that. */
+/** Returns the time at which no majority will have been heard for an election time-out. */
 function quorumEndsAt(state: Serving, leader: Leading): Millis {
   const heard = state.voters.map((id) => (id === state.self ? Number.POSITIVE_INFINITY : leader.progress.get(id)!.heardAt));
   return reachedByMajority(heard) + state.electionTimeout;
 }
 
 /**
- * At the end of a turn: what a follower or the own state machine needs cannot be read here. Somebody else may have what the own disk
- * has lost; where nobody else votes, nothing would be won.
+ * Called at the end of a turn. A leader resigns if it cannot read an entry that a follower or its own state machine needs, because
+ * another voter may have it. A sole voter would gain nothing by resigning.
  *
- * A replica that holds most wins whenever it stands, and would only fail that follower again: the others go first for a while. Not
- * for ever, since it may hold what nobody else can lead without.
+ * The replica with the longest log wins every election that it enters and would fail that follower again, so it lets the others go
+ * first. It does not wait for ever, since it may hold entries without which nobody else can lead.
  */
-export function abdicateIfUnreadable(state: Serving & Pick<Core, 'unreadable'>, leader: Leading): void {
+export function resignIfUnreadable(state: Serving & Pick<Core, 'unreadable'>, leader: Leading): void {
   if ((leader.unreadable || state.unreadable !== undefined) && state.majority > 1) {
-    abdicate(state, leader, 'its log cannot be read');
+    resign(state, leader, 'its log cannot be read');
     if (leader.unreadable) state.asideUntil = clock(state) + ASIDE_TIMEOUTS * state.electionTimeout;
   }
   leader.unreadable = false;
 }
 
 /**
- * Heartbeats flow and others may even decide, but a leader whose disk is silent takes in what it may never store: the
- * voter that holds most is asked to stand.
+ * A leader with a stalled disk still sends heartbeats, but accepts entries that it may never store. It asks the voter with the
+ * longest log to campaign.
  */
-function abdicate(state: Serving, leader: Leading, why: Resignation): void {
+function resign(state: Serving, leader: Leading, why: Resignation): void {
   const others = state.voters.filter((id) => id !== state.self).map((id) => leader.progress.get(id)!);
   const heir = others.reduce((best, progress) => (progress.match > best.match ? progress : best));
   state.outbox.send(heir.id, { kind: 'timeout-now', round: state.round });

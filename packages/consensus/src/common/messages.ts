@@ -4,15 +4,15 @@ import { type ByteReader, type ByteWriter, MalformedBytesError, unreachable } fr
 import { shift } from '../arithmetic.js';
 import type { Entry, EntryKind, Index, Round } from '../types.js';
 
-/** Asks who would support the sender in `round`, which nobody has entered. A protocol adds by what the sender claims to lead. */
+/** Asks who would support the sender in `round`, which nobody has entered. Each protocol adds what it compares candidates by. */
 export interface Probe {
   readonly kind: 'pre-vote';
   readonly round: Round;
-  /** Which of the sender's tries this is; echoed, so that an old grant supports no later try. */
+  /** The number of the sender's attempt. It is echoed, so that an old grant cannot support a later attempt. */
   readonly attempt: number;
 }
 
-/** Granted: `round` as asked. Refused: the round of whoever refuses. */
+/** A grant echoes the requested `round`. A refusal carries the refuser's round. */
 export interface PreVoteAnswer {
   readonly kind: 'pre-vote-answer';
   readonly round: Round;
@@ -33,7 +33,7 @@ export interface OfferSnapshot {
   readonly indexRound: Round;
 }
 
-/** The leader asks its successor to stand at once. */
+/** The leader asks the transfer target to campaign at once. */
 export interface TimeoutNow {
   readonly kind: 'timeout-now';
   readonly round: Round;
@@ -45,7 +45,7 @@ export interface ReadRequest {
   readonly id: number;
 }
 
-/** Refused when `index` is undefined. */
+/** The read is refused if `index` is undefined. */
 export interface ReadAnswer {
   readonly kind: 'read-answer';
   readonly round: Round;
@@ -98,23 +98,26 @@ export function decodeShared(kind: SharedMessage['kind'], round: Round, reader: 
   }
 }
 
-// What comes from the wire gets its brand here.
+// Numbers from the wire get their brand here.
 export const readIndex = (reader: ByteReader): Index => reader.u64() as Index;
 export const readRound = (reader: ByteReader): Round => reader.u64() as Round;
 
-/** Never renumbered. */
+/** These numbers are on the wire and must never change. */
 const ENTRY_TAGS: { readonly [K in EntryKind]: number } = { normal: 0, noop: 1, 'stop-sign': 2 };
 const ENTRY_KINDS: readonly EntryKind[] = ['normal', 'noop', 'stop-sign'];
-/** Round, kind and length: the least that an entry takes. */
+/** Every entry takes at least its round, kind and length. */
 const ENTRY_BYTES_MIN = 13;
 
-/** Their indexes are not written: each follows the one before it. */
+/** The indexes are not written, because the entries are consecutive. */
 export function encodeEntries(entries: readonly Entry[], writer: ByteWriter): void {
   writer.u32(entries.length);
   for (const entry of entries) encodeEntry(entry, writer);
 }
 
-/** @param first index of the first entry  @param ballot of slots: that of all of them */
+/**
+ * @param first the index of the first entry
+ * @param ballot the ballot of all entries, if they are slots
+ */
 export function decodeEntries(first: Index, reader: ByteReader, ballot?: Round): readonly Entry[] {
   const count = readCount(ENTRY_BYTES_MIN, reader);
   const entries: Entry[] = [];
@@ -122,7 +125,7 @@ export function decodeEntries(first: Index, reader: ByteReader, ballot?: Round):
   return entries;
 }
 
-/** Without its index, and without the ballot of a slot. */
+/** Writes neither the index nor the ballot of a slot. */
 export function encodeEntry({ round, kind, payload }: Entry, writer: ByteWriter): void {
   writer.u64(round).u8(ENTRY_TAGS[kind]).bytes(payload);
 }
@@ -136,7 +139,10 @@ export function decodeEntry(index: Index, reader: ByteReader, ballot?: Round): E
   return ballot === undefined ? { index, round, kind, payload } : { index, round, ballot, kind, payload };
 }
 
-/** A count never promises more than the message can hold. @param bytesMin that each of them takes at least */
+/**
+ * Refuses a count that the rest of the message cannot hold.
+ * @param bytesMin the least size of one item
+ */
 export function readCount(bytesMin: number, reader: ByteReader): number {
   const count = reader.u32();
   if (count * bytesMin > reader.remaining) throw new MalformedBytesError(`${count} entries do not fit the message`);

@@ -20,7 +20,7 @@ export function appendToLog(state: Appending, entries: readonly Entry[]): void {
   state.log.append(entries);
 }
 
-/** A leader's own, of its round; followers get them at the end of the turn. */
+/** Appends a leader's proposals in its round. Followers get them at the end of the turn. */
 export function appendOwn(state: Appending, payloads: readonly Uint8Array[], kind: EntryKind): void {
   const { round } = state;
   const first = following(state.log.last);

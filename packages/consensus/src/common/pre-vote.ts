@@ -1,7 +1,7 @@
-// The round before an election (Raft's section 9.6): a probe that disturbs nobody. A live leader is never deposed by whoever
-// merely lost touch with it: a probe is granted only by those who have themselves heard nothing of a leader for an election
-// time-out, or whose own link to it broke and is not back, or whose failure detector suspects it.
-// What is refused for that reason is granted unasked once the leader turns out to be lost here too.
+// Pre-vote (Raft's section 9.6) is a probe before an election that changes nobody's round, so a replica that merely lost touch
+// with a live leader cannot depose it. A voter grants a probe only if it has not heard from a leader for an election time-out, its
+// link to the leader is broken, or its failure detector suspects the leader. A probe that was refused for that reason is granted
+// later, unasked, once this voter loses the leader too.
 import type { NodeId, Round } from '../types.js';
 import { type Core, clock } from './core.js';
 import type { PreVoteAnswer, Probe } from './messages.js';
@@ -9,23 +9,23 @@ import { failForwarded } from './reads.js';
 import type { PreCandidate } from './roles.js';
 import { drawTimeout, leaderSeemsAlive, PATIENCE_MS, retire, type Trusting } from './trust.js';
 
-/** Another may notice the loss a moment later than we: it is asked again this often, then the time-out rules. */
+/** Another voter may notice the loss a moment later, so it is asked again at this interval. After that the time-out applies. */
 const RETRY_MS = 15;
 const RETRIES_MAX = 10;
-/** After a split vote: long enough to part the candidates. */
+/** The pause after a split vote is long enough to separate the candidates. */
 const SPLIT_MIN_MS = 10;
 const SPLIT_SPREAD_MS = 50;
 
-/** What a protocol says about its own elections. */
+/** The election rules of a protocol. */
 export interface ElectionRules<State, Asked extends Probe> {
-  /** In which this replica would campaign. */
+  /** Returns the round in which this replica would campaign. */
   nextRound(state: State): Round;
   probe(state: State, attempt: number): Asked;
-  /** How what the asker could lead with stands to what this replica could. Who is 'behind' must not lead. */
+  /** Compares the asker's log with this replica's. An asker that is 'behind' must not lead. */
   compare(state: State, probe: Asked): 'ahead' | 'equal' | 'behind';
-  /** A majority would support it, or the leader asked for it. */
+  /** Called when a majority would support this replica, or the leader asked it to campaign. */
   campaign(state: State, cause: 'time-out' | 'transfer'): void;
-  /** The request that a candidate's link to `peer` lost when it broke. */
+  /** Repeats the request that was lost when a candidate's link to `peer` broke. */
   askAgain(state: State, peer: NodeId): void;
 }
 
@@ -58,11 +58,14 @@ export function stand<Asked extends Probe, State extends Electing<Asked>>(
   askForSupport(state, role, rules);
 }
 
-/** Silent, not lost: a follower that stands for that reason still waits for its answers. Not a second time. */
+/**
+ * Returns a leader that is silent but still connected. A follower that campaigns for that reason awaits its answers, but only
+ * once.
+ */
 const doubtedLeader = ({ role, suspected }: Trusting): NodeId | undefined =>
   role.kind === 'follower' && role.leader === suspected ? suspected : undefined;
 
-/** Only while a leader's link is lost, or it is silent, and others may be about to notice. */
+/** Probes are repeated only while the leader is disconnected or silent and other voters may be about to notice. */
 export function retryPreVotes<Asked extends Probe, State extends Electing<Asked>>(
   state: State,
   candidate: PreCandidate,
@@ -75,7 +78,7 @@ export function retryPreVotes<Asked extends Probe, State extends Electing<Asked>
   askForSupport(state, candidate, rules);
 }
 
-/** What was sent over the link that broke is lost. */
+/** Repeats the request that was lost with a broken link. */
 export function askAgain<Asked extends Probe, State extends Electing<Asked>>(
   state: State,
   peer: NodeId,
@@ -96,7 +99,7 @@ export function onPreVote<Asked extends Probe, State extends Electing<Asked>>(
   if (!state.isVoter || !state.voters.includes(from)) return;
   if (probe.round <= state.round) {
     answer(state, from, probe, 'refused');
-    // Who asks for support trusts no leader any more. It may have ignored this candidate while it still did.
+    // The sender no longer trusts any leader. It may have ignored this candidate while it still did.
     if (state.role.kind === 'candidate') rules.askAgain(state, from);
     return;
   }
@@ -109,7 +112,7 @@ export function onPreVote<Asked extends Probe, State extends Electing<Asked>>(
   const claim = rules.compare(state, probe);
   if (claim !== 'behind') return favours(state, from, claim) ? support(state, from, probe) : insist(state, from, probe);
   answer(state, from, probe, 'refused');
-  // The leader is gone and the one who asks must not follow it: this replica, with more in its log, may.
+  // The leader is gone and the asker must not succeed it. This replica has the longer log, so it campaigns.
   if (state.role.kind === 'follower') stand(state, rules);
 }
 
@@ -126,7 +129,7 @@ export function onPreVoteGranted<Asked extends Probe, State extends Electing<Ask
   if (role.granted.size >= state.majority) rules.campaign(state, 'time-out');
 }
 
-/** Those who noticed the loss before us get now what they were refused. */
+/** Grants the probes of replicas that noticed the loss of the leader earlier. */
 export function grantRefused<Asked extends Probe, State extends Electing<Asked>>(
   state: State,
   rules: ElectionRules<State, Asked>,
@@ -141,8 +144,8 @@ export function grantRefused<Asked extends Probe, State extends Electing<Asked>>
   return granted;
 }
 
-/** Candidates that lost to each other stand again soon, and apart. `granted` and `refused` are this candidate's answers. */
-export function partAfterSplit(
+/** Candidates that split the vote campaign again soon, at different times. `granted` and `refused` are this candidate's answers. */
+export function backOffAfterSplit(
   state: Trusting,
   { granted, refused }: { readonly granted: ReadonlySet<NodeId>; readonly refused: ReadonlySet<NodeId> },
 ): void {
@@ -152,8 +155,8 @@ export function partAfterSplit(
 }
 
 /**
- * Two that stand at once must not grant each other: both would campaign in one round and split its votes. The one with more in
- * its log goes first, of equals the one that is listed first; the other steps back.
+ * Two pre-candidates must not grant each other, or both would campaign in one round and split its votes. The one with the longer
+ * log goes first, or with equal logs the one that is listed first, and the other steps back.
  */
 function favours({ role, voters, self }: Trusting & Pick<Core, 'self'>, from: NodeId, claim: 'ahead' | 'equal'): boolean {
   if (role.kind !== 'pre-candidate') return true;
@@ -168,7 +171,7 @@ function support(state: Trusting, from: NodeId, probe: Probe): void {
   grant(state, from, probe);
 }
 
-/** Not for long: whoever asks may reach those that this replica does not. */
+/** This replica insists only briefly, because the asker may reach voters that it cannot reach. */
 function insist(state: Trusting, from: NodeId, probe: Probe): void {
   const { role } = state;
   const early = role.kind === 'pre-candidate' && clock(state) < role.stoodAt + PATIENCE_MS;

@@ -10,7 +10,10 @@ import { isStopped } from './delivery.js';
 import type { ReadAnswer, ReadRequest } from './messages.js';
 import type { Barrier, Follower, LeaderReads, Leading, ReadBatch } from './roles.js';
 
-/** Reads that wait at one replica; above it they fail at once, and callers see a busy store instead of a growing one. */
+/**
+ * The most reads that may wait at one replica. Further reads fail at once, so that callers see a busy store and memory stays
+ * bounded.
+ */
 const READS_MAX = 1 << 17;
 
 export type Answering = Pick<Core, 'readOutcomes' | 'forwarded'>;
@@ -34,7 +37,7 @@ export function read(state: Answering & Pick<Core, 'role' | 'stopSign' | 'commit
   }
 }
 
-/** Of a member that cannot confirm a barrier itself. */
+/** Handles the request of a member that cannot confirm a barrier itself. */
 export function onReadRequest(state: Barriers & Pick<Core, 'role'>, from: NodeId, { id }: ReadRequest): void {
   const { role } = state;
   if (role.kind === 'leader' && admits(state, role.reads)) {
@@ -58,7 +61,7 @@ export function beginBarrier(state: Barriers, { reads }: Leading, readiness: 're
   return 'begun';
 }
 
-/** After each answer: releases the barriers that a majority has confirmed, this leader counting itself. */
+/** Called after each answer. It releases the barriers that a majority has confirmed, counting this leader. */
 export function confirmBarriers(state: Barriers, leader: Leading): void {
   const { barriers } = leader.reads;
   if (barriers.length === 0 || state.stopSign !== undefined) return;
@@ -66,7 +69,7 @@ export function confirmBarriers(state: Barriers, leader: Leading): void {
   while (barriers.length > 0 && barriers[0]!.sequence <= confirmed) release(state, leader.reads, barriers.shift()!);
 }
 
-/** At the end of this leadership, or once its configuration has ended: nothing it confirms from now on would count. */
+/** Fails all barriers when the leadership or its configuration ends, since no later confirmation would count. */
 export function failBarriers(state: Barriers, { reads }: Leading): void {
   for (const batch of [...reads.barriers, reads.open]) {
     failAll(state, batch.tokens);
@@ -79,7 +82,7 @@ export function failBarriers(state: Barriers, { reads }: Leading): void {
   reads.count = 0;
 }
 
-/** All reads of this turn in one request to the leader. */
+/** Sends all reads of this turn to the leader in one request. */
 export function forwardReads(state: Asking, leader: NodeId): void {
   const { forwarded } = state;
   if (forwarded.waiting.length === 0) return;
@@ -118,7 +121,7 @@ export function expireForwarded(state: Answering & Pick<Core, 'now'>): void {
   }
 }
 
-/** When the oldest request counts as lost. */
+/** Returns the time at which the oldest request counts as lost. */
 export function forwardedDueAt({ forwarded }: Answering): Millis {
   for (const { giveUpAt } of forwarded.underWay.values()) return giveUpAt;
   return Number.POSITIVE_INFINITY;

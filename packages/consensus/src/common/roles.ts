@@ -1,5 +1,5 @@
-// The roles that every protocol knows, with what belongs to each. A protocol adds its own fields to `Leading`, and fills
-// 'candidate' with whatever it does between its probe round and leadership: Raft's vote, Paxos' phase 1, Zab's discovery.
+// The roles that all protocols share, each with its own state. A protocol adds fields to `Leading`, and uses 'candidate' for the
+// step between pre-vote and leadership: Raft's vote, Paxos' phase 1, Zab's discovery.
 import type { Millis } from '@reknit/base';
 import type { Progress } from '../progress.js';
 import type { Resignation } from '../replica.js';
@@ -7,9 +7,9 @@ import type { Index, NodeId } from '../types.js';
 
 export interface Follower {
   readonly kind: 'follower' | 'learner';
-  /** Whom this replica trusts to be alive; undefined before the first contact and once its link is lost. */
+  /** The leader that this replica believes to be alive. It is undefined before the first contact and after its link is lost. */
   leader: NodeId | undefined;
-  /** Of one that led the round before it followed anybody, and gave up by itself. */
+  /** It is set if this replica led the round and resigned, until it follows another leader. */
   readonly resigned?: Resignation;
 }
 
@@ -18,23 +18,23 @@ export interface PreCandidate {
   readonly attempt: number;
   readonly stoodAt: Millis;
   readonly granted: Set<NodeId>;
-  /** A leader that is only suspected: what is under way to it is not given up before somebody else is elected. */
+  /** A leader that is only suspected. Requests to it are not given up until another leader is elected. */
   doubted: NodeId | undefined;
-  /** While only the leader's link is lost, others may notice a moment later: ask again soon, this often. */
+  /** How often the probe is still repeated soon, since other voters may notice the loss of the leader a moment later. */
   retriesLeft: number;
   retryAt: Millis;
 }
 
 export interface Leading {
   readonly kind: 'leader';
-  /** Of every other member, voters and learners. */
+  /** The progress of every other member, voters and learners alike. */
   readonly progress: Map<NodeId, Progress>;
   heartbeatAt: Millis;
   /** Every peer gets a message at the end of this turn, with a new sequence. */
   heartbeatDue: boolean;
   readonly undecided: UndecidedBytes;
   transfer: Transfer | undefined;
-  /** What somebody needs is in the own log and cannot be read: the disk has changed it. */
+  /** Whether an entry that somebody needs is damaged in the local log. */
   unreadable: boolean;
   readonly reads: LeaderReads;
 }
@@ -68,19 +68,19 @@ export interface Barrier extends ReadBatch {
 
 export interface LeaderReads {
   open: ReadBatch;
-  /** Sent and not yet confirmed, oldest first. */
+  /** The barriers that are sent and not yet confirmed, oldest first. */
   readonly barriers: Barrier[];
-  /** Reads and requests in all of them. */
+  /** The number of reads and requests in all batches and barriers. */
   count: number;
 }
 
 /** Reads that a replica forwarded to its leader. */
 export interface ForwardedReads {
-  /** To leave at the end of this turn, as one request. */
+  /** These reads leave as one request at the end of this turn. */
   waiting: number[];
   readonly underWay: Map<number, { readonly tokens: readonly number[]; readonly giveUpAt: Millis }>;
-  /** Reads in both. */
+  /** The number of reads that are waiting or sent. */
   count: number;
-  /** Begins at random so that an answer meant for an earlier life of this replica matches nothing. */
+  /** It starts at a random value, so that an answer from before a restart matches nothing. */
   nextId: number;
 }

@@ -1,4 +1,4 @@
-// What a leader sends at the end of a turn, and when: what all protocols decide alike.
+// The rules that all protocols share for what a leader sends at the end of a turn.
 import { preceding } from '../arithmetic.js';
 import type { Progress } from '../progress.js';
 import type { LogReader } from '../replica.js';
@@ -8,7 +8,7 @@ import { type Barriers, beginBarrier } from './reads.js';
 import type { Leading } from './roles.js';
 import { mayOffer, type Offering, offerSnapshot } from './snapshots.js';
 
-/** 'heartbeat': everyone gets a message, with a new sequence. 'news': whoever there is something new for. */
+/** On 'heartbeat' every peer gets a message with a new sequence. On 'news' only peers for which something is new get one. */
 export type Occasion = 'heartbeat' | 'news';
 
 /** @param readiness whether this leader knows all that was ever decided */
@@ -20,7 +20,7 @@ export function occasionOf(state: Barriers, leader: Leading, readiness: 'ready' 
   return occasion;
 }
 
-/** Nothing, and noted, where the next entry is there and cannot be read: never is it left out, nor taken for missing. */
+/** If the next entry is damaged, this records the fact and returns nothing. The entry is never skipped or treated as missing. */
 export function readNext(
   { log, limits }: Pick<Core, 'limits'> & { readonly log: Pick<LogReader, 'read'> },
   leader: Leading,
@@ -33,15 +33,18 @@ export function readNext(
 }
 
 /**
- * News of a decision rides on the next entries. Alone it leaves only once nothing is under way to this follower, or all is
- * decided: so that under load it costs no message of its own, and at rest no follower waits for it.
+ * A new commit index normally travels with the next entries. It is sent alone only if nothing is in flight to this follower or
+ * everything is decided. Under load it thus costs no extra message, and when idle no follower waits for it.
  */
 export function announces({ commit, log }: Pick<Core, 'commit' | 'log'>, { flow, announced }: Progress): boolean {
   const idle = flow.kind === 'replicate' && (flow.inFlight.length === 0 || commit === log.last);
   return idle && announced < commit;
 }
 
-/** Also with its window full: were all of that lost, no heartbeat could show the gap, for the place before it is gone. */
+/**
+ * The offer is also made when the window is full. If all of that were lost, no heartbeat could reveal the gap, because the entry
+ * before it is gone.
+ */
 export function offerWhatIsGone(state: Offering, progress: Progress): void {
   const gone = progress.reachable && progress.flow.kind !== 'snapshot' && preceding(progress.next) < state.log.base.index;
   if (gone || mayOffer(state, progress)) offerSnapshot(state, progress);

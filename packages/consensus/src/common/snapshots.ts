@@ -1,6 +1,6 @@
-// Followers that need what is gone from the leader's log (Raft's chapter 5, Zab's SNAP). A protocol only offers and confirms: the
-// bytes are moved by the hosts. An offer is repeated at a bounded rate for as long as the follower has not passed the gap, so
-// that neither a lost message nor a failed transfer leaves it behind for ever.
+// Handles followers that need entries which are gone from the leader's log (Raft's chapter 5, Zab's SNAP). A protocol only offers
+// and confirms snapshots; the hosts move the bytes. An offer is repeated at a bounded rate until the follower has passed the gap,
+// so that neither a lost message nor a failed transfer leaves it behind for ever.
 import { assert } from '@reknit/base';
 import { following, higher } from '../arithmetic.js';
 import type { Progress } from '../progress.js';
@@ -14,7 +14,7 @@ const OFFER_HEARTBEATS = 3;
 export type Offering = Pick<Core, 'log' | 'now' | 'heartbeatInterval' | 'outbox' | 'round'>;
 type Installing = Pick<Core, 'installing' | 'log' | 'delivered'>;
 
-/** Leader: what `progress` needs next lies at or below the log's base. */
+/** The leader calls this when the follower's next entry lies at or below the log's base. */
 export function offerSnapshot(state: Offering, progress: Progress): void {
   const { index, round: indexRound } = state.log.base;
   progress.awaitSnapshot(index, clock(state) + OFFER_HEARTBEATS * state.heartbeatInterval);
@@ -24,7 +24,7 @@ export function offerSnapshot(state: Offering, progress: Progress): void {
 export const mayOffer = (state: Pick<Core, 'now'>, { flow, reachable }: Progress): boolean =>
   flow.kind === 'snapshot' && reachable && flow.repeatAt <= clock(state);
 
-/** Leader: whichever way the follower came past the gap, the log takes over again. */
+/** The leader resumes replication from the log, however the follower got past the gap. */
 export function passGap(state: Pick<Core, 'log'>, progress: Progress): void {
   if (progress.flow.kind === 'snapshot' && progress.match >= state.log.base.index) progress.probeFrom(following(progress.match));
 }
@@ -34,21 +34,21 @@ export function beginInstall(state: Installing, offer: SnapshotOffer): void {
   state.installing = { offer, announced: false };
 }
 
-/** What the host is to fetch; told once. */
+/** Returns the snapshot that the host must fetch. Each one is returned once. */
 export function takeInstall(state: Installing): SnapshotOffer | undefined {
   if (state.installing === undefined || state.installing.announced) return undefined;
   state.installing.announced = true;
   return state.installing.offer;
 }
 
-/** The snapshot is loaded, and the log has given way to it. What the protocol knows of its log begins there, or lies beyond. */
+/** The snapshot is loaded and has replaced the log. The protocol's knowledge of its log now starts there or later. */
 export function finishInstall(state: Installing, index: Index, round: Round): void {
   state.installing = undefined;
   assert(state.log.roundAt(index) === round, 'the log goes on where the snapshot ends', () => ({ index, round }));
   state.delivered = higher(state.delivered, index);
 }
 
-/** The leader's next offer begins anew. */
+/** The leader's next offer starts a new attempt. */
 export function onInstallFailed(state: Installing, index: Index): void {
   if (state.installing?.offer.index === index) state.installing = undefined;
 }

@@ -1,4 +1,4 @@
-// A turn's store effect, and what its acknowledgement means: the log, the hard state and the promises that wait for them.
+// Builds a turn's store effect from the log, the hard state and the waiting promises, and handles its acknowledgement.
 import { assert } from '@reknit/base';
 import type { Outbox } from '../outbox.js';
 import type { StoreEffect } from '../replica.js';
@@ -12,7 +12,7 @@ export const mustStore = ({ log, promises }: Pick<Core, 'log' | 'promises'>, cur
 
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** At the end of a turn: all that is new in the log and the hard state, and the promises that rest on it. */
+/** Collects, at the end of a turn, the changes of the log and the hard state, and the promises that depend on them. */
 export function takeStore<Message>(
   state: Storing & { readonly outbox: Outbox<Message> },
   current: HardState,
@@ -29,7 +29,7 @@ export function takeStore<Message>(
   return { sequence, truncateFrom, entries, hardState, durableThrough: log.contiguous, unlocks: outbox.takeUnlocks() };
 }
 
-/** The protocol goes on from here: its own vote may count now, or its own copies. */
+/** After this the protocol may count its own vote or its own copies. */
 export function acknowledgeStored<Message>(
   state: Storing & Pick<Core, 'delivered'> & { readonly outbox: Outbox<Message> },
   sequence: number,

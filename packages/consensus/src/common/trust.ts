@@ -1,14 +1,14 @@
-// Whom a replica holds to lead, and for how long it leaves that one in peace (Raft's chapters 4.2.3 and 6.2; the same for every
-// protocol, since none of it depends on what a vote says).
+// Tracks which leader a replica trusts, and for how long it refuses to replace that leader (Raft's chapters 4.2.3 and 6.2). It is
+// the same for every protocol, since it does not depend on what a vote says.
 import { assert, type Millis } from '@reknit/base';
 import type { Resignation } from '../replica.js';
 import type { NodeId, Round } from '../types.js';
 import { type Core, clock } from './core.js';
 import { type Answering, type Barriers, failBarriers, failForwarded } from './reads.js';
 
-/** Whoever supported a candidate leaves it this long before standing itself. */
+/** A replica that supported a candidate waits this long before it campaigns itself. */
 export const PATIENCE_MS: Millis = 30;
-/** Between the starts of two followers that lost the leader: a round trip and a sync, so that the first is done by then. */
+/** The delay between the campaigns of two followers that lost the leader. It covers a round trip and a sync, so the first is done. */
 const STAGGER_MS = 12;
 const STAGGER_SPREAD_MS = 3;
 
@@ -34,7 +34,7 @@ export type Trusting = Timing &
 
 export const drawTimeout = (state: Timing): Millis => state.electionTimeout * (1 + state.random());
 
-/** Enough for a leader that lives to show it. */
+/** This is long enough for a live leader to send a heartbeat. */
 export const briefTrust = (state: Timing): Millis => 2 * state.heartbeatInterval;
 
 export const staggered = (state: Timing, rank: number): Millis => rank * STAGGER_MS + state.random() * STAGGER_SPREAD_MS;
@@ -42,15 +42,15 @@ export const staggered = (state: Timing, rank: number): Millis => rank * STAGGER
 export const leaderSeemsAlive = (state: Pick<Core, 'role' | 'now' | 'leaderAliveUntil'>): boolean =>
   state.role.kind === 'leader' || clock(state) < state.leaderAliveUntil;
 
-/** At the first tick. */
+/** Called at the first tick. */
 export function armTimers(state: Trusting, now: Millis): void {
-  // A new group, never led, has no leader to protect; any other may have one that this replica has not heard of yet.
+  // A new group has no leader to protect. Any other group may have one that this replica has not heard of yet.
   if (state.round > 0) state.leaderAliveUntil = now + state.electionTimeout;
   state.electionAt = state.majority === 1 ? now : now + drawTimeout(state);
   if (state.role.kind === 'leader') for (const progress of state.role.progress.values()) progress.heardAt = now;
 }
 
-/** Recognises the sender of what only a leader sends, of the current round. */
+/** Recognises the sender as leader, because only the leader of the current round sends such a message. */
 export function heardFromLeader(state: Trusting, from: NodeId): void {
   const { leaderSeen } = state;
   assert(leaderSeen === undefined || leaderSeen === from, 'a round has one leader', () => ({
@@ -62,12 +62,12 @@ export function heardFromLeader(state: Trusting, from: NodeId): void {
   state.suspected = undefined;
   state.asideUntil = Number.NEGATIVE_INFINITY;
   state.refused.clear();
-  // A message may come late over a link that has broken since: it must not win a dead leader a whole time-out.
+  // A message may arrive late over a link that has since broken. It must not earn a dead leader a whole time-out of trust.
   trustFor(state, state.lostLinks.has(from) ? briefTrust(state) : state.electionTimeout);
   follow(state, from);
 }
 
-/** The leader that was suspected, if it is this one, is followed again. */
+/** Follows this peer again if it is the suspected leader. */
 export function resume(state: Trusting, peer: NodeId, trust: Millis): 'resumed' | 'not-the-leader' {
   state.suspected = undefined;
   if (state.leaderSeen !== peer) return 'not-the-leader';
@@ -76,7 +76,7 @@ export function resume(state: Trusting, peer: NodeId, trust: Millis): 'resumed' 
   return 'resumed';
 }
 
-/** Whatever this replica was, it begins that round as a follower. The protocol forgets what it knew of the old one. */
+/** Makes this replica a follower in that round, whatever its role was. The protocol forgets its state of the old round. */
 export function beginRound(state: Trusting, round: Round): void {
   assert(round > state.round, 'a round never falls', () => ({ round, current: state.round }));
   retire(state);
@@ -86,7 +86,7 @@ export function beginRound(state: Trusting, round: Round): void {
   state.refused.clear();
 }
 
-/** Ends whatever this replica was; it follows nobody yet. */
+/** Ends the current role. The replica follows nobody yet. */
 export function retire(state: Trusting): void {
   if (state.role.kind === 'leader') {
     failBarriers(state, state.role);
@@ -96,7 +96,7 @@ export function retire(state: Trusting): void {
   state.role = { kind: state.isVoter ? 'follower' : 'learner', leader: undefined };
 }
 
-/** No longer a leader, and aware of none. */
+/** Gives up leadership without knowing of a successor. */
 export function renounce(state: Trusting, resigned: Resignation): void {
   state.leaderAliveUntil = Number.NEGATIVE_INFINITY;
   retire(state);

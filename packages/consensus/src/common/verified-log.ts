@@ -1,6 +1,6 @@
-// A follower's log where it must become its leader's, without holes (Raft, Zab): up to `verified` it is known to be. What comes from
-// the leader is compared entry by entry, so that only what contradicts it is cut: what both share may be decided, and this
-// copy among those that decided it.
+// The follower's log in protocols where it must equal the leader's without holes (Raft, Zab). It is known to do so up to
+// `verified`. The leader's entries are compared one by one, and only contradicting entries are cut: a shared entry may be decided,
+// and this copy may be one of those that decided it.
 import { assert } from '@reknit/base';
 import type { LogTail } from '../log-tail.js';
 import type { Entry, Index, Round } from '../types.js';
@@ -15,11 +15,14 @@ export type Verifying = Owing &
     verified: Index;
   };
 
-/** What is decided, or was verified in this round, needs no comparison (and may be gone from the log). */
+/** Entries that are decided or were verified in this round need no comparison, and may be gone from the log. */
 export const agreesAt = ({ commit, verified, log }: Verifying, index: Index, round: Round): boolean =>
   index <= commit || index <= verified || log.roundAt(index) === round;
 
-/** The first entry follows one that both logs share. @returns whether something had to give way */
+/**
+ * The first entry follows one that both logs share.
+ * @returns whether local entries had to be cut
+ */
 export function adopt(state: Verifying, entries: readonly Entry[]): 'added' | 'cut' {
   let at = 0;
   while (at < entries.length && isPresent(state, entries[at]!)) at++;
@@ -40,7 +43,7 @@ export function cutFrom(state: Verifying, from: Index): void {
   truncateLog(state, from);
 }
 
-/** Of another round. */
+/** Called when the round changes. */
 export function nothingVerifiedBeyondCommit(state: Verifying): void {
   state.verified = state.commit;
   forgetAnswers(state);

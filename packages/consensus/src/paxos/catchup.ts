@@ -1,7 +1,8 @@
-// Replicas that need what is gone from the others' logs. A follower is offered a snapshot by its leader, as in every protocol; a
-// candidate, too, may meet voters that know more to be decided than they still have: it fetches that before it leads.
+// Handles replicas that need slots which are gone from the others' logs. A follower is offered a snapshot by its leader, as in
+// every protocol. A candidate may also meet voters that have already compacted decided slots, and fetches a snapshot before it
+// leads.
 //
-// Equal values at the snapshot's end prove nothing about the slots before it: only what is held counts as passed.
+// Equal values at the snapshot's end prove nothing about earlier slots, so only slots that are held count as passed.
 import { oweAnswer } from '../common/answering.js';
 import { advanceCommit } from '../common/core.js';
 import type { OfferSnapshot } from '../common/messages.js';
@@ -26,7 +27,7 @@ export function onInstalled(state: PaxosState, index: Index, round: Round): void
   askAnew(state);
 }
 
-/** All of it is decided. */
+/** All slots up to this index are decided. */
 function passSnapshot(state: PaxosState, index: Index): void {
   holdThrough(state, index);
   advanceCommit(state, index);

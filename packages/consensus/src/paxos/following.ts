@@ -26,8 +26,8 @@ export function onAccept(state: PaxosState, from: NodeId, message: Accept): void
 }
 
 /**
- * After the commit index has followed: whatever is held as decided, at whatever ballot, is stored as decided together with this. A
- * crash would otherwise leave it among what lower ballots left behind.
+ * This runs after the commit index has advanced, so that all slots held as decided, at any ballot, are stored as decided together
+ * with the history. After a crash they would otherwise look like leftovers of lower ballots.
  */
 function noteHistory(state: PaxosState, { recovered }: Accept): void {
   if (state.history === state.round || state.held < recovered) return;
@@ -59,7 +59,7 @@ export function holdThrough(state: PaxosState, index: Index): void {
   state.beyond = ranges;
 }
 
-/** A higher ballot, of a message or its own: this replica promises to accept nothing lower. */
+/** Enters a higher ballot, its own or a message's. This replica promises to accept nothing lower. */
 export function enterRound(state: PaxosState, round: Round): void {
   beginRound(state, round);
   state.held = state.commit;
@@ -70,10 +70,10 @@ export function enterRound(state: PaxosState, round: Round): void {
 
 const NONE: readonly SlotRange[] = [];
 
-/** @returns the first and the last of those that are held now */
+/** @returns the first and the last of the message's slots that are now held */
 function acceptAll(state: PaxosState, { entries, commit }: Accept): [first?: Index, last?: Index] {
   let from = 0;
-  // What a snapshot on its way in will replace is not touched meanwhile.
+  // Slots that an incoming snapshot will replace are left alone meanwhile.
   const replaced = state.installing?.offer.index;
   while (replaced !== undefined && from < entries.length && entries[from]!.index <= replaced) from++;
   let to = from;
@@ -81,7 +81,7 @@ function acceptAll(state: PaxosState, { entries, commit }: Accept): [first?: Ind
   return to === from ? [] : [entries[from]!.index, entries[to - 1]!.index];
 }
 
-/** @param decided what the leader knows to be decided: where the value is here already, its ballot does not matter any more */
+/** @param decided the leader's commit index. Up to it, the ballot of a value that is already here no longer matters. */
 function acceptOne(state: PaxosState, slot: Entry, decided: Index): void {
   const { index, round } = slot;
   const own = index > state.log.last ? undefined : state.log.roundAt(index);
@@ -101,9 +101,9 @@ function hold(state: PaxosState, range: SlotRange): void {
   state.beyond = withRange(state.beyond, range);
 }
 
-/** Once for each hole and sequence: the answer may be under way. */
+/** It asks once for each hole and sequence, because the answer may be under way. */
 function askForHole(state: PaxosState, leader: NodeId, { previous, entries, sequence }: Accept): void {
-  // What a snapshot on its way in brings is not asked for.
+  // Slots that an incoming snapshot covers are not requested.
   if (state.installing !== undefined) return;
   const known = shift(previous, entries.length);
   const through = state.beyond.length > 0 ? preceding(state.beyond[0]!.first) : known;

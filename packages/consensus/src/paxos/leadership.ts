@@ -1,13 +1,13 @@
-// From phase 1 to phase 2 ("Paxos Made Simple", section 3; "Paxos Made Moderately Complex" calls the leader commander): every open
-// slot is proposed at the new ballot, with the value accepted at the highest ballot that a majority told of; nobody can have decided
-// anything in the slots that are empty everywhere, so no-ops fill them, lest what follows them wait for ever.
+// The step from phase 1 to phase 2 ("Paxos Made Simple", section 3; "Paxos Made Moderately Complex" calls the leader commander).
+// Every open slot is proposed at the new ballot, with the value that a majority reported at the highest ballot. Nothing can have
+// been decided in a slot that is empty everywhere, so a no-op fills it; otherwise later slots would wait for ever.
 //
-// Values keep the round whose leader first proposed them. A leader that finds no open slot has nothing to repeat; only in a configuration
-// that has decided nothing yet it begins with a no-op.
+// Values keep the round whose leader first proposed them. A leader that finds no open slot has nothing to repeat. It begins with a
+// no-op only in a configuration that has decided nothing yet.
 //
-// Lamport's protocol may decide a value at any later time once an acceptor holds it, though its client was told long ago that it had failed,
-// and others have read and written since. So a leader serves only once a majority has noted that it holds all that this phase 1 found
-// (`history`, Zab's currentEpoch): later leaders hear of that, and take nothing from lower ballots.
+// Lamport's protocol may decide a value at any time once one acceptor holds it, even if its client was told long ago that it had
+// failed and others have read and written since. A leader therefore serves only once a majority has recorded that it holds all
+// that this phase 1 found (`history`, Zab's currentEpoch). Later leaders hear of that, and take nothing from lower ballots.
 import { assert, EMPTY_BYTES } from '@reknit/base';
 import { following, higher } from '../arithmetic.js';
 import { beginLeading } from '../common/leadership.js';
@@ -40,8 +40,8 @@ export function lead(state: PaxosState, candidate: Candidate): void {
 }
 
 /**
- * Those that a majority, this replica among it, has accepted. What it accepted itself and cannot read any more may be decided: unless
- * another told of that slot from the same ballot or a later one, it must not lead.
+ * Returns the undecided slots that this replica and the rest of its majority have accepted. A slot of its own that it cannot read
+ * may be decided, so it must not lead unless another voter reported that slot at the same or a later ballot.
  */
 function openSlots(state: PaxosState, candidate: Candidate): ReadonlyMap<Index, Entry> | 'unreadable' {
   const { log, commit } = state;
@@ -60,21 +60,27 @@ function openSlots(state: PaxosState, candidate: Candidate): ReadonlyMap<Index, 
   return open;
 }
 
-/** Or it is void. */
+/** A slot that is void needs no report. */
 function isToldOf({ log }: PaxosState, { reported }: Candidate, index: Index, least: Round): boolean {
   const own = log.ballotAt(index)!;
   return own < least || (reported.get(index)?.ballot ?? noRound) >= own;
 }
 
-/** What was accepted at lower ballots is void, unless it was accepted again: whoever tells of this one holds all that it found. */
+/**
+ * Returns the highest reported history. Its reporter holds all that this ballot found, so a slot accepted at a lower ballot is
+ * void unless it was accepted again.
+ */
 function latestHistory({ history }: PaxosState, { hearings }: Candidate): Round {
   let latest = history;
-  // Whoever has not told all may hold just what is missing.
+  // A voter that has not reported everything may hold exactly the missing slots.
   for (const hearing of hearings.values()) if (hearing.complete && hearing.history > latest) latest = hearing.history;
   return latest;
 }
 
-/** What is void in the own log, too, gives way: the leader's slots have no holes. @returns the last of them */
+/**
+ * Void slots in the local log are replaced too, so the leader's slots have no holes.
+ * @returns the last slot
+ */
 function proposeAnew(state: PaxosState, open: ReadonlyMap<Index, Entry>): Index {
   const { commit, round, log } = state;
   let last = higher(log.last, decidedNothing(state) ? following(commit) : commit);

@@ -21,7 +21,7 @@ import {
 import type { Entry, Index, Round } from '../types.js';
 import type { SlotRange } from './ranges.js';
 
-/** What it would lead with: all that is decided up to there. */
+/** It carries the commit index that the sender would lead with. */
 export interface PreVote extends Probe {
   readonly decided: Index;
 }
@@ -29,58 +29,58 @@ export interface PreVote extends Probe {
 export interface Prepare {
   readonly kind: 'prepare';
   readonly round: Round;
-  /** The slots above are asked for. */
+  /** The slots above this index are requested. */
   readonly after: Index;
-  /** 'transfer': the leader itself asked for this election, so that its being alive is no objection. */
+  /** With 'transfer' the leader itself asked for this election, so a live leader is no reason to refuse. */
   readonly cause: 'time-out' | 'transfer';
 }
 
-/** Nothing of a lower ballot will be accepted any more; this is what was. */
+/** Promises to accept nothing of a lower ballot, and reports what was accepted so far. */
 export interface Promised {
   readonly kind: 'promise';
   readonly round: Round;
-  /** As asked: an answer to what was asked for before a crash, or to another page, is told apart. */
+  /** It echoes the request, which distinguishes answers to another page or to a request from before a crash. */
   readonly after: Index;
-  /** The last ballot of whose phase 1 the sender holds all that it found. */
+  /** The last ballot for which the sender holds everything that its phase 1 found. */
   readonly history: Round;
   /** The sender knows all up to here as decided, at whatever ballot its copies were accepted. */
   readonly decided: Index;
-  /** What lies up to here is gone from the sender's log. */
+  /** The slots up to here are gone from the sender's log. */
   readonly base: Index;
   readonly baseRound: Round;
-  /** There are slots above the last of these: another page. */
+  /** Whether another page follows. */
   readonly more: boolean;
-  /** All that is filled above `after` and `base`, up to the last of them, each with the ballot at which it was accepted. */
+  /** The filled slots above `after` and `base`, each with the ballot at which it was accepted. */
   readonly entries: readonly Entry[];
 }
 
 export interface Accept {
   readonly kind: 'accept';
   readonly round: Round;
-  /** Phase 1 found nothing above. */
+  /** Phase 1 found nothing above this index. */
   readonly recovered: Index;
   /** All slots up to here were sent before. */
   readonly previous: Index;
   readonly commit: Index;
   /** Rises with each heartbeat and each read barrier; never reused within a round. */
   readonly sequence: number;
-  /** Follow `previous`; each has this round as its ballot. */
+  /** The entries follow `previous`, and each has this round as its ballot. */
   readonly entries: readonly Entry[];
 }
 
 export interface Accepted {
   readonly kind: 'accepted';
   readonly round: Round;
-  /** Durable: this ballot once the sender holds all that its phase 1 found. */
+  /** The sender's durable history. It is this ballot once the sender holds all that its phase 1 found. */
   readonly history: Round;
   /** Up to here, each slot is durable at the sender: accepted at this ballot, or known to be decided. */
   readonly match: Index;
-  /** And so are these, beyond a hole. */
+  /** Further such slots beyond a hole. */
   readonly beyond: readonly SlotRange[];
   readonly sequence: number;
 }
 
-/** What the sender lacks: the slots above `after`, up to and including `through`. */
+/** Requests the slots that the sender lacks: those above `after`, up to and including `through`. */
 export interface Learn {
   readonly kind: 'learn';
   readonly round: Round;
@@ -92,7 +92,7 @@ export type PaxosMessage = PreVote | Prepare | Promised | Accept | Accepted | Le
 
 type Kind = PaxosMessage['kind'];
 
-/** The byte that stands for each kind on the wire: never renumbered. */
+/** The byte for each kind on the wire. These numbers must never change. */
 const TAGS: { readonly [K in Kind]: number } = {
   'pre-vote': 1,
   'pre-vote-answer': 2,
@@ -109,7 +109,7 @@ const TAGS: { readonly [K in Kind]: number } = {
 };
 const KINDS: ReadonlyMap<number, Kind> = new Map(Object.entries(TAGS).map(([kind, tag]) => [tag, kind as Kind]));
 
-/** Index, ballot, round, kind and length. */
+/** Every slot takes at least its index, ballot, round, kind and length. */
 const SLOT_BYTES_MIN = 29;
 const RANGE_BYTES = 16;
 

@@ -17,7 +17,7 @@ export function fillSlot(state: Filling, slot: Entry): void {
   noteStopSign(state, slot);
 }
 
-/** A leader's own, at its ballot; acceptors get them at the end of the turn. */
+/** Appends a leader's proposals at its ballot. Acceptors get them at the end of the turn. */
 export function appendOwn(state: Filling & Pick<PaxosState, 'round'>, payloads: readonly Uint8Array[], kind: EntryKind): void {
   const { round, log } = state;
   let index = log.last;
@@ -31,11 +31,11 @@ export function noteStopSign(state: Filling, { kind, index }: Entry): void {
   if (kind === 'stop-sign' && (state.stopSign === undefined || index < state.stopSign)) state.stopSign = index;
 }
 
-/** What holds no stop-sign any more, or lies under a snapshot. */
+/** Called when the slots up to `index` no longer hold a stop-sign or are covered by a snapshot. */
 export function forgetStopSignsThrough(state: Filling, index: Index): void {
   if (state.stopSign === undefined || state.stopSign > index) return;
   state.stopSign = undefined;
-  // Beyond what cannot be read, too.
+  // The search continues past unreadable slots.
   for (let after: Index | undefined = index; after !== undefined && state.stopSign === undefined; ) {
     const { slots, unreadable }: SlotPage = state.log.readAbove(after, Number.POSITIVE_INFINITY);
     state.stopSign = slots.find(({ kind }) => kind === 'stop-sign')?.index;

@@ -15,7 +15,7 @@ import { lead } from './leadership.js';
 import type { Prepare, Promised } from './messages.js';
 import { fillSlot, noteStopSign } from './own-log.js';
 import { acceptedLater } from './slots.js';
-import type { Candidate, Hearing, PaxosState } from './state.js';
+import type { Candidate, PaxosState, PromiseProgress } from './state.js';
 
 /**
  * The requests leave before the own promise is durable, in parallel with its write. That is safe: without it nothing is proposed,
@@ -26,12 +26,12 @@ export function campaign(state: PaxosState, ballot: Round, cause: Prepare['cause
   state.vote = state.self;
   state.electionAt = clock(state) + drawTimeout(state);
   const others = state.voters.filter((id) => id !== state.self);
-  const hearing = (): Hearing => ({ after: state.commit, decided: undefined, history: noRound, complete: false });
+  const hearing = (): PromiseProgress => ({ after: state.commit, decided: undefined, history: noRound, complete: false });
   state.role = { kind: 'candidate', cause, hearings: new Map(others.map((id) => [id, hearing()])), reported: new Map() };
   for (const voter of others) askForPage(state, voter);
 }
 
-/** What was asked for before may be lost. */
+/** An earlier request may have been lost. */
 export function askForPage(state: PaxosState, voter: NodeId): void {
   const { role, round } = state;
   const hearing = role.kind === 'candidate' ? role.hearings.get(voter) : undefined;
@@ -39,12 +39,12 @@ export function askForPage(state: PaxosState, voter: NodeId): void {
   state.outbox.send(voter, { kind: 'prepare', round, after: hearing.after, cause: role.cause });
 }
 
-/** Of the current ballot. */
+/** Handles a promise of the current ballot. */
 export function onPromise(state: PaxosState, from: NodeId, message: Promised): void {
   const { role } = state;
   const hearing = role.kind === 'candidate' ? role.hearings.get(from) : undefined;
   if (role.kind !== 'candidate' || hearing === undefined) return;
-  // Another page, or what was asked for before a crash. And beside a snapshot on its way in nothing is learned.
+  // Ignores answers to another page or to a request from before a crash. Nothing is learned while a snapshot is being installed.
   if (hearing.complete || message.after !== hearing.after || state.installing !== undefined) return;
   const { base, baseRound: round } = message;
   if (base > state.commit) return beginInstall(state, { from, index: base, round });
@@ -53,13 +53,13 @@ export function onPromise(state: PaxosState, from: NodeId, message: Promised): v
   hearing.history = message.history;
   hearing.complete = !message.more;
   hearing.after = message.entries.at(-1)?.index ?? higher(hearing.after, base);
-  // A long log is told page by page: whoever gets on must not begin anew.
+  // A long log is reported page by page, and a candidate that makes progress must not start over.
   if (message.more) state.electionAt = clock(state) + drawTimeout(state);
   if (message.more) askForPage(state, from);
   concludeIfHeard(state);
 }
 
-/** After a snapshot: what lies above it can be told now. */
+/** Called after a snapshot, when the slots above it can be reported. */
 export function askAnew(state: PaxosState): void {
   const { role } = state;
   if (role.kind !== 'candidate') return;
@@ -86,7 +86,7 @@ function hear(state: PaxosState, { reported }: Candidate, { entries, decided }: 
   }
 }
 
-/** Decided: no ballot will ever bring another value for this slot, so that it may be accepted at the present one. */
+/** The slot is decided, so no ballot will ever bring another value for it, and it may be accepted at the current ballot. */
 function learn(state: PaxosState, slot: Entry): void {
   const { index } = slot;
   if (index <= state.commit) return;

@@ -7,10 +7,10 @@ export interface SlotRange {
   readonly last: Index;
 }
 
-/** More are not claimed: they are sent again once the holes before them are filled. A lossy link makes a few, a sane one none. */
+/** Further ranges are not reported; their slots are sent again once the holes before them are filled. Only lossy links cause any. */
 const RANGES_MAX = 64;
 
-/** With another range among them, merged with those that it meets. */
+/** Returns the ranges with one more, merged with those that it touches. */
 export function withRange(ranges: readonly SlotRange[], added: SlotRange): readonly SlotRange[] {
   const before = ranges.filter(({ last }) => last < added.first - 1);
   const after = ranges.filter(({ first }) => first > added.last + 1);
@@ -21,7 +21,7 @@ export function withRange(ranges: readonly SlotRange[], added: SlotRange): reado
   return merged.length > RANGES_MAX ? merged.slice(0, RANGES_MAX) : merged;
 }
 
-/** From `held` on upwards: how far it reaches with the ranges that meet it, and those that do not. */
+/** Extends `held` by the ranges that touch it. Returns the new end and the remaining ranges. */
 export function absorb(
   held: Index,
   ranges: readonly SlotRange[],

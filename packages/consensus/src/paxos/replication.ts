@@ -27,8 +27,8 @@ export function onAccepted(state: PaxosState, leader: Leader, from: NodeId, mess
 }
 
 /**
- * What is under way beyond the hole need not be sent again. Nor is a hole below `match` a contradiction: a crash may have taken
- * back the knowledge that these slots are decided. All else shows that where the acceptor stands was only guessed.
+ * Slots in flight beyond the hole need not be sent again. A hole below `match` is no contradiction either, since a crash may have
+ * lost the knowledge that these slots are decided. In all other cases the acceptor's position was only a guess.
  */
 export function onLearn(state: PaxosState, leader: Leader, from: NodeId, { after, through }: Learn): void {
   const progress = heardFrom(state, leader, from, noIndex);
@@ -42,7 +42,7 @@ export function onLearn(state: PaxosState, leader: Leader, from: NodeId, { after
   sendAccept(state, leader, progress, after, missing);
 }
 
-/** A session to it began: what was in flight is lost, and it may not have heard of this leader for a while. */
+/** A new connection began. Messages in flight are lost, and the peer may not have heard from this leader for a while. */
 export function onPeerConnected(state: PaxosState, leader: Leader, peer: NodeId): void {
   probeAnew(state, leader, peer, 'reachable');
   leader.heartbeatDue = true;
@@ -52,13 +52,13 @@ export function onPeerLost(state: PaxosState, leader: Leader, peer: NodeId): voi
   probeAnew(state, leader, peer, 'unreachable');
 }
 
-/** Its disk has lost what it had acknowledged. */
+/** Called when the peer's disk has lost what it had acknowledged. */
 export function forgetPeer(leader: Leader, peer: NodeId): void {
   leader.beyond.delete(peer);
   leader.followedBy.delete(peer);
 }
 
-/** Where nothing is known of its slots, the first open one is the best guess: it asks for what it lacks below. */
+/** If nothing is known of the peer's slots, the first open one is the best guess. The peer asks for what it lacks below. */
 function probeAnew(state: PaxosState, leader: Leader, peer: NodeId, reach: 'reachable' | 'unreachable'): void {
   const progress = leader.progress.get(peer);
   if (progress === undefined) return;
@@ -66,7 +66,7 @@ function probeAnew(state: PaxosState, leader: Leader, peer: NodeId, reach: 'reac
   progress.probeFrom(following(progress.match === noIndex ? state.commit : progress.match));
 }
 
-/** At the end of a turn: whatever is new to this acceptor. */
+/** Sends an acceptor whatever is new to it, at the end of a turn. */
 export function sendTo(state: PaxosState, leader: Leader, progress: Progress, occasion: Occasion): void {
   const { log, limits } = state;
   let sent = false;

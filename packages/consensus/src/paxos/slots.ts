@@ -1,9 +1,9 @@
-// The log of an acceptor: slots, each holding the value that it accepted last, some of them empty. The durable part
-// (LogReader) lies under the slots in memory.
+// The log of an acceptor. Each slot holds the value that it accepted last, or is empty. The slots in memory overlay the durable
+// part (LogReader).
 //
-// Guarantees that nothing is read back from the LogReader before it was acknowledged as durable, and that `stored` covers
-// no slot whose present value is still on its way to the disk. The surprising thing: nothing is ever truncated. A slot is filled, or
-// filled anew at a higher ballot, in any order; `contiguous` ends before the first hole, `last` is the highest slot of all.
+// It guarantees that nothing is read from the LogReader before it was acknowledged as durable, and that `stored` covers no slot
+// whose current value is still on its way to the disk. Nothing is ever truncated: a slot is filled, or refilled at a higher
+// ballot, in any order. `contiguous` ends before the first hole, and `last` is the highest slot of all.
 import { assert } from '@reknit/base';
 import { following, higher, lower, preceding, shift } from '../arithmetic.js';
 import type { ReplicaLog } from '../common/core.js';
@@ -11,7 +11,10 @@ import type { Unstored } from '../log-tail.js';
 import type { LogReader } from '../replica.js';
 import type { Entry, Index, Round } from '../types.js';
 
-/** Durable slots that wait in memory for their decision; beyond it they are dropped and read back from the LogReader. */
+/**
+ * The limit for durable slots that wait in memory for their decision. Beyond it they are dropped and later read from the
+ * LogReader.
+ */
 const RETAINED_BYTES_MAX = 64 * 1024 * 1024;
 /** How far beyond the first hole a slot may be filled: many times what a leader has under way, and little memory for holes. */
 const SLOTS_AHEAD_MAX = 1 << 16;
@@ -22,24 +25,24 @@ interface UnderWay {
 }
 
 export interface SlotPage {
-  /** Of those asked for, all that are filled, in order, up to the last of them. */
+  /** The filled slots among those requested, in order. */
   readonly slots: readonly Entry[];
-  /** More are filled above the last. */
+  /** Whether more slots are filled above the last one. */
   readonly more: boolean;
-  /** The page ends before this one, which is filled, but whose bytes are damaged: not a hole, for its value may be decided. */
+  /** A damaged slot before which the page ends. It is not a hole, because its value may be decided. */
   readonly unreadable: Index | undefined;
 }
 
 export class Slots implements ReplicaLog {
   private readonly durable: LogReader;
-  /** By index from `first` on: undefined where the durable log knows, or where nothing is. */
+  /** The slots from `first` on. An element is undefined if the slot is empty or only in the durable log. */
   private slots: (Entry | undefined)[] = [];
   private first: Index;
   private bytes = 0;
   private lastIndex: Index;
   private contiguousIndex: Index;
   private storedIndex: Index;
-  /** Filled and not yet handed out, in that order. */
+  /** The slots that are not yet handed out, in the order in which they were filled. */
   private fresh: Entry[] = [];
   private freshLowest: Index | undefined;
   private readonly underWay: UnderWay[] = [];
@@ -78,7 +81,7 @@ export class Slots implements ReplicaLog {
     return this.fresh.length > 0;
   }
 
-  /** All slots, those beyond a hole too, are durable as they are. */
+  /** Whether all slots, including those beyond a hole, are durable in their current form. */
   get allStored(): boolean {
     return this.fresh.length === 0 && this.underWay.length === 0;
   }
@@ -116,7 +119,10 @@ export class Slots implements ReplicaLog {
     if (this.freshLowest === undefined || index < this.freshLowest) this.freshLowest = index;
   }
 
-  /** From `from` to `to`, cut before the first hole, and once `bytesMax` is exceeded, but at least one when there is one. */
+  /**
+   * Reads from `from` to `to` and stops at the first hole or once `bytesMax` is exceeded, but returns at least one slot if there
+   * is one.
+   */
   read(from: Index, to: Index, bytesMax: number): readonly Entry[] {
     const end = lower(to, this.lastIndex);
     const found: Entry[] = [];
@@ -135,7 +141,7 @@ export class Slots implements ReplicaLog {
     return found;
   }
 
-  /** What is filled above `after`, holes left out. */
+  /** Returns the filled slots above `after`, skipping holes. */
   readAbove(after: Index, bytesMax: number): SlotPage {
     const slots: Entry[] = [];
     let bytes = 0;
@@ -167,12 +173,12 @@ export class Slots implements ReplicaLog {
     this.countStored();
   }
 
-  /** Frees what is durable and no longer needed in memory because it was handed out as decided up to `decided`. */
+  /** Frees the durable slots up to `decided`, which have been handed to the state machine. */
   release(decided: Index): void {
     this.dropThrough(this.bytes > RETAINED_BYTES_MAX ? this.storedIndex : lower(this.storedIndex, decided));
   }
 
-  /** A snapshot has taken the place of what was accepted up to its end; what was accepted above it stays: it is promised. */
+  /** A snapshot has replaced the slots up to `index`. Later slots stay, because each acceptance is a promise. */
   replaceBySnapshot(index: Index): void {
     assert(this.durable.base.index >= index, 'the log begins where the snapshot ends', () => ({
       index,
@@ -214,7 +220,7 @@ export class Slots implements ReplicaLog {
     }
   }
 
-  /** Up to the next slot in memory. */
+  /** Reads up to the next slot that is in memory. */
   private readDurable(from: Index, to: Index, bytesMax: number): readonly Entry[] {
     let end = lower(to, this.durable.lastIndex);
     if (from > end) return [];

@@ -1,5 +1,5 @@
-// What a Paxos replica knows beyond what every protocol's does. It is proposer, acceptor and learner in one ("Paxos Made Simple",
-// section 2.5): `round` is the ballot that it has promised, which is its own while it proposes.
+// The state that a Paxos replica adds to the shared one. It is proposer, acceptor and learner in one ("Paxos Made Simple", section
+// 2.5): `round` is the ballot that it has promised, which is its own while it proposes.
 
 import type { Owing } from '../common/answering.js';
 import { type Core, createCore } from '../common/core.js';
@@ -15,36 +15,33 @@ import { Slots } from './slots.js';
 export interface Candidate {
   readonly kind: 'candidate';
   readonly cause: Prepare['cause'];
-  /** Of every other voter. */
-  readonly hearings: Map<NodeId, Hearing>;
-  /**
-   * By slot: of all that was reported and is not decided, what was accepted at the highest ballot. As much as leaders had under way
-   * and undecided: their limit bounds it.
-   */
+  /** There is one for every other voter. */
+  readonly hearings: Map<NodeId, PromiseProgress>;
+  /** For each reported, undecided slot, the value with the highest ballot. The leaders' limit on undecided bytes bounds its size. */
   readonly reported: Map<Index, Entry>;
 }
 
-/** How much of what a voter has accepted the candidate has heard. */
-export interface Hearing {
-  /** The page asked for begins above. */
+/** How much of a voter's accepted slots the candidate has received. */
+export interface PromiseProgress {
+  /** The requested page begins above this index. */
   after: Index;
-  /** Undefined before it has promised. */
+  /** It is undefined until the voter has promised. */
   decided: Index | undefined;
-  /** As of its promise. */
+  /** The history that the voter's promise reported. */
   history: Round;
-  /** It has told all. */
+  /** Whether the voter has reported all its slots. */
   complete: boolean;
 }
 
-/** Phase 2. */
+/** The role during phase 2. */
 export interface Leader extends Leading {
   /** The last slot of phase 1: once all up to here are decided, this leader knows all that was ever decided. */
   readonly recovered: Index;
   /** Acceptors whose `history` is durably this ballot. */
   readonly followedBy: Set<NodeId>;
-  /** A majority's is: nothing that was accepted at lower ballots, and is unknown to this leader, can come back any more. */
+  /** Whether `followedBy` is a majority. Then no value of a lower ballot that this leader does not know can come back. */
   pastIsClosed: boolean;
-  /** What acceptors hold beyond a hole; absent where they have none. */
+  /** The slots that each acceptor holds beyond a hole, if it has any. */
   readonly beyond: Map<NodeId, readonly SlotRange[]>;
 }
 
@@ -56,14 +53,14 @@ export interface PaxosState extends Core, Owing {
   readonly refused: Map<NodeId, PreVote>;
   role: Role;
   /**
-   * The last ballot of whose phase 1 this replica holds all that it found. What was accepted at lower ballots and is not among that
-   * was never decided, and never will be.
+   * The last ballot for which this replica holds everything that its phase 1 found. Any other value accepted at a lower ballot was
+   * never decided and never will be.
    */
   history: Round;
 
   /** Every slot up to here is known to be decided, or was accepted at the present ballot. */
   held: Index;
-  /** And so are these, beyond a hole. */
+  /** Further such slots beyond a hole. */
   beyond: readonly SlotRange[];
   /** The hole that the leader was last asked to fill, and the sequence that it was found by. */
   asked: { readonly after: Index; readonly sequence: number } | undefined;
@@ -93,7 +90,7 @@ export const currentHardState = (state: PaxosState): HardState => ({
   commit: state.commit,
 });
 
-/** What was accepted at the promised ballot before a restart counts on. */
+/** Slots that were accepted at the promised ballot before a restart still count. */
 function heldAtBallot(log: Slots, { commit, round }: Pick<Core, 'commit' | 'round'>): Index {
   let held = commit;
   while (held < log.contiguous && log.ballotAt((held + 1) as Index) === round) held = (held + 1) as Index;

@@ -1,9 +1,9 @@
-// Raft's elections (section 3.4): a vote goes to whoever has all that the voter has, once a round. When elections begin, and the
-// probe before them, is the same in every protocol; what differs stands in `raftElections`.
+// Raft's elections (section 3.4). A replica votes once a round, for a candidate whose log is at least as up to date as its own.
+// Election timing and pre-vote are the same in every protocol; the differences are in `raftElections`.
 import { assert } from '@reknit/base';
 import { nextRound } from '../arithmetic.js';
 import { clock } from '../common/core.js';
-import { type ElectionRules, partAfterSplit, stand } from '../common/pre-vote.js';
+import { backOffAfterSplit, type ElectionRules, stand } from '../common/pre-vote.js';
 import { beginRound, drawTimeout, leaderSeemsAlive } from '../common/trust.js';
 import { nothingVerifiedBeyondCommit } from '../common/verified-log.js';
 import type { NodeId, Round } from '../types.js';
@@ -27,7 +27,7 @@ export const raftElections: ElectionRules<RaftState, PreVote> = {
   },
 };
 
-/** Of the current round. */
+/** Handles a vote request of the current round. */
 export function onVote(state: RaftState, from: NodeId, message: Vote): void {
   if (!state.isVoter || !state.voters.includes(from)) return;
   const { round, lastIndex, lastRound } = message;
@@ -42,7 +42,7 @@ export function onVote(state: RaftState, from: NodeId, message: Vote): void {
   if (free && state.role.kind === 'follower' && !leaderSeemsAlive(state)) stand(state, raftElections);
 }
 
-/** Of the current round. */
+/** Handles an answer of the current round. */
 export function onVoteAnswer(state: RaftState, from: NodeId, message: VoteAnswer): void {
   const { role } = state;
   if (role.kind !== 'candidate' || !state.voters.includes(from)) return;
@@ -52,7 +52,7 @@ export function onVoteAnswer(state: RaftState, from: NodeId, message: VoteAnswer
   count(state, role);
 }
 
-/** The own vote is durable at last. */
+/** Called when the replica's own vote has become durable. */
 export function onHardStateStored(state: RaftState): void {
   const { role, promises } = state;
   if (role.kind !== 'candidate' || promises.durable.round !== state.round) return;
@@ -61,7 +61,7 @@ export function onHardStateStored(state: RaftState): void {
   count(state, role);
 }
 
-/** A message of a later round, or an own campaign. */
+/** Called for a message of a later round, or for the replica's own campaign. */
 export function enterRound(state: RaftState, round: Round): void {
   beginRound(state, round);
   nothingVerifiedBeyondCommit(state);
@@ -83,10 +83,10 @@ function campaign(state: RaftState, cause: Vote['cause']): void {
 
 function count(state: RaftState, candidate: Candidate): void {
   if (candidate.granted.has(state.self) && candidate.granted.size >= state.majority) return lead(state);
-  partAfterSplit(state, candidate);
+  backOffAfterSplit(state, candidate);
 }
 
-/** Section 3.6.1: ahead is whose last entry is of a later round, or of the same and after ours. */
+/** A log is ahead if its last entry is of a later round, or of the same round and at a higher index (section 3.6.1). */
 function compareLogs({ log }: RaftState, { lastIndex, lastRound }: PreVote | Vote): 'ahead' | 'equal' | 'behind' {
   const byRound = lastRound - log.lastRound;
   const difference = byRound === 0 ? lastIndex - log.last : byRound;

@@ -39,7 +39,7 @@ const appended = ({ round }: RaftState, match: Index, sequence: number): Appende
 export const answerLeader = (state: RaftState, leader: NodeId, storing: 'storing' | 'not-storing'): void =>
   answering.answerLeader(state, leader, storing, answers);
 
-/** Promises nothing, but shows the leader that it is recognised: a confirmed heartbeat all the same. */
+/** A rejection promises nothing, but it recognises the leader and so still confirms the heartbeat. */
 function reject(state: RaftState, leader: NodeId, { prevIndex, prevRound, sequence }: Append): void {
   const hintIndex = lastThatMayAgree(state, prevIndex, prevRound);
   const hintRound = state.log.roundAt(hintIndex);

@@ -1,5 +1,5 @@
-// The begin of a leadership (section 3.4): a no-op of the own round, for what was decided before is known only once an entry of
-// this round is. What a leader owes from then on is the same in every protocol.
+// The start of a leadership (section 3.4). The leader appends a no-op, because it knows what was decided before only once an entry
+// of its own round is decided. Its further duties are the same in every protocol.
 import { assert, EMPTY_BYTES } from '@reknit/base';
 import { following } from '../arithmetic.js';
 import { beginLeading } from '../common/leadership.js';

@@ -25,14 +25,14 @@ export interface Append {
   readonly commit: Index;
   /** Rises with each heartbeat and each read barrier; never reused within a round. */
   readonly sequence: number;
-  /** Follow `prevIndex` without a gap. */
+  /** The entries follow `prevIndex` without a gap. */
   readonly entries: readonly Entry[];
 }
 
 export interface Appended {
   readonly kind: 'appended';
   readonly round: Round;
-  /** Durable at the sender and equal to the leader's log up to here. */
+  /** The sender's log is durable and equal to the leader's up to here. */
   readonly match: Index;
   readonly sequence: number;
 }
@@ -47,7 +47,7 @@ export interface Rejected {
   readonly sequence: number;
 }
 
-/** What it would lead with is its log. */
+/** It carries the end of the log that the sender would lead with. */
 export interface PreVote extends Probe {
   readonly lastIndex: Index;
   readonly lastRound: Round;
@@ -58,7 +58,7 @@ export interface Vote {
   readonly round: Round;
   readonly lastIndex: Index;
   readonly lastRound: Round;
-  /** 'transfer': the leader itself asked for this election, so that its being alive is no objection. */
+  /** With 'transfer' the leader itself asked for this election, so a live leader is no reason to refuse. */
   readonly cause: 'time-out' | 'transfer';
 }
 
@@ -74,7 +74,7 @@ export type RaftMessage = Append | Appended | Rejected | PreVote | Vote | VoteAn
 
 type Kind = RaftMessage['kind'];
 
-/** The byte that stands for each kind on the wire: never renumbered. */
+/** The byte for each kind on the wire. These numbers must never change. */
 const TAGS: { readonly [K in Kind]: number } = {
   append: 1,
   appended: 2,

@@ -1,5 +1,5 @@
-// Raft behind the common interface: its engine, and its own messages by kind and role. What happens then stands in the files
-// beside this one; what does not depend on the protocol in ../common.
+// Raft behind the common interface. This file holds its engine and dispatches its messages by kind and role. The handlers are in
+// the files beside this one, and the protocol-independent parts in ../common.
 import { unreachable } from '@reknit/base';
 import { onInstalled, onSnapshotOffer } from '../common/catchup.js';
 import { type Engine, EngineReplica } from '../common/engine.js';

@@ -30,7 +30,7 @@ export function onRejected(state: RaftState, leader: Leader, from: NodeId, messa
   progress.probeFrom(lower(message.prevIndex, following(agreeing)));
 }
 
-/** A session to it began: what was in flight is lost, and it may not have heard of this leader for a while. */
+/** A new connection began. Messages in flight are lost, and the peer may not have heard from this leader for a while. */
 export function onPeerConnected(state: RaftState, leader: Leader, peer: NodeId): void {
   probeAnew(state, leader, peer, 'reachable');
   leader.heartbeatDue = true;
@@ -40,7 +40,7 @@ export function onPeerLost(state: RaftState, leader: Leader, peer: NodeId): void
   probeAnew(state, leader, peer, 'unreachable');
 }
 
-/** Where nothing is known of its log, the end is the best guess: its rejection will say how far back to go. */
+/** If nothing is known of the peer's log, the end is the best guess. Its rejection says how far to go back. */
 function probeAnew(state: RaftState, leader: Leader, peer: NodeId, reach: 'reachable' | 'unreachable'): void {
   const progress = leader.progress.get(peer);
   if (progress === undefined) return;
@@ -48,7 +48,7 @@ function probeAnew(state: RaftState, leader: Leader, peer: NodeId, reach: 'reach
   progress.probeFrom(following(progress.match === noIndex ? state.log.last : progress.match));
 }
 
-/** At the end of a turn: whatever is new to this follower. */
+/** Sends a follower whatever is new to it, at the end of a turn. */
 export function sendTo(state: RaftState, leader: Leader, progress: Progress, occasion: Occasion): void {
   const { log, limits } = state;
   let sent = false;
@@ -69,7 +69,7 @@ function sendEntries(state: RaftState, progress: Progress, entries: readonly Ent
   progress.sentEntries(entries.at(-1)!.index);
 }
 
-/** A heartbeat, or the news that more is decided. Where it also shows whether the logs agree, gaps come to light. */
+/** Sends a heartbeat or a new commit index. If the message also checks that the logs agree, it reveals gaps. */
 function sendEmpty(state: RaftState, progress: Progress): void {
   const prevIndex = preceding(progress.next);
   const prevRound = progress.flow.kind === 'snapshot' || !progress.reachable ? undefined : state.log.roundAt(prevIndex);

@@ -1,5 +1,5 @@
-// What a Raft replica knows beyond what every protocol's does. One plain record that the other files of this folder and the
-// shared ones read and change; what belongs to a role lives on the role and ends with it.
+// The state that a Raft replica adds to the shared one. It is a plain record that the other files read and change. State that
+// belongs to a role is kept on the role and ends with it.
 
 import { type Core, createCore } from '../common/core.js';
 import type { Follower, Leading, PreCandidate } from '../common/roles.js';
@@ -14,7 +14,7 @@ export interface Candidate {
   readonly kind: 'candidate';
   /** Names the end of the log that the votes are for. */
   readonly request: Vote;
-  /** Its own is among them only once it is durable. */
+  /** The candidate's own vote is added only once it is durable. */
   readonly granted: Set<NodeId>;
   readonly refused: Set<NodeId>;
 }

@@ -1,11 +1,12 @@
-// Phase 1: a prospective leader gathers the promises of a majority never to follow an older epoch, and their histories'
-// ends (NEWEPOCH, ACKEPOCH). The same answer opens the session of one that joins an epoch which has its leader (LEADERINFO).
+// Phase 1: a prospective leader gathers from a majority the promise never to follow an older epoch, and the ends of their
+// histories (NEWEPOCH, ACKEPOCH). The same answer opens the session of a replica that joins an epoch which has a leader
+// (LEADERINFO).
 //
-// ACKEPOCH leaves once the promise is durable, and all of the log that it tells of. As in ZooKeeper and other than in the paper,
-// nobody leads with a history fetched from others: who finds an answer ahead of its own history does not count it.
+// ACKEPOCH leaves once the promise and the log that it describes are durable. As in ZooKeeper, and unlike in the paper, nobody
+// leads with a history fetched from others: a candidate does not count an answer that is ahead of its own history.
 import { assert } from '@reknit/base';
 import { clock } from '../common/core.js';
-import { partAfterSplit, stand } from '../common/pre-vote.js';
+import { backOffAfterSplit, stand } from '../common/pre-vote.js';
 import { drawTimeout, leaderSeemsAlive } from '../common/trust.js';
 import type { NodeId } from '../types.js';
 import { compare, maySupport, zabElections } from './elections.js';
@@ -15,7 +16,7 @@ import { logEnds } from './own-log.js';
 import type { Candidate, ZabState } from './state.js';
 import { beginSynchronization } from './synchronization.js';
 
-/** Of the current epoch. */
+/** Handles a NEWEPOCH of the current epoch. */
 export function onNewEpoch(state: ZabState, from: NodeId, message: NewEpoch): void {
   if (!state.isVoter || !state.voters.includes(from)) return;
   const free = maySupport(state, from);
@@ -46,7 +47,7 @@ function attend(state: ZabState, leader: NodeId, id: number): void {
   state.outbox.sendOnceStored(leader, { kind: 'ack-epoch', round, session: id, history, commit, ends: logEnds(log, commit) });
 }
 
-/** Of the current epoch. */
+/** Handles an ACKEPOCH of the current epoch. */
 export function onAckEpoch(state: ZabState, from: NodeId, message: AckEpoch): void {
   const { role } = state;
   if (role.kind === 'leader') return beginSynchronization(state, role, from, message);
@@ -59,7 +60,7 @@ export function onAckEpoch(state: ZabState, from: NodeId, message: AckEpoch): vo
   count(state, role);
 }
 
-/** Of the current epoch. */
+/** Handles a refusal of the current epoch. */
 export function onRefuseEpoch(state: ZabState, from: NodeId): void {
   const { role } = state;
   if (role.kind !== 'candidate' || !state.voters.includes(from)) return;
@@ -67,7 +68,7 @@ export function onRefuseEpoch(state: ZabState, from: NodeId): void {
   count(state, role);
 }
 
-/** The own promise is durable at last. */
+/** Called when the replica's own promise has become durable. */
 export function onHardStateStored(state: ZabState): void {
   const { role, promises } = state;
   if (role.kind !== 'candidate' || promises.durable.round !== state.round) return;
@@ -78,5 +79,5 @@ export function onHardStateStored(state: ZabState): void {
 
 function count(state: ZabState, candidate: Candidate): void {
   if (candidate.granted.has(state.self) && candidate.granted.size >= state.majority) return lead(state, candidate);
-  partAfterSplit(state, candidate);
+  backOffAfterSplit(state, candidate);
 }

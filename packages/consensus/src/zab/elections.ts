@@ -26,8 +26,8 @@ export const zabElections: ElectionRules<ZabState, PreVote> = {
 const ownClaim = ({ history, log }: ZabState): Claim => ({ history, lastIndex: log.last, lastRound: log.lastRound });
 
 /**
- * currentEpoch before zxid: a log may end in an older epoch than the last whose leader's whole history it took over, and
- * all that was decided up to that epoch is in it nevertheless.
+ * currentEpoch is compared before the zxid. A log may end in an epoch older than its currentEpoch, and still contain all that was
+ * decided up to that epoch.
  */
 export function compare({ history, log }: ZabState, claim: Claim): 'ahead' | 'equal' | 'behind' {
   const difference = claim.history - history || claim.lastRound - log.lastRound || claim.lastIndex - log.last;
@@ -35,7 +35,7 @@ export function compare({ history, log }: ZabState, claim: Claim): 'ahead' | 'eq
   return difference > 0 ? 'ahead' : 'behind';
 }
 
-/** In discovery too, the first session of an epoch's leader bears this number: its requests are the same in every life. */
+/** A leader's first session of an epoch has this number, also in discovery, so its requests are the same after a restart. */
 export const FIRST_SESSION = 1;
 
 /**
@@ -52,13 +52,13 @@ function campaign(state: ZabState, cause: NewEpoch['cause']): void {
   for (const voter of state.voters) if (voter !== state.self) state.outbox.send(voter, request);
 }
 
-/** A later epoch: whatever this replica was, it begins that one as a follower, in no session. */
+/** Makes this replica a follower without a session in a later epoch, whatever its role was. */
 export function beginEpoch(state: ZabState, round: Round): void {
   beginRound(state, round);
   state.session = undefined;
   nothingVerifiedBeyondCommit(state);
 }
 
-/** For whom this replica's promise of the current epoch is free. */
+/** Whether this replica may still promise the current epoch to that candidate. */
 export const maySupport = ({ vote, leaderSeen }: ZabState, candidate: NodeId): boolean =>
   vote === candidate || (vote === undefined && leaderSeen === undefined);

@@ -8,7 +8,7 @@ import { advanceCommit } from '../common/core.js';
 import { appendToLog } from '../common/own-log.js';
 import type { NodeId } from '../types.js';
 import type { Ack, Commit, Propose } from './messages.js';
-import type { Attendance, ZabState } from './state.js';
+import type { FollowerSession, ZabState } from './state.js';
 
 /** The caller has recognised `from` as this epoch's leader. */
 export function onPropose(state: ZabState, from: NodeId, message: Propose): void {
@@ -29,18 +29,18 @@ export function onCommit(state: ZabState, from: NodeId, message: Commit): void {
   if (session !== undefined && state.installing === undefined && misses(state, session, message)) breakOff(state, session);
 }
 
-/** Of a session that this replica does not know (it restarted, or LEADERINFO was lost) another is asked for. */
-export function inSession(state: ZabState, from: NodeId, id: number): Attendance | undefined {
+/** If this replica does not know the session (it restarted, or LEADERINFO was lost), it asks for a new one. */
+export function inSession(state: ZabState, from: NodeId, id: number): FollowerSession | undefined {
   const known = state.session;
   if (known?.leader === from && known.id === id) return known;
   if (known?.leader === from && known.id > id) return undefined;
-  const unknown: Attendance = { leader: from, id, stage: 'broken' };
+  const unknown: FollowerSession = { leader: from, id, stage: 'broken' };
   state.session = unknown;
   breakOff(state, unknown);
   return undefined;
 }
 
-export function breakOff({ outbox, round }: ZabState, session: Attendance): void {
+export function breakOff({ outbox, round }: ZabState, session: FollowerSession): void {
   session.stage = 'broken';
   outbox.send(session.leader, { kind: 'follower-info', round, session: session.id });
 }
@@ -71,6 +71,6 @@ function append(state: ZabState, { prevIndex, entries }: Propose): void {
   state.verified = higher(state.verified, shift(prevIndex, entries.length));
 }
 
-/** What the leader has sent in this session and has not come, in order, is lost. */
-const misses = ({ verified }: ZabState, { stage }: Attendance, message: Commit): boolean =>
+/** Whether something that the leader sent earlier in this session has not arrived, which means that it is lost. */
+const misses = ({ verified }: ZabState, { stage }: FollowerSession, message: Commit): boolean =>
   stage === 'broken' || message.through > verified || (message.stage === 'broadcast' && stage !== 'broadcast');

@@ -1,4 +1,4 @@
-// From discovery to leadership. The new leader's own history is the epoch's initial history: none of the majority that
+// The step from discovery to leadership. The new leader's own history is the epoch's initial history: none of the majority that
 // promised the epoch has one that is ahead of it, so that it holds all that was ever decided. Zab needs no entry of the new
 // epoch to know that; only a configuration in which nothing was proposed yet begins with a no-op, since its first decision is
 // what the members of the one before wait for.

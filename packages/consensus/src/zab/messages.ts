@@ -19,7 +19,7 @@ import {
 } from '../common/messages.js';
 import type { Entry, Index, Round } from '../types.js';
 
-/** What a replica could lead with: its currentEpoch and the zxid of its last entry. */
+/** A candidate's claim to lead: its currentEpoch and the zxid of its last entry. */
 export interface Claim {
   readonly history: Round;
   readonly lastIndex: Index;
@@ -34,7 +34,7 @@ export interface NewEpoch extends Claim {
   readonly kind: 'new-epoch';
   readonly round: Round;
   readonly session: number;
-  /** 'transfer': the leader itself asked for this election, so that its being alive is no objection. */
+  /** With 'transfer' the leader itself asked for this election, so a live leader is no reason to refuse. */
   readonly cause: 'time-out' | 'transfer';
 }
 
@@ -58,11 +58,11 @@ export interface AckEpoch {
   readonly session: number;
   readonly history: Round;
   readonly commit: Index;
-  /** Of each epoch above `commit`, newest first, at least one: the first is the end of the log. */
+  /** The end of each epoch above `commit`, newest first. There is at least one, and the first is the end of the log. */
   readonly ends: readonly LogEnd[];
 }
 
-/** This epoch is promised to another, or the sender has a longer history than who asked. */
+/** The epoch is promised to another candidate, or the sender has a longer history than the asker. */
 export interface RefuseEpoch {
   readonly kind: 'refuse-epoch';
   readonly round: Round;
@@ -82,7 +82,7 @@ export interface History {
   readonly mode: 'diff' | 'trunc';
   readonly prevIndex: Index;
   readonly prevRound: Round;
-  /** Follow `prevIndex` without a gap. */
+  /** The entries follow `prevIndex` without a gap. */
   readonly entries: readonly Entry[];
 }
 
@@ -113,7 +113,7 @@ export interface Commit {
   readonly session: number;
   /** 'broadcast' once NEWLEADER was sent in this session. */
   readonly stage: 'synchronization' | 'broadcast';
-  /** What was sent in this session ends here: more is missing where less has come. */
+  /** The last index that was sent in this session. A follower that has received less has missed something. */
   readonly through: Index;
   readonly commit: Index;
   /** Rises with each heartbeat and each read barrier; never reused within an epoch. */
@@ -123,9 +123,9 @@ export interface Commit {
 export interface Ack {
   readonly kind: 'ack';
   readonly round: Round;
-  /** The durable currentEpoch: equal to `round`, this acknowledges NEWLEADER. */
+  /** The durable currentEpoch. If it equals `round`, this message acknowledges NEWLEADER. */
   readonly history: Round;
-  /** Durable at the sender and equal to the leader's log up to here. */
+  /** The sender's log is durable and equal to the leader's up to here. */
   readonly match: Index;
   readonly sequence: number;
 }
@@ -147,7 +147,7 @@ export type ZabMessage = OwnMessage | SharedMessage;
 
 type Kind = ZabMessage['kind'];
 
-/** The byte that stands for each kind on the wire: never renumbered. */
+/** The byte for each kind on the wire. These numbers must never change. */
 const TAGS: { readonly [K in Kind]: number } = {
   'pre-vote': 1,
   'pre-vote-answer': 2,

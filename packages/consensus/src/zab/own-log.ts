@@ -1,11 +1,11 @@
-// Where two logs part, found in one exchange. (index, epoch) names an entry for ever and all that precedes it, so that the ends
-// of a log's epochs tell the whole log.
+// Finds in one exchange where two logs diverge. (index, epoch) names an entry and all that precedes it for ever, so the ends of a
+// log's epochs describe the whole log.
 import { higher, lower, preceding } from '../arithmetic.js';
 import type { LogTail } from '../log-tail.js';
 import type { Index } from '../types.js';
 import type { LogEnd } from './messages.js';
 
-/** Each is an epoch that began and ended while nothing was decided here; older ones are found by comparing entries. */
+/** Each end is an epoch that began and ended while nothing was decided here. Older ones are found by comparing entries. */
 const ENDS_MAX = 16;
 
 /** Where the entries of each epoch above `commit` end, newest first; the first is the end of the log. */

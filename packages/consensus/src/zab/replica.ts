@@ -1,5 +1,5 @@
-// Zab behind the common interface: its engine, and its own messages by kind and role. What happens then stands in the files
-// beside this one; what does not depend on the protocol in ../common.
+// Zab behind the common interface. This file holds its engine and dispatches its messages by kind and role. The handlers are in
+// the files beside this one, and the protocol-independent parts in ../common.
 import { unreachable } from '@reknit/base';
 import { onInstalled, onSnapshotOffer } from '../common/catchup.js';
 import { type Engine, EngineReplica } from '../common/engine.js';
@@ -33,7 +33,7 @@ const engine: Engine<ZabState, Leader, ZabMessage, PreVote> = {
   isReady,
   phaseOf,
   causeOf: (message) => (message.kind === 'new-epoch' ? message.cause : undefined),
-  awaitsAnswer: (message) => isOfLeader(message) || message.kind === 'new-epoch' || message.kind === 'read',
+  awaitsAnswer: (message) => isLeaderMessage(message) || message.kind === 'new-epoch' || message.kind === 'read',
   enterRound: beginEpoch,
   receive,
   onStored: onHardStateStored,
@@ -48,10 +48,13 @@ const engine: Engine<ZabState, Leader, ZabMessage, PreVote> = {
   answerLeader,
 };
 
-/** What only an elected leader sends. */
-type OfLeader = Extract<ZabMessage, { kind: 'leader-info' | 'diff' | 'new-leader' | 'propose' | 'commit' | 'offer-snapshot' }>;
+/** The messages that only an elected leader sends. */
+type LeaderMessage = Extract<
+  ZabMessage,
+  { kind: 'leader-info' | 'diff' | 'new-leader' | 'propose' | 'commit' | 'offer-snapshot' }
+>;
 
-function isOfLeader(message: ZabMessage): message is OfLeader {
+function isLeaderMessage(message: ZabMessage): message is LeaderMessage {
   switch (message.kind) {
     case 'leader-info':
     case 'diff':
@@ -65,9 +68,9 @@ function isOfLeader(message: ZabMessage): message is OfLeader {
   }
 }
 
-type OwnMessage = OfLeader | NewEpoch | AckEpoch | RefuseEpoch | FollowerInfo | Ack;
+type OwnMessage = LeaderMessage | NewEpoch | AckEpoch | RefuseEpoch | FollowerInfo | Ack;
 
-function receiveFromLeader(state: ZabState, from: NodeId, message: OfLeader): void {
+function receiveFromLeader(state: ZabState, from: NodeId, message: LeaderMessage): void {
   heardFromLeader(state, from);
   switch (message.kind) {
     case 'leader-info':
@@ -87,7 +90,7 @@ function receiveFromLeader(state: ZabState, from: NodeId, message: OfLeader): vo
 }
 
 function receive(state: ZabState, from: NodeId, message: OwnMessage): void {
-  if (isOfLeader(message)) return receiveFromLeader(state, from, message);
+  if (isLeaderMessage(message)) return receiveFromLeader(state, from, message);
   const { role } = state;
   switch (message.kind) {
     case 'new-epoch':

@@ -13,15 +13,15 @@ import type { Progress } from '../progress.js';
 import { type Entry, type Index, type NodeId, noIndex, type Round } from '../types.js';
 import { commitByCounting } from './commit.js';
 import type { Ack, FollowerInfo } from './messages.js';
-import type { Leader, Session, Stage, ZabState } from './state.js';
+import type { FollowerPhase, Leader, Session, ZabState } from './state.js';
 import { sessionWith } from './synchronization.js';
 
-/** A fact of this epoch, in whichever session it was earned: what is durable there stays so. */
+/** An acknowledgement counts in this epoch whichever session it came from, because durable entries stay durable. */
 export function onAck(state: ZabState, leader: Leader, from: NodeId, message: Ack): void {
   const progress = heardFrom(state, leader, from, message.sequence);
   assert(message.match <= state.log.last, 'no follower holds more of the leader’s log than the leader', () => message);
   const synchronized = message.history === state.round;
-  // Its session may be younger than that and not have come as far: what the epoch began with is durable there all the same.
+  // The current session may be newer and not have come as far, but the epoch's initial history is durable there anyway.
   note(progress, synchronized ? higher(message.match, leader.historyEnd) : message.match);
   if (progress.flow.kind === 'snapshot' && progress.match >= state.log.base.index) {
     progress.flow = { kind: 'replicate', inFlight: [] };
@@ -31,7 +31,7 @@ export function onAck(state: ZabState, leader: Leader, from: NodeId, message: Ac
   confirmBarriers(state, leader);
 }
 
-/** The follower is past the session that it names: something is missing there. */
+/** The follower has given up the session that it names, because something was missing. */
 export function onFollowerInfo(state: ZabState, leader: Leader, from: NodeId, { session }: FollowerInfo): void {
   heardFrom(state, leader, from, 0);
   if (sessionWith(leader, from).id === session) renewSession(leader, from);
@@ -42,7 +42,7 @@ export function onPeerLost(leader: Leader, peer: NodeId): void {
   if (progress !== undefined) progress.reachable = false;
 }
 
-/** Links are FIFO from here on, and only from here on. */
+/** A link is FIFO only within one connection, so a new session begins. */
 export function onPeerConnected(leader: Leader, peer: NodeId): void {
   const progress = leader.progress.get(peer);
   if (progress === undefined) return;
@@ -69,7 +69,7 @@ function note(progress: Progress, match: Index): void {
   else progress.accepted(match);
 }
 
-/** At the end of a turn: whatever is new to this follower. */
+/** Sends a follower whatever is new to it, at the end of a turn. */
 export function sendTo(state: ZabState, leader: Leader, progress: Progress, occasion: Occasion): void {
   const session = sessionWith(leader, progress.id);
   if (session.stage.kind === 'discovery') return beginSession(state, progress, session, session.stage, occasion);
@@ -80,12 +80,12 @@ export function sendTo(state: ZabState, leader: Leader, progress: Progress, occa
   if (sent === 'nothing' && (occasion === 'heartbeat' || isOwed)) sendCommit(state, progress, session);
 }
 
-/** Repeated by each heartbeat until ACKEPOCH is here. */
+/** Each heartbeat repeats this until ACKEPOCH has arrived. */
 function beginSession(
   { outbox, round }: ZabState,
   { id: peer }: Progress,
   { id }: Session,
-  stage: Stage & { kind: 'discovery' },
+  stage: FollowerPhase & { kind: 'discovery' },
   occasion: Occasion,
 ): void {
   if (!stage.due && occasion === 'news') return;
@@ -120,7 +120,7 @@ function sendHistory(
   state: ZabState,
   progress: Progress,
   session: Session,
-  { mode, through }: Stage & { kind: 'synchronization' },
+  { mode, through }: FollowerPhase & { kind: 'synchronization' },
   entries: readonly Entry[],
 ): void {
   const { round, commit } = state;

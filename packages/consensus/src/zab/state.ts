@@ -1,8 +1,8 @@
-// What a Zab replica knows. One plain record that the other files of this folder read and change; what belongs to a
-// role lives on the role and ends with it.
+// The state of a Zab replica. It is a plain record that the other files read and change. State that belongs to a role is kept on
+// the role and ends with it.
 //
-// The paper's variables under this package's names: acceptedEpoch (f.p) is `round`, currentEpoch (f.a) is `history`, and a zxid
-// is (round, index) of an entry: its counter within the epoch is not packed beside the epoch, so that it cannot overflow.
+// The paper's variables under this package's names: acceptedEpoch (f.p) is `round`, currentEpoch (f.a) is `history`, and a zxid is
+// (round, index) of an entry: its counter within the epoch is not packed beside the epoch, so that it cannot overflow.
 import { unreachable } from '@reknit/base';
 import { type Core, createCore } from '../common/core.js';
 import type { Follower, Leading, PreCandidate } from '../common/roles.js';
@@ -17,40 +17,40 @@ import type { AckEpoch, NewEpoch, PreVote, ZabMessage } from './messages.js';
 export interface Candidate {
   readonly kind: 'candidate';
   readonly request: NewEpoch;
-  /** Its own is among them only once it is durable. */
+  /** The candidate's own promise is added only once it is durable. */
   readonly granted: Set<NodeId>;
   readonly refused: Set<NodeId>;
   readonly promises: Map<NodeId, AckEpoch>;
 }
 
 export interface Leader extends Leading {
-  /** Synchronisation until a majority has acknowledged NEWLEADER; nothing new is broadcast before. */
+  /** It is 'synchronization' until a majority has acknowledged NEWLEADER. Nothing new is broadcast before that. */
   phase: 'synchronization' | 'broadcast';
   /** The history that it was elected with ends here. */
   readonly historyEnd: Index;
-  /** By member; missing until the first occasion to send. */
+  /** A member's session is created at the first occasion to send to it. */
   readonly sessions: Map<NodeId, Session>;
   lastSession: number;
 }
 
-/** What a leader knows of its FIFO channel to one follower. */
+/** A leader's state of its FIFO channel to one follower. */
 export interface Session {
-  /** Named by all that belongs to it. A reconnect, or anything that went missing, begins another. */
+  /** Every message of the session carries this id. A reconnect or a lost message starts a new session. */
   id: number;
-  stage: Stage;
-  /** NEWLEADER is acknowledged: this epoch and the history before it are durable there. Outlives the session. */
+  stage: FollowerPhase;
+  /** Whether NEWLEADER is acknowledged, so that this epoch and its initial history are durable there. It outlives the session. */
   acknowledged: boolean;
 }
 
-export type Stage =
+export type FollowerPhase =
   /** LEADERINFO is to be sent, or sent, and not answered. */
   | { readonly kind: 'discovery'; due: boolean }
   /** NEWLEADER follows once everything up to `through` is sent. */
   | { readonly kind: 'synchronization'; readonly mode: 'diff' | 'trunc'; readonly through: Index }
   | { readonly kind: 'broadcast' };
 
-/** What a follower knows of its channel from the leader. */
-export interface Attendance {
+/** A follower's state of its channel from the leader. */
+export interface FollowerSession {
   readonly leader: NodeId;
   readonly id: number;
   /** 'discovery': acknowledged, and nothing has come yet. 'broken': something is missing, and another session was asked for. */
@@ -67,8 +67,8 @@ export interface ZabState extends Core, Verifying {
 
   /** currentEpoch: the last epoch whose leader's whole history this replica has taken over. */
   history: Round;
-  /** Of the current epoch. */
-  session: Attendance | undefined;
+  /** The session in the current epoch. */
+  session: FollowerSession | undefined;
 }
 
 export function createState(options: ReplicaOptions): ZabState {

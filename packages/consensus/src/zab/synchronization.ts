@@ -1,12 +1,13 @@
-// Phase 2: before anything new is broadcast, a follower's history becomes the leader's, and NEWLEADER makes that the follower's
-// currentEpoch. How depends on where the two logs part: DIFF sends what is missing, TRUNC also cuts what the leader does not
-// have, SNAP (../common/catchup.ts) comes first where what is missing is gone from the leader's log.
+// Phase 2: before anything new is broadcast, a follower's history becomes the leader's, and NEWLEADER sets the follower's
+// currentEpoch. DIFF sends what is missing. TRUNC also cuts what the leader does not have. SNAP (../common/catchup.ts) comes first
+// if the missing entries are gone from the leader's log.
 //
-// NEWLEADER carries the last piece of the history, so that cut, history and currentEpoch reach the disk in one store effect
-// or, where the history takes several messages, the epoch in the last of them: never the epoch before the log, and never an
-// ACK before both. Most of ZooKeeper's data losses were one of these (ZOOKEEPER-3911, 4643, 4646, 2846, 3104).
-// The surprising thing: TRUNC cuts only at the first entry that differs. What is shared stays on the disk throughout, for it may
-// be decided, and this copy among those that decided it.
+// NEWLEADER carries the last piece of the history, so that cut, history and currentEpoch reach the disk in one store effect. If
+// the history takes several messages, the epoch comes with the last. The epoch is thus never stored before the log, and no ACK
+// leaves before both; most of ZooKeeper's data losses broke one of these rules (ZOOKEEPER-3911, 4643, 4646, 2846, 3104).
+//
+// TRUNC cuts only at the first entry that differs. Shared entries stay on the disk throughout, because they may be decided, and
+// this copy may be one of those that decided them.
 import { assert } from '@reknit/base';
 import { following, higher, lower, shift } from '../arithmetic.js';
 import { oweAnswer } from '../common/answering.js';
@@ -16,9 +17,9 @@ import { type NodeId, noIndex } from '../types.js';
 import { breakOff, inSession } from './following.js';
 import type { AckEpoch, Diff, NewLeader } from './messages.js';
 import { lastShared } from './own-log.js';
-import type { Attendance, Leader, Session, ZabState } from './state.js';
+import type { FollowerSession, Leader, Session, ZabState } from './state.js';
 
-/** Leader: the follower has promised this epoch and told the ends of its log. */
+/** The leader calls this when the follower has promised this epoch and reported the ends of its log. */
 export function beginSynchronization(state: ZabState, leader: Leader, from: NodeId, message: AckEpoch): void {
   const { log } = state;
   const progress = leader.progress.get(from);
@@ -39,7 +40,7 @@ export function beginSynchronization(state: ZabState, leader: Leader, from: Node
   progress.reachable = true;
 }
 
-/** Leader: as it stands, or the first. */
+/** Returns the leader's session with the peer, and creates the first one if necessary. */
 export function sessionWith({ sessions, lastSession }: Leader, peer: NodeId): Session {
   const known = sessions.get(peer);
   if (known !== undefined) return known;
@@ -48,10 +49,10 @@ export function sessionWith({ sessions, lastSession }: Leader, peer: NodeId): Se
   return session;
 }
 
-/** Follower: of the session's history. */
+/** A follower handles a piece of the session's history. */
 export function onHistory(state: ZabState, from: NodeId, message: Diff | NewLeader): void {
   const session = inSession(state, from, message.session);
-  // Beyond NEWLEADER it is a repetition. While a snapshot is on its way in, what it will replace is not extended.
+  // After NEWLEADER the message is a repetition. Entries that an incoming snapshot will replace are not extended.
   if (session === undefined || !takesHistory(session) || state.installing !== undefined) return;
   if (!agreesAt(state, message.prevIndex, message.prevRound)) return breakOff(state, session);
   session.stage = 'synchronization';
@@ -62,7 +63,7 @@ export function onHistory(state: ZabState, from: NodeId, message: Diff | NewLead
   oweAnswer(state);
 }
 
-function onNewLeader(state: ZabState, session: Attendance, { mode, commit }: NewLeader): void {
+function onNewLeader(state: ZabState, session: FollowerSession, { mode, commit }: NewLeader): void {
   const { log, verified } = state;
   if (log.last > verified) {
     assert(mode === 'trunc', 'a DIFF cuts nothing', () => ({ last: log.last, verified }));
@@ -73,4 +74,4 @@ function onNewLeader(state: ZabState, session: Attendance, { mode, commit }: New
   advanceCommit(state, lower(commit, verified));
 }
 
-const takesHistory = ({ stage }: Attendance): boolean => stage === 'discovery' || stage === 'synchronization';
+const takesHistory = ({ stage }: FollowerSession): boolean => stage === 'discovery' || stage === 'synchronization';

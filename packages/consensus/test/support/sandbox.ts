@@ -97,7 +97,7 @@ export class Sandbox<Message> {
     const member = this.member(id);
     member.now += by;
     const { replica } = member;
-    const early = replica !== undefined && !replica.restless && member.now < replica.dueAt;
+    const early = replica !== undefined && member.now < replica.nextDeadline!();
     if (early) this.tickInVain(id, replica, member.now);
     else this.step(id, { kind: 'tick', now: member.now });
   }
@@ -108,7 +108,7 @@ export class Sandbox<Message> {
     replica.step({ kind: 'tick', now });
     if (replica.status().role !== role) throw new SafetyViolation(`${id}: a tick at ${now} acts before it is due`);
     // Nor do they take a turn after a tick at rest.
-    if (replica.atRest) return this.options.observe?.effects(id, NO_EFFECTS);
+    if (!replica.hasWork!()) return this.options.observe?.effects(id, NO_EFFECTS);
     const effects = replica.effects();
     const { store, commit, reads, install } = effects;
     const others = effects.send.filter((outbound) => !isOffer(outbound));

@@ -1,33 +1,33 @@
-// What members tell each other: plain data, to be carried by any transport that authenticates its sender. Names refer to SWIM
-// (Das, Gupta and Motivala, 2002) and Lifeguard (Dadgar, Phillips and Currey, 2018).
+// The messages between nodes. They are plain data for any transport that authenticates its sender. Names refer to SWIM (Das, Gupta
+// and Motivala, 2002) and Lifeguard (Dadgar, Phillips and Currey, 2018).
 
-/** Who somebody is, and where to be reached. `host` is the machine: of several members there one is enough as a witness. */
+/** A node's identity and address. `host` is its machine; several nodes on one host count as one witness. */
 export interface Peer {
   readonly name: string;
   readonly address: string;
   readonly host: string;
-  /** Raised by the member itself alone, to refute what is said of it (SWIM, 4.2). */
+  /** Only the node itself raises it, to refute a rumor about it (SWIM, 4.2). */
   readonly incarnation: number;
 }
 
-export type Standing = 'alive' | 'suspect' | 'dead' | 'left';
+export type SwimPeerStatus = 'alive' | 'suspect' | 'dead' | 'left';
 
-/** What is said of a member. */
+/** A claim about a node's status. */
 export interface Rumor extends Peer {
-  readonly standing: Standing;
-  /** Who suspects it: so many independent ones shorten the wait (Lifeguard, LHA-Suspicion). */
+  readonly standing: SwimPeerStatus;
+  /** The node that suspects it. Several independent accusers shorten the wait (Lifeguard, LHA-Suspicion). */
   readonly by: string;
 }
 
 export type SwimBody =
-  /** `to`: whoever has this address now may be somebody else. */
+  /** `to` names the intended node, because another one may have this address by now. */
   | { readonly kind: 'ping'; readonly sequence: number; readonly to: string }
-  /** Ping it for me (SWIM, 3.1), and tell me within the time-out that you are there at least. */
+  /** Asks the receiver to ping the target (SWIM, 3.1), and to confirm within the time-out that the request arrived. */
   | { readonly kind: 'ping-req'; readonly sequence: number; readonly target: string; readonly nackAfterMs: number }
   | { readonly kind: 'ack'; readonly sequence: number }
-  /** No answer from the target so far; but I have heard you (Lifeguard, LHA-Probe). */
+  /** The request arrived, but the target has not answered so far (Lifeguard, LHA-Probe). */
   | { readonly kind: 'nack'; readonly sequence: number }
-  /** All that I know is in the rumors; `answer` asks for the same in return. */
+  /** The rumors hold all that the sender knows. `answer` says whether it wants the same in return. */
   | { readonly kind: 'sync'; readonly answer: 'wanted' | 'given' };
 
 export interface SwimMessage {
@@ -36,7 +36,7 @@ export interface SwimMessage {
   readonly rumors: readonly Rumor[];
 }
 
-/** Whether a rumor is news to who believes the other: the order of SWIM's 4.2, in which no two sayings are equal but the same. */
+/** Whether a rumor replaces the current belief, by the total order of SWIM's section 4.2. */
 export function overrides(rumor: Said, believed: Said): boolean {
   if (rumor.incarnation !== believed.incarnation) return rumor.incarnation > believed.incarnation;
   return RANK[rumor.standing] > RANK[believed.standing];
@@ -44,4 +44,4 @@ export function overrides(rumor: Said, believed: Said): boolean {
 
 type Said = Pick<Rumor, 'incarnation' | 'standing'>;
 
-const RANK: Readonly<Record<Standing, number>> = { alive: 0, suspect: 1, dead: 2, left: 3 };
+const RANK: Readonly<Record<SwimPeerStatus, number>> = { alive: 0, suspect: 1, dead: 2, left: 3 };

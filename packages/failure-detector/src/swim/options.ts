@@ -4,25 +4,28 @@ import type { Peer } from './message.js';
 
 export interface SwimOptions {
   readonly self: Peer;
-  /** How often `tick` is called, ms; a fraction of the time-out. What comes later than that is this member's own delay. */
+  /** The interval of `tick` in ms, a fraction of the time-out. Any further delay counts as this node's own. */
   readonly tickEvery: Millis;
-  /** At least 0 and less than 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
-  /** Default 1000 ms: one member is probed in each such period. */
+  /** One node is probed in each period. The default is 1000 ms. */
   readonly period?: Millis;
-  /** Default a fifth of the period: after it the others are asked to try. */
+  /** After this time other nodes are asked to try. The default is a fifth of the period. */
   readonly timeout?: Millis;
-  /** Default 3: how many others are asked to try (SWIM's k). */
+  /** The number of nodes that are asked to try (SWIM's k). The default is 3. */
   readonly helpers?: number;
-  /** Default 5: α, periods that a suspected member has at least, times log₁₀ of the members (at least 1). */
+  /** α: a suspected node has at least this many periods to refute, times log₁₀ of the group's size (at least 1). The default is 5. */
   readonly suspicionPeriods?: number;
-  /** Default 6: β, so many times longer while one member alone suspects. 1: plain SWIM. */
+  /** β: the time is this many times as long while only one node suspects it. The default is 6; 1 gives plain SWIM. */
   readonly suspicionSpread?: number;
-  /** Default 3: k, confirmations that bring it down to the shortest time. */
+  /** k: this many confirmations reduce the time to its minimum. The default is 3. */
   readonly confirmations?: number;
-  /** Default 8; 0: plain SWIM, which never doubts itself. */
+  /** The highest local health score. The default is 8; 0 gives plain SWIM. */
   readonly healthMax?: number;
-  /** Default 30 periods between exchanges of all that is known, also with who is thought dead: so a healed partition is noticed. */
+  /**
+   * The periods between full state exchanges. They include nodes thought dead, so a healed partition is noticed. The default is
+   * 30.
+   */
   readonly syncPeriods?: number;
 }
 

@@ -1,8 +1,8 @@
-// One probe a period (SWIM, 3.1): ping; after the time-out others are asked to ping for us; when the period ends without any
-// acknowledgement the target has failed. Period and time-out are stretched by the doubt in oneself (Lifeguard, LHA-Probe).
+// Runs one probe a period (SWIM, 3.1). It pings the target, asks helpers to ping it after the time-out, and reports a failure if
+// the period ends without an acknowledgement. Period and time-out grow with the local health score (Lifeguard, LHA-Probe).
 //
-// Surprising: a failed probe is held against oneself only if helpers were missed, or there were none. If all of them have said
-// that they heard us, it is not we who cannot be heard.
+// A failed probe counts against this node only if a helper did not answer, or there were none. If all helpers confirmed the
+// request, this node's own network works.
 import type { Millis } from '@reknit/base';
 import type { LocalHealth } from './local-health.js';
 
@@ -12,10 +12,10 @@ interface Target {
 }
 
 export interface ProbeStep {
-  /** Nobody has heard of it within the period. */
+  /** The target from which nobody heard within the period. */
   readonly failed?: string;
   readonly ping?: Target;
-  /** Time to ask others. */
+  /** The target that helpers must now be asked to ping. */
   readonly ask?: Target;
 }
 
@@ -24,7 +24,7 @@ type State =
   | { readonly kind: 'direct'; readonly probe: Target; readonly askAt: Millis }
   | { readonly kind: 'indirect'; readonly probe: Target; expectedNacks: number; nacks: number };
 
-/** A helper's word that it is there must still find us waiting. */
+/** A helper's nack must arrive while the prober still waits. */
 const NACK_SHARE = 0.8;
 const NOTHING: ProbeStep = {};
 

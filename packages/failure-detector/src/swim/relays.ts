@@ -1,22 +1,21 @@
-// Pings that are made for others: an acknowledgement is passed on, and where none comes in time, who asked is told that at least
-// we are here.
+// Tracks the pings that this node makes for others. An acknowledgement is passed on. If none comes in time, the asker gets a nack.
 import type { Millis } from '@reknit/base';
 
 export interface Relay {
-  /** Who asked. */
+  /** The node that asked. */
   readonly to: string;
-  /** Its own number of the probe. */
+  /** The asker's number for the probe. */
   readonly sequence: number;
   readonly nackAt: Millis;
 }
 
-/** Each member asks once a period; more than that are abandoned by whoever asked. */
+/** Each node asks once a period, so relays beyond this number have been abandoned by their askers. */
 const RELAYS_MAX = 256;
 /** After the nack an acknowledgement is still passed on for so long. */
 const KEPT_MS: Millis = 10_000;
 
 export class Relays {
-  /** By our own number of the ping. */
+  /** The open relays, by this node's own number for the ping. */
   readonly #open = new Map<number, { readonly relay: Relay; told: boolean }>();
 
   add(sequence: number, relay: Relay): void {
@@ -30,7 +29,7 @@ export class Relays {
     return open?.relay;
   }
 
-  /** Who is to be told now. */
+  /** Returns the relays whose askers must get a nack now. */
   due(own: Millis): readonly Relay[] {
     const due: Relay[] = [];
     for (const [sequence, open] of this.#open) {

@@ -1,12 +1,12 @@
-// Whom to probe next: everybody once in each pass, in an order that is shuffled anew for each (SWIM, 4.3), so that a failure is
-// met within 2n − 1 periods at the latest. Who joins is put anywhere into the rest of the pass.
+// Chooses the node to probe next. Each pass visits all nodes once, in a newly shuffled order (SWIM, 4.3), so a failure is found
+// within 2n − 1 periods. A new node is inserted at a random position in the rest of the pass.
 
 export class Roster {
   readonly #random: () => number;
   #order: string[] = [];
   #next = 0;
 
-  /** @param random at least 0 and less than 1 */
+  /** @param random returns a number in [0, 1) */
   constructor(random: () => number) {
     this.#random = random;
   }
@@ -16,7 +16,7 @@ export class Roster {
     this.#order.splice(at, 0, name);
   }
 
-  /** The next whom `isWanted` accepts; undefined when there is none. */
+  /** Returns the next node that `isWanted` accepts, or undefined if there is none. */
   next(isWanted: (name: string) => boolean): string | undefined {
     for (let looked = 0; looked <= this.#order.length; looked++) {
       if (this.#next >= this.#order.length) this.#begin();
@@ -26,7 +26,7 @@ export class Roster {
     return undefined;
   }
 
-  /** Up to so many different ones, at random. */
+  /** Returns up to `count` different nodes at random. */
   some(count: number, isWanted: (name: string) => boolean): readonly string[] {
     return shuffled(this.#order.filter(isWanted), this.#random).slice(0, count);
   }
@@ -44,7 +44,7 @@ export class Roster {
   }
 }
 
-/** Fisher and Yates. */
+/** This is the Fisher-Yates shuffle. */
 function shuffled(names: readonly string[], random: () => number): string[] {
   const result = [...names];
   for (let last = result.length - 1; last > 0; last--) {

@@ -1,11 +1,10 @@
-// What is still to be told, riding on messages that are sent anyway (SWIM, 4.1). Each rumor leaves λ · log₁₀(n + 1) times from
-// each member, which infects all with high probability; what has left least often goes first; a newer one about the same
-// member takes the place of the older.
+// The queue of rumors, which ride on messages that are sent anyway (SWIM, 4.1). Each node sends a rumor λ · log₁₀(n + 1) times,
+// which reaches all with high probability. The least often sent go first, and a newer rumor about a node replaces the older one.
 import type { Rumor } from './message.js';
 
-/** λ, memberlist's value: all of a thousand hear of it, at a third of the messages lost. */
+/** λ, with memberlist's value. A rumor reaches all of a thousand nodes even if a third of the messages are lost. */
 const REPEATS = 4;
-/** So many in a message fit into a datagram, about 100 bytes each. */
+/** This many rumors of about 100 bytes fit into a datagram. */
 const PER_MESSAGE = 10;
 
 interface Told {
@@ -14,14 +13,14 @@ interface Told {
 }
 
 export class Rumors {
-  /** By member: bounded by how many there are. */
+  /** There is at most one rumor for each node. */
   readonly #told = new Map<string, Told>();
 
   add(rumor: Rumor): void {
     this.#told.set(rumor.name, { rumor, times: 0 });
   }
 
-  /** @param first about whom the receiver must hear: about itself (Lifeguard's buddy system) */
+  /** @param first a rumor about the receiver itself, which it must hear (Lifeguard's buddy system) */
   take(members: number, first: Rumor | undefined): readonly Rumor[] {
     const timesMax = REPEATS * Math.ceil(Math.log10(members + 1));
     const waiting = [...this.#told.values()].sort((a, b) => a.times - b.times).slice(0, PER_MESSAGE);

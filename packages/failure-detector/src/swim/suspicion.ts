@@ -1,4 +1,4 @@
-// How long a suspected member has to refute: long at first, shorter with each independent member that suspects it too
+// How long a suspected node has to refute: long at first, shorter with each independent node that suspects it too
 // (Lifeguard, LHA-Suspicion). A single accuser may itself be the slow one.
 //
 //   timeout(c) = max(min, max − (max − min) · log(c + 1) / log(k + 1))
@@ -7,11 +7,11 @@ import { assert, type Millis } from '@reknit/base';
 export interface SuspicionTimes {
   readonly min: Millis;
   readonly max: Millis;
-  /** Confirmations by others that bring it down to `min`; 0: it is `min` from the start. */
+  /** This many confirmations by others reduce the time to `min`. With 0 it is `min` from the start. */
   readonly confirmations: number;
 }
 
-/** @param confirmed by how many beside the first accuser */
+/** @param confirmed the number of accusers besides the first */
 export function suspicionTimeout({ min, max, confirmations }: SuspicionTimes, confirmed: number): Millis {
   if (confirmations === 0) return min;
   return Math.max(min, max - ((max - min) * Math.log(confirmed + 1)) / Math.log(confirmations + 1));
@@ -29,7 +29,7 @@ export class Suspicion {
     this.#accusers = new Set([accuser]);
   }
 
-  /** @returns whether that is news worth telling: a first confirmation by this member, while they still count */
+  /** @returns whether to spread the rumor: it is this accuser's first confirmation, and confirmations still count */
   confirm(accuser: string): boolean {
     if (this.#accusers.has(accuser) || this.#accusers.size > this.#times.confirmations) return false;
     this.#accusers.add(accuser);

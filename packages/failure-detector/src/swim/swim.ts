@@ -1,15 +1,15 @@
-// Who of a group lives, as each member finds out by itself: SWIM (Das, Gupta and Motivala, 2002) with Lifeguard (Dadgar, Phillips
-// and Currey, 2018). Pure: messages and ticks in, messages and changes out. The load on each member does not grow with
-// the group: one probe a period, and news rides on the messages.
+// Each node finds out which nodes of a group are alive, by SWIM (Das, Gupta and Motivala, 2002) with Lifeguard (Dadgar, Phillips
+// and Currey, 2018). The code is pure: messages and ticks go in, messages and changes come out. The load on a node does not grow
+// with the group, since it sends one probe a period and rumors ride on the messages.
 //
-// A member that does not answer is suspected, not dead: it hears of that with the next message that it gets, and refutes by a
-// higher incarnation. Times are the member's own: they stand still while it does not run.
+// A node that does not answer is suspected, not dead. It learns that from the next message that it gets, and refutes it with a
+// higher incarnation. All times are the node's own, which stand still while it does not run.
 //
-// Surprising: hearing from a suspected member does not clear it, a higher incarnation does. Otherwise old messages would.
+// Only a higher incarnation clears a suspicion. If any message from the node did, old messages would too.
 import { type Millis, unreachable } from '@reknit/base';
 import { OwnClock } from '../own-clock.js';
 import { LocalHealth } from './local-health.js';
-import { overrides, type Peer, type Rumor, type Standing, type SwimBody, type SwimMessage } from './message.js';
+import { overrides, type Peer, type Rumor, type SwimBody, type SwimMessage, type SwimPeerStatus } from './message.js';
 import { type SwimOptions, withDefaults } from './options.js';
 import { Probing } from './probing.js';
 import { Relays } from './relays.js';
@@ -17,10 +17,10 @@ import { Roster } from './roster.js';
 import { Rumors } from './rumors.js';
 import { Suspicion, type SuspicionTimes } from './suspicion.js';
 
-/** As this member sees it. */
-export interface MemberView extends Peer {
-  readonly standing: Standing;
-  /** Who suspects it, while it is suspected. */
+/** A peer as this node sees it. */
+export interface SwimPeerView extends Peer {
+  readonly standing: SwimPeerStatus;
+  /** The nodes that suspect it, while it is suspected. */
   readonly accusers: readonly string[];
 }
 
@@ -31,8 +31,8 @@ export interface SwimSend {
 
 export interface SwimChange {
   readonly name: string;
-  readonly to: Standing;
-  /** Who says so; this member itself by its own probe or time-out. */
+  readonly to: SwimPeerStatus;
+  /** The node that reported the change. It is this node if its own probe or time-out found it. */
   readonly by: string;
 }
 
@@ -46,7 +46,7 @@ interface Known {
   suspicion: Suspicion | undefined;
 }
 
-/** Agents of a cluster are dozens at most; a stranger cannot make the list grow beyond. Who is dead makes room first. */
+/** A cluster has dozens of agents at most, and a stranger cannot make the list grow beyond this. Dead nodes are evicted first. */
 const MEMBERS_MAX = 512;
 
 export class Swim {
@@ -57,7 +57,7 @@ export class Swim {
   readonly #rumors = new Rumors();
   readonly #relays = new Relays();
   readonly #probing: Probing;
-  /** All but itself. */
+  /** All nodes except this one. */
   readonly #known = new Map<string, Known>();
   #self: Peer;
   #left = false;
@@ -65,7 +65,7 @@ export class Swim {
   #sends: SwimSend[] = [];
   #changes: SwimChange[] = [];
 
-  /** @param now ms of any monotonic clock; the same clock for all calls */
+  /** @param now the time in ms on any monotonic clock, which all calls must share */
   constructor(options: SwimOptions, now: Millis) {
     this.#options = withDefaults(options);
     const { tickEvery, healthMax, random, period, syncPeriods } = this.#options;
@@ -78,7 +78,7 @@ export class Swim {
     this.#syncAt = own + period * syncPeriods;
   }
 
-  /** What it has come to since the last call. */
+  /** Returns the messages and changes since the last call. */
   drain(): SwimEffects {
     const effects = { sends: this.#sends, changes: this.#changes };
     this.#sends = [];
@@ -86,12 +86,12 @@ export class Swim {
     return effects;
   }
 
-  /** Makes itself known where members may be; again for as long as nobody has answered. */
+  /** Announces this node at addresses where others may be, and repeats that until one answers. */
   join(addresses: readonly string[]): void {
     for (const address of addresses) if (address !== this.#self.address) this.#sync(address, 'wanted');
   }
 
-  /** Tells that it goes on purpose. Nothing is sent afterwards but this. */
+  /** Announces that this node leaves on purpose. It sends nothing else afterwards. */
   leave(): void {
     if (this.#left) return;
     const goodbye: Rumor = { ...this.#self, standing: 'left', by: this.#self.name };
@@ -101,8 +101,8 @@ export class Swim {
     this.#left = true;
   }
 
-  /** All but itself, in no order. */
-  get members(): readonly MemberView[] {
+  /** All nodes except this one, in no particular order. */
+  get members(): readonly SwimPeerView[] {
     return [...this.#known.values()].map(({ rumor, suspicion }) => {
       const { by: _, ...view } = rumor;
       return { ...view, accusers: suspicion?.accusers ?? [] };
@@ -113,12 +113,12 @@ export class Swim {
     return this.#self;
   }
 
-  /** Lifeguard's score: 0 is well, and the more the less its own word on others is worth. */
+  /** Lifeguard's local health score. 0 is healthy; the higher it is, the less this node's view of others is worth. */
   get doubt(): number {
     return this.#health.score;
   }
 
-  /** It finds none of several others alive: then the fault is more likely its own, and it should accuse nobody. */
+  /** Whether none of several other nodes seems alive. The fault is then more likely its own, and it should accuse nobody. */
   get isAlone(): boolean {
     const present = [...this.#known.values()].filter(({ rumor }) => rumor.standing !== 'left');
     return present.length > 0 && present.every(({ rumor }) => rumor.standing !== 'alive');
@@ -134,7 +134,7 @@ export class Swim {
     this.#syncWithAnybody(own);
   }
 
-  /** From a sender that the transport has authenticated as one of the cluster. */
+  /** The transport must have authenticated the sender as part of the cluster. */
   receive({ from, body, rumors }: SwimMessage, now: Millis): void {
     if (this.#left || from.name === this.#self.name) return;
     const own = this.#clock.own(now);
@@ -166,7 +166,7 @@ export class Swim {
     if (step.ask !== undefined) this.#askOthers(step.ask);
   }
 
-  /** Directly once more too: the first ping may have been lost. */
+  /** The target is also pinged directly again, because the first ping may have been lost. */
   #askOthers({ target, sequence }: { readonly target: string; readonly sequence: number }): void {
     const { helpers } = this.#options;
     const chosen = this.#roster.some(helpers, (name) => name !== target && this.#known.get(name)?.rumor.standing === 'alive');
@@ -228,7 +228,7 @@ export class Swim {
     if (isNew || before.standing !== rumor.standing) this.#changes.push({ name: rumor.name, to: rumor.standing, by: rumor.by });
   }
 
-  /** That it must refute at all says that it was too slow for somebody. Who left says nothing any more. */
+  /** Having to refute shows that this node was too slow for somebody. A node that has left no longer refutes. */
   #refute(rumor: Rumor): void {
     if (rumor.standing === 'alive' || rumor.incarnation < this.#self.incarnation) return;
     this.#self = { ...this.#self, incarnation: rumor.incarnation + 1 };
@@ -265,7 +265,7 @@ export class Swim {
     if (known !== undefined) this.#send(known.rumor.address, name, body);
   }
 
-  /** Who is thought ill hears of it first (Lifeguard's buddy system). */
+  /** A suspected node hears of the suspicion first (Lifeguard's buddy system). */
   #send(address: string, name: string, body: SwimBody): void {
     const about = this.#known.get(name)?.rumor;
     const first = about !== undefined && about.standing !== 'alive' ? about : undefined;

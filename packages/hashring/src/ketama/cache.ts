@@ -1,12 +1,12 @@
-// What was looked up lately, in two generations: when the young one is full, the old one goes. Nothing is reordered and nothing is
-// deleted one by one, which is what makes a least-recently-used list slow.
+// A cache of recent look-ups in two generations. When the young one is full, the old one is dropped. It avoids the reordering and
+// the single deletions that make a least-recently-used list slow.
 
 export class Cache {
   readonly #half: number;
   #young = new Map<string, string>();
   #old = new Map<string, string>();
 
-  /** @param size how many keys at most; none are kept where it is below 2 */
+  /** @param size the most keys to keep. Below 2 none are kept. */
   constructor(size: number) {
     this.#half = Math.floor(size / 2);
   }

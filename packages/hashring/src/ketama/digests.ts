@@ -8,7 +8,7 @@ const SHA1_FIFTH = 0xc3d2e1f0 | 0;
 
 /** Shifts of the four rounds, and the sines of the integers. */
 const MD5_SHIFTS = [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21] as const;
-/** 2³²·|sin i|; written out, because the last bit of a sine is the engine's own affair. */
+/** The values of 2³²·|sin i| are written out, because the last bit of a sine depends on the engine. */
 const MD5_SINES = Int32Array.from(
   (
     'd76aa478e8c7b756242070dbc1bdceeef57c0faf4787c62aa8304613fd469501698098d88b44f7afffff5bb1895cd7be6b901122fd987193a679438e' +
@@ -104,7 +104,10 @@ function padded(text: string, order: Order): Int32Array {
 const UTF8_BYTES_PER_UNIT = 3;
 let bytes = new Uint8Array(256);
 
-/** Into `bytes`; @returns how many. A surrogate without its pair becomes U+FFFD, as it does in Node.js. */
+/**
+ * Writes into `bytes`. An unpaired surrogate becomes U+FFFD, as in Node.js.
+ * @returns the number of bytes
+ */
 function writeUtf8(text: string): number {
   let end = 0;
   for (let at = 0; at < text.length; at++) {

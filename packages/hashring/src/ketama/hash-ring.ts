@@ -15,15 +15,15 @@ import { parseServers, type Server, type Servers } from './servers.js';
 export type Hasher = (key: string) => string | ArrayLike<number>;
 
 export interface HashRingOptions {
-  /** Points of a server before `replicas` are taken of each: 40. */
+  /** The points of a server before `replicas` are taken of each. The default is 40. */
   readonly 'vnode count'?: number;
   /** Servers on this port are hashed without it. */
   readonly 'default port'?: number;
-  /** 'hash_ring', Python's: 3 replicas. 'ketama': 4. */
+  /** 'hash_ring' (Python's) uses 3 replicas, and 'ketama' uses 4. */
   readonly compatibility?: 'hash_ring' | 'ketama';
-  /** Points from one digest: 4. */
+  /** The points taken from one digest. The default is 4. */
   readonly replicas?: number;
-  /** 5000. */
+  /** The default is 5000. */
   readonly 'max cache size'?: number;
 }
 
@@ -41,7 +41,7 @@ export class HashRing {
   readonly replicas: number;
   ring: RingPoint[] = [];
   size = 0;
-  /** Of each server: its own number of virtual nodes, or 0. */
+  /** Each server's own number of virtual nodes, or 0. */
   vnodes: Record<string, number> = {};
   servers: Server[] = [];
   hash: Hasher;
@@ -105,7 +105,7 @@ export class HashRing {
     return wordAt(this.digest(key), 0);
   }
 
-  /** The servers from the key's place onwards; each once, unless `unique` is false. */
+  /** Returns the servers from the key's position onwards, each once unless `unique` is false. */
   range(key: string, size?: number, unique: boolean = true): string[] {
     if (this.size === 0) return [];
     const wanted = size || this.servers.length;
@@ -126,7 +126,7 @@ export class HashRing {
     return points;
   }
 
-  /** Another server in the place of one; all keys of `from` go to `to`, no other moves. */
+  /** Replaces a server. All keys of `from` go to `to`, and no other key moves. */
   swap(from: string, to: string): this {
     const address = parseServers(to).at(-1);
     for (const point of this.ring) if (point.server === from) point.server = to;
@@ -149,7 +149,7 @@ export class HashRing {
     return this.reset().continuum();
   }
 
-  /** Of several servers, the last one: as the original does. */
+  /** If several servers are given, only the last is removed, as in the original. */
   remove(server: Servers): this {
     const gone = parseServers(server).at(-1)?.string;
     if (gone !== undefined) delete this.vnodes[gone];

@@ -19,10 +19,10 @@ export type Servers =
 export interface Server {
   readonly host: string;
   readonly port: number | string;
-  /** What `get` answers. */
+  /** The name that `get` returns. */
   readonly string: string;
   readonly weight: number;
-  /** 0: the ring's own number. */
+  /** 0 means the ring's default. */
   readonly vnodes: number;
 }
 

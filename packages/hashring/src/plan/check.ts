@@ -1,5 +1,5 @@
-// The judge of a plan, apart from its author: it plays the plan on the voters of each key and looks at every state between two
-// actions. A plan that comes from elsewhere can be judged too.
+// Checks a plan independently of the planner. It plays the plan on the voters of each key and examines every state between two
+// actions, so it can also check a plan from elsewhere.
 import { refuse } from '../errors.js';
 import type { Placement } from '../placement.js';
 import type { MovementPlan, PlanAction } from './types.js';

@@ -1,4 +1,4 @@
-// From two placements to a plan. A key changes one voter at a time, the new one first: any two consecutive voter sets then
+// Computes a plan from two placements. A key changes one voter at a time, the new one first: any two consecutive voter sets then
 // differ by one, so their majorities meet, and no more votes are missing at any moment than were at the start.
 import { refuse, requireWhole } from '../errors.js';
 import { hash64Hex } from '../hash.js';
@@ -9,13 +9,13 @@ import type { MovementPlan, MoveReason, PlanAction, PlanStep, ReplicaMove } from
 export interface PlanOptions {
   /** Nodes that will not come back: nothing can be copied from them, and their votes are missing already. */
   readonly dead?: readonly string[];
-  /** How many copies a node sends or receives within one step; 4 if not given. Lower is gentler and longer. */
+  /** How many copies a node sends or receives within one step. The default is 4; a lower value is gentler and takes longer. */
   readonly copiesPerNode?: number;
 }
 
 const COPIES_PER_NODE_DEFAULT = 4;
 
-/** What restores lost replicas goes first, then what empties leaving nodes, then what is only for balance. */
+/** Moves that restore lost replicas go first, then those that empty leaving nodes, then those that only improve balance. */
 const URGENCY: Readonly<Record<MoveReason, number>> = {
   'source-died': 0,
   'source-left': 1,
@@ -26,7 +26,7 @@ const URGENCY: Readonly<Record<MoveReason, number>> = {
 };
 
 /**
- * @param to of the same keys
+ * @param to a placement of the same keys
  * @throws 'other-plan' if the keys differ; 'quorum-lost' if too many replicas of a key are dead; 'bad-option'
  */
 export function planMovement(from: Placement, to: Placement, options: PlanOptions = {}): MovementPlan {
@@ -64,7 +64,7 @@ function requireSameKeys(from: Placement, to: Placement): void {
 function movesOf(key: string, from: Placement, to: Placement, dead: readonly string[]): readonly ReplicaMove[] {
   const before = from.keys.get(key)!;
   const after = to.keys.get(key)!;
-  // The dead first: what replaces them is most urgent.
+  // Dead nodes come first, because replacing them is most urgent.
   const going = before.filter((id) => !after.includes(id)).sort((a, b) => Number(dead.includes(b)) - Number(dead.includes(a)));
   const coming = after.filter((id) => !before.includes(id));
   const paired = Math.max(going.length, coming.length);
@@ -108,7 +108,7 @@ function toWaves(
   return waves;
 }
 
-/** Whom the copy burdens: the replica that goes, or a living one in its place. */
+/** Returns the node that sends the copy: the replica that goes, or a live one if that is dead. */
 const sourceOf = ({ key, from: gone }: ReplicaMove, from: Placement, dead: readonly string[]): string | undefined =>
   gone !== undefined && !dead.includes(gone) ? gone : from.keys.get(key)!.find((id) => !dead.includes(id));
 

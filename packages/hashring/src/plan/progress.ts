@@ -1,5 +1,5 @@
-// Doing a plan, across restarts. Progress is one number. After a crash the step it names may have been done in part; its
-// actions are idempotent, so it is simply done again. Where even the number was lost, the voters themselves tell (`recognise`).
+// Tracks a plan across restarts. Progress is one number. After a crash the current step may be partly done; its actions are
+// idempotent, so it is repeated. If even the number is lost, `recognise` derives it from the voters.
 import { refuse } from '../errors.js';
 import type { Placement } from '../placement.js';
 import { open, seal } from '../serialize.js';
@@ -11,19 +11,19 @@ const PROGRESS_FORMAT = 'reknit-movement-progress';
 
 export const startPlan = ({ id }: MovementPlan): PlanProgress => ({ plan: id, completed: 0 });
 
-/** @returns what is to be done now; undefined when all is done */
+/** @returns the step to do now, or undefined if the plan is finished */
 export function currentStep(plan: MovementPlan, progress: PlanProgress): PlanStep | undefined {
   requireSame(plan, progress);
   return plan.steps[progress.completed];
 }
 
-/** To be recorded durably before the next step begins. */
+/** The result must be recorded durably before the next step begins. */
 export function completeStep(plan: MovementPlan, progress: PlanProgress): PlanProgress {
   if (currentStep(plan, progress) === undefined) refuse('other-plan', 'this plan is done; there is no step to complete');
   return { plan: plan.id, completed: progress.completed + 1 };
 }
 
-/** The placement when so much is done: what a new plan starts from if this one is given up half-way. */
+/** Returns the placement at this progress. A new plan starts from it if this one is abandoned. */
 export function placementAfter(plan: MovementPlan, progress: PlanProgress, from: Placement): Placement {
   requireSame(plan, progress);
   if (from.version !== plan.fromVersion)
@@ -39,9 +39,9 @@ export function placementAfter(plan: MovementPlan, progress: PlanProgress, from:
 }
 
 /**
- * Progress from what is seen, as each voter changes once in a plan: the step after the last one whose votes all show. Copies
- * do not show; they are done again.
- * @param votersOf what each key's voters are now
+ * Derives the progress from the current voters. Each voter changes once in a plan, so it is the step after the last one whose
+ * changes are all visible. Copies are not visible and are repeated.
+ * @param votersOf returns a key's current voters
  */
 export function recognise(plan: MovementPlan, votersOf: (key: string) => readonly string[]): PlanProgress {
   const shows = ({ actions }: PlanStep): boolean =>

@@ -7,7 +7,7 @@
 
 export type MoveReason = 'source-died' | 'source-left' | 'target-joined' | 'rebalanced' | 'more-replicas' | 'fewer-replicas';
 
-/** One replica of one key. Without `from`: an additional replica. Without `to`: one too many. */
+/** A move of one replica of one key. Without `from` it adds a replica, and without `to` it removes a surplus one. */
 export interface ReplicaMove {
   readonly key: string;
   readonly from?: string;
@@ -31,14 +31,14 @@ export interface PlanStep {
 }
 
 export interface MovementPlan {
-  /** A hash of all the rest: progress names it. */
+  /** A hash of the other fields. Progress refers to the plan by it. */
   readonly id: string;
   readonly fromVersion: number;
   readonly toVersion: number;
   readonly dead: readonly string[];
   readonly moves: readonly ReplicaMove[];
   readonly steps: readonly PlanStep[];
-  /** Replicas that are copied. */
+  /** The number of replicas that are copied. */
   readonly moved: number;
   /** No plan between these loads copies fewer. */
   readonly leastMoves: number;

@@ -1,9 +1,9 @@
-// What of the leases has changed since the last flush, and what the next one must remove: the durable side of LeaseTable.
+// The durable side of LeaseTable. It tracks the lease changes since the last flush, and the rows that the next flush must remove.
 import { LEASES } from '../page-keys.js';
 import type { PagesView, PageWrite } from '../pages.js';
 import { type LeaseRow, leaseRowKey, leaseRowWrite, leftoverLeaseRows, storedLeaseRows } from './lease-rows.js';
 
-/** What a change costs until it is flushed: the row and its place in the map. */
+/** The memory that a change takes until it is flushed: the row and its slot in the map. */
 const CHANGE_BYTES = 300;
 
 export class LeaseLedger {
@@ -11,7 +11,7 @@ export class LeaseLedger {
   readonly #changed = new Map<string, LeaseRow>();
   /** The flush that wrote each place's newest row. */
   readonly #flushOf = new Map<string, number>();
-  /** Superseded for certain: older rows of a place before the one that says it is gone, so that every prefix is harmless. */
+  /** Rows that are certainly superseded. Older rows come before the row that marks their removal, so that every prefix is safe. */
   #garbage: Uint8Array[] = [];
 
   constructor(salt: number) {
@@ -22,7 +22,7 @@ export class LeaseLedger {
     return this.#changed.size * CHANGE_BYTES;
   }
 
-  /** Takes over what is stored; gives back the live rows, by lease, the lease itself before its keys. */
+  /** Loads the stored rows and returns the live ones, grouped by lease, each lease before its keys. */
   read(view: PagesView, flush: number): readonly LeaseRow[] {
     const live: LeaseRow[] = [];
     let place: string | undefined;
@@ -43,12 +43,12 @@ export class LeaseLedger {
     return live;
   }
 
-  /** The last change of a place is the one that counts. */
+  /** A later change of the same place replaces an earlier one. */
   change(row: LeaseRow): void {
     this.#changed.set(placeOf(row), row);
   }
 
-  /** The writes of the flush with this number. One at a time; what changes from now on is the next one's. */
+  /** Returns the writes of the flush with this number. Only one flush runs at a time; later changes belong to the next. */
   take(flush: number): Iterable<PageWrite> {
     const removals = this.#garbage;
     const rows = [...this.#changed.values()].filter((row) => this.#isNews(row));
@@ -58,7 +58,7 @@ export class LeaseLedger {
     return flushWrites(removals, rows, flush, this.#salt);
   }
 
-  /** Of what came and went between two flushes nothing is written. */
+  /** A row that was added and removed between two flushes is never written. */
   #isNews(row: LeaseRow): boolean {
     return row.content.kind !== 'gone' || this.#flushOf.has(placeOf(row));
   }

@@ -25,12 +25,12 @@ export interface LeaseRow {
 
 export interface StoredLeaseRow extends LeaseRow {
   readonly flush: number;
-  /** Its place in the table. */
+  /** The row's key in the table. */
   readonly at: Uint8Array;
 }
 
 export const LEASE_ITSELF = 0;
-/** Before every flush: what a snapshot brings. */
+/** The flush number of rows that come from a snapshot. It precedes every real flush. */
 export const INSTALLED = 0;
 
 const GONE = 0;
@@ -72,7 +72,7 @@ export function leftoverLeaseRows(view: PagesView, flush: number): Uint8Array[] 
   return found;
 }
 
-/** What a state holds: the newest row of each place, unless it is gone. */
+/** Yields the newest row of each place, unless that row marks a removal. */
 export function* liveLeaseRows(view: PagesView, flush: number, salt: number): Generator<LeaseRow, undefined> {
   let id: bigint | undefined;
   let ordinal = -1;
@@ -84,14 +84,14 @@ export function* liveLeaseRows(view: PagesView, flush: number, salt: number): Ge
   }
 }
 
-/** As it stands in a row and in a snapshot. */
+/** Rows and snapshots use the same encoding. */
 export function writeContent(out: ByteWriter, content: LeaseContent): void {
   if (content.kind === 'lease') out.u8(LEASE).u64(content.granted).u64(content.ttl);
   else if (content.kind === 'key') out.u8(KEY).raw(fromBinaryString(content.key));
   else out.u8(GONE);
 }
 
-/** Undefined for bytes that `writeContent` does not write. */
+/** Returns undefined for bytes that `writeContent` cannot have written. */
 export function readContent(from: ByteReader): LeaseContent | undefined {
   const kind = from.u8();
   if (kind === LEASE) return { kind: 'lease', granted: from.u64(), ttl: from.u64() };

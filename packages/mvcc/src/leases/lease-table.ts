@@ -1,7 +1,7 @@
-// The leases of a keyspace and the keys attached to them: replicated state, changed by entries of the log only. It knows no
-// time: a lease is here until an entry revokes it, and who decides when that is due stands above.
+// The leases of a keyspace and their attached keys. This is replicated state that only log entries change. It has no clock: a
+// lease exists until an entry revokes it, and the store decides when that is due.
 //
-// Every attached key is live and its newest version names the lease; the two are changed together, by the writer.
+// Every attached key is live, and its newest version names the lease. The writer changes both together.
 import { assert, fromBinaryString } from '@reknit/base';
 import type { PagesView } from '../pages.js';
 import type { Lease, LeaseGrant, Leases } from '../types.js';
@@ -16,7 +16,7 @@ export class LeaseTable implements Leases {
     this.#ledger = ledger;
   }
 
-  /** As the pages hold them after the flush of this number. */
+  /** Reads the leases as the pages hold them after the flush with this number. */
   static read(view: PagesView, flush: number, salt: number): LeaseTable {
     const ledger = new LeaseLedger(salt);
     const table = new LeaseTable(ledger);
@@ -51,14 +51,14 @@ export class LeaseTable implements Leases {
     this.#ledger.change(rowOf(lease));
   }
 
-  /** Its keys are deleted before. */
+  /** The caller has already deleted the lease's keys. */
   remove(lease: HeldLease): void {
     assert(lease.keyCount === 0, 'a lease goes after its keys', () => lease.id);
     this.#leases.delete(lease.id);
     this.#ledger.change({ id: lease.id, ordinal: LEASE_ITSELF, content: GONE });
   }
 
-  /** @param from, to 0: no lease */
+  /** Moves a key from one lease to another. The id 0 means no lease. */
   move(key: string, from: bigint, to: bigint): void {
     if (from === to) return;
     if (from !== 0n) this.#detach(key, from);
@@ -91,7 +91,7 @@ export class HeldLease implements Lease {
   readonly id: bigint;
   readonly granted: number;
   readonly ttl: number;
-  /** With the ordinal of its row: never used for another key while a row of it may be stored. */
+  /** Maps each key to the ordinal of its row. An ordinal is not reused while a row with it may still be stored. */
   readonly #keys = new Map<string, number>();
   #lastOrdinal = LEASE_ITSELF;
 
@@ -105,7 +105,7 @@ export class HeldLease implements Lease {
     return this.#keys.size;
   }
 
-  /** In no order; the caller's own. */
+  /** Returns a new, unordered array. */
   attachedKeys(): string[] {
     return [...this.#keys.keys()];
   }

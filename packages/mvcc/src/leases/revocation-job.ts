@@ -1,20 +1,20 @@
-// The end of a lease with many keys, in slices; what holds for DeletionJob holds here. Keys go in their order, as etcd deletes
-// them, and so that replicas which attached them in another order give them the same revisions.
+// Revokes a lease with many keys in slices, under the same rules as DeletionJob. The keys are deleted in key order, as in etcd, so
+// that replicas which attached them in different orders give them the same revisions.
 import { SlicedSort } from '../sliced-sort.js';
 import type { Job, Outcome } from '../types.js';
 import type { Writer } from '../writer.js';
 import type { HeldLease } from './lease-table.js';
 
-/** About two milliseconds. */
+/** About two milliseconds of work. */
 export const REVOKED_PER_STEP = 500;
 const SORTED_PER_STEP = 5000;
 
 export interface RevocationParts {
   readonly lease: HeldLease;
   readonly writer: Writer;
-  /** The entry is whole: the lease may go, and the revision may be given out. */
+  /** Called when the entry is complete: the lease may be removed and the revision published. */
   finished(): void;
-  /** It never will be: the key space is to be closed or replaced. */
+  /** Called when the entry will never be complete, because the key space is about to be closed or replaced. */
   cancelled(): void;
 }
 

@@ -22,9 +22,9 @@ import { LmdbPages } from './lmdb-pages.js';
 import { findDamage } from './page-file.js';
 
 export interface LmdbPagesHomeOptions {
-  /** Made if need be; this home's alone. */
+  /** The directory is created if necessary, and nothing else may use it. */
   readonly directory: string;
-  /** As in the options of the key space that stands on it. Default '' */
+  /** It must equal `keyspace` in the options of the key space that uses these pages. Default ''. */
   readonly keyspace?: string;
   /** Address space reserved for the file, above which lmdb maps it anew. No memory or disk is taken by it. Default 64 GiB. */
   readonly mapBytesMax?: number;
@@ -36,7 +36,7 @@ const MAP_BYTES_MAX = 64 * 1024 ** 3;
 const CURRENT = 'CURRENT';
 const NEXT = 'CURRENT.next';
 const GENERATION_FILE = /^pages-(\d+)/;
-/** The last that was set aside; for whoever wants to know what the disk did to it. */
+/** The last generation that was set aside is kept under this name for inspection. */
 const SET_ASIDE = 'damaged-pages';
 
 class Home implements PagesHome {
@@ -57,20 +57,20 @@ class Home implements PagesHome {
     try {
       return this.#openCurrent();
     } catch (error) {
-      // Both Node.js and lmdb give what the system refuses a code.
+      // Node.js and lmdb both put a `code` on errors from the operating system.
       if (error instanceof Error && 'code' in error)
         throw new AccessError(`${this.#directory}: ${error.message}`, { cause: error });
       throw error;
     }
   }
 
-  /** A crash in between leaves CURRENT with the name of a file that is missing: an empty generation, too. */
+  /** A crash halfway leaves CURRENT naming a missing file, which also opens as an empty generation. */
   setAside(): void {
     const generation = this.#readCurrent() ?? this.#current;
     const path = this.#pathOf(generation);
     if (existsSync(path)) renameSync(path, join(this.#directory, SET_ASIDE));
     this.#syncDirectory();
-    // Not the same number again: the damaged file may still be open under it.
+    // The number is not reused, because the damaged file may still be open under it.
     this.#writeNext(generation + 1);
     this.#replaceCurrent();
   }
@@ -86,8 +86,8 @@ class Home implements PagesHome {
   }
 
   /**
-   * An error before CURRENT is replaced leaves the old generation in force. After a failed rename or sync nobody knows which one a
-   * restart will find, so nothing is caught there: it ends the process, or what goes on would remove the one that counts.
+   * An error before CURRENT is replaced leaves the old generation in force. After a failed rename or sync it is unknown which one
+   * a restart will find. That error is not caught and ends the process, because carrying on might remove the valid generation.
    */
   #tryPromote(): Error | undefined {
     try {
@@ -101,7 +101,7 @@ class Home implements PagesHome {
     return undefined;
   }
 
-  /** What stays is removed later. */
+  /** Files that cannot be removed now are removed later. */
   #tryRemoveOthers(): void {
     try {
       this.#removeOthers();
@@ -114,7 +114,7 @@ class Home implements PagesHome {
     makeDirectory(this.#directory);
     const found = this.#generations();
     const current = this.#readCurrent();
-    // It is written before the first generation is made, and names another only once that one is whole.
+    // CURRENT is written before the first generation is created, and names a later one only once that is complete.
     if (found.length > 0 && !found.includes(`pages-${current}`)) throw this.#lost(current, found);
     this.#current = current ?? this.#begin();
     this.#newest = Math.max(this.#newest, this.#current);
@@ -133,7 +133,7 @@ class Home implements PagesHome {
     return readdirSync(this.#directory).filter((name) => /^pages-\d+$/.test(name));
   }
 
-  /** Empty unless there is just one generation that CURRENT can have named. */
+  /** Returns an empty text unless CURRENT can have named only one generation. */
   #namingCure(): string {
     const [only, ...others] = this.#generations();
     if (only === undefined || others.length > 0) return '';
@@ -196,7 +196,7 @@ class Home implements PagesHome {
   }
 }
 
-/** With its parents; what had to be made is durable in them, or a power loss would take the whole state with it. */
+/** Creates the directory and its parents durably. Otherwise a power loss could take the whole state with it. */
 function makeDirectory(path: string): void {
   const whole = resolve(path);
   const made = mkdirSync(whole, { recursive: true, mode: 0o700 });
@@ -212,7 +212,7 @@ function syncDirectory(path: string): void {
   }
 }
 
-/** Undefined only where there is no such file: one that cannot be read is not missing. */
+/** Returns undefined only if the file does not exist. An unreadable file is an error. */
 function readIfThere(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');

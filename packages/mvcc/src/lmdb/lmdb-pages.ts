@@ -10,9 +10,9 @@ import type { Pages, PagesView, PageWrite } from '../pages.js';
 import { LmdbView, unreadableView } from './lmdb-view.js';
 import { PageGuard, type Roots } from './page-guard.js';
 
-/** About two milliseconds of this thread. */
+/** A slice takes about two milliseconds on this thread. */
 const HASTY: Pace = { writes: 500, bytes: 1024 * 1024, pause: undefined };
-/** Half a millisecond of this thread and one short sync of the disk, then as much time for others as twenty of them take. */
+/** A slice takes half a millisecond on this thread and one short sync. The pause after it is twenty times as long. */
 const LEISURELY: Pace = { writes: 125, bytes: 256 * 1024, pause: 10 };
 /** Transactions handed over and not yet durable; bounds what waits in memory beyond the batches themselves. */
 const SLICES_UNDER_WAY_MAX = 4;
@@ -23,7 +23,7 @@ export type Table = Database<Uint8Array, Uint8Array>;
 interface Pace {
   readonly writes: number;
   readonly bytes: number;
-  /** ms before the next slice; undefined: the next turn of the loop. */
+  /** The pause before the next slice in ms. If it is undefined, the slice runs in the next turn of the event loop. */
   readonly pause: number | undefined;
 }
 
@@ -111,13 +111,13 @@ export class LmdbPages implements Pages {
     this.#pumpSoon();
   };
 
-  /** Who waits behind a batch makes it hurry. */
+  /** A batch hurries if another one waits behind it. */
   #pace(): Pace {
     const [first, ...others] = this.#queue;
     return others.length === 0 && this.#state === 'open' && first?.mayTakeTime?.() === true ? LEISURELY : HASTY;
   }
 
-  /** Hands one slice over; with the last of a batch goes the batch's callback. */
+  /** Hands one slice to lmdb. The last slice of a batch carries the batch's callback. */
   #pump(): void {
     const batch = this.#queue[0]!;
     if (this.#state !== 'closed') this.#failure ??= this.#guard.headDamage();
@@ -146,7 +146,7 @@ export class LmdbPages implements Pages {
     }
   }
 
-  /** True when the batch is at its end. */
+  /** Returns true at the end of the batch. */
   #handOver(writes: Iterator<PageWrite>): boolean {
     const most = this.#pace();
     let bytes = 0;
@@ -158,7 +158,7 @@ export class LmdbPages implements Pages {
     return false;
   }
 
-  /** Its promise says nothing that the batch's does not. */
+  /** The promise of a single write is ignored, because the batch's promise reports the same. */
   #submit(write: PageWrite): number {
     const table = this.#tables.get(write.table);
     if (table === undefined) throw new Error(`no table ${write.table}`);

@@ -24,7 +24,7 @@ interface LmdbEntry {
   readonly value: Uint8Array;
 }
 
-/** What lmdb's tables and ranges have and its types leave out. */
+/** Members of lmdb's tables and ranges that its type declarations omit. */
 interface FastTable {
   getBinaryFast(key: Uint8Array, options: { readonly transaction: Transaction }): Uint8Array | undefined;
   /** The length of what `getBinaryFast` gave: its buffer is larger. */
@@ -61,7 +61,7 @@ export class LmdbView implements PagesView {
     const table = this.#table(name) as unknown as FastTable;
     this.#checkLookUp(name, key);
     const bytes = table.getBinaryFast(key, this.#getOptions);
-    // Not `subarray`, which of a Buffer makes another Buffer: that takes several times as long.
+    // `subarray` on a Buffer creates another Buffer, which takes several times as long.
     return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, table.lastSize);
   }
 
@@ -144,7 +144,7 @@ const nextLeaf = (leaves: Iterator<number, undefined>): number => leaves.next().
 class EntryIterator implements IterableIterator<Entry> {
   readonly #entries: Iterator<LmdbEntry>;
   readonly #leaves: Iterator<number, undefined>;
-  /** How many entries lie in checked pages; undefined while the range is too short to be checked. */
+  /** The number of entries in checked pages. It is undefined while the range is too short to be checked. */
   #checked: number | undefined;
   #given = 0;
 
@@ -166,7 +166,7 @@ class EntryIterator implements IterableIterator<Entry> {
       this.#checked ??= 0;
       while (this.#checked < this.#given) this.#checked += nextLeaf(this.#leaves);
     } catch (error) {
-      // A loop does not return an iterator that throws.
+      // A `for…of` loop does not call `return` on an iterator that throws.
       this.return();
       throw error;
     }

@@ -1,6 +1,6 @@
-// Whether LMDB can open a file of pages without harm. LMDB maps the file and trusts it: a page that is cut off, zeroed or changed ends
-// the process by a signal, hides keys or gives pages away that are in use. So every page that the newest transaction reaches is checked
-// before the file is mapped, and each tree must have as many pages and entries as its root record says.
+// Checks whether LMDB can safely open a file. LMDB maps the file and trusts it: a page that is cut off, zeroed or changed ends the
+// process by a signal, hides keys or gives pages away that are in use. So every page that the newest transaction reaches is
+// checked before the file is mapped, and each tree must have as many pages and entries as its root record says.
 //
 // The checksums of records are not compared here: the index names each record, and whoever reads one compares its checksum.
 import { closeSync, fstatSync, openSync } from 'node:fs';
@@ -21,8 +21,8 @@ import {
 import { PageReader } from './page-reader.js';
 
 /**
- * A sentence on the first damage; undefined: the file is sound, or empty.
- * @param salt of the checksums of the index
+ * Describes the first damage in a sentence. Returns undefined if the file is sound or empty.
+ * @param salt the salt of the index checksums
  */
 export function findDamage(path: string, salt: number): string | undefined {
   const file = openSync(path, 'r');
@@ -46,9 +46,9 @@ type Counts = { -readonly [Name in 'branchPages' | 'leafPages' | 'overflowPages'
 class PageFile {
   readonly #reader: PageReader;
   readonly #size: number;
-  /** One for each level of a tree. */
+  /** There is one buffer for each level of a tree. */
   readonly #buffers: Page[] = [];
-  /** By page number: 1 when a tree has it, or the list of free pages. */
+  /** Holds 1 for each page number that belongs to a tree or to the list of free pages. */
   readonly #taken: Uint8Array;
   readonly #freeRuns: { readonly first: number; readonly length: number }[] = [];
 
@@ -105,7 +105,7 @@ class PageFile {
     }
   }
 
-  /** Each page belongs to one place. */
+  /** No page may be used twice. */
   #take(number: number, count: number, { name }: Tree): void {
     if (number + count > this.#taken.length)
       throw new PageDamage(`${name} names page ${number}, but the file ends at ${this.#size} bytes`);
@@ -123,7 +123,10 @@ const WORDS: Readonly<Record<keyof Counts, string>> = {
   entries: 'entries',
 };
 
-/** A record: how many numbers follow, then page numbers; a negative one is the length of the run that begins with the next. 0: nothing. */
+/**
+ * A record holds a count and then page numbers. A negative number is the length of a run that starts at the next one; 0 is
+ * skipped.
+ */
 function* freeRuns(list: Buffer): Generator<{ readonly first: number; readonly length: number }> {
   const count = list.length < 8 ? Number.POSITIVE_INFINITY : readU64(list, 0);
   if ((count + 1) * 8 > list.length) throw new PageDamage('the list of free pages is longer than its record');

@@ -22,10 +22,10 @@ import {
 } from './page-layout.js';
 import { PageReader } from './page-reader.js';
 
-/** Of each table. A check takes some tens of microseconds, so this is about a hundredth of a core. */
+/** The budget for each table. A check takes some tens of microseconds, so this is about a hundredth of a core. */
 const LOOK_UPS_PER_SECOND = 250;
 
-/** Where the trees of one transaction begin. */
+/** The root pages of one transaction. */
 export interface Roots {
   readonly reader: PageReader;
   readonly tables: ReadonlyMap<string, Tree>;
@@ -61,13 +61,13 @@ export class PageGuard {
     return true;
   }
 
-  /** Why LMDB must not begin a transaction, if it must not. */
+  /** Returns the damage that forbids LMDB to begin a transaction, if there is any. */
   headDamage(): CorruptRecordError | undefined {
     const found = this.#ofHead((reader) => reader);
     return found instanceof CorruptRecordError ? found : undefined;
   }
 
-  /** To be called while a read transaction is open, and valid as long as that is. */
+  /** It must be called while a read transaction is open. The result is valid until that transaction ends. */
   roots(): Roots | CorruptRecordError {
     return this.#ofHead((reader) => ({ reader, tables: reader.tables() }));
   }

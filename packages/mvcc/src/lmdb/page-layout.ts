@@ -5,9 +5,9 @@ export class PageDamage extends Error {}
 
 export const HEADER_BYTES = 24;
 export const NODE_BYTES = 8;
-/** Where a page says where its nodes are, in words. */
+/** The start of a page's table of node offsets, in words. */
 const FIRST_NODE = HEADER_BYTES / 2;
-/** Two of them stand at the start of the file. */
+/** The file starts with two meta pages. */
 export const META_PAGES = 2;
 const TWO_16 = 0x1_0000;
 const TWO_32 = 0x1_0000_0000;
@@ -19,13 +19,13 @@ export const META = 8;
 
 export const NODE_OVERFLOW = 1;
 export const NODE_TREE = 2;
-/** Where a node's data would be: page, transaction and number of pages. */
+/** A node with a large value holds a reference instead: page, transaction and number of pages. */
 const OVERFLOW_PLACE_BYTES = 24;
 export const TREE_BYTES = 48;
 
 export const INTEGER_KEYS = 8;
 
-/** As it stands in a meta page, or in the node of a named table. */
+/** The root record of a tree, as stored in a meta page or in the node of a named table. */
 export interface Tree {
   readonly name: string;
   readonly flags: number;
@@ -34,17 +34,17 @@ export interface Tree {
   readonly leafPages: number;
   readonly overflowPages: number;
   readonly entries: number;
-  /** Undefined: the tree is empty. */
+  /** It is undefined if the tree is empty. */
   readonly root: number | undefined;
 }
 
-/** The same bytes twice: nodes begin at even places, so most of a page is read as words. */
+/** Two views of the same bytes. Nodes begin at even offsets, so most of a page is read as words. */
 export interface Page {
   readonly bytes: Buffer;
   readonly words: Uint16Array;
 }
 
-/** Bytes of a page that stays as it is while the pages below it are read. */
+/** A key within a page. The page must not change while the pages below it are read. */
 interface Key {
   readonly bytes: Uint8Array;
   readonly from: number;
@@ -52,15 +52,17 @@ interface Key {
 }
 
 export interface Bounds {
-  /** Inclusive. */
+  /** The inclusive lower bound. */
   readonly low: Key | undefined;
-  /** Exclusive. */
+  /** The exclusive upper bound. */
   readonly high: Key | undefined;
 }
 
 export const UNBOUNDED: Bounds = { low: undefined, high: undefined };
 
-/** From its end, without a gap: so no entry is missing, and none is longer or shorter than it was. */
+/**
+ * Checks that the nodes fill the page from its end without a gap, which proves that no entry is missing or has changed its length.
+ */
 export function isFilled({ words }: Page, kind: number, count: number): boolean {
   const [lower, upper] = [words[10]!, words[11]!];
   const room = words.byteLength - HEADER_BYTES;
@@ -95,7 +97,7 @@ export function rises(tree: Tree, { bytes, words }: Page, kind: number, count: n
 
 export const countOf = ({ words }: Page): number => words[10]! >> 1;
 
-/** Where a node begins, in bytes. */
+/** Returns the offset of a node in bytes. */
 export const nodeAt = ({ words }: Page, at: number): number => HEADER_BYTES + words[FIRST_NODE + at]!;
 
 export function childAt(page: Page, at: number): number {
@@ -148,7 +150,10 @@ function keyAt({ bytes, words }: Page, at: number): Key {
   return { bytes, from, to: from + words[(from >> 1) - 1]! };
 }
 
-/** Rounded up to an even number, as LMDB places them. @param node its first word */
+/**
+ * Returns the node's size, rounded up to an even number as LMDB does.
+ * @param node its first word
+ */
 function nodeBytes(words: Uint16Array, node: number, kind: number): number {
   const keyEnd = NODE_BYTES + words[node + 3]!;
   if (kind === BRANCH) return keyEnd + (keyEnd & 1);
@@ -169,7 +174,7 @@ const compareBytes: Compare = (left, from, to, right, rightFrom, rightTo) => {
   return to - from - (rightTo - rightFrom);
 };
 
-/** Little-endian, eight bytes. */
+/** Compares little-endian integers of eight bytes. */
 const compareIntegers: Compare = (left, from, to, right, rightFrom, rightTo) => {
   if (to - from !== 8 || rightTo - rightFrom !== 8) return 1;
   for (let at = 7; at >= 0; at--) {

@@ -35,9 +35,9 @@ const DATA_VERSION = 2;
 const PAGE_BYTES_MIN = 4096;
 const PAGE_BYTES_MAX = 65_536;
 const META_BYTES = 160;
-/** Of LMDB's cursor: a deeper tree cannot be read. */
+/** LMDB's cursor cannot read a deeper tree. */
 const DEPTH_MAX = 32;
-/** The flags of the environment stand with those of the free list: this one says that it is one file. */
+/** The environment's flags are stored with those of the free list. This one says that the environment is a single file. */
 const NO_SUBDIRECTORY = 0x4000;
 
 export interface LongValue {
@@ -47,7 +47,7 @@ export interface LongValue {
 
 export class PageReader {
   readonly pageBytes: number;
-  /** How many the transaction has given out. */
+  /** The number of pages that the transaction has allocated. */
   readonly pages: number;
   readonly free: Tree;
   readonly main: Tree;
@@ -55,7 +55,7 @@ export class PageReader {
   readonly #salt: number;
   readonly #transaction: number;
 
-  /** @param salt of the checksums of the index */
+  /** @param salt the salt of the index checksums */
   constructor(file: number, salt: number) {
     this.#file = file;
     this.#salt = salt;
@@ -66,7 +66,7 @@ export class PageReader {
     const second = readMeta(file, 1, this.pageBytes);
     if (second.readUInt32LE(48) !== this.pageBytes)
       throw new PageDamage('its first two pages do not agree on the size of a page');
-    // The two are written in turn, and LMDB finds a transaction's own by the parity of its number.
+    // The two meta pages are written alternately, and LMDB selects one by the parity of the transaction's number.
     const newest = readU64(second, 152) > readU64(first, 152) ? second : first;
     this.#transaction = readU64(newest, 152);
     if (!Number.isSafeInteger(this.#transaction) || this.#transaction % 2 !== readU64(newest, 0))
@@ -76,7 +76,7 @@ export class PageReader {
     this.main = readTree(newest, 96, 'the list of tables');
   }
 
-  /** By name. They are so few that one page holds them. */
+  /** Returns the tables by name. They are so few that one page holds them. */
   tables(): ReadonlyMap<string, Tree> {
     const tables = new Map<string, Tree>();
     if (this.main.root === undefined) return tables;
@@ -94,7 +94,11 @@ export class PageReader {
     return tables;
   }
 
-  /** One checked page of a tree. @param depth 1 for the root @param page where it is read to */
+  /**
+   * Reads and checks one page of a tree.
+   * @param depth 1 for the root
+   * @param page the buffer to read into
+   */
   read(tree: Tree, number: number, depth: number, bounds: Bounds, page: Page = newPage(this.pageBytes)): Page {
     if (depth > DEPTH_MAX) throw new PageDamage(`${tree.name} is too deep`);
     this.#readStart(page.bytes, number, 1);
@@ -108,7 +112,9 @@ export class PageReader {
     return page;
   }
 
-  /** The pages of a node's value, which must lie in the file. Undefined where the node holds its value itself. */
+  /**
+   * Returns the pages of a node's value after checking that they lie in the file, or undefined if the node holds the value itself.
+   */
   checkPlaceOfValue({ bytes, words }: Page, node: number): LongValue | undefined {
     if (words[(node >> 1) + 2] !== NODE_OVERFLOW) return undefined;
     const place = node + NODE_BYTES + bytes.readUInt16LE(node + 6);
@@ -118,7 +124,7 @@ export class PageReader {
     return { first, count };
   }
 
-  /** As `checkPlaceOfValue`, and reads the header of the first of those pages. */
+  /** Works like `checkPlaceOfValue`, and also reads the header of the first page. */
   longValueOf(page: Page, node: number): LongValue | undefined {
     const long = this.checkPlaceOfValue(page, node);
     if (long === undefined) return undefined;
@@ -139,7 +145,7 @@ export class PageReader {
     return data;
   }
 
-  /** Index entries are compared with their checksums: of one whose key has changed, a read would only see that it is not there. */
+  /** Index entries are compared with their checksums here, because to a read an entry with a damaged key merely looks absent. */
   #checkEntries(tree: Tree, page: Page, number: number): void {
     const { bytes, words } = page;
     const isIndex = tree.name === `table ${INDEX}` || tree.name === `table ${LONG}`;
@@ -154,12 +160,12 @@ export class PageReader {
     }
   }
 
-  /** The first bytes of a run of pages. */
+  /** Reads the first bytes of a run of pages. */
   #readStart(into: Buffer, number: number, count: number): void {
     const exists = number >= META_PAGES && number + count <= Math.min(this.pages, Number.MAX_SAFE_INTEGER / this.pageBytes);
     if (!exists || readSync(this.#file, into, 0, into.length, number * this.pageBytes) < into.length)
       throw new PageDamage(`page ${number} is in use and is not in the file`);
-    // LMDB takes a page of a later transaction for its own, and writes to it.
+    // LMDB would treat a page of a later transaction as its own and write to it.
     if (readU64(into, 0) !== number || readU64(into, 8) > this.#transaction)
       throw new PageDamage(`page ${number} is not what was written there`);
   }

@@ -1,19 +1,27 @@
-// Watchers that have seen everything up to the same revision. A cohort moves through history as one; where it meets
-// another they become one. The foremost is the cohort of those that are up to date.
+// A cohort holds the watchers that have seen everything up to the same revision. It moves through history as a unit, and merges
+// with any cohort that it meets. The foremost cohort holds the watchers that are up to date.
 //
-// Its index answers which interests a key belongs to: single keys by a map, ranges by `RangeIndex`.
+// Its index finds the interests that match a key: single keys in a map, and ranges in a `RangeIndex`.
+
+import type { Changes } from '../types.js';
 import { Interest, type InterestSpec, type Selected, sameTerms } from './interest.js';
 import { RangeIndex } from './range-index.js';
-import type { Changes } from './types.js';
-import type { Watcher } from './watcher.js';
 
-export class Cohort {
+/** The fields of a watcher that its cohort uses. */
+export interface CohortWatcher<Watcher extends CohortWatcher<Watcher>> {
+  readonly spec: InterestSpec;
+  cohort: Cohort<Watcher> | undefined;
+  interest: Interest<Watcher> | undefined;
+  place: number;
+}
+
+export class Cohort<Watcher extends CohortWatcher<Watcher>> {
   /** The revision that its watchers are to see next. */
   next: number;
-  readonly #points = new Map<string, Interest[]>();
-  readonly #ranges = new RangeIndex();
-  readonly #rangesByName = new Map<string, Interest[]>();
-  readonly #found: Interest[] = [];
+  readonly #points = new Map<string, Interest<Watcher>[]>();
+  readonly #ranges = new RangeIndex<Interest<Watcher>>();
+  readonly #rangesByName = new Map<string, Interest<Watcher>[]>();
+  readonly #found: Interest<Watcher>[] = [];
   #size = 0;
 
   constructor(next: number) {
@@ -42,11 +50,11 @@ export class Cohort {
   }
 
   /**
-   * Shows a change to all who asked for its key.
-   * @param touched is given those for whom it is the first
-   * @returns bytes collected for the one with the most
+   * Passes a change to all interests that match its key.
+   * @param touched receives the interests for which this is the first change
+   * @returns the largest number of bytes that one of them has collected
    */
-  collect(changes: Changes, touched: Interest[]): number {
+  collect(changes: Changes, touched: Interest<Watcher>[]): number {
     let largest = 0;
     for (const interest of this.#interestsIn(changes.key)) {
       if (!interest.collect(changes)) continue;
@@ -62,7 +70,7 @@ export class Cohort {
     }
   }
 
-  #interestsIn(key: string): readonly Interest[] {
+  #interestsIn(key: string): readonly Interest<Watcher>[] {
     const found = this.#found;
     found.length = 0;
     const points = this.#points.get(key);
@@ -71,21 +79,21 @@ export class Cohort {
     return found;
   }
 
-  #interestFor(spec: InterestSpec): Interest {
+  #interestFor(spec: InterestSpec): Interest<Watcher> {
     const { selection } = spec;
     const table = this.#tableOf(selection);
     const name = nameOf(selection);
     const known = table.get(name);
     const same = known?.find((interest) => sameTerms(interest.spec, spec));
     if (same !== undefined) return same;
-    const interest = new Interest(spec);
+    const interest = new Interest<Watcher>(spec);
     if (known === undefined) table.set(name, [interest]);
     else known.push(interest);
     if (selection.kind === 'interval') this.#ranges.add(selection.interval.from, selection.interval.to, interest);
     return interest;
   }
 
-  #drop(interest: Interest): void {
+  #drop(interest: Interest<Watcher>): void {
     const { selection } = interest.spec;
     const table = this.#tableOf(selection);
     const name = nameOf(selection);
@@ -95,12 +103,12 @@ export class Cohort {
     if (selection.kind === 'interval') this.#ranges.remove(selection.interval.from, interest);
   }
 
-  #tableOf(selection: Selected): Map<string, Interest[]> {
+  #tableOf(selection: Selected): Map<string, Interest<Watcher>[]> {
     return selection.kind === 'point' ? this.#points : this.#rangesByName;
   }
 }
 
-/** Unambiguous: the length tells where the start ends. */
+/** The length prefix makes the name unambiguous. */
 const nameOf = (selection: Selected): string =>
   selection.kind === 'point'
     ? selection.key

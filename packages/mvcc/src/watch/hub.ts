@@ -1,25 +1,25 @@
-// All watchers of one keyspace. Whoever applies the log calls `publish` once for all that a turn has applied, and `catchUp`
-// once a turn for those that are still reading history.
+// The hub serves all watchers of one keyspace. The code that applies the log calls `publish` once for everything that a turn has
+// applied, and `catchUp` once a turn for the watchers that still read history.
 //
-// Watchers stand in cohorts by the revision that they are to see next. The foremost cohort is up to date and is fed by
-// `publish`; the others read history in slices, in turn, each until it meets the one before it. Every watcher thus sees the
-// changes of its keys from its start on, in order, each once, and a revision as a whole or not at all.
+// Watchers are grouped in cohorts by the revision that they need next. The foremost cohort is up to date and is fed by `publish`.
+// The others take turns reading history in slices, each until it meets the one ahead. Every watcher thus sees the changes of its
+// keys from its start on, in order, exactly once, and never only part of a revision.
 //
-// Surprising: a cohort behind the compact revision is cancelled, but what is compacted in the turn that wrote it is still
-// published to those who are up to date.
+// A cohort behind the compact revision is cancelled. A change that is compacted in the turn that wrote it is still published to
+// the watchers that are up to date.
 import { assert } from '@reknit/base';
 import { CorruptRecordError } from '../errors.js';
-import { BYTES_PER_RECORD } from '../slice-cost.js';
+import { BYTES_PER_RECORD } from '../slicing.js';
+import type { Changes } from '../types.js';
 import { Cohort } from './cohort.js';
 import type { Interest } from './interest.js';
-import { WatchStream } from './stream.js';
-import type { Changes, StreamSink, WatchStatistics } from './types.js';
-import type { Watcher } from './watcher.js';
+import { type Watcher, WatchStream } from './stream.js';
+import type { StreamSink, WatchStatistics } from './types.js';
 
 /** About a millisecond of work, then others have their turn. A revision is never cut, so one may exceed it. */
 const RECORDS_PER_SLICE = 500;
 const BYTES_PER_SLICE: number = RECORDS_PER_SLICE * BYTES_PER_RECORD;
-/** What the turn of one cohort costs, however little there is for it. */
+/** The fixed cost of one cohort's turn. */
 const RECORDS_PER_COHORT = 20;
 /** A batch is closed at the end of the revision that reaches it: well below the 4 MiB that clients take by default. */
 const BATCH_BYTES = 512 * 1024;
@@ -36,16 +36,16 @@ export class WatchHub {
   readonly #wake: () => void;
   readonly #streams = new Set<WatchStream>();
   readonly #progressWanted = new Set<WatchStream>();
-  #foremost: Cohort;
-  /** By the revision they are to see next, the one whose turn it is first. */
-  readonly #behind = new Map<number, Cohort>();
-  /** Those that wait for a revision to come. */
-  readonly #future = new Map<number, Cohort>();
-  /** None of those is earlier. */
+  #foremost: Cohort<Watcher>;
+  /** The cohorts that read history, by their next revision. The first one has the next turn. */
+  readonly #behind = new Map<number, Cohort<Watcher>>();
+  /** The cohorts that wait for a future revision. */
+  readonly #future = new Map<number, Cohort<Watcher>>();
+  /** No cohort in `#future` starts before this revision. */
   #nextFuture = Number.POSITIVE_INFINITY;
-  /** While a cohort is being given something, nobody may join one that it would be merged with. */
+  /** While a cohort is being fed, no watcher may join a cohort that it would be merged with. */
   #advancing = false;
-  /** By the last feeding. */
+  /** The bytes that the last call of `#feed` read. */
   #fedBytes = 0;
   #watchers = 0;
   #events = 0;
@@ -68,7 +68,7 @@ export class WatchHub {
     return stream;
   }
 
-  /** Gives what was applied since the last call to those who are up to date. */
+  /** Sends the changes applied since the last call to the watchers that are up to date. */
   publish(): void {
     const { revision } = this.#space;
     const foremost = this.#foremost;
@@ -78,7 +78,7 @@ export class WatchHub {
     this.#settle();
   }
 
-  /** A slice of history for one cohort, or for several that need little. 'more': call again, in another turn. */
+  /** Reads a slice of history for one cohort, or for several that need little. After 'more', call it again in another turn. */
   catchUp(): 'more' | 'done' {
     this.publish();
     if (this.#behind.size === 0) return 'done';
@@ -88,7 +88,7 @@ export class WatchHub {
     return this.#behind.size > 0 ? 'more' : 'done';
   }
 
-  /** A snapshot took the place of the keyspace's state: what lies in between is read from it, if it is still there. */
+  /** Called after a snapshot has replaced the state. The skipped changes are read from it unless they are compacted. */
   onReplaced(): void {
     const { revision } = this.#space;
     const left = this.#foremost;
@@ -110,9 +110,9 @@ export class WatchHub {
     return { streams: this.#streams.size, watchers: this.#watchers, slowWatchers, events: this.#events };
   }
 
-  // For the streams.
+  // The following members are called by the streams.
 
-  /** Of what is applied, published or not. */
+  /** The newest applied revision, whether or not it has been published. */
   get newestRevision(): number {
     return this.#space.revision;
   }
@@ -125,7 +125,7 @@ export class WatchHub {
     this.#watchers--;
   }
 
-  /** Puts a watcher where its `next` belongs. */
+  /** Puts a watcher into the cohort for its `next` revision. */
   enter(watcher: Watcher): void {
     const { next, stream } = watcher;
     if (next === this.#foremost.next && !this.#advancing) return this.#foremost.add(watcher);
@@ -149,7 +149,7 @@ export class WatchHub {
     this.#progressWanted.delete(stream);
   }
 
-  /** @returns what it has cost, in records */
+  /** @returns the cost in records */
   #catchUpFirst(recordsMax: number): number {
     const [cohort] = this.#behind.values();
     assert(cohort !== undefined, 'a cohort is behind');
@@ -164,8 +164,8 @@ export class WatchHub {
     return RECORDS_PER_COHORT + (cohort.next - from) + this.#fedBytes / BYTES_PER_RECORD;
   }
 
-  /** Gives the cohort its changes up to `to`; of a slice, as much as it holds, and no further than where another cohort stands. */
-  #advance(cohort: Cohort, to: number, recordsMax: number): void {
+  /** Feeds the cohort its changes up to `to`. A slice ends earlier if it is full or reaches another cohort. */
+  #advance(cohort: Cohort<Watcher>, to: number, recordsMax: number): void {
     assert(!this.#advancing, 'one cohort is fed at a time');
     this.#advancing = true;
     try {
@@ -179,11 +179,11 @@ export class WatchHub {
   }
 
   /** @returns the revision that is next */
-  #feed(cohort: Cohort, to: number, recordsMax: number): number {
+  #feed(cohort: Cohort<Watcher>, to: number, recordsMax: number): number {
     const sliced = recordsMax < Number.POSITIVE_INFINITY;
     const bytesMax = sliced ? BYTES_PER_SLICE : Number.POSITIVE_INFINITY;
     const changes = this.#space.changesFrom(cohort.next);
-    const touched: Interest[] = [];
+    const touched: Interest<Watcher>[] = [];
     let main = cohort.next - 1;
     let records = 0;
     let bytes = 0;
@@ -212,13 +212,13 @@ export class WatchHub {
     return next;
   }
 
-  /** @param bytesMin of an interest's events; smaller ones wait */
-  #deliver(touched: readonly Interest[], revision: number, bytesMin: number): void {
+  /** @param bytesMin interests that have collected fewer bytes wait */
+  #deliver(touched: readonly Interest<Watcher>[], revision: number, bytesMin: number): void {
     for (const interest of touched) {
       if (interest.collected === 0 || interest.bytes < bytesMin) continue;
       const batch = interest.take(revision);
       const missed = batch.events[0]!.kv.modRevision;
-      // A copy: a sink may cancel whom it wants.
+      // The list is copied because a sink may cancel any watcher.
       for (const watcher of interest.watchers.slice()) {
         if (watcher.interest !== interest) continue;
         const { stream } = watcher;
@@ -238,13 +238,13 @@ export class WatchHub {
     this.#nextFuture = Math.min(this.#nextFuture, watcher.next);
   }
 
-  #fellBehind(cohort: Cohort): void {
+  #fellBehind(cohort: Cohort<Watcher>): void {
     for (const watcher of cohort.watchers()) watcher.stream.mark(watcher, 'behind');
     this.#place(cohort);
     this.#wake();
   }
 
-  #place(cohort: Cohort): void {
+  #place(cohort: Cohort<Watcher>): void {
     if (cohort.size === 0) return;
     const { next } = cohort;
     if (next === this.#foremost.next) return this.#join(cohort);
@@ -257,12 +257,12 @@ export class WatchHub {
     }
   }
 
-  #join(cohort: Cohort): void {
+  #join(cohort: Cohort<Watcher>): void {
     for (const watcher of cohort.watchers()) watcher.stream.mark(watcher, 'up-to-date');
     moveAll(cohort, this.#foremost);
   }
 
-  #cancelCompacted(cohort: Cohort): void {
+  #cancelCompacted(cohort: Cohort<Watcher>): void {
     const { compactRevision } = this.#space;
     for (const watcher of [...cohort.watchers()]) {
       if (watcher.cohort !== cohort) continue;
@@ -271,7 +271,7 @@ export class WatchHub {
     }
   }
 
-  /** After the foremost cohort has moved, or others have. */
+  /** Called after any cohort has moved. */
   #settle(): void {
     if (this.#nextFuture <= this.#foremost.next) this.#takeFuture();
     this.#giveProgress();
@@ -304,7 +304,7 @@ export class WatchHub {
   }
 }
 
-function cohortAt(cohorts: Map<number, Cohort>, next: number): Cohort {
+function cohortAt(cohorts: Map<number, Cohort<Watcher>>, next: number): Cohort<Watcher> {
   let cohort = cohorts.get(next);
   if (cohort === undefined) {
     cohort = new Cohort(next);
@@ -313,7 +313,7 @@ function cohortAt(cohorts: Map<number, Cohort>, next: number): Cohort {
   return cohort;
 }
 
-function moveAll(from: Cohort, into: Cohort): void {
+function moveAll(from: Cohort<Watcher>, into: Cohort<Watcher>): void {
   for (const watcher of [...from.watchers()]) {
     from.remove(watcher);
     into.add(watcher);

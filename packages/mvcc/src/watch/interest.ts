@@ -1,11 +1,11 @@
-// Watchers of one cohort that asked for the same: they share the collecting of events and the batch that results.
+// An interest holds the watchers of one cohort that made the same request. They share the collected events and the batch.
 import type { KeySelection } from '../interval.js';
-import { type Changes, WatchBatch, type WatchEvent, type WatchFilters } from './types.js';
-import type { Watcher } from './watcher.js';
+import type { Changes, WatchEvent } from '../types.js';
+import { WatchBatch, type WatchFilters } from './types.js';
 
 export type Selected = Exclude<KeySelection, { readonly kind: 'nothing' }>;
 
-/** What is asked for, apart from where to start. */
+/** A watch request without its start revision. */
 export interface InterestSpec {
   readonly selection: Selected;
   readonly filters: WatchFilters;
@@ -17,7 +17,7 @@ export const sameTerms = (left: InterestSpec, right: InterestSpec): boolean =>
   left.filters.noPut === right.filters.noPut &&
   left.filters.noDelete === right.filters.noDelete;
 
-export class Interest {
+export class Interest<Watcher extends { place: number }> {
   readonly spec: InterestSpec;
   readonly #withPrevious: boolean;
   readonly #watchers: Watcher[] = [];
@@ -33,7 +33,7 @@ export class Interest {
     return this.#watchers;
   }
 
-  /** Of the events collected so far. */
+  /** The size of the events collected so far. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -47,7 +47,7 @@ export class Interest {
     this.#watchers.push(watcher);
   }
 
-  /** Constant time: the last one takes its place. */
+  /** Removal takes constant time, because the last watcher fills the gap. */
   remove(watcher: Watcher): void {
     const last = this.#watchers.pop()!;
     if (last === watcher) return;
@@ -55,7 +55,7 @@ export class Interest {
     last.place = watcher.place;
   }
 
-  /** False: the filters do not let it pass. */
+  /** Returns false if the filters reject the change. */
   collect(changes: Changes): boolean {
     const { filters } = this.spec;
     if (changes.deleted ? filters.noDelete : filters.noPut) return false;
@@ -65,7 +65,7 @@ export class Interest {
     return true;
   }
 
-  /** What was collected. @param revision as of the batch */
+  /** Returns the collected events as a batch with this revision. */
   take(revision: number): WatchBatch {
     const batch = new WatchBatch(this.#events, revision, this.#bytes);
     this.#events = [];

@@ -1,69 +1,67 @@
-// Intervals of keys, to be asked which of them hold a key: an AVL tree in the order of their starts whose nodes know how far
-// their subtree reaches (the interval tree of Cormen et al., 17.3). A question costs a logarithm, and one more for each answer,
-// whatever intervals somebody has chosen.
+// Finds the intervals that contain a key. It is an AVL tree ordered by interval start, whose nodes know how far their subtree
+// reaches (the interval tree of Cormen et al., 17.3). A query takes logarithmic time for each result, whatever the intervals are.
 import { assert } from '@reknit/base';
-import type { Interest } from './interest.js';
 
-interface Node {
+interface Node<Item> {
   readonly from: string;
-  /** Undefined: no end. */
+  /** It is undefined if the interval has no end. */
   readonly to: string | undefined;
-  readonly interest: Interest;
+  readonly item: Item;
   /** Tells intervals with the same start apart. */
   readonly order: number;
-  left: Node | undefined;
-  right: Node | undefined;
+  left: Node<Item> | undefined;
+  right: Node<Item> | undefined;
   height: number;
   /** The furthest end in this subtree. */
   furthest: string | undefined;
 }
 
-export class RangeIndex {
-  #root: Node | undefined;
-  readonly #orders = new Map<Interest, number>();
+export class RangeIndex<Item> {
+  #root: Node<Item> | undefined;
+  readonly #orders = new Map<Item, number>();
   #nextOrder = 0;
 
-  add(from: string, to: string | undefined, interest: Interest): void {
+  add(from: string, to: string | undefined, item: Item): void {
     const order = this.#nextOrder++;
-    this.#orders.set(interest, order);
-    const node = { from, to, interest, order, left: undefined, right: undefined, height: 1, furthest: to };
+    this.#orders.set(item, order);
+    const node = { from, to, item, order, left: undefined, right: undefined, height: 1, furthest: to };
     this.#root = inserted(this.#root, node);
   }
 
-  remove(from: string, interest: Interest): void {
-    const order = this.#orders.get(interest);
+  remove(from: string, item: Item): void {
+    const order = this.#orders.get(item);
     assert(order !== undefined, 'a range is removed once, after it was added');
-    this.#orders.delete(interest);
+    this.#orders.delete(item);
     this.#root = removed(this.#root, from, order);
   }
 
-  /** Appends the interests whose range holds `key`. */
-  find(key: string, found: Interest[]): void {
+  /** Appends the items whose interval contains `key`. */
+  find(key: string, found: Item[]): void {
     if (this.#root !== undefined) findBelow(this.#root, key, found);
   }
 }
 
-function findBelow(node: Node, key: string, found: Interest[]): void {
+function findBelow<Item>(node: Node<Item>, key: string, found: Item[]): void {
   if (!reaches(node.furthest, key)) return;
   if (node.left !== undefined) findBelow(node.left, key, found);
   if (node.from > key) return;
-  if (reaches(node.to, key)) found.push(node.interest);
+  if (reaches(node.to, key)) found.push(node.item);
   if (node.right !== undefined) findBelow(node.right, key, found);
 }
 
 const reaches = (to: string | undefined, key: string): boolean => to === undefined || to > key;
 
-const precedes = (from: string, order: number, node: Node): boolean =>
+const precedes = <Item>(from: string, order: number, node: Node<Item>): boolean =>
   from < node.from || (from === node.from && order < node.order);
 
-function inserted(node: Node | undefined, fresh: Node): Node {
+function inserted<Item>(node: Node<Item> | undefined, fresh: Node<Item>): Node<Item> {
   if (node === undefined) return fresh;
   if (precedes(fresh.from, fresh.order, node)) node.left = inserted(node.left, fresh);
   else node.right = inserted(node.right, fresh);
   return balanced(node);
 }
 
-function removed(node: Node | undefined, from: string, order: number): Node | undefined {
+function removed<Item>(node: Node<Item> | undefined, from: string, order: number): Node<Item> | undefined {
   assert(node !== undefined, 'what is indexed is found');
   if (node.order === order) return withoutTop(node);
   if (precedes(from, order, node)) node.left = removed(node.left, from, order);
@@ -71,8 +69,8 @@ function removed(node: Node | undefined, from: string, order: number): Node | un
   return balanced(node);
 }
 
-/** The next one takes its place. */
-function withoutTop(node: Node): Node | undefined {
+/** Removes the root of a subtree, whose successor takes its place. */
+function withoutTop<Item>(node: Node<Item>): Node<Item> | undefined {
   if (node.left === undefined) return node.right;
   if (node.right === undefined) return node.left;
   let next = node.right;
@@ -82,7 +80,7 @@ function withoutTop(node: Node): Node | undefined {
   return balanced(next);
 }
 
-function balanced(node: Node): Node {
+function balanced<Item>(node: Node<Item>): Node<Item> {
   const lean = heightOf(node.left) - heightOf(node.right);
   if (lean > 1) {
     const left = node.left!;
@@ -97,21 +95,21 @@ function balanced(node: Node): Node {
   return summedUp(node);
 }
 
-function rotatedRight(node: Node): Node {
+function rotatedRight<Item>(node: Node<Item>): Node<Item> {
   const top = node.left!;
   node.left = top.right;
   top.right = summedUp(node);
   return summedUp(top);
 }
 
-function rotatedLeft(node: Node): Node {
+function rotatedLeft<Item>(node: Node<Item>): Node<Item> {
   const top = node.right!;
   node.right = top.left;
   top.left = summedUp(node);
   return summedUp(top);
 }
 
-function summedUp(node: Node): Node {
+function summedUp<Item>(node: Node<Item>): Node<Item> {
   const { left, right } = node;
   node.height = 1 + Math.max(heightOf(left), heightOf(right));
   node.furthest = node.to;
@@ -120,7 +118,7 @@ function summedUp(node: Node): Node {
   return node;
 }
 
-const heightOf = (node: Node | undefined): number => (node === undefined ? 0 : node.height);
+const heightOf = <Item>(node: Node<Item> | undefined): number => (node === undefined ? 0 : node.height);
 
 const further = (one: string | undefined, other: string | undefined): string | undefined =>
   one === undefined || other === undefined ? undefined : one > other ? one : other;

@@ -1,23 +1,34 @@
-// The watchers of one client's stream. They share its room: once a sink says that there is none, a watcher that is to be
-// given something leaves its cohort with the revision it missed, and reads from there when there is room again. So a client
-// that does not read costs a number for each watcher, whatever is written meanwhile.
+// The watchers of one client's stream, which share its buffer. Once a sink reports that the buffer is full, a watcher with new
+// events leaves its cohort and remembers the revision that it missed. It reads from there when there is room again. A client that
+// does not read therefore costs one number per watcher, however much is written meanwhile.
 
 import { select } from '../interval.js';
-import type { WatchHub } from './hub.js';
+import type { Cohort } from './cohort.js';
+import type { Interest, InterestSpec } from './interest.js';
 import type { StreamSink, WatcherSink, WatchRequest } from './types.js';
-import { Watcher } from './watcher.js';
+
+/** The part of the hub that a stream calls. */
+export interface StreamHub {
+  readonly newestRevision: number;
+  entered(): void;
+  left(): void;
+  enter(watcher: Watcher): void;
+  progressWanted(stream: WatchStream): void;
+  resumed(): void;
+  forget(stream: WatchStream): void;
+}
 
 export class WatchStream {
   readonly sink: StreamSink;
-  readonly #hub: WatchHub;
+  readonly #hub: StreamHub;
   readonly #watchers = new Set<Watcher>();
-  /** Those that missed something for want of room. */
+  /** The watchers that missed events because the buffer was full. */
   readonly #parked = new Set<Watcher>();
   #blocked = false;
-  /** Of its watchers, those that have not been given everything. */
+  /** The number of watchers that have not received everything yet. */
   #behind = 0;
 
-  constructor(hub: WatchHub, sink: StreamSink) {
+  constructor(hub: StreamHub, sink: StreamSink) {
     this.#hub = hub;
     this.sink = sink;
   }
@@ -39,7 +50,7 @@ export class WatchStream {
     return this.#behind === 0 && !this.#blocked;
   }
 
-  /** Undefined: no key can be in the range. Nothing is given before this returns. */
+  /** Returns undefined if the range cannot contain any key. No event is delivered before this returns. */
   watch(request: WatchRequest, sink: WatcherSink): Watcher | undefined {
     const { filters, previous, startRevision } = request;
     const selection = select(request.key, request.rangeEnd);
@@ -52,17 +63,20 @@ export class WatchStream {
     return watcher;
   }
 
-  /** Answered by `progress` once all watchers are up to date, however often it was asked; without watchers never, as in etcd. */
+  /**
+   * `progress` answers once when all watchers are up to date, however often this was called. As in etcd, a stream without watchers
+   * gets no answer.
+   */
   requestProgress(): void {
     if (this.#watchers.size > 0) this.#hub.progressWanted(this);
   }
 
-  /** There is no room, also when it was something else than events that filled it. */
+  /** Reports that the buffer is full, whether with events or with something else. */
   block(): void {
     this.#blocked = true;
   }
 
-  /** There is room again. */
+  /** Reports that the buffer has room again. */
   resume(): void {
     if (!this.#blocked) return;
     this.#blocked = false;
@@ -72,13 +86,13 @@ export class WatchStream {
     this.#hub.resumed();
   }
 
-  /** All watchers are cancelled. Idempotent. */
+  /** Cancels all watchers. It is idempotent. */
   close(): void {
     for (const watcher of this.#watchers) this.remove(watcher);
     this.#hub.forget(this);
   }
 
-  // For the hub and the watchers.
+  // The following members are called by the hub and the watchers.
 
   remove(watcher: Watcher): void {
     if (!this.#watchers.delete(watcher)) return;
@@ -100,5 +114,36 @@ export class WatchStream {
     if (watcher.standing === standing) return;
     watcher.standing = standing;
     this.#behind += standing === 'behind' ? 1 : -1;
+  }
+}
+
+/** One watcher. It is in a cohort, or outside all of them while its stream has no room. */
+export class Watcher {
+  readonly stream: WatchStream;
+  readonly spec: InterestSpec;
+  readonly sink: WatcherSink;
+  /** The first revision that it has not seen when it enters a cohort. Inside a cohort, the cohort's `next` applies. */
+  next: number;
+  standing: 'up-to-date' | 'behind' = 'up-to-date';
+  cohort: Cohort<Watcher> | undefined;
+  /** Its interest in the cohort. `place` is its position in that interest. */
+  interest: Interest<Watcher> | undefined;
+  place = 0;
+
+  constructor(stream: WatchStream, spec: InterestSpec, sink: WatcherSink, next: number) {
+    this.stream = stream;
+    this.spec = spec;
+    this.sink = sink;
+    this.next = next;
+  }
+
+  /** Whether it was given everything up to the hub's revision. */
+  get upToDate(): boolean {
+    return this.standing === 'up-to-date' && !this.stream.blocked;
+  }
+
+  /** Stops all further events. It is idempotent. */
+  cancel(): void {
+    this.stream.remove(this);
   }
 }

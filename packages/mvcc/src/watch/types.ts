@@ -1,35 +1,11 @@
-// What a watcher asks for and what it is given. No wire and no ids here: those are the transport's.
-import type { KeyValue } from '../types.js';
-
-/** In etcd's numbers. Of a deletion `kv` has only the key and the revision. Its bytes never change. */
-export interface WatchEvent {
-  /** 0 put, 1 delete. */
-  readonly type: 0 | 1;
-  readonly kv: KeyValue;
-  readonly prevKv: KeyValue | undefined;
-}
-
-/** A walk over a keyspace's changes in the order of revisions; the members are of the change at which it stands. */
-export interface Changes {
-  readonly key: string;
-  readonly main: number;
-  readonly deleted: boolean;
-  /** About what it takes. */
-  readonly bytes: number;
-  /** The same object each time, as is the next. */
-  readonly event: WatchEvent;
-  /** With what the key was before; that is absent where there was nothing, or where it is compacted. */
-  readonly eventWithPrevious: WatchEvent;
-  /** False at the end. */
-  next(): boolean;
-  close(): void;
-}
+// The requests and receivers of watchers. The wire format and the watch ids belong to the transport.
+import type { WatchEvent } from '../types.js';
 
 export interface WatchRequest {
   readonly key: Uint8Array;
-  /** As of a range request. */
+  /** It has the same meaning as in a range request. */
   readonly rangeEnd: Uint8Array;
-  /** The first revision of interest, future or past; 0: the next one. */
+  /** The first revision of interest, past or future. 0 means the next revision. */
   readonly startRevision: number;
   readonly filters: WatchFilters;
   /** Whether events carry what the key was before them. */
@@ -44,20 +20,20 @@ export interface WatchFilters {
 /** A batch in some transport's bytes. */
 export interface BatchEncoding {
   readonly bytes: Uint8Array;
-  /** Where a receiver's own mark goes, if it has one. */
+  /** The offset at which a receiver's watch id is inserted, if it has one. */
   readonly gap: number;
-  /** With the marks that many receivers share, by number. */
+  /** Complete messages for the watch ids that many receivers share, indexed by a number for each id. */
   readonly marked: (Uint8Array | undefined)[];
 }
 
-/** Consecutive changes for all who asked for the same; a revision is never cut in two. */
+/** Consecutive changes for all watchers with the same request. A revision is never split. */
 export class WatchBatch {
   readonly events: readonly WatchEvent[];
   /** Everything of this interest up to here is in this batch or in earlier ones. */
   readonly revision: number;
-  /** About what the events take. */
+  /** The approximate size of the events. */
   readonly bytes: number;
-  /** Room for the transport: what all who get this batch have in common is encoded once. */
+  /** The transport caches its encoding here, so that a shared batch is encoded once. */
   encoded: BatchEncoding | undefined;
 
   constructor(events: readonly WatchEvent[], revision: number, bytes: number) {
@@ -69,13 +45,13 @@ export class WatchBatch {
 
 /** One watcher's receiver. Neither call may block; both may cancel any watcher. */
 export interface WatcherSink {
-  /** The batch is taken in any case. False: there is no room for more until the stream's `resume`. */
+  /** The batch is always taken. False means that there is no room for more until the stream's `resume`. */
   events(batch: WatchBatch): boolean;
-  /** Some of what it asked for is gone: it was cancelled. */
+  /** The watcher was cancelled because revisions that it needs are compacted. */
   compacted(compactRevision: number): void;
 }
 
-/** What concerns all watchers of one stream. */
+/** Receives the notifications that concern all watchers of one stream. */
 export interface StreamSink {
   /** Every event up to `revision` that a watcher of the stream asked for was given to it before. */
   progress(revision: number): void;
@@ -88,6 +64,6 @@ export interface WatchStatistics {
   readonly watchers: number;
   /** Watchers that still read history, or whose client does not read. */
   readonly slowWatchers: number;
-  /** Given to watchers since the start. */
+  /** The number of events delivered since the start. */
   readonly events: number;
 }

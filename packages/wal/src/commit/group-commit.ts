@@ -1,7 +1,7 @@
-// Group commit: one batch is written and synced at a time; what arrives meanwhile shares the next one. Batches go out in
-// the order in which they were closed, each at the place that was fixed for it then: that is when the state in memory is
-// exactly the state after the batch, which is what the checkpoint at the start of a segment and the decision to drop old
-// segments need.
+// Group commit: one batch is written and synced at a time, and appends that arrive meanwhile share the next one. Batches are
+// written in the order in which they were closed. A batch's position is fixed when it is closed, because at that moment the state
+// in memory is exactly the state after the batch. The checkpoint at the start of a segment and the decision to drop old segments
+// both need that.
 import { assert } from '@reknit/base';
 import type { Clock, DiskError } from '@reknit/runtime';
 import { batchBytes, bodyStart, encodeBatchHeader } from '../format/batch-header.js';
@@ -11,13 +11,16 @@ import { SEGMENT_HEADER_BYTES } from '../format/layout.js';
 import type { Segment } from '../state/place.js';
 import { PendingBatch } from './pending-batch.js';
 
-/** A batch is closed above it: larger ones gain nothing. */
+/** A batch is closed above this size, because larger ones gain nothing. */
 const BATCH_BYTES_TARGET = 4 * 1024 * 1024;
 
-/** At most this share of a segment, so that the batch fits with the echo of one before it and a last append of a quarter. */
+/**
+ * A batch takes at most this share of a segment, so that it fits with its predecessor's echo and a last append of a quarter
+ * segment.
+ */
 const BATCH_SHARE_TARGET = 1 / 8;
 
-/** Buffers kept for reuse: one that is written, one that is filled. */
+/** Two buffers are kept for reuse: one is being written while the other is filled. */
 const SPARE_BUFFERS = 2;
 
 export interface GroupCommitOptions {
@@ -28,15 +31,15 @@ export interface GroupCommitOptions {
   readonly offset: number;
   readonly sequence: number;
   readonly echo: Uint8Array;
-  /** Checkpoints of all groups, for the first batch of a segment. */
+  /** Writes the checkpoints of all groups into the first batch of a segment. */
   readonly writeCheckpoints: (body: BodyBuffer) => void;
-  /** Segments up to which none would be needed if this batch were on disk. */
+  /** Returns the last segment that would be obsolete if this batch were on disk. */
   readonly droppableThrough: () => number;
-  /** The next segment, when it is ready; else `resume` is to be called once it is. */
+  /** Returns the next segment if it is ready. Otherwise the owner calls `resume` once it is. */
   readonly takeSegment: () => Segment | undefined;
-  /** Before the batch's callbacks. */
+  /** Called before the batch's callbacks. */
   readonly onDurable: (batch: PendingBatch) => void;
-  /** ms that a batch took to be written and synced. */
+  /** Called with the time in ms that a batch took to be written and synced. */
   readonly onSynced: (took: number) => void;
   readonly onFatal: (error: DiskError) => void;
 }
@@ -55,7 +58,7 @@ export class GroupCommit {
   #writingSince = 0;
   #stopped = false;
   #closeFile = false;
-  /** Callbacks are being called: what they append is collected first. */
+  /** It is true while callbacks run, so that their appends are collected before the next write. */
   #dispatching = false;
   readonly #echo = new BodyBuffer();
   readonly #spare: BodyBuffer[] = [];
@@ -81,7 +84,7 @@ export class GroupCommit {
     return this.#segment;
   }
 
-  /** Bytes for further batches in the segments that exist. */
+  /** Returns the bytes that are left for further batches in the existing segments. */
   room(next: 'next-exists' | 'next-is-missing'): number {
     const { segment, capacity } = this.#end;
     const offset = this.#end.offset + (this.#open === undefined ? 0 : batchBytes(this.#open.body.length));
@@ -117,7 +120,7 @@ export class GroupCommit {
     this.#write(batch);
   }
 
-  /** Nothing is written or called any more. */
+  /** After this nothing is written and no callback is called. */
   stop(): void {
     this.#stopped = true;
   }
@@ -136,7 +139,7 @@ export class GroupCommit {
     return batch;
   }
 
-  /** Fixes its place, number and content. */
+  /** Fixes the batch's position, number and content. */
   #close(batch: PendingBatch): void {
     this.#open = undefined;
     const { body } = batch;
@@ -190,7 +193,7 @@ export class GroupCommit {
     this.#options.onSynced(this.#options.clock.now() - this.#writingSince);
     this.#durableMark = batch.target!.sequence;
     if (this.#spare.length < SPARE_BUFFERS && batch.body.length <= this.#batchTarget) this.#spare.push(batch.body);
-    // The disk goes on while the callbacks run; what they append is the batch after.
+    // The next write starts before the callbacks run. Their appends go into the batch after it.
     this.pump();
     this.#dispatch(batch);
     this.pump();

@@ -8,9 +8,9 @@ export class PendingBatch {
   /** When its first record was handed in, on the monotonic clock. */
   readonly openedAt: Millis;
   readonly place: BatchPlace = new BatchPlace();
-  /** To be called in this order once it is on disk. */
+  /** The callbacks to call, in order, once it is on disk. */
   readonly durable: (() => void)[] = [];
-  /** Where it goes; set when it is closed. */
+  /** Its position, which is set when it is closed. */
   target: { readonly sequence: number; readonly segment: number; readonly offset: number } | undefined = undefined;
   /** Segments up to this one are of no use once it is on disk. */
   dropThrough: number = 0;

@@ -1,8 +1,8 @@
-// Makes the next segment while the current one fills, so that neither a full disk nor the allocation of space ever meets
-// an append half way. The zeroes are written off the event loop, one slice at a time and in step with the log's own
-// growth: they are done when the current segment is half full, without a burst that would delay the log's syncs. Each slice
-// takes a turn of the loop, which a busy leader has few of: what is overdue goes out in larger ones.
-// A full disk is no fault here: it is tried again once a second, and meanwhile the statistics say how much room is left.
+// Creates the next segment while the current one fills, so that an append never meets a full disk or waits for allocation. The
+// zeroes are written off the event loop, one slice at a time and in step with the log's growth. They are done when the current
+// segment is half full, without a burst that would delay the log's syncs. Each slice takes a turn of the loop, of which a busy
+// leader has few, so overdue work uses larger slices. A full disk is not a fault here: the preparer retries once a second, and the
+// statistics report the remaining room.
 import { formatAt, unreachable } from '@reknit/base';
 import { type Clock, type Disk, DiskError, type DiskFile, type Timer } from '@reknit/runtime';
 import { roundUpToSector } from '../format/layout.js';
@@ -10,9 +10,9 @@ import { encodeSegmentHeader, type SegmentHeader } from '../format/segment-heade
 import { createUnfinished, finishSegment } from '../segment-file.js';
 import type { Segment } from '../state/place.js';
 
-/** A disk of 100 MB/s writes it in less than a millisecond: no more than that need a sync of the log be delayed. */
+/** A disk of 100 MB/s writes this in less than a millisecond, which bounds the delay of the log's syncs. */
 const SLICE_BYTES_MIN = 64 * 1024;
-/** Of what is overdue: rather ten milliseconds for a sync now than the log at a stand when its segment is full. */
+/** The slice size for overdue work. Delaying a sync by ten milliseconds is better than stopping the log at a full segment. */
 const SLICE_BYTES_MAX = 1024 * 1024;
 const ZEROES = new Uint8Array(SLICE_BYTES_MAX);
 const RETRY_AFTER_MS = 1000;
@@ -31,7 +31,7 @@ export interface PreparerOptions {
   readonly incarnation: string;
   readonly segmentBytes: number;
   readonly level: () => number;
-  /** The segment that was asked for can be taken. */
+  /** Called when the requested segment can be taken. */
   readonly onReady: () => void;
   readonly onFatal: (error: DiskError) => void;
 }
@@ -52,12 +52,12 @@ export class SegmentPreparer {
     return this.#state.kind === 'ready';
   }
 
-  /** There was no space for it when it was tried last. */
+  /** Whether the last attempt found no space. */
   get diskFull(): boolean {
     return this.#state.kind === 'disk-full';
   }
 
-  /** @param share of the next segment that ought to exist by now, from 0 to 1 */
+  /** @param share how much of the next segment should exist by now, from 0 to 1 */
   advance(share: number): void {
     const due = roundUpToSector(Math.min(1, share) * this.#options.segmentBytes);
     if (due <= this.#due) return;
@@ -65,7 +65,10 @@ export class SegmentPreparer {
     this.#proceed();
   }
 
-  /** The next segment, and the one after it is begun; undefined while it is not ready, but then it is made at full speed. */
+  /**
+   * Returns the next segment and starts the one after it. If it is not ready, this returns undefined and finishes it at full
+   * speed.
+   */
   take(): Segment | undefined {
     if (this.#state.kind !== 'ready') {
       this.advance(1);

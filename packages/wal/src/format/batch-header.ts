@@ -4,8 +4,7 @@
 // checksums, each with a checksum of its own at its end. The first sector of the header and the last of the body end in
 // a byte that is not zero, which tells a write that was cut short within a sector from a sector that changed later.
 import { crc32c, crc32cOf } from '@reknit/base';
-import { BATCH_FIXED_BYTES, END_MARK, getU64, putU64, roundUpToSector, SECTOR_BYTES, viewOf } from './layout.js';
-import { isZero } from './zero.js';
+import { BATCH_FIXED_BYTES, END_MARK, getU64, isZero, putU64, roundUpToSector, SECTOR_BYTES, viewOf } from './layout.js';
 
 const MAGIC = 0x31424b52; // "RKB1"
 const CHECKSUM_AT = 60;
@@ -17,12 +16,12 @@ export interface BatchHeader {
   /** Highest batch that was durable when this one was written: damage up to it cannot be the work of a crash. */
   readonly durableMark: number;
   readonly segment: number;
-  /** Of the header, within the segment: a sector that landed elsewhere is not taken for what belongs there. */
+  /** The header's offset in the segment. It reveals a sector that was written to the wrong place. */
   readonly offset: number;
   readonly bodyBytes: number;
 }
 
-/** With room for the end mark. */
+/** The padding leaves room for the end mark. */
 const paddedBytes = (bodyBytes: number): number => roundUpToSector(bodyBytes + 1);
 
 function headerSectors(bodyBytes: number): number {
@@ -55,7 +54,7 @@ export function encodeBatchHeader(header: BatchHeader, body: Uint8Array): Uint8A
   return bytes;
 }
 
-/** Undefined when the sector at `offset` is not the first sector of a batch that was written exactly there. */
+/** Returns undefined unless the sector at `offset` is the first sector of a batch that was written exactly there. */
 export function decodeBatchHeader(segmentBytes: Uint8Array, offset: number, segment: number): BatchHeader | undefined {
   if (offset + SECTOR_BYTES > segmentBytes.length) return undefined;
   const view = new DataView(segmentBytes.buffer, segmentBytes.byteOffset + offset, SECTOR_BYTES);
@@ -72,13 +71,13 @@ export function decodeBatchHeader(segmentBytes: Uint8Array, offset: number, segm
   return header.segment === segment && header.offset === offset ? header : undefined;
 }
 
-/** What became of the sectors of a batch whose header's first sector is good. */
+/** Counts the bad sectors of a batch whose first header sector is good. */
 export interface BodyCheck {
-  /** Zeroes where something else was written, or the last sector without its end mark: the write was never complete. */
+  /** Sectors that hold only zeroes instead of their data, or a last sector without its end mark. The write was never complete. */
   readonly missing: number;
-  /** Not what was written, and zero at the end: may have been cut short, or may have changed later. */
+  /** Sectors that differ and end in zero. They may have been cut short, or may have changed later. */
   readonly partial: number;
-  /** Other bytes than were written, up to the end: no crash does that. */
+  /** Sectors that hold other bytes up to their end. No crash does that. */
   readonly wrong: number;
 }
 
@@ -99,7 +98,7 @@ export function checkBody(segmentBytes: Uint8Array, header: BatchHeader): BodyCh
   const body = batch.subarray(bodyAt);
   for (let sector = 0; sector * SECTOR_BYTES < body.length; sector++) {
     const at = checksumAt(sector);
-    // Without its checksum nothing can be said of a sector; the one that held the checksum has been counted.
+    // A sector cannot be judged without its checksum. The header sector that held the checksum has already been counted.
     if (goodTables[Math.floor(at / SECTOR_BYTES)] !== true) continue;
     if (view.getUint32(at, true) !== sectorChecksum(body, sector)) result[classify(sectorOf(body, sector))]++;
   }
@@ -131,7 +130,7 @@ function sealHeaderSector(bytes: Uint8Array, view: DataView, at: number): void {
   view.setUint32(first ? CHECKSUM_AT : at + SECTOR_BYTES - 4, checksum, true);
 }
 
-/** Over the sector without the four bytes that hold the checksum itself. */
+/** The checksum covers the sector except for the four bytes that hold it. */
 function headerChecksum(sector: Uint8Array, first: boolean): number {
   if (!first) return crc32c(sector.subarray(0, SECTOR_BYTES - 4));
   return crc32c(sector.subarray(BATCH_FIXED_BYTES), crc32c(sector.subarray(0, CHECKSUM_AT)));

@@ -46,7 +46,7 @@ export class BodyBuffer {
     return this.bytes.subarray(0, this.length);
   }
 
-  /** What was written, with zeroes up to the end mark, which ends a sector. */
+  /** Returns the body, padded with zeroes up to the end mark, which ends a sector. */
   padded(): Uint8Array {
     const { length } = this;
     const end = roundUpToSector(length + 1);

@@ -49,7 +49,7 @@ function writeEntryHeaders(
   endRecord(to, record);
 }
 
-/** By hand: for so few bytes a view and a call of `set` cost more. */
+/** For so few bytes a loop is cheaper than a view and a call of `set`. */
 function copyHeader(to: Uint8Array, at: number, source: Uint8Array, from: number, bytes: number): void {
   for (let byte = 0; byte < bytes; byte++) to[at + byte] = source[from + byte]!;
 }

@@ -57,11 +57,11 @@ function writeContent(body: BodyBuffer, at: number, payloadAt: number, entry: Lo
 const ballotChecksum = (bytes: Uint8Array, at: number, checksum: number): number =>
   crc32cOf(bytes, at + BALLOT_AT, at + BALLOT_CHECKSUM_AT, checksum);
 
-/** What an entry is, without what it holds. */
+/** An entry without its payload. */
 export interface EntryIdentity {
   readonly index: number;
   readonly round: number;
-  /** NO_BALLOT of an entry that is no slot. */
+  /** It is NO_BALLOT if the entry is not a slot. */
   readonly ballot: number;
   readonly kind: LogEntry['kind'];
   readonly payloadBytes: number;
@@ -84,7 +84,7 @@ export function readEntryIdentity(view: DataView, at: number, form: EntryForm): 
   };
 }
 
-/** The verified entry at `at`; its payload is a view. Undefined when the bytes are not what was written. */
+/** Returns the verified entry at `at`, with its payload as a view, or undefined if the bytes are damaged. */
 export function readEntry(bytes: Uint8Array, view: DataView, at: number, form: EntryForm): LogEntry | undefined {
   const payloadAt = at + (form === 'slot' ? SLOT_HEADER_BYTES : ENTRY_HEADER_BYTES);
   if (payloadAt > bytes.length) return undefined;

@@ -16,12 +16,12 @@ export const ENTRY_HEADER_BYTES: number = 28;
 /** An entry's header, then the ballot and a checksum of its own. */
 export const SLOT_HEADER_BYTES: number = 40;
 
-/** Above it a segment cannot be addressed by the format's 32-bit offsets with room to spare, nor be read in one piece. */
+/** A larger segment would strain the format's 32-bit offsets and could not be read in one piece. */
 export const SEGMENT_BYTES_MAX: number = 1024 * 1024 * 1024;
 
 export const roundUpToSector = (bytes: number): number => Math.ceil(bytes / SECTOR_BYTES) * SECTOR_BYTES;
 
-/** The number of a kind on disk is its place here: only ever append. */
+/** A kind's number on disk is its position in this list, so only ever append to it. */
 export const ENTRY_KINDS: readonly LogEntry['kind'][] = ['normal', 'noop', 'stop-sign'];
 
 /**
@@ -34,13 +34,13 @@ const SEGMENT_NAME = /^wal-([0-9a-f]{16})\.log$/;
 
 export const segmentName = (sequence: number): string => `wal-${sequence.toString(16).padStart(16, '0')}.log`;
 
-/** Undefined for a file that is no segment. */
+/** Returns undefined if the file is not a segment. */
 export function segmentSequence(name: string): number | undefined {
   const match = SEGMENT_NAME.exec(name);
   return match === null ? undefined : Number.parseInt(match[1]!, 16);
 }
 
-/** A segment in the making bears it until the file is whole, so that a half-made one is never taken for a damaged one. */
+/** A segment has this suffix until it is complete, so that a half-made one is never taken for a damaged one. */
 export const UNFINISHED_SUFFIX: string = '.unfinished';
 
 const TWO_32 = 0x1_0000_0000;
@@ -53,3 +53,15 @@ export function putU64(view: DataView, at: number, value: number): void {
 export const getU64 = (view: DataView, at: number): number => view.getUint32(at + 4, true) * TWO_32 + view.getUint32(at, true);
 
 export const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+
+export function isZero(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at++) if (bytes[at] !== 0) return false;
+  return true;
+}
+
+/** End of the last sector from `from` on that holds anything; `from` when there is none. `from` is a sector's start. */
+export function contentEnd(bytes: Uint8Array, from: number): number {
+  let end = bytes.length;
+  while (end > from && bytes[end - 1] === 0) end--;
+  return end === from ? from : Math.min(bytes.length, from + Math.ceil((end - from) / SECTOR_BYTES) * SECTOR_BYTES);
+}

@@ -27,7 +27,7 @@ export type BodyRecord = Extent &
     | { readonly type: 'base'; readonly base: BaseChange }
     | { readonly type: 'begin-epoch'; readonly identity: LogIdentity; readonly epochStart: number }
     | { readonly type: 'echo'; readonly echo: Echo }
-    /** Within an echo: the headers, one after the other; `entriesAt` is where the first stood in the body it repeats. */
+    /** In an echo, only the entries' headers follow each other. `entriesAt` is where the first entry was in the repeated body. */
     | {
         readonly type: 'entry-headers';
         readonly form: EntryForm;

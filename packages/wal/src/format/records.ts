@@ -1,14 +1,14 @@
-// What stands in the body of a batch, one record after the other: a type, its length, whose history it belongs to
-// (group, branch, epoch), and its fields. Writers; the readers are in read-records.ts.
+// Writes the records of a batch's body; the readers are in read-records.ts. Each record has a type, its length, its identity
+// (group, branch, epoch) and its fields.
 //
-// The surprising record is the echo: each batch repeats its predecessor's control records whole and its entries' headers.
-// So hard state stands twice, and it is known which entries a damaged body held, without any index to write at intervals.
+// With the echo record, each batch repeats its predecessor's control records and its entries' headers. Hard state is thus stored
+// twice, and the entries of a damaged body are known without a periodically written index.
 import { assert, utf8Encode } from '@reknit/base';
 import type { LogEntry, LogHardState, LogIdentity } from '../types.js';
 import type { BodyBuffer } from './body-buffer.js';
 import { NO_BALLOT, writeEntry, writeSlot } from './entry.js';
 
-/** Numbers on disk: only ever append. */
+/** These numbers are on disk, so only ever add new ones. */
 export const RECORD_TYPE: {
   readonly create: 1;
   readonly checkpoint: 2;
@@ -47,19 +47,19 @@ export interface EpochStart {
   readonly start: number;
 }
 
-/** Indexes from `from` to `to` at which nothing stands, though something does behind them. */
+/** A run of empty indexes from `from` to `to` that is followed by an entry. */
 export interface Hole {
   readonly from: number;
   readonly to: number;
 }
 
-/** All that is known of a group but its entries. */
+/** The state of a group apart from its entries. */
 export interface GroupCheckpoint {
   readonly identity: LogIdentity;
   readonly base: { readonly index: number; readonly round: number };
   readonly lastIndex: number;
   readonly hardState: LogHardState | undefined;
-  /** Those of the base and of the entries, and the current one; ascending. */
+  /** The epochs of the base and of the entries, and the current one, in ascending order. */
   readonly epochs: readonly EpochStart[];
   readonly holes: readonly Hole[];
 }
@@ -68,13 +68,13 @@ export interface BaseChange {
   readonly identity: LogIdentity;
   readonly index: number;
   readonly round: number;
-  /** 'replace': nothing of the old log is kept, whatever its indexes. 'begin': nor its epochs and its hard state. */
+  /** 'replace' keeps no entry of the old log, whatever its index. 'begin' also drops its epochs and its hard state. */
   readonly mode: 'move' | 'replace' | 'begin';
   /** Where the identity's epoch began. */
   readonly epochStart: number;
 }
 
-/** The number of a mode on disk is its place here. */
+/** A mode's number on disk is its position in this list. */
 export const BASE_MODES: readonly BaseChange['mode'][] = ['move', 'replace', 'begin'];
 
 /** @returns where the record begins, for `endRecord` */
@@ -129,7 +129,10 @@ export function writeBase(body: BodyBuffer, base: BaseChange): void {
   endRecord(body, at);
 }
 
-/** @param entries all of them slots, or none @param written told where in the body each entry begins */
+/**
+ * @param entries either all or none of them are slots
+ * @param written is told where in the body each entry begins
+ */
 export function writeEntries(
   body: BodyBuffer,
   identity: LogIdentity,

@@ -14,21 +14,21 @@ export const INCARNATION_BYTES_MAX: number = 128;
 export interface ResumePoint {
   /** The segment in which the log ends before this one; 0 when there is none. */
   readonly segment: number;
-  /** Bytes of it that count. */
+  /** The number of its bytes that count. */
   readonly offset: number;
   /** The last batch that counts. */
   readonly batch: number;
-  /** The first batch of this segment: above every number ever used. */
+  /** The first batch of this segment. Its number is above every number used before. */
   readonly firstBatch: number;
 }
 
 export interface SegmentHeader {
-  /** Of all that the segment holds: one that the cluster's level allows. */
+  /** The format of the whole segment. The cluster's level must allow it. */
   readonly format: number;
   readonly sequence: number;
   readonly capacity: number;
   readonly incarnation: string;
-  /** Undefined: continues the segment with the number before. */
+  /** It is undefined if the segment continues the one with the previous number. */
   readonly resume: ResumePoint | undefined;
 }
 

@@ -1,5 +1,5 @@
-// Which files are the log. Read from the newest backwards: each segment's header says what it follows. Files that are
-// left over are void: superseded when the log was opened before, already free of anything live, or never finished.
+// Finds the files that make up the log. It reads from the newest backwards, since each segment's header says what it follows. The
+// remaining files are void: they were superseded at an earlier opening, hold nothing live, or were never finished.
 import type { Disk, DiskFile } from '@reknit/runtime';
 import { SEGMENT_HEADER_BYTES, segmentSequence, UNFINISHED_SUFFIX } from '../format/layout.js';
 import { decodeSegmentHeader, type SegmentHeader } from '../format/segment-header.js';
@@ -11,14 +11,14 @@ export interface ChainSegment {
   readonly path: string;
   readonly file: DiskFile;
   readonly header: SegmentHeader;
-  /** Bytes of it that count. */
+  /** The number of its bytes that count. */
   readonly limit: number;
-  /** Those of them that are there: a file is whole before it bears its name, so one that is shorter was cut. */
+  /** How many of those bytes are present. A file is complete before it gets its name, so a shorter one was truncated. */
   readonly held: number;
 }
 
 export interface Chain {
-  /** Oldest first. */
+  /** The segments, oldest first. */
   readonly segments: readonly ChainSegment[];
   /** Paths of segments that are of no use. */
   readonly void: readonly string[];
@@ -96,7 +96,7 @@ function refuse(segment: string, kind: LogDamage['kind'], detail: string, hint: 
   return { ok: false, damage: [{ segment, offset: 0, length: SEGMENT_HEADER_BYTES, kind, detail }], hint };
 }
 
-/** As far as they count; what lies behind the end of a file that was cut reads as zeroes. */
+/** Reads the bytes that count. Bytes beyond the end of a truncated file read as zeroes. */
 export function readSegmentBytes({ file, limit }: ChainSegment): Uint8Array {
   const bytes = file.read(0, limit);
   if (bytes.length === limit) return bytes;

@@ -1,11 +1,11 @@
-// Decides what each unreadable stretch is. The argument: one write is under way at a time, and the next begins only when
-// the last is durable. So a crash can spoil the very last batch only, and only by leaving out sectors:
-//   - something was written after it (a later batch says so by its durable mark)  → it was durable once: rot;
-//   - nothing after it, sectors are missing, none holds other bytes than written  → the crash left them out: torn;
-//   - anything else                                                               → no crash does that: suspect.
-// A file that is shorter than it was made was cut. What stood behind its end is told by the sector that follows the last batch: batches are
-// written one behind the other, so where it is there and empty, none followed.
-// A sector that was cut short within counts as missing only beside proof that the write as a whole was not complete.
+// Classifies each unreadable stretch. Only one write is under way at a time, and the next begins when it is durable. A crash can
+// therefore spoil only the very last batch, and only by leaving out sectors:
+// - rot: a later batch's durable mark shows that the stretch was durable once.
+// - torn: nothing follows it, sectors are missing, and none holds other bytes than were written.
+// - suspect: anything else, which no crash can cause.
+// A file that is shorter than it was created was truncated. The sector after the last batch tells whether anything was lost:
+// batches are contiguous, so if that sector is present and empty, none followed. A partly written sector counts as missing only if
+// there is other proof that the write was incomplete.
 import { type BatchHeader, isWhole } from '../format/batch-header.js';
 import { SECTOR_BYTES, SEGMENT_HEADER_BYTES } from '../format/layout.js';
 import type { LogDamage } from '../types.js';
@@ -17,7 +17,7 @@ export interface ScannedSegment {
   readonly items: readonly ScanItem[];
 }
 
-/** What a replay has to do, in this order. */
+/** One step of a replay. The steps run in order. */
 export type Step = ReplayStep | SalvageStep;
 
 interface StepExtent {
@@ -32,7 +32,7 @@ export interface ReplayStep extends StepExtent {
   readonly header: BatchHeader;
 }
 
-/** Was durable and is damaged: its records are taken from the echo in the next step, its entries where they are whole. */
+/** A batch that was durable and is damaged. Its records come from the echo in the next step, and its entries are used if intact. */
 export interface SalvageStep extends StepExtent {
   readonly kind: 'salvage';
   readonly damage: LogDamage;
@@ -42,9 +42,9 @@ export interface Verdict {
   readonly steps: readonly Step[];
   /** The last batch, when a crash tore it: it does not count. */
   readonly torn: LogDamage | undefined;
-  /** Files that were cut where nothing stood. */
+  /** Files that were truncated without losing anything. */
   readonly short: readonly LogDamage[];
-  /** Cannot be mended from the log itself. */
+  /** Damage that the log cannot repair by itself. */
   readonly fatal: readonly LogDamage[];
   /** Highest number of a batch of which there is any trace. */
   readonly highestSequence: number;
@@ -69,7 +69,7 @@ class Judge implements Verdict {
   readonly #itemCount: number;
   readonly #lastBatch: number;
   #at = -1;
-  /** The next batch follows this one; undefined while none has been seen. */
+  /** The batch that the next one must follow. It is undefined until one has been seen. */
   #previous: number | undefined = undefined;
   /** A first batch that was durable before its segment got its name: no crash can have torn it. */
   #first: ScanItem | undefined = undefined;
@@ -110,7 +110,8 @@ class Judge implements Verdict {
   }
 
   measure(scanned: readonly ScannedSegment[]): void {
-    // What a later file holds follows what stood at the end of this one, or was found not to.
+    // Only the last segment with content can have lost its end unnoticed. For earlier ones, the next file shows whether anything
+    // is missing.
     const last = scanned.findLastIndex(({ segment, items }) => items.length > 0 || segment.header.resume !== undefined);
     for (const [at, { segment, items }] of scanned.entries()) {
       const { held, limit, header } = segment;
@@ -139,7 +140,7 @@ class Judge implements Verdict {
   }
 }
 
-/** Something of it was never written, and nothing of it is other than a cut-short write leaves it. */
+/** Whether part of the batch was never written, and all of it looks as an interrupted write leaves it. */
 function isCutShort(item: ScanItem): boolean {
   if (item.kind === 'gap') return item.firstSector === 'missing';
   return item.check.missing > 0 && item.check.wrong === 0;

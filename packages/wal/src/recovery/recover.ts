@@ -1,5 +1,5 @@
-// From the files of a directory to the state that they hold, reading only. Whoever opens the log decides what to do with
-// the result; nothing has been changed on disk.
+// Reads the files of a directory and computes the state that they hold. It changes nothing on disk; the caller decides what to do
+// with the result.
 import { assert } from '@reknit/base';
 import type { DiskFile } from '@reknit/runtime';
 import { CLOSE_MARK } from '../close-mark.js';
@@ -19,20 +19,20 @@ export interface Recovered {
   /** The last batch, which has to be written again; empty when there is none. Its entries stand at `lastPlace`. */
   readonly lastBody: BodyBuffer;
   readonly lastPlace: BatchPlace;
-  /** What stands before the last batch and remains as it is. */
+  /** The segments before the last batch, which stay as they are. */
   readonly kept: readonly Segment[];
   readonly keptEnd: { readonly segment: number; readonly offset: number; readonly batch: number };
   /** Paths of segments after it that hold at most the last batch, and of those among them that hold nothing. */
   readonly superseded: readonly string[];
   readonly unused: readonly string[];
   readonly highestSequence: number;
-  /** Torn, or rotten where nothing was lost by it. */
+  /** Damage that was a torn write, or rot that lost nothing. */
   readonly repaired: readonly LogDamage[];
-  /** When there is any, the rest must not be used. */
+  /** If there is any fatal damage, the other fields must not be used. */
   readonly fatal: readonly LogDamage[];
 }
 
-/** @param closedAt a batch that is known to have been durable; 0: none */
+/** @param closedAt a batch that is known to have been durable, or 0 */
 export function recover(chain: Chain, closedAt: number): Recovered {
   const scanned = chain.segments.map((segment) => {
     return { segment, items: scanSegment(readSegmentBytes(segment), segment.header.sequence) };

@@ -1,6 +1,6 @@
-// Rebuilds the groups from the log's batches, strictly in their order and through the same methods as the running log.
-// The oldest batch there is begins a segment and holds checkpoints of the state after it; the batches before it are gone,
-// and what they held above a base then, a later record has removed: otherwise `unaccounted` names it.
+// Rebuilds the groups from the log's batches, strictly in order and through the same methods as the running log. The oldest
+// remaining batch begins a segment and holds checkpoints of the state after it. Entries above a base that were in earlier, deleted
+// batches must have been removed by a later record; otherwise `unaccounted` reports them.
 import { assert, unreachable } from '@reknit/base';
 import { type EntryForm, type EntryIdentity, readEntry, readEntryIdentity } from '../format/entry.js';
 import { ENTRY_HEADER_BYTES, SLOT_HEADER_BYTES, viewOf } from '../format/layout.js';
@@ -16,7 +16,7 @@ export class Replay {
   readonly groups: Map<GroupId, GroupState> = new Map();
   #started = false;
 
-  /** @param body as it stands at `place`: whole, or the damaged one that `records` tell of */
+  /** @param body the bytes at `place`: an intact body, or the damaged one that `records` describe */
   apply(body: Uint8Array, records: readonly BodyRecord[], place: BatchPlace): void {
     if (this.#started) {
       for (const record of records) this.#applyRecord(record, body, place);
@@ -25,7 +25,7 @@ export class Replay {
     this.#started = true;
     for (const record of records) if (record.type === 'checkpoint') this.#create(record.group);
     const put: EntryAction = (group, entry, at) => {
-      // The checkpoint tells what is left of them after the whole batch.
+      // The checkpoint says which of these entries remain after the whole batch.
       if (group.table.has(entry.index)) putAt(group, entry, place, at);
     };
     for (const record of records) this.#applyEntries(record, body, put);
@@ -119,8 +119,8 @@ function eachEntry(group: GroupState, record: BodyRecord & { type: 'entries' }, 
 }
 
 /**
- * Each header tells what stood where; what still stands there and verifies itself is as good as new. What does not is there all
- * the same: of which round is known, reading it fails, and its segment stays until it is mended or no longer needed.
+ * Each header says which entry was where. An entry that still passes its checksum is used as usual. One that does not stays in the
+ * log with its round: reading it fails, and its segment is kept until it is repaired or no longer needed.
  */
 function eachHeader(group: GroupState, record: BodyRecord & { type: 'entry-headers' }, body: Uint8Array, put: EntryAction): void {
   const { form } = record;

@@ -10,7 +10,7 @@ import { encodeSegmentHeader, type ResumePoint, type SegmentHeader } from '../fo
 import { createUnfinished, finishSegment } from '../segment-file.js';
 import type { Segment } from '../state/place.js';
 
-/** Small, because it is allocated while the node waits to start, and once more at each start. */
+/** This segment is small because it is allocated at each start, while the node waits. */
 const FIRST_SEGMENT_BYTES = 4 * 1024 * 1024;
 
 export interface RestartOptions {

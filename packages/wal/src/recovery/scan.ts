@@ -1,8 +1,7 @@
-// Finds the batches of one segment and the stretches where one should be and cannot be read. Judges nothing: whether a
-// stretch is torn or rotten depends on what stands after it, perhaps in a later segment.
+// Finds the batches of one segment, and the unreadable stretches where one should be. It does not classify them, because whether a
+// stretch is torn or rotten depends on what follows it, perhaps in a later segment.
 import { type BatchHeader, type BodyCheck, batchBytes, checkBody, decodeBatchHeader } from '../format/batch-header.js';
-import { SECTOR_BYTES, SEGMENT_HEADER_BYTES } from '../format/layout.js';
-import { contentEnd } from '../format/zero.js';
+import { contentEnd, SECTOR_BYTES, SEGMENT_HEADER_BYTES } from '../format/layout.js';
 
 export type ScanItem =
   | {
@@ -15,7 +14,7 @@ export type ScanItem =
   /** No batch begins at `offset`, but there is content up to `end`, which is the next batch or the end of all content. */
   | { readonly kind: 'gap'; readonly offset: number; readonly end: number; readonly firstSector: 'missing' | 'wrong' };
 
-/** @param bytes of the segment as far as they count, missing ones as zeroes */
+/** @param bytes the bytes of the segment that count, with zeroes for missing ones */
 export function scanSegment(bytes: Uint8Array, segment: number): readonly ScanItem[] {
   const items: ScanItem[] = [];
   let at = SEGMENT_HEADER_BYTES;
@@ -35,7 +34,7 @@ function batchAt(bytes: Uint8Array, offset: number, segment: number): ScanItem |
   return end > bytes.length ? undefined : { kind: 'batch', offset, end, header, check: checkBody(bytes, header) };
 }
 
-/** Undefined when nothing follows: the segment ends here. */
+/** Returns undefined if nothing follows, which is the end of the segment. */
 function gapAt(bytes: Uint8Array, offset: number, segment: number): ScanItem | undefined {
   const end = nextBatch(bytes, offset + SECTOR_BYTES, segment) ?? contentEnd(bytes, offset);
   if (end === offset) return undefined;
@@ -43,7 +42,7 @@ function gapAt(bytes: Uint8Array, offset: number, segment: number): ScanItem | u
   return { kind: 'gap', offset, end, firstSector: bytes[offset + SECTOR_BYTES - 1] === 0 ? 'missing' : 'wrong' };
 }
 
-/** Only ever looked for where a batch cannot be read, so a value that looks like a batch is not taken for one. */
+/** This search runs only after an unreadable batch, so a value that looks like a batch is normally never examined. */
 function nextBatch(bytes: Uint8Array, from: number, segment: number): number | undefined {
   for (let at = from; at + SECTOR_BYTES <= bytes.length; at += SECTOR_BYTES) {
     if (decodeBatchHeader(bytes, at, segment) !== undefined) return at;

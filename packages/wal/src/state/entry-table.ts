@@ -1,6 +1,6 @@
-// What is known in memory of each entry of one group: columns of plain numbers, indexed by position, growing at the end
-// and shrinking from both. A million entries cost some 40 MB and no object each, which garbage collection would trace.
-// Slots may leave holes: rows without an entry. The first row may be one, the last never is.
+// The in-memory index of one group's entries: columns of plain numbers, indexed by position, growing at the end and shrinking from
+// both. A million entries cost some 40 MB and no object each, which garbage collection would trace. Slots may leave holes: rows
+// without an entry. The first row may be one, the last never is.
 import { assert } from '@reknit/base';
 import { NO_BALLOT } from '../format/entry.js';
 import type { Hole } from '../format/records.js';
@@ -17,7 +17,7 @@ export const ROUND_UNKNOWN: number = -1;
 const ROUND_OF_HOLE = -2;
 
 export class EntryTable {
-  /** Index of the first row, also of the one to come when there is none. */
+  /** The index of the first row, or of the next one if the table is empty. */
   #first: number;
   #count = 0;
   #holeCount = 0;
@@ -26,7 +26,7 @@ export class EntryTable {
   #rounds: Float64Array = new Float64Array(CAPACITY_MIN);
   #offsets: Uint32Array = new Uint32Array(CAPACITY_MIN);
   #lengths: Uint32Array = new Uint32Array(CAPACITY_MIN);
-  /** There once a slot has been put. */
+  /** This column is created when the first slot is put. */
   #ballots: Float64Array | undefined = undefined;
   #places: (BatchPlace | undefined)[] = [];
   #entries: (LogEntry | undefined)[] = [];
@@ -43,7 +43,7 @@ export class EntryTable {
     return this.#first + this.#count - 1;
   }
 
-  /** Ascending. */
+  /** The holes in ascending order. */
   get holes(): readonly Hole[] {
     const holes: Hole[] = [];
     let left = this.#holeCount;
@@ -58,7 +58,7 @@ export class EntryTable {
     return holes.reverse();
   }
 
-  /** False in a hole. */
+  /** Returns false in a hole. */
   has(index: number): boolean {
     return index >= this.#first && index <= this.last && this.#rounds[this.#head + index - this.#first] !== ROUND_OF_HOLE;
   }
@@ -67,17 +67,17 @@ export class EntryTable {
     return this.#rounds[this.#row(index)]!;
   }
 
-  /** NO_BALLOT where no slot is. */
+  /** Returns NO_BALLOT unless a slot is at that index. */
   ballot(index: number): number {
     return this.#ballots === undefined ? NO_BALLOT : this.#ballots[this.#row(index)]!;
   }
 
-  /** Undefined in a hole, and when an entry is known to have been there, but its bytes are not at hand. */
+  /** Returns undefined in a hole, and for an entry that is known to exist but whose bytes were not found. */
   place(index: number): BatchPlace | undefined {
     return this.#places[this.#row(index)];
   }
 
-  /** Of the entry within its batch's body. */
+  /** Returns the entry's offset in its batch's body. */
   offset(index: number): number {
     return this.#offsets[this.#row(index)]!;
   }
@@ -149,7 +149,7 @@ export class EntryTable {
     this.#entries[row] = undefined;
   }
 
-  /** Rows up to this index, all of the new ones holes. */
+  /** Adds rows up to this index. The new rows are holes. */
   #reach(index: number): void {
     assert(index - this.last <= HOLE_MAX, 'a slot is within reach of the log', () => [index, this.last]);
     while (this.last < index) {

@@ -1,6 +1,6 @@
-// The log as the replica of one epoch sees it. The epoch stands on a base of its own, (start, round 0), not on the round of
-// the entry there, which is of another protocol or another configuration. The surprising thing: it outlives its epoch. A
-// replica that has not heard yet that another one began reads on, and sees nothing of what came after.
+// The log as the replica of one epoch sees it. The epoch has its own base, (start, round 0), because the round of the entry there
+// belongs to another protocol or configuration. The view outlives its epoch: a replica that has not yet heard of the next epoch
+// keeps reading, and sees none of the later entries.
 import type { LogEntry, LogView } from '../types.js';
 
 /** The log of the whole group. */

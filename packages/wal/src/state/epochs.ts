@@ -1,9 +1,9 @@
-// Which epoch each index belongs to. An epoch owns the indexes after its start up to the start of the next one; an epoch
-// that decided nothing owns none. What lies wholly below the base is forgotten, but for the epoch of the base itself.
+// Records which epoch each index belongs to. An epoch owns the indexes after its start up to the start of the next one, so an
+// epoch that decided nothing owns none. Epochs wholly below the base are forgotten, except that of the base itself.
 import type { EpochStart } from '../format/records.js';
 
 export class Epochs {
-  /** Ascending by start, the last one is the current. */
+  /** They are sorted by start, and the last one is the current epoch. */
   #starts: readonly EpochStart[];
 
   constructor(starts: readonly EpochStart[]) {

@@ -4,23 +4,23 @@ import { assert } from '@reknit/base';
 import { DiskError } from '@reknit/runtime';
 import { NO_BALLOT } from '../format/entry.js';
 import type { BaseChange, EpochStart, GroupCheckpoint, Hole } from '../format/records.js';
-import type { GroupLog, LogBase, LogEntry, LogHardState, LogIdentity, LogView } from '../types.js';
+import type { LogBase, LogEntry, LogHardState, LogIdentity, LogView, WalGroupLog } from '../types.js';
 import { EntryTable, ROUND_UNKNOWN } from './entry-table.js';
 import { EpochView } from './epoch-view.js';
 import { Epochs } from './epochs.js';
 import type { BatchPlace } from './place.js';
 import { readStored } from './read-stored.js';
 
-export class GroupState implements GroupLog {
+export class GroupState implements WalGroupLog {
   identity: LogIdentity;
   base: { readonly index: number; readonly round: number };
   hardState: LogHardState | undefined = undefined;
-  /** False until the first record of the group is written. */
+  /** It is false until the first record of the group is written. */
   recorded: boolean = false;
   readonly table: EntryTable;
   #epochs: Epochs;
   #view: EpochView;
-  /** And what each is, where the log still knows it. */
+  /** Maps each damaged index to its entry's kind, if the log still knows that. */
   readonly #damaged = new Map<number, LogEntry['kind'] | undefined>();
 
   /** @param epochs the last one is the identity's */
@@ -115,12 +115,12 @@ export class GroupState implements GroupLog {
     this.#damaged.delete(index);
   }
 
-  /** It stands in the log, but not as it was written. */
+  /** Records that the entry is in the log but its bytes are damaged. */
   noteDamaged(index: number, kind: LogEntry['kind'] | undefined): void {
     this.#damaged.set(index, kind ?? this.#damaged.get(index));
   }
 
-  /** Entries that were there, but of which nothing else is known. */
+  /** Adds entries that are known to exist, but of which nothing else is known. */
   putUnknown(lastIndex: number, holes: readonly Hole[]): void {
     let from = this.table.first;
     for (const to of [...holes, { from: lastIndex + 1, to: lastIndex + 1 }]) {
@@ -139,7 +139,7 @@ export class GroupState implements GroupLog {
     else this.#epochs.forgetBelow(change.index);
   }
 
-  /** @throws AssertionError when this base cannot be */
+  /** @throws InvariantError if this base is impossible */
   baseChange(base: LogBase): BaseChange {
     const { index, round } = base;
     if (this.#isOwn(base)) return { identity: base, index, round, mode: this.#modeOf(index, round), epochStart: this.epochStart };
@@ -178,7 +178,7 @@ export class GroupState implements GroupLog {
     assert(identity.branch !== branch || identity.epoch > epoch, 'the epoch of a branch only rises', () => [identity, epoch]);
   }
 
-  /** Whether this base is a point of the log as it stands, or the log has to give way to it. */
+  /** Decides whether this base is a point of the current log, or the log must be replaced. */
   #modeOf(index: number, round: number): BaseChange['mode'] {
     if (this.roundAt(index) === round) return 'move';
     assert(index >= this.epochStart, 'what came before the epoch is decided', () => [index, this.epochStart]);
@@ -192,7 +192,7 @@ export class GroupState implements GroupLog {
   }
 }
 
-/** What the disk refuses to give is as good as changed. */
+/** An entry that the disk fails to read counts as damaged. */
 function readIfGiven(table: EntryTable, index: number, end: number, bytesMax: number): readonly LogEntry[] {
   try {
     return readStored(table, index, end, bytesMax);

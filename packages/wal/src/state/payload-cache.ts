@@ -2,7 +2,7 @@
 // is not yet on disk are always kept: there is nowhere else to read them from.
 import type { LogEntry } from '../types.js';
 import type { GroupState } from './group-state.js';
-import type { BatchPlace } from './place.js';
+import type { BatchPlace, CachingGroup } from './place.js';
 
 export class PayloadCache {
   readonly #bytesMax: number;
@@ -29,7 +29,7 @@ export class PayloadCache {
     place.runs.push({ group, from, to });
   }
 
-  /** The batch is on disk: its entries may go when others need the room. */
+  /** Called when the batch is on disk. From then on its entries may be evicted. */
   settled(place: BatchPlace): void {
     if (place.runs.length === 0) return;
     this.#places.push(place);
@@ -51,8 +51,8 @@ export class PayloadCache {
   }
 }
 
-/** Only what still belongs to this batch: an index may have been written again since. */
-function evict({ table }: GroupState, place: BatchPlace, from: number, to: number): void {
+/** Evicts only entries that still belong to this batch, since an index may have been written again. */
+function evict({ table }: CachingGroup, place: BatchPlace, from: number, to: number): void {
   const end = Math.min(to, table.last);
   for (let index = Math.max(from, table.first); index <= end; index++) {
     if (table.place(index) === place) table.uncache(index);

@@ -1,7 +1,6 @@
 // Where the entries of one batch stand. All entries of a batch share one place, so that an entry costs no object of its
 // own, and a place can be filled in when the batch is closed: until then its entries are read from memory only.
 import type { DiskFile } from '@reknit/runtime';
-import type { GroupState } from './group-state.js';
 
 export interface Segment {
   readonly sequence: number;
@@ -13,19 +12,29 @@ export interface Segment {
   livePlaces: number;
 }
 
-/** Entries of a group, put by one append; of slots, not all of those between the two. */
+/** The part of a group's state that the payload cache uses to evict entries. */
+export interface CachingGroup {
+  readonly table: {
+    readonly first: number;
+    readonly last: number;
+    place(index: number): BatchPlace | undefined;
+    uncache(index: number): void;
+  };
+}
+
+/** The entries of a group that one append has put. If they are slots, some indexes in the run may be missing. */
 interface EntryRun {
-  readonly group: GroupState;
+  readonly group: CachingGroup;
   readonly from: number;
   readonly to: number;
 }
 
 export class BatchPlace {
-  /** Undefined until the batch is being written. */
+  /** It is undefined until the batch is being written. */
   segment: Segment | undefined = undefined;
-  /** Of the body, within the segment. */
+  /** The body's offset in the segment. */
   bodyOffset: number = 0;
-  /** Payloads that are held in memory for reading. */
+  /** The size of the payloads that are held in memory. */
   cachedBytes: number = 0;
   readonly runs: EntryRun[] = [];
   #live: number = 0;
@@ -44,7 +53,7 @@ export class BatchPlace {
     if (this.#live === 0 && this.segment !== undefined) this.segment.livePlaces--;
   }
 
-  /** Once, when it is known which file the batch goes into. */
+  /** Called once, when it is known which file the batch goes into. */
   settle(segment: Segment): void {
     this.segment = segment;
     if (this.#live > 0) segment.livePlaces++;

@@ -5,7 +5,7 @@ import { viewOf } from '../format/layout.js';
 import type { LogEntry } from '../types.js';
 import type { EntryTable } from './entry-table.js';
 
-/** From `first` on, at least one; fewer where another batch begins, and none when the first is damaged. */
+/** Reads from `first` on. It returns at least one entry unless the first is damaged, and stops where another batch begins. */
 export function readStored(table: EntryTable, first: number, end: number, bytesMax: number): readonly LogEntry[] {
   const place = table.place(first);
   if (place?.segment === undefined) return [];
