@@ -20,7 +20,7 @@ import {
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
-/** Far above the time of a full build; a launcher that waits longer has found a hung one. */
+/** This is far above the time of a full build. A launcher that waits longer has found a hung one. */
 const WAIT_MS_MAX = 180_000;
 const POLL_MS = 50;
 
@@ -54,7 +54,7 @@ function build(root) {
   const tsc = join(manifest, '../bin/tsc');
   const { status } = spawnSync(process.execPath, [tsc, '-b', root], { stdio: ['ignore', 2, 2] });
   if (status !== 0) return status ?? 1;
-  // What cannot be packed runs all the same, and only starts later.
+  // If bundling fails, the modules run instead and only start more slowly.
   spawnSync(process.execPath, [join(root, 'scripts/pack.mjs')], { stdio: 'ignore' });
   writeFileSync(digestPath(root), digest);
   return 0;
@@ -116,7 +116,7 @@ export function withLock(directory, work) {
 }
 
 /**
- * A link to the holder's pid: there from its first moment with all that it says.
+ * The lock is a symbolic link to the holder's pid, so it is created together with its content.
  * @param {string} path
  */
 function tryLock(path) {
@@ -132,7 +132,7 @@ function tryLock(path) {
 }
 
 /**
- * Undefined when it has just been given back.
+ * Returns undefined if the lock has just been released.
  * @param {string} path
  */
 function holderOf(path) {

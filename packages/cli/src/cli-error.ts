@@ -1,5 +1,5 @@
-// What a command says when it gives up: one line with the cause and the cure, and an exit code. Anything else that reaches
-// the top is a bug, and shows its stack to who asks for it.
+// The error with which a command gives up: one line with the cause and the cure, and an exit code. Any other error that reaches
+// the top is a bug, and REKNIT_TRACE shows its stack.
 import { EXIT, type ExitCode } from './exit-codes.js';
 
 export class CliError extends Error {
@@ -12,12 +12,12 @@ export class CliError extends Error {
   }
 }
 
-/** By its name: a packed program has a class of its own. */
+/** It compares the name, because each bundle has its own copy of the class. */
 export const isCliError = (error: unknown): error is CliError => error instanceof Error && error.name === 'CliError';
 
 export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-/** Without the path and the system call, which the sentence around it names. */
+/** Returns the reason without the path and the system call, which the caller's message names. */
 export function systemReason(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? String(error.code) : undefined;
   return (code === undefined ? undefined : REASONS[code]) ?? reasonOf(error);

@@ -1,9 +1,9 @@
-/** What scripts may rely on; stands in `reknit --help` too. */
+/** Scripts may rely on these exit codes. `reknit --help` lists them too. */
 export const EXIT = {
   ok: 0,
   /** The command could not do it, or what it looked at is not healthy. */
   failed: 1,
-  /** The words of the command line, or what they point to, contradict themselves or what exists. */
+  /** The command line, or a file that it names, is wrong or contradicts what exists. */
   usage: 2,
   /** No member and no agent of the cluster answers. */
   unreachable: 3,

@@ -1,9 +1,9 @@
-// Values of flags, checked where they are read: what is wrong, and what would be right.
+// Parsers for the values of flags. An error says what is wrong and what would be right.
 import { formatDuration, parseLenientDuration } from '@reknit/base';
 import { CliError } from './cli-error.js';
 import { EXIT } from './exit-codes.js';
 
-/** What every command says of its --endpoints. */
+/** The help text of --endpoints in every command. */
 export const ENDPOINTS: string =
   'members to ask, HOST:PORT,… (default: REKNIT_DATA or REKNIT_ENDPOINTS, else the last "reknit up")';
 
@@ -23,10 +23,10 @@ export const oneOf =
     throw new CliError(`${flag} is ${JSON.stringify(text)}`, `use ${choices.join(' or ')}`, EXIT.usage);
   };
 
-/** In milliseconds, at least one second. */
+/** Parses a duration of at least one second into milliseconds. */
 export const duration = (flag: string, maxMs: number): ((text: string) => number) => durationFrom(flag, 1000, maxMs);
 
-/** In milliseconds. */
+/** Parses a duration into milliseconds. */
 export const durationFrom =
   (flag: string, minMs: number, maxMs: number): ((text: string) => number) =>
   (text) => {

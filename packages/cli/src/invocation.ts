@@ -1,4 +1,4 @@
-// How this command was started, read from /proc: by a package manager, or detached from its terminal.
+// Reads from /proc how this command was started: by a package manager, or detached from its terminal.
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
@@ -29,7 +29,7 @@ export function findWrappers(pid: number = process.ppid): readonly number[] {
  */
 export const isUnderNohup = (): boolean => statField(process.pid, 7) > 0 && ![0, 1, 2].some((stream) => isatty(stream));
 
-/** By its number in proc_pid_stat(5): 4 is the parent, 7 the controlling terminal. */
+/** Fields are numbered as in proc_pid_stat(5): 4 is the parent, and 7 is the controlling terminal. */
 function statField(pid: number, field: number): number {
   const text = read(`/proc/${pid}/stat`);
   return Number(text.slice(text.lastIndexOf(')') + 2).split(' ')[field - 3]);

@@ -1,5 +1,5 @@
-// The door of the `reknit` command. `node` and `agent` are what a cluster runs all the time: they load nothing but themselves,
-// and `node` gets its words raw, because etcd's flags are Go's.
+// The entry point of the `reknit` command. `node` and `agent` run all the time in a cluster, so they load only their own code.
+// `node` gets its arguments unparsed, because etcd's flags follow Go's rules.
 import process from 'node:process';
 import { isCliError, reasonOf } from './cli-error.js';
 import { EXIT } from './exit-codes.js';
@@ -17,7 +17,7 @@ async function run(): Promise<number> {
   return (await packed('program', () => import('./program.js'))).runProgram(process.argv.slice(2));
 }
 
-/** Undefined when it needs the whole program: for help, or to say what is wrong. */
+/** Returns undefined if the full parser is needed, to print the help or an error. */
 function agentConfigFile([flag, file, ...rest]: readonly string[]): string | undefined {
   if (rest.length > 0 || flag === undefined) return undefined;
   if (flag.startsWith('--config=') && file === undefined) return flag.slice('--config='.length);
@@ -35,7 +35,7 @@ try {
 } catch (error) {
   process.exitCode = await tellError(error);
 }
-// What a pipe has not taken yet is still to be read by somebody; connections that are about to end must not hold the command up.
+// Standard output is flushed first. Connections that are still closing must not delay the exit.
 process.stdout.write('', () => process.exit());
 
 /** @returns the exit code */

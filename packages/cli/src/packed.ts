@@ -1,5 +1,5 @@
-// What the command runs, packed: one file is found and read far sooner than the six hundred modules that it is made of. `npm run build`
-// and the launcher pack behind the compiler (scripts/pack.mjs). Whatever else compiles leaves packed files that no longer match: then the modules run.
+// Loads a program from its bundle, which is much faster than loading its six hundred modules. `npm run build` and the launcher
+// bundle after compiling (scripts/pack.mjs). After any other compilation the bundles are stale, and the modules run instead.
 import { readFileSync, statSync } from 'node:fs';
 
 const HOME: URL = new URL('packed/', import.meta.url);
@@ -9,7 +9,7 @@ export async function packed<Program>(name: 'agent' | 'member' | 'program', modu
   return isWanted() && isCurrent(HOME) ? import(new URL(`${name}.js`, HOME).href) : modules();
 }
 
-/** Who debugs or profiles wants to see the modules. */
+/** A user who debugs or profiles needs the modules. */
 const isWanted = (): boolean => process.execArgv.length === 0 && process.env.REKNIT_TRACE === undefined;
 
 /** Nothing was compiled or installed since: `stamp.json` names files that are written anew then, with the time of each. */

@@ -44,7 +44,7 @@ function createProgram(done: Done): Command {
     .usage('<command> [options]')
     .showSuggestionAfterError(true)
     .exitOverride()
-    // So that `run` can leave to its program what stands behind it.
+    // This lets `run` pass the options after its command on to the program.
     .enablePositionalOptions()
     .addHelpText('after', EXIT_CODES);
   program
@@ -79,7 +79,7 @@ function createProgram(done: Done): Command {
   return program;
 }
 
-/** What commands would inherit from the program: an error names the help of the very command, and no word is left over unheard. */
+/** Overrides what commands inherit: an error names the help of its own command, and surplus arguments are refused. */
 function settle(command: Command, words: string): void {
   command.configureOutput({ outputError: (text, write) => write(harmless(oneLine(text, words))) });
   for (const child of command.commands) {
@@ -88,7 +88,7 @@ function settle(command: Command, words: string): void {
   }
 }
 
-/** commander's `error: …` in the form that every error of this command has. */
+/** Rewrites commander's `error: …` into the form that every error of this command has. */
 function oneLine(text: string, words: string): string {
   const line = text
     .trim()
@@ -117,7 +117,7 @@ function editDistance(left: string, right: string): number {
   return row[right.length]!;
 }
 
-/** `etcd://` says what it is; it is spoken over HTTP/2 either way. */
+/** The scheme `etcd://` is accepted as a synonym of `http://`. */
 const storeList = (text: string): string => parseEndpoints(text.replaceAll('etcd://', ''), '--store').join(',');
 
 function addUp(program: Command, done: Done): void {
@@ -162,7 +162,7 @@ Examples:
     .action(async (options) => done(await (await import('./commands/up.js')).up(options)));
 }
 
-/** Only for the help: the words of `node` never come here. */
+/** This entry only appears in the help. main.ts handles `node` before the parser runs. */
 function addNode(program: Command): void {
   program
     .command('node')
@@ -248,7 +248,7 @@ function addRestart(program: Command, done: Done): void {
     .action(async (target, options) => done(await (await import('./commands/restart.js')).restart(target, options)));
 }
 
-/** Longer than any maintenance; a longer one is begun again by somebody who still means it. */
+/** No maintenance takes longer than this. A longer pause must be renewed. */
 const PAUSE_MS_MAX = 7 * 24 * 3_600_000;
 
 function addPause(program: Command, done: Done): void {

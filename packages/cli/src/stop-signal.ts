@@ -7,7 +7,7 @@ import { findWrappers, isUnderNohup } from './invocation.js';
 
 export type CommandEnd =
   | { readonly kind: 'signal'; readonly cause: 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'wrapper' }
-  /** Somebody else stopped the cluster. */
+  /** Another command stopped the cluster. */
   | { readonly kind: 'elsewhere' }
   | { readonly kind: 'failed'; readonly error: CliError };
 
@@ -16,10 +16,10 @@ export interface StopSignal {
   readonly end: (reason: CommandEnd) => void;
 }
 
-/** npm passes on the Ctrl-C that the terminal has sent to everybody: that is one wish, not two. */
+/** npm forwards the Ctrl-C that the terminal has already sent to the whole group. The two count as one signal. */
 const SAME_WISH_MS = 500;
 
-/** @param livesOn told when a person does not wait for the end in order */
+/** @param livesOn describes what keeps running if the user does not wait for the orderly stop */
 export function untilStopped(livesOn: () => string): StopSignal {
   let end: (reason: CommandEnd) => void = () => undefined;
   const ended = new Promise<CommandEnd>((resolve) => {

@@ -1,6 +1,6 @@
 import { userInfo } from 'node:os';
 
-/** Who asks, for the agent's journal. A user without an entry in the system's list has no name. */
+/** Returns the user's name for the agent's journal. A user who is not in the system's user database has none. */
 export function userName(): string {
   try {
     return userInfo().username;

@@ -1,5 +1,5 @@
-// Everything that helps to understand a cluster from afar, from whoever is there to tell: the store, the agent, what both
-// left on the disk, the members one by one, the machine. None of them is needed for the others.
+// Collects what helps to diagnose a cluster remotely: from the store, the agent, their files, each member and the machine. Each
+// source is optional.
 import { type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
@@ -15,9 +15,9 @@ import { Collection } from './collection.js';
 import { machineFacts, processFacts, versions } from './machine.js';
 import { envFileValues, secretValues, spellingsOf, withoutSecrets } from './redact.js';
 
-/** About 8 kB each. */
+/** An incident takes about 8 kB. */
 const INCIDENTS_MAX = 200;
-/** More are named in the list of what is missing. */
+/** Further logs are named in the list of missing pieces. */
 const LOGS_MAX = 64;
 const LOG_DEPTH = 3;
 const LOG_NAME = /\.log(\.\d+)?$/;
@@ -47,7 +47,7 @@ export async function collectBundle(cluster: FoundCluster, onProgress: (path: st
   return { collection, redact };
 }
 
-/** What this cluster's own files say is secret. */
+/** Builds a redactor from the secrets in this cluster's own files. */
 function redactorFor(dataDir: string | undefined): Redactor {
   if (dataDir === undefined) return createRedactor([]);
   const config = parsed(agentConfigPath(dataDir));
@@ -141,7 +141,10 @@ function collectFiles(collection: Collection, dataDir: string): void {
     collection.missing.push({ path: `logs/${log}`, why: `only ${LOGS_MAX} of ${logs.length} logs are taken` });
 }
 
-/** Those that a component writes elsewhere. A template is a file for each instance: only its agent knows their names. */
+/**
+ * Lists the logs that components write outside the directory. A templated path is one file per instance, and only the agent knows
+ * those names.
+ */
 function logsElsewhere(dataDir: string): readonly { readonly name: string; readonly file: string }[] {
   const { components } = (parsed(agentConfigPath(dataDir)) ?? {}) as {
     readonly components?: readonly { readonly name?: string; readonly log?: { readonly file?: string } }[];
@@ -151,7 +154,10 @@ function logsElsewhere(dataDir: string): readonly { readonly name: string; reado
   );
 }
 
-/** Of nodes, agent and components, those set aside too. @param without what holds data */
+/**
+ * Lists the logs of nodes, agent and components, including rotated ones.
+ * @param without the directories that hold stored data
+ */
 function logsIn(directory: string, without: ReadonlySet<string>, depth: number): readonly string[] {
   return entriesIn(directory).flatMap((entry) => {
     if (entry.isDirectory() && depth > 0 && !without.has(entry.name))
@@ -186,7 +192,7 @@ async function collectMembers(collection: Collection, { endpoints }: FoundCluste
   }
 }
 
-/** Metrics of many keyspaces are longer than what the engine ever asks for. */
+/** The metrics of many keyspaces are longer than the engine's probes read, so they are fetched here. */
 async function bodyOf(url: string): Promise<string> {
   const response = await fetch(url, { signal: AbortSignal.timeout(HTTP_TIMEOUT_MS) });
   if (!response.ok) throw new Error(`HTTP ${response.status}`);

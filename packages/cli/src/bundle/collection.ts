@@ -1,5 +1,5 @@
-// What goes into a bundle, piece by piece: each piece is bounded, redacted, and allowed to fail. What could not be had is
-// told with the reason: in a bad hour that is a finding too.
+// The pieces of a bundle. Each piece is bounded, redacted and allowed to fail. A piece that could not be collected is listed with
+// the reason, which helps a diagnosis too.
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { Redactor } from '@reknit/base';
 import { reasonOf, systemReason } from '../cli-error.js';
@@ -7,7 +7,7 @@ import { reasonOf, systemReason } from '../cli-error.js';
 export interface Piece {
   readonly path: string;
   readonly text: string;
-  /** Of how many bytes this is the end; absent: it is whole. */
+  /** The size of the file if only its end is included. */
   readonly tailOf?: number;
 }
 
@@ -16,7 +16,7 @@ export interface Missing {
   readonly why: string;
 }
 
-/** What a person or a tool reads through; logs of a bad hour repeat themselves. */
+/** This is as much as a person reads through. During an outage, logs mostly repeat themselves. */
 const TAIL_BYTES = 1024 * 1024;
 const BLOCK_BYTES = 64 * 1024;
 /** No collector may hold up the others. */
@@ -33,7 +33,7 @@ export class Collection {
     this.#onProgress = onProgress;
   }
 
-  /** Undefined: there is no such thing here, and nobody expects it. */
+  /** `collect` returns undefined if the piece does not apply here. It is then not listed as missing. */
   async add(path: string, collect: () => Promise<string | undefined> | string | undefined): Promise<void> {
     this.#onProgress(path);
     try {
@@ -51,7 +51,7 @@ export class Collection {
     });
   }
 
-  /** The end of a file, from the beginning of a line. */
+  /** Adds the end of a file, starting at the beginning of a line. */
   addTail(path: string, file: string): void {
     this.#onProgress(path);
     try {
@@ -80,7 +80,7 @@ function tailOf(file: string): { readonly text: string; readonly size: number } 
   }
 }
 
-/** A journal is made at its full size, and is zeroes behind what was written. */
+/** A journal is preallocated, so zeroes follow what was written. */
 function writtenSize(descriptor: number, size: number): number {
   const block = Buffer.alloc(BLOCK_BYTES);
   for (let end = size; end > 0; ) {

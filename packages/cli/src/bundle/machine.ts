@@ -1,4 +1,4 @@
-// Facts of this machine and of the processes, from the operating system alone: nobody is asked who might be ill.
+// Facts about this machine and its processes. They come from the operating system alone, because a process may be hung.
 import { readdirSync, readFileSync, statfsSync } from 'node:fs';
 import os from 'node:os';
 import { ownVersion } from '../version.js';
@@ -13,7 +13,7 @@ export function versions(): object {
   };
 }
 
-/** @param dataDir whose file system is looked at */
+/** @param dataDir a directory on the file system to report on */
 export function machineFacts(dataDir: string | undefined): object {
   return {
     at: new Date().toISOString(),
@@ -37,7 +37,7 @@ function diskOf(dataDir: string): object | null {
   }
 }
 
-/** Never its command line or its environment: both may hold what is nobody's business. */
+/** The command line and the environment are left out, because both may hold secrets. */
 export function processFacts(pid: number): object | undefined {
   const status = read(`/proc/${pid}/status`);
   if (status === null) return undefined;

@@ -1,11 +1,10 @@
-// What this cluster's own files say is secret, for what is taken out of a bundle as it is packed.
-//
-// Surprising: values of the environment count as secret, all of them, and so do headers and queries. What a variable is called stays.
+// Finds the secrets in a cluster's own files, so that they can be removed from a bundle. All values of environment variables,
+// headers and queries count as secret. The names of variables are kept.
 import { createHash } from 'node:crypto';
 import { LEFT_OUT } from '@reknit/base';
 import { envFileEntries, fillIn, type ProcessComponent, subjectsOf } from '@reknit/drivers';
 
-/** In all the ways in which the bytes of a key may have been written down. */
+/** Returns the encodings in which a key's bytes may appear. */
 export function spellingsOf(secret: Uint8Array): readonly string[] {
   const bytes = Buffer.from(secret);
   const text = bytes.toString('utf8');
@@ -14,8 +13,8 @@ export function spellingsOf(secret: Uint8Array): readonly string[] {
 }
 
 /**
- * The configuration of an agent as it may be shown: without what its programs are given in their environment, what its probes send in
- * headers and queries, and where and how it pages: who knows the address of a webhook may use it.
+ * Returns an agent's configuration without environment values, the headers and queries of probes, and the paging settings. Anyone
+ * who knows the address of a webhook can use it.
  */
 export function withoutSecrets(value: unknown): unknown {
   if (typeof value === 'string')
@@ -30,7 +29,7 @@ export function withoutSecrets(value: unknown): unknown {
 const SECRET_PARTS: ReadonlySet<string> = new Set(['env', 'environment', 'headers', 'pages']);
 const WORD = /\S+/g;
 
-/** Where the query of a URL begins in a word; its end when there is none. */
+/** Returns where the query of a URL begins in a word, or the word's length if it has none. */
 function queryIn(word: string): number {
   const url = word.search(/https?:\/\//);
   const mark = url < 0 ? -1 : word.indexOf('?', url);
@@ -50,7 +49,7 @@ export function secretValues(value: unknown): readonly string[] {
   return Object.entries(value).flatMap(([name, part]) => (SECRET_PARTS.has(name) ? textsIn(part) : secretValues(part)));
 }
 
-/** What the env files of all instances hold now. An instance may have moved to a spare port. */
+/** Returns the current values in the env files of all instances. An instance may have moved to a spare port. */
 export function envFileValues(components: readonly ProcessComponent[]): readonly string[] {
   const paths = components.flatMap(({ name, instances, ports, envFiles }) => {
     if (envFiles === undefined) return [];

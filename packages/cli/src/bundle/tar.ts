@@ -1,9 +1,8 @@
-// The archive as every tar reads it: ustar (POSIX.1-1988), regular files only, written in one piece. What is put in has been
-// bounded before.
+// Writes a ustar archive (POSIX.1-1988) of regular files in one piece. The caller limits the size of the files.
 import { assert } from '@reknit/base';
 
 export interface TarFile {
-  /** With `/`, relative. Up to 100 bytes, or up to 255 where a `/` stands at the right place. */
+  /** A relative path of up to 100 bytes, or up to 255 if it can be split at a `/`. */
   readonly path: string;
   readonly content: Uint8Array;
   /** Wall-clock milliseconds. */
@@ -13,9 +12,9 @@ export interface TarFile {
 const BLOCK = 512;
 const NAME_MAX = 100;
 const PREFIX_MAX = 155;
-/** Eleven octal digits. */
+/** The size field has eleven octal digits. */
 const SIZE_MAX = 8 ** 11 - 1;
-/** Owner may read and write: what a bundle holds is for whom it is given. */
+/** Only the owner may read and write the unpacked files. */
 const MODE = '0000600';
 
 export function tar(files: readonly TarFile[]): Buffer {
@@ -34,7 +33,7 @@ function headerOf({ path, content, modifiedAt }: TarFile): Buffer {
   header.write(`${MODE}\0`, 100);
   header.write(`${octal(0, 7)}\0${octal(0, 7)}\0`, 108);
   header.write(`${octal(content.length, 11)}\0${octal(modifiedAt / 1000, 11)}\0`, 124);
-  // The sum is taken with blanks in its own place.
+  // The checksum is computed with blanks in its own field.
   header.write('        ', 148);
   header.write('0', 156);
   header.write('ustar\x0000', 257);

@@ -1,5 +1,5 @@
-// What the agent of a local cluster is told: its configuration, written anew at each `up`, because the command that starts a
-// node is this installation's.
+// The configuration of a local cluster's agent. Each `up` rewrites it, because the command that starts a node names this
+// installation.
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,18 +20,18 @@ import {
 } from './layout.js';
 import { areSameComponents } from './same-components.js';
 
-/** The built entry point: what runs all the time has no business with building. */
+/** Members and agents start from the compiled entry point, so they never trigger a build. */
 export const MAIN: string = fileURLToPath(new URL('../main.js', import.meta.url));
 
 export interface AgentSettings {
   /** How long a healed node must hold before its incident is resolved. Default: the agent's. */
   readonly soakMs?: number | undefined;
-  /** What else the agent looks after. */
+  /** The components that the agent supervises beside the nodes. */
   readonly components?: readonly ProcessComponent[];
   readonly pages?: AgentConfig['pages'];
-  /** One of several that share their components; absent: this machine is alone. */
+  /** This machine's place in a fleet. It is absent if the machine runs alone. */
   readonly host?: FleetHost | undefined;
-  /** Nodes that may be told to misbehave by whoever knows the secret: for drills. Default false. */
+  /** Lets a drill that knows the secret inject faults into the nodes. The default is false. */
   readonly faultSwitches?: boolean;
 }
 
@@ -76,17 +76,17 @@ export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSe
   };
 }
 
-/** Whether an agent that runs was told of other components than these. */
+/** Whether the running agent was configured with other components than these. */
 export function hasOtherComponents(dataDir: string, components: readonly ProcessComponent[]): boolean {
   return !areSameComponents(configuredComponents(dataDir), components);
 }
 
 export const configuredComponents = (dataDir: string): readonly ProcessComponent[] => readAgentConfig(dataDir)?.components ?? [];
 
-/** What its nodes prove themselves with; undefined when no agent was ever told. */
+/** Returns the secret with which the nodes authenticate, or undefined if no agent was ever configured. */
 export const configuredSecret = (dataDir: string): string | undefined => readAgentConfig(dataDir)?.secretFile;
 
-/** All that the agent of a directory was told to look after, by name; undefined when none was ever told. */
+/** Returns the names of all that the directory's agent supervises, or undefined if no agent was ever configured. */
 export function configuredSubjects(dataDir: string): readonly string[] | undefined {
   const config = readAgentConfig(dataDir);
   return config === undefined
@@ -96,7 +96,7 @@ export function configuredSubjects(dataDir: string): readonly string[] | undefin
 
 export function readAgentConfig(dataDir: string): AgentConfig | undefined {
   try {
-    // Written whole, by `writeAgentConfig` or by the agent.
+    // The file is written atomically, by `writeAgentConfig` or by the agent.
     return JSON.parse(readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig;
   } catch {
     return undefined;
@@ -144,7 +144,7 @@ export function specOf(
   };
 }
 
-/** @param spares where the others may be by now, too: whoever joins asks all of them */
+/** @param spares the hosts to which the others may have moved; a joining node asks all of them */
 const peersOf = ({ nodes }: Layout, own: LayoutNode, spares: readonly Seat[]): string =>
   nodes
     .flatMap((peer) => (peer.name === own.name ? [own] : [peer, ...spares.map((home) => ({ ...peer, home }))]))

@@ -26,7 +26,7 @@ export interface KeeperWatcher {
   /** Another agent is being started in place of one that died, or that its watchdog has killed. */
   readonly onAgentLost: (how: 'died' | 'hung') => void;
   readonly onAgentBack: (pid: number) => void;
-  /** Somebody else stopped the whole cluster. */
+  /** Another command stopped the whole cluster. */
   readonly onStoppedElsewhere: () => void;
   /** No agent can be kept alive. */
   readonly onFailed: (error: CliError) => void;
@@ -58,7 +58,7 @@ export class AgentKeeper {
     this.#watcher = watcher;
   }
 
-  /** Undefined while there is none. */
+  /** This is undefined while no agent is connected. */
   get connection(): AgentConnection | undefined {
     return this.#state.kind === 'connected' ? this.#state.connection : undefined;
   }
@@ -74,7 +74,7 @@ export class AgentKeeper {
     return 'started';
   }
 
-  /** Lets go of the agent; it lives on. */
+  /** Disconnects from the agent and leaves it running. */
   release(): void {
     const { connection } = this;
     this.#state = { kind: 'released' };
@@ -133,7 +133,10 @@ export class AgentKeeper {
   }
 }
 
-/** Undefined when none runs in this directory. Waits while a hung agent is replaced. @throws CliError if it stays silent */
+/**
+ * Returns undefined if no agent runs in this directory. Waits while a hung agent is replaced.
+ * @throws CliError if it stays silent
+ */
 export async function findAgent(dataDir: string): Promise<AgentConnection | undefined> {
   const found = await unlessSilent(connectToLatest(dataDir), CONNECT_WITHIN_MS);
   if (found !== 'silent') return found;
@@ -205,7 +208,7 @@ async function startAgent(dataDir: string, processes: Processes): Promise<AgentC
   }
 }
 
-/** Not the one that is just dying. Any other will do: a watchdog or another command may have been faster. */
+/** Skips the agent that is dying. Any other will do, because a watchdog or another command may have started one first. */
 async function unlessOf(
   connection: AgentConnection | undefined,
   previous: ProcessIdentity | undefined,

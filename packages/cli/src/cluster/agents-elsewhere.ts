@@ -1,5 +1,5 @@
-// Agents whose records stand in an etcd of the operator's choice: no member sees there which version they run, so the command looks
-// itself, and writes the level of their records.
+// Upgrades agents that keep their records in an external etcd. No member there sees which version they run, so the command checks
+// that itself and writes the level of their records.
 import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
 import { type ClusterConfiguration, createClient } from '@reknit/client';
 import { levelIn } from '@reknit/drivers';
@@ -11,13 +11,13 @@ export type Upgrade = NonNullable<ClusterConfiguration['upgrade']>;
 
 export interface AgentsElsewhere {
   readonly level: number;
-  /** Undefined: none that is not finished. */
+  /** The unfinished upgrade, if there is one. */
   readonly upgrade: Upgrade | undefined;
 }
 
 const CALL_TIMEOUT_MS = 2000;
 
-/** Undefined where there is no such etcd. Rejects with EtcdError when it does not answer. */
+/** Returns undefined if there is no external etcd. Rejects with EtcdError if it does not answer. */
 export async function readAgentsElsewhere(cluster: FoundCluster): Promise<AgentsElsewhere | undefined> {
   const records = recordsElsewhere(cluster);
   if (records === undefined) return undefined;

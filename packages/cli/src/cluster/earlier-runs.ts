@@ -1,4 +1,4 @@
-// What earlier agents of a data directory have left: instances that still run, and which subjects have ever been ready.
+// Reads what earlier agents of a data directory left behind: instances that still run, and which subjects have ever been ready.
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -11,7 +11,10 @@ import { readAgentConfig } from './agent-files.js';
 export const leftInstances = (dataDir: string, runtime: Runtime): readonly RunningInstance[] =>
   findRunningInstances(runtime, componentsDirectory(dataDir), journalledInstances(dataDir));
 
-/** Neither nodes nor observed processes. In a copy of the directory, or after a reboot, the journal's pids are somebody else's. */
+/**
+ * Nodes and observed processes are left out. In a copy of the directory, or after a reboot, the journal's pids belong to other
+ * processes.
+ */
 export function journalledInstances(dataDir: string): ReadonlyMap<string, ProcessIdentity> {
   const found = new Map<string, ProcessIdentity>();
   const config = readAgentConfig(dataDir);

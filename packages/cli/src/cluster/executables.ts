@@ -1,5 +1,4 @@
-// Whether there is anything to run, looked for as the kernel will: what is missing is told before anything is started, and not
-// found out by restarts.
+// Looks for each component's executable as the kernel will, so that a missing one is reported before anything starts.
 import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
 import { envFileEntries, instantiate, launchObstacle, type ProcessComponent, type ProcessInstance } from '@reknit/drivers';
@@ -28,7 +27,7 @@ export const withEnvFiles = (instance: ProcessInstance): ProcessInstance => ({
 /** @throws CliError when the command names no program that can be run */
 export function refuseMissing(name: string, { command, cwd, env }: Pick<ProcessInstance, 'command' | 'cwd' | 'env'>): void {
   const path = env.PATH ?? process.env.PATH;
-  // Without a PATH the system has one of its own.
+  // Without a PATH, the system searches a default one.
   if (path === undefined && !command.includes('/')) return;
   const places = command.includes('/') ? [''] : (path ?? '').split(delimiter);
   const files = places.map((place) => resolve(cwd, place, command)).filter((file) => kindOf(file) === 'file');

@@ -1,5 +1,6 @@
-// Which cluster a command is about: --endpoints, else REKNIT_DATA, else REKNIT_ENDPOINTS, else the last `reknit up` of this user.
-// Only a directory leads to an agent that can be asked: the one that is named, or the last one's, also by its endpoints.
+// Finds the cluster that a command addresses: --endpoints, else REKNIT_DATA, else REKNIT_ENDPOINTS, else this user's last `reknit
+// up`. The agent can be reached only through a directory: the named one, or that of the last `up`, which is also matched by its
+// endpoints.
 import { resolve } from 'node:path';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
@@ -7,7 +8,7 @@ import { readLastUp } from './last-up.js';
 import { clientUrls, readLayout } from './layout.js';
 
 export interface FoundCluster {
-  /** `http://host:port` each. */
+  /** Each has the form `http://host:port`. */
   readonly endpoints: readonly string[];
   readonly dataDir: string | undefined;
 }
@@ -31,7 +32,7 @@ export function findCluster(given: string | undefined): FoundCluster {
   );
 }
 
-/** A directory tells where its members are, also when nobody remembers it. */
+/** The layout in the directory gives the endpoints, even if it is not that of the last `up`. */
 export function clusterIn(data: string): FoundCluster {
   const dataDir = resolve(data);
   const layout = readLayout(dataDir);
@@ -41,7 +42,7 @@ export function clusterIn(data: string): FoundCluster {
 
 const nonEmpty = (text: string | undefined): string | undefined => (text === '' ? undefined : text);
 
-/** @param source what is told of when it is wrong */
+/** @param source the flag or variable that an error names */
 export function parseEndpoints(text: string, source: string): readonly string[] {
   return text.split(',').map((part) => {
     const match = /^(?:http:\/\/)?([^/:\s]+|\[[^\]]+\]):(\d+)\/?$/.exec(part.trim());

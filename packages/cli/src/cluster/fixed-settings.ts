@@ -49,7 +49,7 @@ export function requireSameFleet({ fleet, cluster }: ReknitFile, layout: Layout,
   return host;
 }
 
-/** Without the commands of the nodes: they name the installation, which an upgrade may have moved. */
+/** The commands of the nodes are left out, because they name the installation, which an upgrade may have moved. */
 const fleetPartOf = ({ gossip, secretFile, nodes }: AgentConfig): unknown => ({
   gossip,
   secretFile,

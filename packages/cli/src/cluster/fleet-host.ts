@@ -1,4 +1,4 @@
-// Which host of a fleet this machine is: the file is the same on all of them.
+// Finds out which host of a fleet this machine is. All hosts have the same file.
 import { hostname } from 'node:os';
 import { ownValue } from '@reknit/base';
 import type { ProcessComponent } from '@reknit/drivers';
@@ -12,12 +12,12 @@ export interface FleetHost {
   readonly secretFile: string;
   readonly gossip: GossipConfig & { readonly host: string };
   readonly seat: Seat;
-  /** Hosts on which no node of the store begins: there one can take the place of another that is lost. */
+  /** The hosts on which no node starts. A lost node can be replaced there. */
   readonly spares: readonly Seat[];
   readonly replaceAfterMs: number;
 }
 
-/** A machine that is restarted is back by then. */
+/** A machine that reboots is back within this time. */
 const REPLACE_AFTER_MS = 5 * 60_000;
 
 /** @param given the value of --host */
@@ -45,25 +45,25 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
 
 const addressIn = (listen: string): string => listen.slice(0, listen.lastIndexOf(':'));
 
-/** In the order of the file: node i begins on the i-th. */
+/** Lists the hosts in the order of the file. Node i starts on the i-th host. */
 export const seatsOf = ({ hosts }: Fleet): readonly Seat[] =>
   Object.entries(hosts).map(([host, listen]) => ({ host, address: addressIn(listen) }));
 
-/** Those that run on this host, or may when another one is lost. */
+/** Returns the nodes that run on this host, or may move to it when another host is lost. */
 export const nodesOn = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): readonly LayoutNode[] => {
   const isSpare = host?.spares.some((spare) => spare.host === host.seat.host) === true;
   return nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host || isSpare);
 };
 
-/** Wherever a node of the store may serve. */
+/** Returns every URL at which a node may serve, including those on spare hosts. */
 export const everyClientUrl = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): readonly string[] => [
   ...nodes.map(clientUrl),
   ...(host?.spares ?? []).flatMap((home) => nodes.map((node) => clientUrl({ ...node, home }))),
 ];
 
-/** Those that may run on it. */
+/** Returns the components that may run on the host. */
 export const componentsOn = (host: string, components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
   components.filter(({ policy: { hosts = [host] } }) => hosts.includes(host));
 
-/** Of the instances that may run here, only those that nobody else may have. */
+/** Whether the component can run on one host only. */
 export const isFixed = ({ policy: { hosts = [] } }: ProcessComponent): boolean => hosts.length < 2;

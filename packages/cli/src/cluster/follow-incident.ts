@@ -1,4 +1,4 @@
-// What becomes of one incident, told as it happens, until the engine has done what it can.
+// Prints the progress of one incident until the engine has finished with it.
 import type { AgentConnection } from '@reknit/host/agent';
 import { type EngineEvent, type Incident, isClosed, SUPERSEDED } from '@reknit/recovery';
 import { narrate } from '../output/narration.js';
@@ -9,7 +9,6 @@ export const ONLY_NEW_EVENTS: number = Number.MAX_SAFE_INTEGER;
 
 const isSuperseded = ({ phase }: Incident): boolean => phase.kind === 'expired' && phase.reason === SUPERSEDED;
 
-/** Hears what the agent says of one incident, from now on. */
 export class Follower {
   readonly #agent: AgentConnection;
   readonly #terminal: Terminal;
@@ -21,7 +20,7 @@ export class Follower {
     this.#terminal = terminal;
   }
 
-  /** Before the request, so that nothing is missed. */
+  /** Call this before sending the request, so that no event is missed. */
   static async on(agent: AgentConnection, terminal: Terminal): Promise<Follower> {
     const follower = new Follower(agent, terminal);
     await agent.subscribe((event) => follower.#onEvent(event), ONLY_NEW_EVENTS);

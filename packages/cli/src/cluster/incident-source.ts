@@ -1,5 +1,5 @@
-// Incidents, read where they live: in the store's own keyspace; without a quorum from the agent; without an agent from its
-// journal. The reader is told which it was, because only the store has those of all agents.
+// Reads incidents from the store's system keyspace, without a quorum from the agent, and without an agent from its journal. The
+// result names its source, because only the store has the incidents of all agents.
 import { concatBytes, utf8Decode, utf8Encode } from '@reknit/base';
 import { type Client, createClient } from '@reknit/client';
 import { readLastKnown } from '@reknit/host/agent';
@@ -15,22 +15,22 @@ export type Source = 'store' | 'agent' | 'journal';
 
 export interface KnownIncidents {
   readonly source: Source;
-  /** How many there are of those that were asked for; more than are listed where only the last were wanted. */
+  /** The number of matching incidents. It exceeds the length of the list if only the last ones were asked for. */
   readonly total: number;
-  /** Oldest first. */
+  /** The oldest comes first. */
   readonly incidents: readonly Incident[];
 }
 
 export interface WantedIncidents {
-  /** Only so many, the newest; default 10,000. */
+  /** How many of the newest incidents to return. The default is 10,000. */
   readonly last?: number;
-  /** Only those whose id begins so. */
+  /** A prefix of the id. */
   readonly id?: string;
-  /** Only those of this component. */
+  /** The component that the incidents are about. */
   readonly subject?: string;
 }
 
-/** Some 80 MB of records. */
+/** This many records take about 80 MB. */
 const LAST_DEFAULT = 10_000;
 /** A record is about 8 kB: a page is read within a fraction of the timeout, and fits into one answer. */
 const PAGE_RECORDS = 200;
@@ -68,11 +68,11 @@ interface Records {
   readonly prefix: string;
 }
 
-/** A cluster of this machine knows whether its engine writes into an etcd of its own choice. */
+/** The layout of a local cluster says whether its records are in an external etcd. */
 const recordsIn = (cluster: FoundCluster): Records =>
   recordsElsewhere(cluster) ?? { endpoints: cluster.endpoints, keyspace: '_system', prefix: '' };
 
-/** Undefined: they stand in the cluster itself. */
+/** Returns undefined if the records are in the cluster itself. */
 export function recordsElsewhere({ dataDir }: FoundCluster): Omit<Records, 'keyspace'> | undefined {
   const layout = dataDir === undefined ? undefined : readLayout(dataDir);
   return layout?.store === undefined ? undefined : recordsOf(layout.store, layout.token);
@@ -80,14 +80,14 @@ export function recordsElsewhere({ dataDir }: FoundCluster): Omit<Records, 'keys
 
 type Listed = Omit<KnownIncidents, 'source'>;
 
-/** Page by page: there may be more of them than fit into one answer, or into memory. */
+/** Reads page by page, because the incidents may not fit into one response or into memory. */
 export async function listIncidents(client: Pick<Client, 'kv'>, prefix: string, wanted: WantedIncidents): Promise<Listed> {
   const begin = utf8Encode(prefix + INCIDENT_PREFIX + (wanted.id ?? ''));
   const rangeEnd = behindPrefix(begin);
   let listed: Listed = { total: 0, incidents: [] };
   for (let key = begin; ; ) {
     const { kvs, more } = await client.kv.range({ key, rangeEnd, limit: PAGE_RECORDS });
-    // Undefined: written by a later version.
+    // A record that a later version wrote decodes to undefined.
     const page = kvs.map(({ value }) => decodeIncident(utf8Decode(value))).filter((incident) => incident !== undefined);
     const { total, incidents } = newest([...listed.incidents, ...page], wanted);
     listed = { total: listed.total - listed.incidents.length + total, incidents };
@@ -97,7 +97,7 @@ export async function listIncidents(client: Pick<Client, 'kv'>, prefix: string, 
   }
 }
 
-/** The first key that does not begin so: no text in UTF-8 ends in the last byte. */
+/** Returns the first key after the prefix. The last byte cannot overflow, because UTF-8 never contains 0xff. */
 const behindPrefix = (prefix: Uint8Array): Uint8Array => prefix.with(-1, prefix.at(-1)! + 1);
 
 async function fromAgent({ dataDir }: FoundCluster, wanted: WantedIncidents): Promise<KnownIncidents | undefined> {
@@ -116,7 +116,7 @@ function newest(incidents: readonly Incident[], { last = LAST_DEFAULT, id = '', 
   return { total: asked.length, incidents: asked.sort((left, right) => left.moments.onset - right.moments.onset).slice(-last) };
 }
 
-/** For people, where it was not the store, though there is one. */
+/** Returns a note for the reader if the cluster has a store but the incidents came from elsewhere. */
 export function sourceNote(source: Source, { endpoints }: FoundCluster): string | undefined {
   switch (source) {
     case 'store':

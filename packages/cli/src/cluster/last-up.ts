@@ -1,10 +1,10 @@
-// The last cluster that this user started, so that commands need not be told which one they are about.
+// Remembers the last cluster that this user started, so that later commands find it without flags.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
 export interface LastUp {
-  /** Absolute. */
+  /** An absolute path. */
   readonly dataDir: string;
   readonly endpoints: readonly string[];
 }
@@ -15,13 +15,13 @@ function statePath(): string {
   return join(base, 'reknit', 'last-up.json');
 }
 
-/** Best effort: a cluster runs without it, and commands can be told with --endpoints. */
+/** A failure is ignored: the cluster runs without this file, and commands accept --endpoints. */
 export function rememberUp(up: LastUp): void {
   try {
     mkdirSync(dirname(statePath()), { recursive: true });
     writeFileSync(statePath(), `${JSON.stringify(up)}\n`);
   } catch {
-    // A home that cannot be written to.
+    // The home directory is not writable.
   }
 }
 

@@ -1,5 +1,5 @@
-// What a local cluster is: written to DIR/cluster.json when it is made and never changed after, so that every later `up` runs
-// the same cluster. Beside it stand the secret, one data directory and one log per node, and the agent's own directory.
+// The layout of a local cluster. It is written to DIR/cluster.json once, so that every later `up` runs the same cluster. DIR also
+// holds the secret, one data directory and one log per node, and the agent's directory.
 import { randomBytes } from 'node:crypto';
 import {
   accessSync,
@@ -22,7 +22,7 @@ import { CliError, systemReason } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { spokenBytes } from '../output/words.js';
 
-/** Those of the store, which is not loaded for a command's help. */
+/** This repeats the store's list, so that printing the help does not load the store. */
 export const PROTOCOLS: readonly ProtocolName[] = ['raft', 'paxos', 'zab'];
 export type Protocol = ProtocolName;
 
@@ -30,11 +30,11 @@ export interface LayoutNode {
   readonly name: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** Of a fleet, where it begins. Absent: on this machine. */
+  /** The host of a fleet on which the node starts. If it is absent, the node runs on this machine. */
   readonly home?: Seat;
 }
 
-/** A host, and by which address the others reach it. */
+/** A host's name, and the address at which the other hosts reach it. */
 export interface Seat {
   readonly host: string;
   readonly address: string;
@@ -72,7 +72,7 @@ export const LAYOUT_DEFAULTS: LayoutSettings = {
 };
 
 const SECRET_BYTES = 32;
-/** Two segments of the log, of 64 MiB each, stand before the first write; the rest is for what follows. */
+/** Two log segments of 64 MiB each are allocated before the first write. The rest is room to grow. */
 const NODE_BYTES_MIN = 160 * 1024 * 1024;
 
 const layoutPath = (dataDir: string): string => join(dataDir, 'cluster.json');
@@ -81,7 +81,7 @@ export const nodeDirectory = (dataDir: string, name: string): string => join(dat
 export const nodeLog = (dataDir: string, name: string): string => join(dataDir, `${name}.log`);
 export const clientUrl = (node: LayoutNode): string => `http://${node.home?.address ?? '127.0.0.1'}:${node.clientPort}`;
 export const peerUrl = (node: LayoutNode): string => `http://${node.home?.address ?? '127.0.0.1'}:${node.peerPort}`;
-/** Over several hosts. */
+/** Whether the nodes run on several hosts. */
 export const isSpread = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ home }) => home !== undefined);
 export const clientUrls = (layout: Layout): readonly string[] => layout.nodes.map(clientUrl);
 
@@ -96,7 +96,7 @@ export function planLayout(settings: LayoutSettings, purpose: Layout['purpose'])
   return { format: 1, purpose, nodes, protocol, token, clientPort, portStep, dashboardPort, ...records };
 }
 
-/** Undefined when there is no cluster in this directory. */
+/** Returns undefined if the directory holds no cluster. */
 export function readLayout(dataDir: string): Layout | undefined {
   const text = readIfThere(layoutPath(dataDir));
   if (text === undefined) return undefined;
@@ -118,7 +118,7 @@ function parse(text: string): Layout | undefined {
   }
 }
 
-/** Makes the directory of a new cluster, whole or not at all. Durable when it returns: no member's data can be used without it. */
+/** Creates the directory of a new cluster atomically. It is durable on return, because no member's data can be used without it. */
 export function writeLayout(dataDir: string, layout: Layout): void {
   refuseForeign(dataDir);
   refuseFull(dataDir, layout.nodes.length);
@@ -149,7 +149,7 @@ export function requireUsableDirectory(dataDir: string, layout: Layout): void {
   }
 }
 
-/** A file or a directory. */
+/** Syncs a file or a directory. */
 function sync(path: string): void {
   const descriptor = openSync(path, 'r');
   try {
@@ -159,7 +159,7 @@ function sync(path: string): void {
   }
 }
 
-/** What a cluster consists of, without the layout it belongs to: another cluster's, or the rest of one. */
+/** Refuses a directory that has a cluster's files but no layout. They belong to another cluster or to a partly deleted one. */
 function refuseForeign(dataDir: string): void {
   const entries = listIfThere(dataDir);
   const foreign = entries.find((name) => /^n\d+$/.test(name) || name === 'agent' || name === 'secret');
@@ -238,13 +238,13 @@ const isMissing = (error: unknown): boolean =>
 
 export type Given = Partial<LayoutSettings>;
 
-/** What was asked for must be what is there: a cluster's shape is not changed by starting it again. */
+/** Refuses flags that contradict the stored layout, because a restart does not change a cluster's shape. */
 export function refuseContradiction(dataDir: string, layout: Layout, given: Given): void {
   const is: LayoutSettings = { ...layout, nodes: layout.nodes.length };
   for (const [name, flag] of FLAGS) {
     const wanted = given[name];
     if (wanted === undefined || wanted === is[name]) continue;
-    // The layout knows only with which protocol the cluster began; what it runs now, its members know.
+    // The layout records only the initial protocol. The members know the current one.
     const [has, change] =
       name === 'protocol'
         ? ['began with', `change it while it runs with  reknit protocol switch ${wanted}`]

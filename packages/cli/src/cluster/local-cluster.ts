@@ -1,4 +1,4 @@
-// A local cluster from the outside: brings it up (or finds it up), keeps its agent alive, tells who is who, and stops it.
+// Controls a cluster of supervised processes from outside: starts it or attaches to it, keeps its agent alive, and stops it.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Client, createClient } from '@reknit/client';
@@ -30,22 +30,22 @@ import { prepareComponents, stopSurplus } from './prepare-components.js';
 
 export interface ClusterWatcher {
   readonly onEvent: (event: EngineEvent) => void;
-  /** What happens beside the agent's own events. */
+  /** Receives messages that are not events of the agent. */
   readonly onNote: (text: string) => void;
   readonly onStoppedElsewhere: () => void;
   readonly onFailed: (error: CliError) => void;
 }
 
 export interface OpenSettings extends AgentSettings {
-  /** Whether later commands of this user are about this cluster. Default true. */
+  /** Whether this user's later commands address this cluster by default. The default is true. */
   readonly remember?: boolean;
 }
 
 const READY_WITHIN_MS = 60_000;
-/** Of a fleet: so long this host waits for the others before it says how things stand. */
+/** A host of a fleet waits this long for the others before it reports the state. */
 const OTHERS_WITHIN_MS = 10_000;
 const READY_POLL_MS = 50;
-/** While something takes its time, that is told after this pause, which doubles. */
+/** A slow start is reported after this pause, which doubles each time. */
 const REMINDER_MS = { first: 10_000, max: 600_000 };
 /** The engine looks at what it holds back every 2 s. What is held for longer while nothing else is starting will not start soon. */
 const HELD_WITHIN_MS = 5000;
@@ -61,7 +61,7 @@ const GONE_WITHIN_MS = 30_000;
 export interface Opened {
   readonly cluster: LocalCluster;
   readonly agent: 'attached' | 'started';
-  /** Something ran here before: it is not to end because of what cannot be started now. */
+  /** Whether something was already running here. If so, a component that cannot start does not end the command. */
   readonly hadLife: boolean;
 }
 
@@ -96,7 +96,7 @@ export class LocalCluster {
     this.#ownComponents = components.length - observed.length;
     this.#keeper = new AgentKeeper(dataDir, runtime.processes, {
       ...watcher,
-      // A stop that was asked for is no news.
+      // A requested stop is not reported.
       onEvent: (event) => {
         if (!this.#stopping) watcher.onEvent(event);
       },
@@ -150,7 +150,7 @@ export class LocalCluster {
     return needsAgent || left.length > 0;
   }
 
-  /** All that is here was started by others, and goes on without this command. */
+  /** Whether everything here was started by others and keeps running without this command. */
   get onlyWatches(): boolean {
     return this.layout.nodes.length === 0 && this.#ownComponents === 0;
   }
@@ -159,7 +159,7 @@ export class LocalCluster {
     return everyClientUrl(this.#host, this.layout);
   }
 
-  /** Of the nodes: asserted that there are any. */
+  /** A client of the nodes. It asserts that the cluster has nodes. */
   get client(): Client {
     this.#client ??= createClient({ endpoints: this.endpoints });
     return this.#client;
@@ -170,18 +170,18 @@ export class LocalCluster {
     return await this.#agent().status();
   }
 
-  /** As `reknit restart` does. The result is the incident as it begins. */
+  /** Restarts a subject as `reknit restart` does, and returns the incident as it was opened. */
   async restart(name: string, by: string): Promise<Incident> {
     return await this.#agent().restart(name, { by });
   }
 
-  /** Whoever starts everything has looked: what an earlier agent gave up is tried again. */
+  /** Retries what an earlier agent gave up, because starting everything is an operator's decision. */
   async startGivenUp(by: string): Promise<void> {
     const status = await this.agentStatus().catch(() => undefined);
     // This agent may have given one up already: a program with `restart: never` must not run a second time.
     const isRecent = (name: string): boolean =>
       status?.open.some(({ subject, history }) => subject === name && (history[0]?.at ?? 0) >= status.since) === true;
-    // One that may not be started stays as it is, and says why.
+    // A subject that may not be started keeps its state, which gives the reason.
     for (const { subject, state } of status?.subjects ?? [])
       if (state === 'halted' && !isRecent(subject)) await this.restart(subject, by).catch(() => undefined);
   }
@@ -191,7 +191,7 @@ export class LocalCluster {
     return endpoints.length === 0 ? [] : await readMembers(this.client, endpoints, { areSpread: isSpread(this.layout) });
   }
 
-  /** Everything lives, and the nodes follow one leader. */
+  /** Resolves when everything runs and the nodes follow one leader. */
   async ready(): Promise<void> {
     const deadline = performance.now() + READY_WITHIN_MS;
     const othersBy = performance.now() + OTHERS_WITHIN_MS;
@@ -201,7 +201,7 @@ export class LocalCluster {
       const members = await this.members();
       const leaders = new Set(members.map((member) => member.leaderId));
       const led = members.every(isLed);
-      // The other hosts come when somebody starts them: what can be done here is done.
+      // The other hosts are started separately, and this host has done its part.
       if (this.#host !== undefined && subjects.every(isBegun) && performance.now() > othersBy) return;
       if (led && leaders.size === Math.min(1, members.length) && subjects.every((each) => this.#isInPlace(each))) return;
       if (performance.now() > deadline) throw this.#notReady(subjects);
@@ -238,7 +238,7 @@ export class LocalCluster {
     return this.#host === undefined && !this.layout.nodes.some(({ name }) => failed.has(name));
   }
 
-  /** Undefined while the agent is being replaced. */
+  /** Returns undefined while the agent is being replaced. */
   async #subjects(): Promise<AgentStatus['subjects'] | undefined> {
     const status = await this.agentStatus().catch(() => undefined);
     // A program without a probe lives for a moment at each retry. It has started only once that start is verified.
@@ -299,7 +299,7 @@ export class LocalCluster {
     }
   }
 
-  /** Lets go of everything; the cluster lives on. */
+  /** Closes all connections and leaves the cluster running. */
   close(): void {
     this.#keeper.release();
     this.#client?.close();
@@ -336,8 +336,8 @@ export class LocalCluster {
   }
 
   /**
-   * On another host, it is well there or mended by that one; removed from the cluster, it is down for good. What is only observed need
-   * not answer: whoever looks at it may do so because it does not.
+   * A subject on another host is that host's concern, and a removed one stays down. An observed subject need not answer, since
+   * that may be the reason for observing it.
    */
   #isInPlace({ subject, state }: AgentStatus['subjects'][number]): boolean {
     if (state === 'starting') return this.#observed.has(subject);
@@ -371,12 +371,12 @@ function reminder(tell: (text: string) => void): (text: string) => void {
 const isBegun = ({ state }: AgentStatus['subjects'][number]): boolean =>
   state !== 'new' && state !== 'looking' && state !== 'launching';
 
-/** Without those whose member was removed from the cluster: nobody starts them. */
+/** Leaves out the nodes whose member was removed from the cluster, because they are never started. */
 const standing = ({ disk }: Pick<Runtime, 'disk'>, dataDir: string, { nodes }: Layout): Pick<Layout, 'nodes'> => ({
   nodes: nodes.filter(({ name }) => readRemoval(disk, nodeDirectory(dataDir, name)) === undefined),
 });
 
-/** What begins on this host, and needs its ports. */
+/** Returns the nodes that start on this host and need their ports. */
 const startsOn = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): Pick<Layout, 'nodes'> => ({
   nodes: nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host),
 });
@@ -391,7 +391,7 @@ function refusalIn(log: string): string | undefined {
   }
 }
 
-/** Nodes of this very cluster that live without an agent: they prove it with the cluster's secret. */
+/** Finds the nodes of this cluster that run without an agent. They authenticate with the cluster's secret. */
 async function livingNodes(
   dataDir: string,
   layout: Layout,
@@ -418,11 +418,11 @@ async function proves(driver: ReturnType<typeof createNodeDriver>, name: string)
   return false;
 }
 
-/** Whether something lives that an earlier agent, which is gone, has looked after. */
+/** Whether a process of an earlier agent still runs. */
 const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): boolean =>
   readLastKnown(dataDir)?.processes.some((process) => processes.state(process) !== 'gone') === true;
 
-/** Whoever names none looks at what runs. */
+/** A command that declares no components attaches to those that run. */
 function refuseOtherComponents(dataDir: string, components: readonly ProcessComponent[]): void {
   if (components.length === 0 || !hasOtherComponents(dataDir, components)) return;
   throw new CliError(

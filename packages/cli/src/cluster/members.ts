@@ -1,5 +1,5 @@
-// Each member as it sees itself: asked one by one with Status, which needs no quorum, and for its replica in the words of the
-// protocol that it runs, which etcd's Status has no room for.
+// Asks each member for its own view: with Status, which needs no quorum, and for its replica's state in the terms of its protocol,
+// for which etcd's Status has no fields.
 import { type Client, createClient, EtcdError } from '@reknit/client';
 import { httpGet } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
@@ -7,10 +7,10 @@ import { reasonOf } from '../cli-error.js';
 
 export interface MemberView {
   readonly endpoint: string;
-  /** As the members name each other; the endpoint's own when none tells. */
+  /** The member's name, or its endpoint if no member reports one. */
   readonly name: string;
   readonly role: MemberRole;
-  /** False of a learner; true also where nobody tells. */
+  /** This is false for a learner, and true if it is unknown. */
   readonly votes: boolean;
   readonly id?: string;
   readonly leaderId?: string;
@@ -20,16 +20,13 @@ export interface MemberView {
   readonly raftIndex?: number;
   readonly raftAppliedIndex?: number;
   readonly dbSize?: number;
-  /** Of the keyspace `default`; not told by what is no Reknit. */
+  /** The replica of the keyspace `default`. Only Reknit members report it. */
   readonly replica?: ReplicaView;
-  /** Why it is unreachable. */
+  /** The reason why the member is unreachable. */
   readonly reason?: string;
 }
 
-/**
- * 'learner': it follows, and has no vote. 'no leader': it answers, but follows nobody. 'removed': its place in the cluster is gone,
- * and nobody misses it.
- */
+/** A 'learner' follows without a vote. 'no leader' answers but follows nobody. A 'removed' member no longer belongs to the cluster. */
 export type MemberRole = 'leader' | 'follower' | 'learner' | 'no leader' | 'unreachable' | 'removed';
 
 export const isLed = ({ role }: Pick<MemberView, 'role'>): boolean =>
@@ -37,16 +34,16 @@ export const isLed = ({ role }: Pick<MemberView, 'role'>): boolean =>
 
 export interface ReplicaView {
   readonly protocol: string;
-  /** Number of the configuration, from 1. */
+  /** The number of the configuration, counted from 1. */
   readonly configuration: number;
-  /** What the protocol calls its leadership periods: term, ballot or epoch. */
+  /** The protocol's word for a leadership period: term, ballot or epoch. */
   readonly roundName: string;
   readonly round: number;
   readonly role: string;
   readonly phase: string | null;
 }
 
-/** With what only the agent knows: why one does not answer. */
+/** Refines the role with the agent's knowledge of why a member does not answer. */
 export const roleOf = (role: MemberRole, subject: AgentStatus['subjects'][number] | undefined): MemberRole =>
   role === 'unreachable' && subject?.state === 'retired' ? 'removed' : role;
 
@@ -55,13 +52,13 @@ type Listed = Awaited<ReturnType<Client['cluster']['memberList']>>['members'];
 const STATUS_TIMEOUT_MS = 1500;
 
 export interface MembersAsked {
-  /** The endpoints are a fleet's: where a member may serve. Those where none does are left out, if a member answers. */
+  /** The endpoints are all those of a fleet at which a member may serve. If a member answers, the unused ones are left out. */
   readonly areSpread?: boolean;
-  /** Also those that the cluster has elsewhere, if a member answers. */
+  /** Adds the members at other endpoints, if a member answers. */
   readonly withOthers?: boolean;
 }
 
-/** In the order of the endpoints. */
+/** Returns the members in the order of the endpoints. */
 export async function readMembers(
   client: Client,
   endpoints: readonly string[],
@@ -72,12 +69,12 @@ export async function readMembers(
   const listed = answering === undefined ? [] : await listedBy(client, answering.endpoint);
   const names = namesOf(listed);
   const isTaken = ({ role, endpoint }: MemberView): boolean => role !== 'unreachable' || names.size === 0 || names.has(endpoint);
-  // By its id: who was asked at `localhost` lists itself at 127.0.0.1.
+  // Members are matched by id, because one that was asked at `localhost` lists itself at 127.0.0.1.
   const asked = new Set(views.map(({ id }) => id));
   const isElsewhere = ({ ID, clientURLs }: Listed[number]): boolean =>
     !asked.has(ID.toString(16)) && !clientURLs.some((url) => endpoints.includes(url));
   const elsewhere = withOthers ? listed.filter(isElsewhere) : [];
-  // One that was never started has told no URL.
+  // A member that was never started has no client URL.
   const others = await Promise.all(
     elsewhere.flatMap(({ clientURLs: [url] }) => (url === undefined ? [] : [viewOf(client, url)])),
   );
@@ -89,7 +86,7 @@ export async function readMembers(
   }));
 }
 
-/** Where the members that vote serve clients now, as one of them lists them; these very endpoints, when none answers. */
+/** Returns the voters' current client URLs as one member lists them, or the given endpoints if none answers. */
 export async function currentEndpoints(endpoints: readonly string[]): Promise<readonly string[]> {
   const client = createClient({ endpoints });
   try {
@@ -128,7 +125,7 @@ async function viewOf(client: Client, endpoint: string): Promise<MemberView> {
     };
   } catch (error) {
     const unknown = { endpoint, name: endpoint, votes: true };
-    // One that has not met a majority yet answers, and has no status.
+    // A member that has not yet reached a majority answers without a status.
     if (error instanceof EtcdError && error.reason === 'status') return { ...unknown, role: 'no leader' };
     return { ...unknown, role: 'unreachable', reason: reasonOf(error).replace(`${endpoint}: `, '') };
   }
@@ -156,7 +153,7 @@ async function listedBy(client: Client, endpoint: string): Promise<Listed> {
   }
 }
 
-/** By member id, and by client URL for those that do not answer. */
+/** Maps member ids to names, and client URLs too for members that do not answer. */
 const namesOf = (members: Listed): ReadonlyMap<string, string> =>
   new Map(
     members.flatMap(({ ID, name, clientURLs }) => [

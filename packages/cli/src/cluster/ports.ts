@@ -1,4 +1,4 @@
-// Whether ports are free, and who holds those that are not.
+// Checks whether ports are free, and finds the process that holds a port.
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { createServer } from 'node:net';
 import type { ProcessComponent } from '@reknit/drivers';
@@ -16,7 +16,7 @@ export function isFree(port: number): Promise<boolean> {
   });
 }
 
-/** @param ours node names that live already: their ports are theirs */
+/** @param ours the names of nodes that already run and hold their own ports */
 export async function requireFreePorts(layout: Pick<Layout, 'nodes'>, ours: ReadonlySet<string>): Promise<void> {
   const ports = layout.nodes.filter((node) => !ours.has(node.name)).flatMap((node) => [node.clientPort, node.peerPort]);
   for (const port of ports) {
@@ -30,7 +30,7 @@ export async function requireFreeForComponents(
   components: readonly ProcessComponent[],
   isOurs: (pid: number) => boolean,
 ): Promise<void> {
-  // Of those that may run on several hosts nobody knows yet which are to run here.
+  // It is not known yet which of the movable components will run here.
   for (const { name, instances, ports } of components.filter(isFixed)) {
     for (const port of ports.slice(0, instances)) {
       if (await isFree(port)) continue;
@@ -69,7 +69,7 @@ export interface Holder {
   readonly name: string;
 }
 
-/** Through /proc, as far as this user may look; undefined elsewhere. */
+/** Searches /proc as far as this user may read it. Returns undefined if the holder is not visible. */
 export function holderOf(port: number): Holder | undefined {
   const inodes = new Set(['tcp', 'tcp6'].flatMap((table) => listenersIn(`/proc/net/${table}`, port)));
   if (inodes.size === 0) return undefined;

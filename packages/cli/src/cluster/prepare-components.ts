@@ -13,7 +13,7 @@ import { unenforcedLimits } from './unenforced-limits.js';
 export interface Preparation {
   readonly dataDir: string;
   readonly runtime: Runtime;
-  /** Undefined: the command was given no declaration, which is no reason to stop anything. */
+  /** This is undefined if the command got no declaration. Nothing is stopped then. */
   readonly components: readonly ProcessComponent[] | undefined;
   readonly hasNodes: boolean;
   readonly tell: (text: string) => void;
@@ -49,7 +49,7 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
   );
 }
 
-/** With the signal, the grace and the order of their last declaration. */
+/** Stops undeclared instances with the signal, grace period and order of their last declaration. */
 export async function stopSurplus(
   surplus: readonly RunningInstance[],
   { dataDir, tell }: Pick<Preparation, 'dataDir' | 'tell'>,

@@ -1,20 +1,20 @@
-// A question to the agent from a command that must answer even if the agent hangs.
+// Queries the agent for a command that must answer even if the agent hangs.
 import { type AgentConnection, readAgentFile } from '@reknit/host/agent';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { findAgent, unlessSilent } from './agent-keeper.js';
 
 export interface AgentReply<Answer> {
-  /** Absent if no agent runs, or if it is silent. */
+  /** This is absent if no agent runs or if it is silent. */
   readonly answer?: Answer;
   /** The agent's process lives but did not answer in time. */
   readonly silentPid?: number | undefined;
 }
 
-/** Counted from the start of the command, so that `reknit status` answers within 3 s after a slow start, too. */
+/** This is counted from the start of the command, so that `reknit status` answers within 3 s after a slow start, too. */
 const ANSWER_BY_MS = 2000;
 /** On a machine that is so slow, a healthy agent needs time as well. */
 const WAIT_MIN_MS = 1000;
-/** Where the kernel says that the agent is stopped, only its continuation at this very moment could bring an answer. */
+/** An agent that the kernel shows as stopped can answer only if it is continued right now. */
 const WAIT_FOR_STOPPED_MS = 100;
 
 function patienceFor(dataDir: string): number {

@@ -63,7 +63,7 @@ export async function followRollout(dataDir: string, begun: Rollout, watcher: Ro
   }
 }
 
-/** Undefined if the agent is lost first. */
+/** Returns undefined if the agent is lost first. */
 async function followWith(agent: AgentConnection, begun: Rollout, { onProgress }: RolloutWatcher): Promise<Rollout | undefined> {
   try {
     for (let after = 0; ; ) {

@@ -15,7 +15,7 @@ export function areSameComponents(configured: readonly ProcessComponent[], decla
 const byName = (components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
   components.toSorted((a, b) => a.name.localeCompare(b.name));
 
-/** It follows from the rest, and older versions wrote none. */
+/** The digest is derived from the other fields, and older versions wrote none. */
 const withoutDigest = (component: Pick<ProcessComponent, 'policy'>): object => ({
   ...component,
   policy: { ...component.policy, digest: undefined },

@@ -6,7 +6,7 @@ const SCRUB_TIMEOUT_MS = 1_800_000;
 
 export interface MemberScrub {
   readonly endpoint: string;
-  /** `unsupported`: etcd, or an older version. */
+  /** The state is `unsupported` for etcd and for older versions. */
   readonly state: 'whole' | 'damaged' | 'unanswered' | 'unsupported';
   readonly damaged: readonly string[];
 }

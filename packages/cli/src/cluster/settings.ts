@@ -1,4 +1,4 @@
-// What `up` is told, from its flags and reknit.yaml; flags win. Everything is checked before anything is touched.
+// Reads the settings of `up` from its flags and reknit.yaml. Flags win. Everything is checked before anything is changed.
 import type { Problem, ReknitFile } from '@reknit/host/components';
 import { CliError, systemReason } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
@@ -23,13 +23,13 @@ export async function readReknit(path: string): Promise<ReturnType<typeof import
   }
 }
 
-/** One line for one, so that it can be read at a glance. */
+/** A single problem is reported on one line. */
 function told(path: string, problems: readonly Problem[]): string {
   const lines = problems.map((each) => lineOf(path, each));
   return lines.length === 1 ? lines.join('') : [`${path} has ${lines.length} mistakes`, ...lines].join('\n  ');
 }
 
-/** In the form that editors jump to. */
+/** Formats a problem as FILE:LINE:COLUMN, which editors can jump to. */
 export const lineOf = (path: string, { line, column, path: where, text }: Problem): string =>
   `${path}:${line}:${column}  ${where === '' ? 'it' : where} ${text}`;
 

@@ -1,5 +1,5 @@
-// One name, one program. Whoever types another one while the first still runs is told so: to attach to the first would look as if
-// the second ran.
+// Ensures that one name runs one program. A second `reknit run` under the name is refused, because attaching to the first program
+// would look as if the second one ran.
 import { join } from 'node:path';
 import { fillIn, type ProcessComponent } from '@reknit/drivers';
 import type { Disk } from '@reknit/runtime';
@@ -38,7 +38,7 @@ const spoken = ({ command, observe }: ProcessComponent): string =>
 
 const wayOf = ({ command, cwd, observe }: ProcessComponent): string => JSON.stringify([command, cwd, observe]);
 
-/** For as long as this command lives. */
+/** Takes the lock for as long as this command runs. */
 function claim(dataDir: string, disk: Disk): boolean {
   try {
     disk.makeDirectory(dataDir);
@@ -48,6 +48,6 @@ function claim(dataDir: string, disk: Disk): boolean {
   }
 }
 
-/** What outlived its agent. */
+/** Finds a process that outlived its agent. */
 const leftOf = (dataDir: string): number | undefined =>
   leftInstances(dataDir, createNodeRuntime({ log: { log: () => undefined } }))[0]?.pids[0];

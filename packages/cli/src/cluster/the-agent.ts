@@ -1,4 +1,4 @@
-// The agent of the cluster that a command is about, for commands that ask it to do something: without one nothing is done.
+// Sends a request to the agent of the cluster that a command addresses. Without an agent the command fails.
 import { type AgentConnection, AgentError } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
@@ -32,7 +32,7 @@ export async function askAgent<Answer>(
   }
 }
 
-/** For commands that set or lift a restraint. It warns on the error stream if the controller could not be told. */
+/** Sets or lifts a restraint, and warns on standard error if the controller could not be told. */
 export function changeRestraints<Answer>(
   endpoints: string | undefined,
   target: string | undefined,
@@ -55,7 +55,7 @@ const nobodyToAsk = (dataDir: string | undefined): CliError =>
       )
     : new CliError(`no agent answers in ${dataDir}`, `start one with  reknit up --data ${dataDir}`, EXIT.unreachable);
 
-/** A name that the agent was not told is a slip of the hand; where nobody knows what it was told, only it can tell. */
+/** Refuses a name that is not in the agent's configuration. If the configuration is unknown here, the agent checks the name. */
 export function requireComponent(dataDir: string | undefined, component: string | undefined): void {
   const names = dataDir === undefined ? undefined : configuredSubjects(dataDir);
   if (component === undefined || names === undefined || names.includes(component)) return;

@@ -1,4 +1,4 @@
-// The limits of a file that this machine would not enforce. The programs run all the same.
+// Lists the declared limits that this machine would not enforce. The programs run all the same.
 import { limitWarnings, type ProcessComponent } from '@reknit/drivers';
 
 export const unenforcedLimits = (components: readonly ProcessComponent[]): readonly string[] =>

@@ -80,7 +80,10 @@ async function change(dataDir: string, request: Request, { dryRun = false, json 
   return rollout === undefined || outcome === 'applied' ? EXIT.ok : EXIT.failed;
 }
 
-/** What can be known beforehand does not cost an instance. @throws CliError */
+/**
+ * Checks in advance what it can, so that no instance is stopped for a change that must fail.
+ * @throws CliError
+ */
 function requireStartable(components: readonly ProcessComponent[], { changes, newPorts }: ApplyAnswer): void {
   const starts = changes.filter(({ kind, instances }) =>
     instances === undefined ? kind === 'added' || kind === 'restarted' : instances.to > instances.from,

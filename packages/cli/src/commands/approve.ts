@@ -1,4 +1,4 @@
-// `reknit approve|reject|ack ID`: a human's word about an incident.
+// `reknit approve|reject|ack ID`: an operator's answer to an incident.
 import { type Incident, isClosed, spokenPlan } from '@reknit/recovery';
 import { Follower } from '../cluster/follow-incident.js';
 import { askAgent } from '../cluster/the-agent.js';
@@ -10,9 +10,9 @@ import { exitCodeAfter, tellOutcome } from './mend.js';
 import type { QueryOptions } from './query-options.js';
 
 export interface ApproveOptions extends QueryOptions {
-  /** Of the plan that was seen. */
+  /** The fingerprint of the plan that the operator saw. */
   readonly plan?: string;
-  /** False: ends as soon as it has begun. Default true. */
+  /** If false, the command ends as soon as the repair has begun. The default is true. */
   readonly wait?: boolean;
 }
 

@@ -1,4 +1,4 @@
-// `reknit bundle`: one file for whoever is asked for help. It tells what is inside, and what could not be had.
+// `reknit bundle`: one archive for support. The command lists what it contains and what could not be collected.
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -25,7 +25,7 @@ interface Entry {
   readonly path: string;
   readonly bytes: number;
   readonly sha256: string;
-  /** The file is so long; this is its end. */
+  /** The size of the file if only its end is included. */
   readonly tailOf?: number;
 }
 
@@ -35,7 +35,7 @@ interface Manifest {
   readonly at: string;
   readonly entries: readonly Entry[];
   readonly missing: readonly Missing[];
-  /** Secrets, or what looked like one. */
+  /** The number of redacted values. */
   readonly leftOut: number;
 }
 
@@ -92,7 +92,7 @@ function archiveOf({ pieces }: Collection, manifest: Manifest, folder: string, m
   );
 }
 
-/** Whole, or not there. */
+/** Writes the archive atomically. */
 function write(file: string, archive: Buffer): number {
   const draft = `${file}.new`;
   try {

@@ -1,4 +1,4 @@
-// The words of `reknit run` and `reknit config`; what they do is loaded when they run.
+// Declares `reknit run` and `reknit config`. Their code is loaded when they run.
 import type { Command } from 'commander';
 import { oneOf, whole } from '../flag-values.js';
 

@@ -1,4 +1,4 @@
-// `reknit config check`: what is wrong with a reknit.yaml, all of it, before anything is started from it.
+// `reknit config check`: reports every mistake in a reknit.yaml without starting anything.
 import { lineOf, readReknit } from '../cluster/settings.js';
 import { unenforcedLimits } from '../cluster/unenforced-limits.js';
 import { EXIT } from '../exit-codes.js';

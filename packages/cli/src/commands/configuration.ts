@@ -1,11 +1,11 @@
-// The words of `reknit member` and `reknit protocol`; what they do is loaded when they run.
+// Declares `reknit member`, `reknit protocol` and `reknit upgrade`. Their code is loaded when they run.
 import type { Command } from 'commander';
 import { PROTOCOLS } from '../cluster/layout.js';
 import { duration, ENDPOINTS, oneOf } from '../flag-values.js';
 
 type Done = (code: number) => void;
 
-/** A member that comes from far away copies its state first. */
+/** A distant member may need long to copy the state. */
 const TIMEOUT_MAX = 24 * 3_600_000;
 
 const common = (command: Command): Command =>

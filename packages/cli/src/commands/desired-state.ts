@@ -1,10 +1,10 @@
-// The words of `reknit apply`, `scale`, `reload` and `down`; what they do is loaded when they run.
+// Declares `reknit apply`, `scale`, `reload` and `down`. Their code is loaded when they run.
 import type { Command } from 'commander';
 import { ENDPOINTS, whole } from '../flag-values.js';
 
 type Done = (code: number) => void;
 
-/** As in reknit.yaml. */
+/** reknit.yaml has the same limit. */
 const INSTANCES_MAX = 100;
 const NEAREST_DATA = 'the data directory (default: REKNIT_DATA, else ./.reknit, else that of the last "reknit up")';
 

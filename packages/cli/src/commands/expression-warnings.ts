@@ -1,4 +1,4 @@
-// Regular expressions of a reknit.yaml that may need too long for what they are held against.
+// Warns of regular expressions in a reknit.yaml that may take too long to match.
 import { isLinear, type ProcessComponent } from '@reknit/drivers';
 
 export const expressionWarnings = (components: readonly ProcessComponent[]): readonly string[] =>

@@ -1,5 +1,5 @@
-// What `up` and `run` have in common: everything under one agent in the foreground, its story told while it happens, until a
-// signal stops all of it in order.
+// The part that `up` and `run` share: they run everything under one agent in the foreground and print its events, until a signal
+// stops all of it in order.
 import { componentsDirectory } from '@reknit/host/agent';
 import type { EngineEvent } from '@reknit/recovery';
 import { reasonOf } from '../cli-error.js';
@@ -22,12 +22,12 @@ export interface Held {
 }
 
 export interface Foreground {
-  /** As it was typed, for what is said of it. */
+  /** The command as it was typed, for messages. */
   readonly command: string;
   readonly about: string;
   readonly terminal: Terminal;
   readonly json: boolean;
-  /** Told before anything is started. */
+  /** A hint to print before anything starts. */
   readonly hint?: string | undefined;
 }
 
@@ -52,11 +52,11 @@ export async function runInForeground({ dataDir, layout, settings }: Held, show:
     if (agent === 'started') await cluster.startGivenUp(command);
     const isReady = cluster.settled(tell).catch((error: unknown) => {
       if (!hadLife) throw error;
-      // What ran before this command came is looked at and stopped from here however it is.
+      // A cluster that ran before this command can be watched and stopped from here in any state.
       tell(reasonOf(error));
     });
     const first = await Promise.race([isReady.then(() => undefined), stop.ended]);
-    // An agent that is lost at this moment costs the table and nothing else.
+    // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
   } catch (error) {
     if (!hadLife) await cluster.stop(`${command}, which could not start it`);
@@ -108,7 +108,7 @@ async function showReady(
   const end = cluster.onlyWatches
     ? 'ends the watching, and nothing else'
     : `stops ${nodes.length === 0 ? 'what runs here' : 'the cluster'}`;
-  // Beside a cluster that runs, commands are about that one unless they are told.
+  // If another cluster is the default one, the printed commands must name this directory.
   const where = readLastUp()?.dataDir === cluster.dataDir ? '' : `REKNIT_DATA=${cluster.dataDir} `;
   terminal.line(`  From another terminal:  ${terminal.paint.cyan(`${where}npx reknit status`)}    Ctrl-C ${end}.`);
   terminal.line();

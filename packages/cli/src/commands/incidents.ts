@@ -71,7 +71,7 @@ export async function incident(id: string, options: QueryOptions & { readonly ev
   return EXIT.ok;
 }
 
-/** Undefined when no agent here has this incident in hand: the record is told without it. */
+/** Returns undefined if no local agent is handling the incident. The record is then shown alone. */
 async function presentState({ dataDir }: FoundCluster, found: Incident): Promise<SubjectStatus | undefined> {
   if (dataDir === undefined || isFinal(found)) return undefined;
   const status = (await queryAgent(dataDir, (agent) => agent.status()).catch(() => undefined))?.answer;

@@ -1,4 +1,4 @@
-// Nodes side by side: what each says of itself, and what the agent knows of its process.
+// The table of nodes: each member's own status, and what the agent knows of its process.
 import type { AgentStatus } from '@reknit/host/agent';
 import { clientUrl, type Layout, peerUrl } from '../cluster/layout.js';
 import { type MemberRole, type MemberView, roleOf } from '../cluster/members.js';

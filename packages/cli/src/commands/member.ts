@@ -1,4 +1,4 @@
-// `reknit member …`: who belongs to the cluster, and its changes.
+// `reknit member …`: lists and changes the members of a cluster.
 import type { ClusterConfiguration, ConfiguredMember } from '@reknit/client';
 import { CliError } from '../cli-error.js';
 import { configuredSecret } from '../cluster/agent-files.js';
@@ -25,11 +25,11 @@ export async function memberList(options: QueryOptions): Promise<number> {
   });
 }
 
-/** @param name its process says it, and the store learns it from there */
+/** @param name is used only in the printed command, because the store learns the name from the new process */
 export async function memberAdd(name: string | undefined, options: AddOptions): Promise<number> {
   const { learner = false } = options;
   const peerUrls = urlsOf(options.peerUrls);
-  // Its process is yet to be started: with this very answer.
+  // The new process is not running yet. The command that starts it is printed from this response.
   return carryOut(
     { ...options, wait: false },
     () => ({ kind: 'add', peerUrls, learner }),
@@ -107,7 +107,7 @@ const urlsOf = (list: string): readonly string[] => {
 const newMember = ({ before, after }: Done): ConfiguredMember | undefined =>
   after.members.find(({ id }) => !before.members.some((known) => known.id === id));
 
-/** What proves a member to its peers, where the cluster's directory is known. */
+/** Returns the secret with which a member authenticates to its peers, if the cluster's directory is known. */
 function secretOf({ endpoints }: QueryOptions): string | undefined {
   const { dataDir } = findCluster(endpoints);
   return dataDir === undefined ? undefined : configuredSecret(dataDir);

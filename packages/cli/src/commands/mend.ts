@@ -1,4 +1,4 @@
-// `reknit repair TARGET` and `reknit replace TARGET`: asks the agent, then follows what it does until it is verified.
+// `reknit repair TARGET` and `reknit relocate TARGET`: they ask the agent, then follow the incident until it is verified.
 import { type Incident, isClosed } from '@reknit/recovery';
 import { Follower } from '../cluster/follow-incident.js';
 import { askAgent } from '../cluster/the-agent.js';
@@ -27,11 +27,11 @@ export async function mend(action: 'repair' | 'replace', target: string, options
   return exitCodeAfter(incident, wait);
 }
 
-/** Of an incident that was followed, or only begun. */
+/** An incident that was not waited for counts as a success. */
 export const exitCodeAfter = ({ phase }: Incident, waited: boolean): ExitCode =>
   phase.kind === 'resolved' || !waited ? EXIT.ok : EXIT.failed;
 
-/** @param done what is true once it is resolved */
+/** @param done describes the subject once the incident is resolved */
 export function tellOutcome({ line, paint }: Terminal, incident: Incident, done: string): void {
   const { subject, id, phase, moments } = incident;
   const follow = `reknit incident ${id}`;

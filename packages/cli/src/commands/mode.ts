@@ -12,7 +12,7 @@ import type { QueryOptions } from './query-options.js';
 export const MODES = ['observe', 'passive', 'active', 'maintenance', 'declared'] as const;
 
 export interface ModeOptions extends QueryOptions {
-  /** In milliseconds. */
+  /** A duration in milliseconds. */
   readonly for?: number;
 }
 

@@ -1,10 +1,10 @@
-// The commands by which humans act on what the engine looks after.
+// Declares the commands by which operators direct the recovery engine.
 import type { Command } from 'commander';
 import { duration, ENDPOINTS, oneOf } from '../flag-values.js';
 
 type Done = (code: number) => void;
 
-/** Longer than any maintenance. */
+/** No maintenance takes longer than this. */
 const MAINTENANCE_MS_MAX = 7 * 24 * 3_600_000;
 
 export function addOperators(program: Command, done: Done): void {

@@ -10,7 +10,7 @@ import { userName } from '../user-name.js';
 import type { QueryOptions } from './query-options.js';
 
 export interface PauseOptions extends QueryOptions {
-  /** In milliseconds. */
+  /** A duration in milliseconds. */
   readonly for: number;
 }
 

@@ -1,4 +1,4 @@
-/** What every command that asks a cluster takes. */
+/** The options of every command that queries a cluster. */
 export interface QueryOptions {
   readonly endpoints?: string;
   readonly json?: boolean;

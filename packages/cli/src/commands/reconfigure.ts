@@ -1,5 +1,5 @@
-// How commands change a cluster's members and protocol: one request under one id, repeated until its outcome is known, while the
-// phases of the plan are shown as they pass.
+// Changes a cluster's members or protocol. One request is repeated under one id until its outcome is known, and the phases of the
+// plan are printed as they pass.
 import { randomUUID } from 'node:crypto';
 import {
   type Client,
@@ -20,9 +20,9 @@ import { planSentence } from './plan-sentence.js';
 import type { QueryOptions } from './query-options.js';
 
 export interface ChangeCommandOptions extends QueryOptions {
-  /** In milliseconds. */
+  /** A duration in milliseconds. */
   readonly timeout?: number;
-  /** Commander's `--no-wait`. */
+  /** `--no-wait` sets this to false. */
   readonly wait?: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface Done {
 }
 
 const TIMEOUT_MS = 60_000;
-/** One attempt; the next one carries the same id. */
+/** The time limit of one attempt. The next attempt carries the same id. */
 const ATTEMPT_MS = 5000;
 const LOOK_EVERY_MS = 100;
 
@@ -48,7 +48,10 @@ export async function withClient<T>(options: QueryOptions, work: (client: Client
   }
 }
 
-/** @param change made of the configuration as it is now @param announced once it has begun: for what people have to do meanwhile */
+/**
+ * @param change builds the request from the current configuration
+ * @param announced is called once the change has begun, to say what the operator must do meanwhile
+ */
 export async function carryOut(
   options: ChangeCommandOptions,
   change: (now: ClusterConfiguration) => ConfigurationChange,
@@ -75,7 +78,7 @@ export async function carryOut(
   });
 }
 
-/** What `--json` promises: nothing of it goes away. */
+/** These are the fields that `--json` promises. None may be removed. */
 export const shown = ({ epoch, protocol, members, plan, keyspaces }: ClusterConfiguration): object => ({
   epoch,
   protocol,
@@ -84,7 +87,7 @@ export const shown = ({ epoch, protocol, members, plan, keyspaces }: ClusterConf
   keyspaces,
 });
 
-/** By its name, or by its id as it is listed. */
+/** Finds a member by its name or its listed id. */
 export function memberNamed({ members }: ClusterConfiguration, given: string): ConfiguredMember {
   const id = given.toLowerCase().replace(/^0x/, '').padStart(16, '0');
   const found = members.filter((member) => member.id === id || (member.name !== '' && member.name === given));
@@ -134,7 +137,7 @@ function follow(client: Client, id: string, terminal: Terminal, deadline: number
   };
   const watch = async (): Promise<void> => {
     while (open) {
-      // Whoever asked hears of failures by the request itself.
+      // The request itself reports failures.
       await look().catch(() => undefined);
       await sleep(LOOK_EVERY_MS);
     }
@@ -155,7 +158,7 @@ function follow(client: Client, id: string, terminal: Terminal, deadline: number
   };
 }
 
-/** What is missing is known to one member only, and any may have been asked. */
+/** Only one member knows what the plan waits for, and any member may have answered. */
 const isNews = (plan: PlanUnderWay, last: PlanUnderWay | undefined): boolean =>
   plan.phase !== last?.phase || (plan.missing.length > 0 && plan.missing[0] !== last.missing[0]);
 
@@ -165,7 +168,7 @@ const stillUnderWay = ({ what, missing }: PlanUnderWay): CliError =>
     'it goes on by itself; look with  reknit member list , end it with  reknit member cancel',
   );
 
-/** Etcd's texts name no cure. */
+/** etcd's error texts name no cure. */
 const CURES: readonly (readonly [text: string, cure: string])[] = [
   ['unhealthy cluster', 'bring the members back that are down (reknit status), or remove one of those that are down'],
   ['not enough started members', 'add and start a member first'],

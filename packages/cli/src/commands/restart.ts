@@ -10,9 +10,9 @@ import { userName } from '../user-name.js';
 import type { QueryOptions } from './query-options.js';
 
 export interface RestartOptions extends QueryOptions {
-  /** Though it costs the majority. */
+  /** Restarts even if that costs the majority. */
   readonly force?: boolean;
-  /** False: ends as soon as it has begun. Default true. */
+  /** If false, the command ends as soon as the restart has begun. The default is true. */
   readonly wait?: boolean;
 }
 

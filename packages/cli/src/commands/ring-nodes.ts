@@ -1,4 +1,4 @@
-// Nodes as the command line names them, and errors of the library as those of a command.
+// Parses the nodes on the command line of `reknit ring`, and turns the library's errors into usage errors.
 import { writeFileSync } from 'node:fs';
 import { type ConsistentHash, createHash, type HashKind, type HashNode, HashRingError } from '@reknit/hashring';
 import { CliError, systemReason } from '../cli-error.js';
@@ -39,7 +39,7 @@ export function parseEpsilon(text: string): number {
 
 export const sampleKeys = (count: number): readonly string[] => Array.from({ length: count }, (_, at) => `key-${at}`);
 
-/** What the library refuses was said on the command line. */
+/** The library's input comes from the command line, so its refusals are usage errors. */
 export function refusing<Result>(action: () => Result): Result {
   try {
     return action();

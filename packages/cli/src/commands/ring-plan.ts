@@ -1,4 +1,4 @@
-// `reknit ring plan`: from these nodes to others, replica by replica.
+// `reknit ring plan`: shows which replicas move when the nodes change.
 import {
   BoundedLoads,
   type ConsistentHash,

@@ -3,7 +3,7 @@
 
 const EIGHTHS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 
-/** A bar of so many columns at `full`; eighths of a column are drawn. */
+/** Draws a bar that is `columns` wide at the value `full`, in eighths of a column. */
 export function bar(value: number, full: number, columns: number): string {
   const eighths = Math.round((8 * columns * Math.min(value, full)) / full);
   return '█'.repeat(eighths >> 3) + EIGHTHS[eighths & 7]!;
@@ -16,11 +16,11 @@ export interface Series {
 export interface Chart {
   readonly title: string;
   readonly subtitle: string;
-  /** Names of the values of each series: below bars, or along the axis of lines. */
+  /** The names of each series' values, shown below the bars or along the axis. */
   readonly labels: readonly string[];
   readonly series: readonly Series[];
   readonly kind: 'bars' | 'lines';
-  /** A dashed line at this height, and what it means. */
+  /** A dashed horizontal line with its label. */
   readonly mark?: { readonly value: number; readonly name: string };
   readonly format: (value: number) => string;
 }
@@ -46,7 +46,7 @@ export function toSvg(chart: Chart): string {
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SIZE.width} ${SIZE.height}" font-family="system-ui, sans-serif" font-size="12" fill="#0f172a" role="img" aria-label="${quoted(chart.title)}">\n${parts.join('\n')}\n</svg>\n`;
 }
 
-/** The next of 1, 2, 2.5, 5 times a power of ten. */
+/** Rounds up to 1, 2, 2.5 or 5 times a power of ten. */
 function niceTop(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value || 1));
   return power * ([1, 1.25, 1.5, 2, 2.5, 5, 10].find((step) => step * power >= value) ?? 10);

@@ -1,4 +1,4 @@
-// `reknit ring show`: what each node gets; with --sweep, what virtual nodes buy.
+// `reknit ring show`: shows each node's share, and with --sweep how virtual nodes improve the balance.
 import { type Balance, BoundedLoads, balanceOf, type ConsistentHash, measureBalance, Ring } from '@reknit/hashring';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
@@ -81,7 +81,7 @@ interface Point {
   readonly peakExpected: number;
 }
 
-/** Of the exact shares: no sampling of keys blurs it. */
+/** Uses the exact shares instead of sampled keys. */
 function sweep({ nodes, kind }: ConsistentHash, options: ShowOptions): number {
   if (kind !== 'ring' || nodes.length < 2)
     throw new CliError('--sweep is about a ring of at least two nodes', 'leave --algorithm away, or name more nodes', EXIT.usage);

@@ -23,7 +23,7 @@ interface Outcome {
   readonly algorithm: string;
   readonly event: string;
   readonly moved: number;
-  /** Of a perfectly balanced hash. */
+  /** The least movement possible, which a perfectly balanced hash would have. */
   readonly minimum: number;
   readonly peak: number;
 }
@@ -44,7 +44,7 @@ export async function simulateRing(options: SimulateOptions): Promise<number> {
   return EXIT.ok;
 }
 
-/** The first, so that nothing depends on where it stands; and one in the middle. */
+/** The events hit the first node and one in the middle, so that the result does not depend on a node's position. */
 function defaultEvents(nodes: readonly { readonly id: string }[]): readonly string[] {
   if (nodes.length < 3) return ['join'];
   return ['join', `leave:${nodes[0]!.id}`, `die:${nodes[nodes.length >> 1]!.id}`, `replace:${nodes[1]!.id}=spare`];

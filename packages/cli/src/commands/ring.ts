@@ -1,4 +1,4 @@
-// `reknit ring`: consistent hashing to look at. Needs no cluster; everything is computed from the nodes that are named.
+// Declares `reknit ring`, which explores consistent hashing. It needs no cluster and computes everything from the named nodes.
 import type { Command } from 'commander';
 import { oneOf, whole } from '../flag-values.js';
 

@@ -1,7 +1,5 @@
-// What `reknit run` was told, as a component: its flags become what reknit.yaml would say, and are read by the same rules.
-//
-// Surprising: the command is no template, as it is in a file. The shell has filled in what it should, and the program gets the
-// rest to the letter; the port stands in its environment.
+// Turns the flags of `reknit run` into a component, which is read by the rules of reknit.yaml. Unlike in a file, the command is
+// not a template: the shell has already expanded it, so the program gets it literally. The port is in its environment.
 import type { ProcessComponent } from '@reknit/drivers';
 import { parseReknitFile } from '@reknit/host/components';
 import { CliError } from '../cli-error.js';

@@ -15,7 +15,7 @@ import { runInForeground } from './foreground.js';
 import { componentOf, NAME_DEFAULT, type RunOptions } from './run-component.js';
 
 const DATA_DEFAULT = '.reknit/run';
-/** Until a soak is over nothing that runs alone is worth waiting for longer. */
+/** A program that runs alone is verified after this short soak. */
 const SOAK_MS = 3000;
 
 export async function run(command: readonly string[], options: RunOptions): Promise<number> {
@@ -50,7 +50,7 @@ function requireEither(command: readonly string[], observe: number | undefined, 
     throw new CliError(`no process has pid ${observe}`, 'find it with  pgrep -f NAME', EXIT.usage);
 }
 
-/** Later commands are about a cluster that runs, if there is one, rather than about this. */
+/** If a cluster runs, it stays the default of later commands. */
 async function isTheOnlyOne(): Promise<boolean> {
   const last = readLastUp();
   const agent = last === undefined ? undefined : await findAgent(last.dataDir).catch(() => undefined);

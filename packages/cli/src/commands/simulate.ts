@@ -1,5 +1,5 @@
-// `reknit simulate`: whole clusters in virtual time, seed by seed, each on every protocol that is asked for; many of them on all
-// cores, and told in their order. A run that finds something is printed with the command that replays it, and made small on request.
+// `reknit simulate`: runs whole clusters in virtual time, for each seed and protocol. Many runs use all cores and are printed in
+// order. A failing run is printed with the command that replays it, and is shrunk on request.
 import {
   replayCommand,
   reportToJson,
@@ -19,7 +19,7 @@ import { planOf, type RunPlan, type SimulateOptions } from '../simulate/plan.js'
 import { type Ran, runHere, runOnThreads } from '../simulate/runs.js';
 import { showRun, showSummary, shrinkProgress } from '../simulate/show.js';
 
-/** Of more runs only those that found something get a line. */
+/** With more runs than this, only the failing ones are printed. */
 const LINES_MAX = 20;
 
 type Failure = Pick<Ran, 'options' | 'report'>;
@@ -69,7 +69,7 @@ class Runs {
     return failure;
   }
 
-  /** A trace is written while its run is made, here. */
+  /** A trace is written during its run, so traced runs stay on this thread. */
   #made(): AsyncIterable<Ran> | Iterable<Ran> {
     const { threads } = this.#plan;
     const goesOn = ({ seed }: SimulationOptions): boolean => !this.#isOver(seed);

@@ -1,5 +1,5 @@
-// What would keep `reknit up` from running a well-formed file on this machine, found by the checks that `up` itself makes.
-// Nothing is written or started, and no free port is bound: a program may be about to take it.
+// Finds what would keep `reknit up` from running a well-formed file on this machine, with the checks that `up` itself makes.
+// Nothing is written or started, and no free port is bound, because a program may be about to take it.
 import { dirname } from 'node:path';
 import { instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
 import { AgentError, agentConfigPath, componentsDirectory, readSecret } from '@reknit/host/agent';

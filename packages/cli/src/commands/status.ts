@@ -1,4 +1,4 @@
-// `reknit status`: each member's own word, and beside it what the agent knows of its process.
+// `reknit status`: each member's own status, and what the agent knows of its process.
 import { type ClusterConfiguration, createClient, type PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
@@ -20,7 +20,7 @@ import { paintRole } from './member-table.js';
 import { planSentence } from './plan-sentence.js';
 import type { QueryOptions } from './query-options.js';
 
-/** 'degraded': clients are served, but something is missing. */
+/** 'degraded' means that clients are served but something is missing. */
 export type Health = 'healthy' | 'degraded' | 'unavailable' | 'unreachable';
 
 interface Report {
@@ -28,15 +28,15 @@ interface Report {
   readonly cluster: FoundCluster;
   readonly members: readonly MemberView[];
   readonly agent: AgentStatus | undefined;
-  /** Of an agent that lives and does not answer. */
+  /** The pid of an agent that runs but does not answer. */
   readonly silentPid?: number | undefined;
   /** The change of members or protocol that is under way. */
   readonly plan: PlanUnderWay | undefined;
-  /** To another version; undefined: none that is not finished. */
+  /** The unfinished upgrade, if there is one. */
   readonly upgrade: Upgrade | undefined;
 }
 
-/** Of nothing at all. */
+/** The report when no cluster was found. */
 const NOWHERE: Report = {
   health: 'unreachable',
   cluster: { endpoints: [], dataDir: undefined },
@@ -50,7 +50,7 @@ export async function status(options: QueryOptions): Promise<number> {
   const cluster = clusterOf(options);
   const [{ answers, configuration }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
     askMembers(cluster),
-    // Who keeps its records in another etcd is told of that one's outage by its agent.
+    // The agent itself reports an outage of an external etcd.
     readAgentsElsewhere(cluster).catch(() => undefined),
     queryAgent(cluster.dataDir, (connection) => connection.status()),
   ]);
@@ -68,7 +68,7 @@ export async function status(options: QueryOptions): Promise<number> {
   return exitCodeOf(report);
 }
 
-/** Who reads JSON gets it in any case, and on the other stream what a person is told. */
+/** With --json a report is printed in any case, and the error goes to standard error. */
 function clusterOf({ endpoints, json }: QueryOptions): FoundCluster {
   try {
     return findCluster(endpoints);
@@ -78,7 +78,7 @@ function clusterOf({ endpoints, json }: QueryOptions): FoundCluster {
   }
 }
 
-/** Where only components run, there is nobody to ask. */
+/** A deployment of components alone has no members to ask. */
 async function askMembers(
   cluster: FoundCluster,
 ): Promise<{ answers: readonly MemberView[]; configuration: ClusterConfiguration | undefined }> {
@@ -89,7 +89,7 @@ async function askMembers(
   const areSpread = layout === undefined || isSpread(layout);
   const [answers, configuration] = await Promise.all([
     readMembers(client, endpoints, { areSpread, withOthers: true }),
-    // Without an answer there is nothing to tell of it: that the members do not answer is told anyway.
+    // A failure is ignored, because silent members are reported anyway.
     client.configuration.show({ timeoutMs: CONFIGURATION_TIMEOUT_MS }).catch(() => undefined),
   ]);
   client.close();
@@ -98,7 +98,7 @@ async function askMembers(
 
 const CONFIGURATION_TIMEOUT_MS = 1500;
 
-/** Of the members, and of agents whose records they do not have. */
+/** Combines the upgrade of the members with that of agents whose records are in an external etcd. */
 function together(members: Upgrade | undefined, agents: Upgrade | undefined): Upgrade | undefined {
   if (members === undefined || agents === undefined) return members ?? agents;
   return { to: Math.max(members.to, agents.to), waitsFor: [...members.waitsFor, ...agents.waitsFor] };
@@ -124,7 +124,7 @@ function healthOf(places: readonly MemberView[], agent: AgentStatus | undefined)
 
 function healthOfComponents(agent: AgentStatus | undefined): Health {
   if (agent === undefined) return 'unreachable';
-  // What the controller may not move from a lost host runs nowhere.
+  // An instance that the controller may not move from a lost host runs nowhere.
   const expected = agent.subjects.filter(({ state, heldBy }) => state !== 'elsewhere' || heldBy !== undefined);
   const unfinished = expected.filter(({ state }) => state !== 'finished');
   const living = unfinished.filter(({ state }) => state === 'living');
@@ -169,7 +169,7 @@ function reportJson({ health, cluster, members, agent, silentPid, plan, upgrade 
   };
 }
 
-/** What the agent looks after that is no member. */
+/** Returns the supervised subjects that are not members. */
 const instancesOf = (agent: AgentStatus, members: readonly MemberView[]): readonly InstanceRow[] =>
   instanceRows(agent, (subject) => members.some(({ name }) => name === subject));
 
@@ -230,7 +230,7 @@ function show(terminal: Terminal, report: Report): void {
   terminal.line(`  ${report.silentPid === undefined ? adviceOf(asked, Date.now()) : silentAgentSentence(report.silentPid)}`);
 }
 
-/** What it is busy with, what holds it back, and whom it knows. */
+/** Prints what the agent is doing, what restrains it, and which other agents it knows. */
 function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   const { paint } = terminal;
   for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject)) terminal.line(line);
@@ -271,7 +271,7 @@ function table(paint: Paint, members: readonly MemberView[], agent: AgentStatus 
   return renderTable(head, rows, '  ');
 }
 
-/** With what its replica is busy, where the protocol names that. */
+/** Adds the replica's current phase, if the protocol names one. */
 function protocolOf({ replica }: MemberView): string {
   if (replica === undefined) return '–';
   return replica.phase === null ? replica.protocol : `${replica.protocol}, ${replica.phase}`;

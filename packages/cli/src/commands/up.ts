@@ -17,7 +17,7 @@ import { describeLayout } from './member-table.js';
 export interface UpOptions extends Partial<LayoutSettings> {
   readonly file?: string;
   readonly data?: string;
-  /** Which one of the fleet this machine is. */
+  /** This machine's name in the fleet. */
   readonly host?: string;
   readonly json?: boolean;
 }
@@ -50,11 +50,11 @@ export interface UpPlan {
   readonly dataDir: string;
   readonly layout: Layout;
   readonly host: FleetHost | undefined;
-  /** Those that may run on this machine. */
+  /** The components that may run on this machine. */
   readonly components: readonly ProcessComponent[];
 }
 
-/** What `up` would run. It changes nothing, and `config check` uses it too. */
+/** Plans what `up` would run, and changes nothing. `config check` uses it too. */
 export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Omit<UpOptions, 'file' | 'json'>): UpPlan {
   const { data: dataInFile, cluster, fleet } = read;
   const host = hostOf(read, hostName);
@@ -71,7 +71,7 @@ function unreadFileHint(named: string | undefined): string | undefined {
   return found === undefined ? undefined : `./${found} is not read; to run what it declares, use  reknit up -f ${found}`;
 }
 
-/** It has something to look after; without one there is nothing to start. */
+/** Without nodes and without a file, `up` can only attach to a running agent. */
 async function requireAgent(dataDir: string, hint: string | undefined): Promise<void> {
   const agent = await findAgent(dataDir);
   agent?.close();
@@ -94,7 +94,7 @@ function hostOf({ fleet, cluster }: ReknitFile, name: string | undefined): Fleet
   );
 }
 
-/** What tells its records from those of others in the same store: the same on every host of a fleet. */
+/** The token separates these records from others in the same store. It is the same on every host of a fleet. */
 type Records = Pick<LayoutSettings, 'store'> & { readonly token?: string; readonly seats?: readonly Seat[] };
 
 function recordsFor(fleet: Fleet | undefined, store: string | undefined): Records {
@@ -103,7 +103,7 @@ function recordsFor(fleet: Fleet | undefined, store: string | undefined): Record
   return store === undefined ? {} : { store };
 }
 
-/** @param given undefined: no nodes */
+/** @param given undefined if there are no nodes */
 function layoutFor(dataDir: string, given: Partial<LayoutSettings> | undefined, records: Records): Layout {
   const existing = readLayout(dataDir);
   const { token, seats = [], store } = records;

@@ -19,7 +19,7 @@ const ASK_EVERY_MS = 250;
 
 export async function finishUpgrade(options: QueryOptions): Promise<number> {
   const cluster = findCluster(options.endpoints);
-  // Before anything changes: what is refused leaves all as it was.
+  // This is read first, so that a refusal changes nothing.
   const agents = await readAgentsElsewhere(cluster).catch((error: unknown) => {
     throw new CliError(
       `the etcd that keeps the records of the agents does not answer (${reasonOf(error)})`,

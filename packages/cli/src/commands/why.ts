@@ -1,4 +1,4 @@
-// `reknit why [COMPONENT]`: decisions live with the agent that took them, so it is asked first; without one, what it wrote down.
+// `reknit why [COMPONENT]`: asks the agent for its decisions, or reads its records if it does not answer.
 import { readLastKnown } from '@reknit/host/agent';
 import type { Decision, Incident, Why } from '@reknit/recovery';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';

@@ -1,5 +1,5 @@
-// Where the demo lives. Its data is worth nothing, so an earlier demo's directory is replaced; a directory that is not a demo's
-// is never touched, and neither is a demo that somebody still watches.
+// The demo's directory. Its data is disposable, so an earlier demo's directory is replaced. Any other directory is never touched,
+// and neither is that of a running demo.
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { markStopping } from '@reknit/host/agent';
@@ -15,7 +15,10 @@ const GONE_POLL_MS = 20;
 
 const watcherPath = (dataDir: string): string => join(dataDir, 'demo.json');
 
-/** Empties it. @param say told what was found there */
+/**
+ * Empties the directory.
+ * @param say receives a message about what was found there
+ */
 export async function prepareDirectory(directory: string, processes: Processes, say: (text: string) => void): Promise<string> {
   const dataDir = resolve(directory);
   if (!hasEntries(dataDir)) return dataDir;
@@ -35,7 +38,7 @@ export async function prepareDirectory(directory: string, processes: Processes, 
   return dataDir;
 }
 
-/** Says that this process watches the demo. */
+/** Records that this process runs the demo. */
 export function claim(dataDir: string, { self }: Processes): void {
   writeFileSync(watcherPath(dataDir), `${JSON.stringify(self)}\n`);
 }
@@ -55,7 +58,7 @@ async function stopLeftOver(dataDir: string, processes: Processes): Promise<bool
 
 function readWatcher(dataDir: string): ProcessIdentity | undefined {
   try {
-    // Written by `claim` alone.
+    // Only `claim` writes this file.
     return JSON.parse(readFileSync(watcherPath(dataDir), 'utf8')) as ProcessIdentity;
   } catch {
     return undefined;

@@ -1,5 +1,5 @@
-// The demo: a cluster under checked load loses its leader and heals; then the recorded history is judged. Its parts are given,
-// so that tests can put clients in that lie: the verdict must not depend on good will.
+// The demo: a cluster under checked load loses its leader and heals, and then the recorded history is checked. Its parts are
+// injected, so that tests can supply clients that return wrong answers and see the verdict fail.
 import { join, resolve } from 'node:path';
 import type { EngineEvent, Incident } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -23,9 +23,9 @@ import { type Summary, showSummary, summarize } from './summary.js';
 
 export interface DemoOptions {
   readonly data?: string;
-  /** Default: as `up`. */
+  /** The default is that of `up`. */
   readonly protocol?: Protocol;
-  /** Of load before the kill. */
+  /** The seconds of load before the kill. */
   readonly seconds?: number;
   /** Ends after the summary. */
   readonly once?: boolean;
@@ -121,7 +121,7 @@ class Demo {
     return this.#judge(load, killed, incident);
   }
 
-  /** What a person may try, with the pid as it is now. */
+  /** Suggests commands to try, with the current pid. */
   async invite(): Promise<void> {
     const { terminal, json } = this.#scene;
     this.#invited = true;
@@ -149,7 +149,7 @@ class Demo {
     terminal.line('  Stopped.');
   }
 
-  /** The cluster is stopped already, or cannot be. */
+  /** Cleans up when the cluster is already stopped or cannot be stopped. */
   leave(): void {
     this.#scene.terminal.endProgress();
     this.#cluster?.close();
@@ -207,7 +207,7 @@ class Demo {
     return load;
   }
 
-  /** @returns ends it */
+  /** @returns a function that ends the display */
   #showProgress(load: CheckedLoad): () => void {
     const { terminal } = this.#scene;
     const began = performance.now();

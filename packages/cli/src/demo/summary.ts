@@ -1,4 +1,4 @@
-// What a demo comes down to, and the one rule for its verdict.
+// The summary of a demo, and the rule for its verdict.
 import type { Incident, Times } from '@reknit/recovery';
 import type { LoadVerdict } from '../load/checked-load.js';
 import type { Killed } from '../load/kill.js';
@@ -24,7 +24,7 @@ export interface Summary {
   readonly unread: number;
   readonly linearizable: 'yes' | 'no' | 'not known';
   readonly revisionsInOrder: boolean;
-  /** What stands against it, for people. */
+  /** The reasons why the demo failed, as sentences. */
   readonly objections: readonly string[];
 }
 

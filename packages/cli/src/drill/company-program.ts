@@ -1,5 +1,5 @@
-// A member of a drill's company: `company-program.js [MENU DATABASE-PORT]`. It says that it is well; with a menu it must be able to
-// read it at its start, and is well only while its database is.
+// One sample service of a drill: `sample-service-program.js [CONFIG DATABASE-PORT]`. It answers health probes. With a CONFIG file
+// it must be able to read that file at its start, and is healthy only while its database is.
 import { readFileSync } from 'node:fs';
 import { createServer, request, type ServerResponse } from 'node:http';
 

@@ -1,5 +1,5 @@
-// What runs beside the nodes of a drill, so that faults of declared components can be made too: a database, and two fronts that
-// need it and that read a file when they start.
+// The services that run beside the nodes of a drill, so that faults can be injected into declared components too: a database, and
+// two front ends that depend on it and read a file when they start.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +18,7 @@ export const menuPath = (dataDir: string): string => join(directoryOf(dataDir), 
 export const MENU = '{"serves": true}\n';
 export const BROKEN_MENU = '{"serves": tr\n';
 
-/** @param dataDir of the drill */
+/** @param dataDir the drill's directory */
 export async function declareCompany(dataDir: string): Promise<readonly ProcessComponent[]> {
   const base = await freeBlock(PORT_FIRST + Math.floor(Math.random() * PORT_SPREAD), 2, PORT_STEP);
   mkdirSync(directoryOf(dataDir), { recursive: true });

@@ -1,5 +1,5 @@
-// One cluster that faults are made in, round after round: load, fault, what the engine makes of it, judgement, and a whole cluster
-// again before the next round.
+// The cluster of a drill. Each round applies load, injects a fault, waits for the engine, checks the result, and makes the cluster
+// healthy again for the next round.
 import type { Millis } from '@reknit/base';
 import { type EngineEvent, type Incident, isClosed, isFinal } from '@reknit/recovery';
 import type { Processes } from '@reknit/runtime';
@@ -16,12 +16,12 @@ import { findingOf } from './finding.js';
 import type { Round } from './plan.js';
 import type { RoundResult } from './tally.js';
 
-/** Short, so that a round is short: a node that dies again within it is a fault of the next round at the latest. */
+/** A short soak keeps rounds short. A node that dies again after it is noticed in the next round. */
 const SOAK_MS = 1000;
 const CLOSED_WITHIN_MS = 60_000;
-/** How long silence must last to count: several times what the slowest class takes to be seen. */
+/** The engine must stay quiet this long, which is several times what it takes to detect the slowest class. */
 const QUIET_MS = 4000;
-/** Load over the healed cluster, so that what it answers is judged too. */
+/** The load continues this long after the repair, so that the healed cluster's answers are checked too. */
 const AFTER_MS = 500;
 const SERVES_WITHIN_MS = 10_000;
 const WHOLE_WITHIN_MS = 60_000;
@@ -35,16 +35,16 @@ export interface Doing {
 interface Struck {
   readonly fault: DrillFault;
   readonly victim: Victim;
-  /** Wall clock. */
+  /** The wall-clock time. */
   readonly at: number;
-  /** The same on the runtime's clock, as in the history. */
+  /** The same moment on the runtime's clock, which the history uses. */
   readonly moment: Millis;
 }
 
 export class Exercise {
   readonly #cluster: LocalCluster;
   readonly #incidents: IncidentWatch;
-  /** By id. */
+  /** The ids of the incidents that were already checked. */
   readonly #judged: Set<string> = new Set();
   #load: CheckedLoad;
   #isWhole = true;
@@ -77,7 +77,7 @@ export class Exercise {
     return this.#isWhole;
   }
 
-  /** For people. */
+  /** The current activity, for the progress line. */
   get doing(): Doing {
     return this.#doing;
   }
@@ -104,7 +104,7 @@ export class Exercise {
     await this.#cluster.stop('reknit drill');
   }
 
-  /** The cluster is stopped already, or cannot be. */
+  /** Cleans up when the cluster is already stopped or cannot be stopped. */
   leave(): void {
     this.#cluster.close();
   }
@@ -119,12 +119,12 @@ export class Exercise {
     return { name, role: whom, process: await processOf(this.#cluster, name) };
   }
 
-  /** What the engine has opened since the last round was judged: what it sees between two rounds counts too. */
+  /** Returns the incidents opened since the last round was checked, including those between two rounds. */
   #news(): readonly Incident[] {
     return this.#incidents.all.filter(({ id, request }) => !this.#judged.has(id) && request === undefined);
   }
 
-  /** Whether it ended well is for the judgement to say: this only waits. */
+  /** This only waits. The check of the round decides whether it ended well. */
   async #awaitEnd({ response }: DrillFault, { name }: Victim): Promise<void> {
     if (response === 'nothing') {
       await sleep(QUIET_MS);
@@ -164,7 +164,7 @@ export class Exercise {
     return { fault: fault.kind, victim: { name, pid: process.pid, role }, at, passed, ...finding };
   }
 
-  /** A node is left down: do the others serve? */
+  /** Checks that the other nodes serve while one is left down. */
   async #goesOn(): Promise<readonly string[]> {
     const since = this.#cluster.runtime.clock.now();
     const deadline = performance.now() + SERVES_WITHIN_MS;
@@ -175,7 +175,7 @@ export class Exercise {
     return [];
   }
 
-  /** Every node lives again and nothing is open: what the engine has given up is started as an operator would. */
+  /** Waits until every node runs and no incident is open. It restarts what the engine gave up, as an operator would. */
   async #whole(victim: string): Promise<readonly string[]> {
     this.#do(`waiting for ${victim} to be whole again`);
     const deadline = performance.now() + WHOLE_WITHIN_MS;

@@ -1,25 +1,25 @@
-// What one round shows: the engine's own records, held against what the drill knows to be true. Pure, so that tests can show that a
-// wrong diagnosis, a lost write or an act on a healthy node fails a round.
+// Compares the engine's records of one round with the fault that was injected. It is pure, so that tests can show that a wrong
+// diagnosis, a lost write or an action on a healthy node fails a round.
 import type { Action, Incident, Times } from '@reknit/recovery';
 import { type Diagnosed, judgeHandling } from '@reknit/simulator';
 import type { LoadVerdict } from '../load/checked-load.js';
 import { objectionsTo } from '../load/objections.js';
 import type { DrillFault } from './faults/drill-fault.js';
 
-/** Milliseconds from the fault itself, which the engine does not know; absent: it did not come to that. */
+/** Each time is in milliseconds from the injection, which the engine does not know. A phase that was not reached is absent. */
 export type RoundTimes = Times;
 
 export interface Witnessed {
   readonly fault: DrillFault;
   readonly victim: string;
-  /** Wall clock, when the fault struck. */
+  /** The wall-clock time of the injection. */
   readonly struckAt: number;
-  /** Opened since by the engine itself, of whatever subject, in the order in which they were heard of. */
+  /** The incidents that the engine has opened since, of any subject, in the order in which they were reported. */
   readonly incidents: readonly Incident[];
   /** Milliseconds from the fault to the first write that was begun after it and acknowledged. */
   readonly firstAcceptedWriteMs: number | undefined;
   readonly load: LoadVerdict;
-  /** What else went wrong in it. */
+  /** Other errors during the round. */
   readonly mishaps: readonly string[];
 }
 
@@ -27,14 +27,14 @@ export interface Finding {
   readonly diagnosedAs: Diagnosed;
   readonly rightlyNamed: boolean;
   readonly incident: string | null;
-  /** Where the incident stands; 'none': there is none. */
+  /** The incident's phase, or 'none' if there is no incident. */
   readonly end: Incident['phase']['kind'] | 'none';
   readonly times: RoundTimes;
-  /** What was done about it, in order. */
+  /** The actions taken, in order. */
   readonly actions: readonly Action[];
   readonly firstAcceptedWriteMs: number | null;
   readonly acknowledged: number;
-  /** Writes that were certainly not done: what clients paid for the fault. */
+  /** The number of writes that were definitely refused. */
   readonly refused: number;
   /** Writes whose outcome their client never learnt. */
   readonly unknown: number;
@@ -70,7 +70,7 @@ export function findingOf(witnessed: Witnessed): Finding {
   };
 }
 
-/** A fault that comes again and again has several incidents: the first tells when it was seen, the last when it was over. */
+/** A recurring fault has several incidents. The first gives the time of detection, and the last the time of recovery. */
 function timesFrom(struckAt: number, incidents: readonly Incident[]): RoundTimes {
   const first = incidents[0]?.moments;
   const last = incidents.at(-1)?.moments;

@@ -1,4 +1,4 @@
-// Which faults, of whom, in which order: all drawn from the seed, before anything is started.
+// Draws the faults, their victims and their order from the seed, before anything is started.
 import { Prng } from '@reknit/runtime/simulated';
 import { FAULTS, FAULTS_OF_NO_CLASS } from './faults/catalogue.js';
 import type { DrillFault } from './faults/drill-fault.js';
@@ -7,18 +7,18 @@ import type { DrillSubject, FaultKind } from './subjects.js';
 export interface Round {
   readonly fault: DrillFault;
   readonly victim: 'leader' | 'follower';
-  /** Uniform in [0, 1): which of the followers. */
+  /** A number in [0, 1) that selects the follower. */
   readonly pick: number;
-  /** Load before the fault, in ms. */
+  /** The milliseconds of load before the fault. */
   readonly calmMs: number;
 }
 
-/** Of the rounds of `all`: an engine that always finds something to heal must not pass. */
+/** This share of the rounds of `all` needs no repair, so that an engine that always repairs something fails. */
 const SHARE_OF_NO_CLASS = 1 / 5;
 const CALM_MS_MIN = 500;
 const CALM_MS_SPREAD = 1500;
 
-/** @param rounds of each kind; of all, beside them as many without a fault of any class as make a fifth of the whole */
+/** @param rounds the number for each kind; `all` adds enough harmless rounds to make a fifth of the total */
 export function planRounds(subject: DrillSubject, rounds: number, seed: number): readonly Round[] {
   const random = new Prng(`drill/${seed}`);
   const faults = subject === 'all' ? mixed(rounds) : dealt(subject.map(faultOf), subject.length * rounds);
@@ -30,7 +30,7 @@ export function planRounds(subject: DrillSubject, rounds: number, seed: number):
   }));
 }
 
-/** So many of each class, and of the rest their share of the whole. */
+/** Returns `rounds` faults of each class, and the harmless ones in their share of the total. */
 function mixed(rounds: number): readonly DrillFault[] {
   const ofClasses = FAULTS.length * rounds;
   const ofNoClass = Math.ceil((ofClasses * SHARE_OF_NO_CLASS) / (1 - SHARE_OF_NO_CLASS));

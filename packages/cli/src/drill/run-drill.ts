@@ -1,5 +1,5 @@
-// The drill: real faults on real processes of a cluster of its own, under checked load. Each round is judged twice: the engine's
-// records are held against what was really done, and the recorded history of the clients against what a store may answer.
+// The drill injects real faults into a cluster of its own under checked load. Each round is checked twice: the engine's records
+// against the injected fault, and the clients' history against what a store may answer.
 import { rmSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -22,11 +22,11 @@ import { type Report, type RoundResult, tally } from './tally.js';
 
 export interface DrillOptions {
   readonly rounds?: number;
-  /** Default: as `up`. */
+  /** The default is that of `up`. */
   readonly protocol?: Protocol;
-  /** Default: a random one, which is printed. */
+  /** The default is a random seed, which is printed. */
   readonly seed?: number;
-  /** Kept. Default: a temporary directory, kept only if the drill fails. */
+  /** This directory is kept. The default is a temporary one, which is kept only if the drill fails. */
   readonly data?: string;
   readonly json?: boolean;
 }
@@ -70,7 +70,7 @@ interface Show {
 
 interface Performed {
   readonly results: readonly RoundResult[];
-  /** Why not all rounds were done. */
+  /** The reason why not all rounds were run. */
   readonly cutShort: string | undefined;
 }
 
@@ -103,7 +103,10 @@ async function perform(exercise: Exercise, rounds: readonly Round[], show: Show,
   }
 }
 
-/** @param results where each is added @returns why not all were done */
+/**
+ * @param results receives the result of each round
+ * @returns the reason why not all rounds were run
+ */
 async function allRounds(
   exercise: Exercise,
   rounds: readonly Round[],
@@ -161,7 +164,7 @@ function conclude({ terminal, json }: Show, report: Report, scratch: string | un
   if (!report.passed && scratch !== undefined) terminal.line(`  The logs are in ${scratch}`);
 }
 
-/** @returns ends it */
+/** @returns a function that ends the display */
 function showProgress(exercise: Exercise, terminal: Terminal): () => void {
   const timer = setInterval(() => {
     const { text, since } = exercise.doing;

@@ -1,4 +1,4 @@
-// A drill for people: one line a round while it runs, then the confusion matrix and the times.
+// Prints a drill: one line per round while it runs, then the confusion matrix and the times.
 
 import type { Diagnosed } from '@reknit/simulator';
 import { pad, renderTable } from '../output/table.js';
@@ -85,7 +85,7 @@ const TIME_TITLES: readonly (readonly [TimeName, string])[] = [
   ['firstAcceptedWrite', 'first accepted write, faults of the leader'],
 ];
 
-/** Where nothing was to be healed there are no times. */
+/** Rounds that needed no repair have no times. */
 function timesTable(paint: Paint, { times }: Report): readonly string[] {
   const head = ['from the fault', 'median', 'max', 'rounds'].map((title) => paint.dim(title));
   const rows = TIME_TITLES.flatMap(([name, title]) => {

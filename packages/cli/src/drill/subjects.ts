@@ -1,4 +1,4 @@
-/** What a drill can do; apart from how, so that its help loads nothing else. */
+/** The names of a drill's faults. They are separate from the code, so that the help loads nothing else. */
 export const FAULT_KINDS = [
   'crash',
   'hang',
@@ -24,14 +24,14 @@ export const FAULT_KINDS = [
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** What `reknit drill` can be asked for: kinds of faults, or all of them and some that are none. */
+/** The argument of `reknit drill`: a list of fault kinds, or 'all', which includes harmless rounds. */
 export type DrillSubject = readonly FaultKind[] | 'all';
 
 export const DRILL_WORDS: readonly string[] = [...FAULT_KINDS, 'all'];
 
 const isKind = (word: string): word is FaultKind => (FAULT_KINDS as readonly string[]).includes(word);
 
-/** Of words joined by commas. @returns the first that means nothing, where there is one */
+/** Parses words joined by commas, and returns the first unknown word if there is one. */
 export function parseSubject(text: string): { readonly subject: DrillSubject } | { readonly unknown: string } {
   if (text === 'all') return { subject: 'all' };
   const words = text.split(',');

@@ -1,15 +1,15 @@
-// The rounds of a drill added up: what was injected against what was diagnosed, the times, and what must be zero.
+// Sums up the rounds of a drill: injected against diagnosed faults, the times, and the counts that must be zero.
 import type { Diagnosed } from '@reknit/simulator';
 import type { Finding, RoundTimes } from './finding.js';
 import type { FaultKind } from './subjects.js';
 
 export interface RoundResult extends Finding {
   readonly kind: 'round';
-  /** From 1. */
+  /** Rounds are counted from 1. */
   readonly round: number;
   readonly fault: FaultKind;
   readonly victim: { readonly name: string; readonly pid: number; readonly role: 'leader' | 'follower' | 'component' };
-  /** Wall clock, when the fault struck. */
+  /** The wall-clock time of the injection. */
   readonly at: number;
   readonly passed: boolean;
 }
@@ -29,9 +29,12 @@ export interface Report {
   readonly seed: number;
   readonly rounds: number;
   readonly rightlyNamed: number;
-  /** By what was injected, then by what it was diagnosed as. */
+  /** The counts by injected fault, then by diagnosis. */
   readonly confusion: Readonly<Partial<Record<FaultKind, Readonly<Partial<Record<Diagnosed, number>>>>>>;
-  /** In milliseconds, from the fault; first accepted writes: of faults of the leader. Absent: no round had it. */
+  /**
+   * The milliseconds from the fault. First accepted writes count for faults of the leader only. A time that no round had is
+   * absent.
+   */
   readonly times: Readonly<Partial<Record<TimeName, Spread>>>;
   readonly acknowledged: number;
   readonly lost: number;
@@ -43,7 +46,7 @@ export interface Report {
 export interface Asked {
   readonly seed: number;
   readonly wanted: number;
-  /** Why fewer rounds were done than were asked for. */
+  /** The reason why fewer rounds were run than requested. */
   readonly cutShort: string | undefined;
 }
 

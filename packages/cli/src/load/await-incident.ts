@@ -1,4 +1,4 @@
-// Waits for what the agent makes of a fault: its incidents as they stand, from its own events.
+// Tracks the agent's incidents through its events, and waits for their outcome.
 import { type EngineEvent, type Incident, isClosed, sameProcess } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 
@@ -14,17 +14,20 @@ export class IncidentWatch {
     for (const waiter of [...this.#waiters]) waiter();
   }
 
-  /** As they stand now, in the order in which they were first heard of. */
+  /** The current records, in the order in which they were first reported. */
   get all(): readonly Incident[] {
     return [...this.#latest.values()];
   }
 
-  /** The incident of this process's end, as far as it is known. @param past those of earlier troubles of the same life */
+  /**
+   * Returns the incident about this process's end, if it is known yet.
+   * @param past the ids of earlier incidents of the same process
+   */
   of(process: ProcessIdentity, past: ReadonlySet<string> = NONE): Incident | undefined {
     return this.all.find(({ id, patient }) => !past.has(id) && sameProcess(patient.process ?? patient.boot?.process, process));
   }
 
-  /** Of what is over by now: a process may have had its troubles before it ends. */
+  /** The ids of the incidents that are over. A process may have had some before it ends. */
   get past(): ReadonlySet<string> {
     return new Set(this.all.filter(isClosed).map(({ id }) => id));
   }
@@ -33,7 +36,7 @@ export class IncidentWatch {
     return this.all.filter((incident) => !isClosed(incident));
   }
 
-  /** Its last record; or what there is once the time is up. */
+  /** Returns the incident's final record, or its current one when the time is up. */
   async closed(process: ProcessIdentity, withinMs: number, past: ReadonlySet<string> = NONE): Promise<Incident | undefined> {
     await this.until(() => {
       const incident = this.of(process, past);
@@ -42,7 +45,7 @@ export class IncidentWatch {
     return this.of(process, past);
   }
 
-  /** Resolves once it holds, looked at with every event; or once the time is up, with false. */
+  /** Checks the condition after every event. Resolves with true once it holds, or with false when the time is up. */
   until(holds: () => boolean, withinMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const settle = (held: boolean): void => {

@@ -1,4 +1,4 @@
-// Members of a cluster without an agent: nobody but the caller ends, stops or starts them.
+// Runs the members of a cluster without an agent, so that only the caller kills, stops or starts them.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ export interface BareMember {
   readonly process: ChildProcess;
 }
 
-/** Where a member runs, if not on the loopback. It listens there without TLS. */
+/** A host other than the loopback on which a member runs. It listens there without TLS. */
 export interface BareHost {
   readonly address: string;
   /** The command that runs a program there. */

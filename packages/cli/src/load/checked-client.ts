@@ -1,5 +1,5 @@
-// One client of the checked load, over real sockets. Asks its home member; when that fails it goes to the next one, and comes
-// home again a second later: so every member is read and written all the time, and one that comes back is checked at once.
+// One client of the checked load, over real sockets. It uses its home member, moves to the next one after a failure, and returns a
+// second later. So every member is read and written all the time, and one that comes back is checked at once.
 import { utf8Decode } from '@reknit/base';
 import { type Client, EtcdError } from '@reknit/client';
 import type { KeyValue } from '@reknit/etcd-api';
@@ -70,7 +70,7 @@ export class CheckedClient implements WorkloadClient {
 const seenOf = (kv: KeyValue | undefined): Seen =>
   kv === undefined ? ABSENT : { kind: 'value', value: utf8Decode(kv.value), modRevision: kv.modRevision };
 
-/** The client knows which refusals are definite; of anything else a write may have happened. */
+/** The client knows which refusals are definite. After any other error a write may have been applied. */
 function outcomeOf(error: unknown): Outcome {
   const refused = error instanceof EtcdError && error.outcome === 'refused';
   return { kind: refused ? 'failed' : 'unknown', reason: reasonOf(error) };

@@ -19,15 +19,15 @@ export type ClientFactory = (options: ClientOptions) => Client;
 export interface CheckedLoadOptions {
   readonly endpoints: readonly string[];
   readonly clock: Clock;
-  /** Default 18: six at each of three members. */
+  /** The default is 18, which is six for each of three members. */
   readonly clients?: number;
-  /** Default 32. */
+  /** The default is 32. */
   readonly keys?: number;
-  /** Default: the real client. */
+  /** The default is the real client. */
   readonly createClient?: ClientFactory;
 }
 
-/** What an earlier load over the same keys left: writes that may yet take effect, and the keys as they were read back. */
+/** The state that an earlier load over the same keys left: writes that may still take effect, and the keys as they were read back. */
 interface Heritage {
   readonly generation: number;
   readonly history: History;
@@ -71,7 +71,7 @@ export class CheckedLoad {
     });
   }
 
-  /** Begun so far. */
+  /** The number of operations begun so far. */
   get operations(): number {
     return this.#heritage.history.operations.length;
   }
@@ -87,21 +87,24 @@ export class CheckedLoad {
     for (const connection of this.#connections) connection.close();
   }
 
-  /** After `finish`. */
+  /** Call this after `finish`. */
   judge(): LoadVerdict {
     const { history, initial } = this.#heritage;
     const judgement = judgeHistory(history.operations, this.#final?.reads ?? new Map(), { initial });
     return { ...judgement, operations: history.operations.length, reads: history.counts().read };
   }
 
-  /** After `finish`: goes on over the same keys, with a history of its own. */
+  /** Returns a load that continues on the same keys with a new history. Call this after `finish`. */
   successor(): CheckedLoad {
     const { generation, history } = this.#heritage;
     const initial = new Map<string, KnownState>([...(this.#final?.reads ?? [])].map(([key, { state }]) => [key, state]));
     return new CheckedLoad(this.#options, { generation: generation + 1, history: history.successor(), initial });
   }
 
-  /** How long after `since`, on the runtime's clock, the first write that was begun after it was acknowledged; undefined while none is. */
+  /**
+   * Returns the time from `since`, on the runtime's clock, to the first acknowledgement of a write begun after it, or undefined if
+   * there is none yet.
+   */
   firstAcknowledgedWriteAfter(since: number): number | undefined {
     const moments = this.#heritage.history.operations
       .filter((operation) => operation.invokedAt >= since && isAcknowledgedWrite(operation))

@@ -8,9 +8,9 @@ import { sleep } from '../sleep.js';
 export interface Killed {
   readonly name: string;
   readonly process: ProcessIdentity;
-  /** Wall clock, just before the signal. */
+  /** The wall-clock time just before the signal. */
   readonly at: number;
-  /** The same on the runtime's clock, as in the history. */
+  /** The same moment on the runtime's clock, which the history uses. */
   readonly moment: Millis;
 }
 

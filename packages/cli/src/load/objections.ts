@@ -1,4 +1,4 @@
-// What a judged history says against the store, in words; nothing when it is clean.
+// Describes each violation in a checked history. The list is empty if the history is clean.
 import { plural } from '../output/words.js';
 import type { LoadVerdict } from './checked-load.js';
 

@@ -4,19 +4,22 @@ import { type CallOutcome, createNodeTransport, type Transport } from '@reknit/c
 import { etcdRepeatsWrite } from '@reknit/simulator';
 
 export interface WriteRequest {
-  /** `/etcdserverpb.KV/Put` */
+  /** The method's path, for example `/etcdserverpb.KV/Put`. */
   readonly path: string;
   readonly message: Uint8Array;
-  /** The caller's own, over all attempts. */
+  /** The caller's time limit for all attempts together. */
   readonly timeoutMs: number;
 }
 
 const BACKOFF_MS = 25;
 
-/** Sends to a member that stands still, as etcd's client does. Our own would hold the calls back, and the member go untested. */
+/** This transport sends to a stalled member, as etcd's client does. Ours would hold the calls back and leave the member untested. */
 export const createEtcdLikeTransport = (): Transport => createNodeTransport(undefined, 'keep-sending');
 
-/** @param endpoints where it is sent, in turn @returns whether it was acknowledged */
+/**
+ * @param endpoints are tried in turn
+ * @returns whether the write was acknowledged
+ */
 export async function writeAsEtcdsClient(
   transport: Transport,
   endpoints: readonly string[],

@@ -1,14 +1,14 @@
-// A cluster that a command makes for itself, breaks, and throws away: three nodes on a free block of ports that no other command
-// of this user takes for its own.
+// A temporary cluster that a command creates, breaks and removes. It has three nodes on a free block of ports, and never becomes
+// the default of this user's other commands.
 import { LAYOUT_DEFAULTS, type Protocol, planLayout } from '../cluster/layout.js';
 import { type ClusterWatcher, LocalCluster, type OpenSettings } from '../cluster/local-cluster.js';
 import { freeBlock } from '../cluster/ports.js';
 
-/** Below the ports that the kernel gives to outgoing connections. */
+/** This is below the ports that the kernel gives to outgoing connections. */
 const PORT_FIRST = 10_000;
 const PORT_SPREAD = 20_000;
 
-/** The first of a block for a cluster of the usual layout. */
+/** Returns the first port of a free block for a cluster of the default layout. */
 export const freeScratchPorts = (): Promise<number> =>
   freeBlock(PORT_FIRST + Math.floor(Math.random() * PORT_SPREAD), LAYOUT_DEFAULTS.nodes, LAYOUT_DEFAULTS.portStep);
 

@@ -1,6 +1,6 @@
-// The soak: fault after fault under checked load: nodes killed, stopped for good or for a while (SIGSTOP), cut off from the others,
-// killed all at once. Every incident must be resolved, each history must be clean, and no write may be applied twice. Histories are judged in between and go on from what they
-// left, so that memory stays bounded.
+// The soak injects fault after fault under checked load: nodes are killed, stopped with SIGSTOP, cut off, or killed all at once.
+// Every incident must be resolved, each history must be clean, and no write may be applied twice. Histories are checked along the
+// way and continue from the state they left, so that memory stays bounded.
 import { readFileSync, rmSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,13 +24,16 @@ import { openScratchCluster } from './scratch-cluster.js';
 import { UniqueLoad } from './unique-load.js';
 import type { UniqueCounts } from './unique-writes.js';
 
-/** Of one node: SIGKILL, SIGSTOP for good, SIGSTOP and SIGCONT, its links cut for a while; or SIGKILL of all. */
+/**
+ * 'kill' is SIGKILL, 'stop' is SIGSTOP, 'stall' is SIGSTOP and SIGCONT, and 'cut' cuts the links for a while, each of one node.
+ * 'kill-all' kills all.
+ */
 export type SoakFault = 'kill' | 'stop' | 'stall' | 'cut' | 'kill-all';
 
 export interface SoakOptions {
-  /** Default 'raft'. */
+  /** The default is 'raft'. */
   readonly protocol?: Protocol;
-  /** Who is struck when one is. Default 'any'. */
+  /** The node that a fault of one node hits. The default is 'any'. */
   readonly victim?: 'any' | 'leader';
   /** How long a healed node must hold in each incident. Default 500 ms. */
   readonly soakMs?: number;
@@ -41,16 +44,16 @@ export interface SoakOptions {
 export interface SoakReport {
   readonly line?: string;
   readonly lines?: readonly string[];
-  /** What was not healed, lost, stale or applied twice. */
+  /** Describes what was not healed, or was lost, stale or applied twice. */
   readonly objections: readonly string[];
-  /** To be summed over rounds. */
+  /** These figures can be summed over rounds. */
   readonly figures?: Readonly<Record<string, number>>;
 }
 
 /** A cluster of its own under load, until it is closed. */
 export interface Soak {
   readonly round: (fault: SoakFault) => Promise<SoakReport>;
-  /** Judges what is not yet judged. */
+  /** Checks the rest of the history. */
   readonly conclude: () => Promise<SoakReport>;
   readonly close: () => Promise<void>;
 }
@@ -58,15 +61,15 @@ export interface Soak {
 const ROUNDS_A_HISTORY = 5;
 const SOAK_MS_DEFAULT = 500;
 const RESOLVED_WITHIN_MS = 60_000;
-/** From half an election time-out to several: some cuts depose a leader, others only delay. */
+/** Cuts last from half an election timeout to several, so some depose a leader and others only delay it. */
 const CUT_MS_MIN = 500;
 const CUT_MS_SPREAD = 3000;
-/** Up to more than the time-outs of many writes; the engine replaces whom it takes for hung meanwhile. */
+/** The longest stalls exceed the timeouts of many writes. The engine replaces a node that it diagnoses as hung meanwhile. */
 const STALL_MS_MIN = 100;
 const STALL_MS_SPREAD = 2500;
 const WHOLE_WITHIN_MS = 60_000;
 const POLL_MS = 50;
-/** Load between two faults, so that there is something to lose. */
+/** The load runs this long between two faults, so that there are writes to lose. */
 const BETWEEN_MS_MIN = 500;
 const BETWEEN_MS_SPREAD = 1500;
 
@@ -80,7 +83,7 @@ class CheckedSoak implements Soak {
   readonly #random: () => number;
   readonly #cluster: LocalCluster;
   readonly #incidents: IncidentWatch;
-  /** Leader struck → first accepted write, by fault. */
+  /** The times from a fault of the leader to the first accepted write, by fault. */
   readonly #served: Map<SoakFault, number[]> = new Map();
   readonly #unique: UniqueLoad;
   #load: CheckedLoad;
@@ -198,7 +201,7 @@ class CheckedSoak implements Soak {
     }
   }
 
-  /** It goes on by itself, unless the engine has replaced it. */
+  /** The node continues by itself, unless the engine has replaced it. */
   async #stall(victim: string): Promise<StrikeReport> {
     const { clock, processes } = this.#cluster.runtime;
     const process = await processOf(this.#cluster, victim);
@@ -217,7 +220,7 @@ class CheckedSoak implements Soak {
     };
   }
 
-  /** Its links to and from the others, at the same moment or nearly so. */
+  /** Cuts the node's links in both directions at nearly the same moment. */
   async #cut(victim: string): Promise<StrikeReport> {
     const { clock } = this.#cluster.runtime;
     const ms = Math.round(CUT_MS_MIN + this.#random() * CUT_MS_SPREAD);
@@ -242,7 +245,7 @@ class CheckedSoak implements Soak {
     };
   }
 
-  /** Nothing was to be healed but by the members themselves; whatever the engine did all the same must be over too. */
+  /** The members recover from this by themselves, but any incident that the engine opened must be closed too. */
   async #whole(): Promise<readonly string[]> {
     const deadline = performance.now() + WHOLE_WITHIN_MS;
     for (;;) {

@@ -1,5 +1,6 @@
-// A busy member is stopped and goes on, again and again, while writes are sent to it whose time is over soon after: each must be
-// applied once, though their client repeats what it takes for undone. Without an agent, which would replace who is silent for so long.
+// Stops and continues a busy member repeatedly, while it gets writes with short deadlines. Each write must be applied once,
+// although its client repeats what it takes for not applied. No agent runs, because it would replace a member that is silent for
+// so long.
 import { utf8Encode } from '@reknit/base';
 import type { Transport } from '@reknit/client';
 import { createRangeRequest, createRequestOp, createTxnRequest, encodeTxnRequest } from '@reknit/etcd-api';
@@ -13,11 +14,11 @@ import type { SoakReport } from './soak.js';
 import { UniqueWrites } from './unique-writes.js';
 
 export interface StallSoakOptions {
-  /** Default 'raft'. */
+  /** The default is 'raft'. */
   readonly protocol?: Protocol;
-  /** The program that is tried, as the `bin/reknit.mjs` of another build; default: this one. */
+  /** The `bin/reknit.mjs` of another build to test. The default is this build. */
   readonly launcher?: string | undefined;
-  /** In each round, side by side. Default 40. */
+  /** The number of concurrent writes in each round. The default is 40. */
   readonly tries?: number;
 }
 
@@ -28,14 +29,14 @@ export interface StallSoak {
 
 const STOP_MS = 4000;
 const TIMEOUT_MS = 3000;
-/** Writes that the member has read, and whose client still waits, when the time of others is made up for. */
+/** Some writes have this long left when the member continues, so it has read them and their clients still wait while others expire. */
 const LEFT_MS_MIN = 100;
 /**
- * Each asks for one thing after the other, so that the stop finds the member while it reads what they sent: the rest of them is then
- * read after the stop and before any timer. A member that waits for something to do turns to its timers first.
+ * Each connection sends one request after another, so that the stop catches the member while it reads. It then reads the rest
+ * before any timer fires, whereas an idle member would run its timers first.
  */
 const CONNECTIONS = 16;
-/** The most that a transaction may have: each call keeps the member busy for about a millisecond, and costs its client little. */
+/** This is the limit of a transaction. Each call keeps the member busy for about a millisecond and costs its client little. */
 const BUSY_OPERATIONS = 128;
 const BUSY_BEFORE_MS = 500;
 const TRIES_DEFAULT = 40;
@@ -77,7 +78,7 @@ async function round(member: BareMember, writes: UniqueWrites, tries: number): P
   };
 }
 
-/** @returns ends it */
+/** @returns a function that ends the load */
 function keepBusy(transport: Transport, endpoint: string): () => void {
   let goesOn = true;
   const request = { endpoint, path: '/etcdserverpb.KV/Txn', message: BUSY_REQUEST, metadata: {}, timeoutMs: TIMEOUT_MS };

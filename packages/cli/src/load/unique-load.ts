@@ -1,11 +1,11 @@
-// Clients that send writes of which none may be applied twice, at every member all the time.
+// Clients that continuously send writes to every member. No write may be applied twice.
 import { sleep } from '../sleep.js';
 import { type UniqueCounts, UniqueWrites } from './unique-writes.js';
 
 const CLIENTS_PER_MEMBER = 3;
-/** Few enough to leave their keys in the store until they are counted. */
+/** This keeps the writes few enough to leave their keys in the store until they are counted. */
 const THINK_TIME_MS = 30;
-/** Some give up while a member stands still, and some go on after it. */
+/** Some clients give up during a member's stall, and others outlast it. */
 const TIMEOUT_MS_MIN = 100;
 const TIMEOUT_MS_SPREAD = 3000;
 
@@ -26,7 +26,7 @@ export class UniqueLoad {
     this.#clients = Array.from({ length: this.#endpoints.length * CLIENTS_PER_MEMBER }, (_, at) => this.#client(at));
   }
 
-  /** All but the latest. */
+  /** Counts all writes except the latest. */
   count(): Promise<UniqueCounts> {
     return this.#writes.count();
   }

@@ -1,18 +1,18 @@
-// Writes of which each has a key of its own: the key's version tells how often it was applied. Every other one is a transaction.
+// Each of these writes has its own key, so the key's version says how often it was applied. Every second write is a transaction.
 import { type Client, createClient, type Transport } from '@reknit/client';
 import { createPutRequest, createRequestOp, createTxnRequest, encodePutRequest, encodeTxnRequest } from '@reknit/etcd-api';
 import { createEtcdLikeTransport, writeAsEtcdsClient } from './repeating-writer.js';
 
 export interface UniqueCounts {
   readonly sent: number;
-  /** Of them, those that are there. */
+  /** The number of writes whose key exists. */
   readonly applied: number;
-  /** Keys of those that were applied more than once. */
+  /** The keys of the writes that were applied more than once. */
   readonly repeated: readonly string[];
 }
 
 const PREFIX = 'once/';
-/** Written through a member, it is behind all that the member had sent on. */
+/** A write of this key through a member is ordered after all that the member had forwarded. */
 const LAST = `${PREFIX}last`;
 const COUNT_WITHIN_MS = 15_000;
 const DIGITS = 12;
@@ -26,9 +26,9 @@ export class UniqueWrites {
   readonly #endpoints: readonly string[];
   readonly #underWay: Set<Promise<boolean>> = new Set();
   #next = 0;
-  /** All before were counted. */
+  /** The writes before this number were counted. */
   #counted = 0;
-  /** `#next` when `count` was called last: what was sent before has had its time since. */
+  /** The value of `#next` at the last call of `count`. Earlier writes have had time to arrive. */
   #settled = 0;
 
   constructor(endpoints: readonly string[]) {
@@ -36,7 +36,11 @@ export class UniqueWrites {
     this.#client = createClient({ endpoints, timeoutMs: COUNT_WITHIN_MS });
   }
 
-  /** @param endpoints where it may go, in turn @param transport over other connections @returns whether it was acknowledged */
+  /**
+   * @param endpoints are tried in turn
+   * @param transport lets the write use other connections
+   * @returns whether the write was acknowledged
+   */
   write(endpoints: readonly string[], timeoutMs: number, transport: Transport = this.#transport): Promise<boolean> {
     const number = this.#next++;
     const put = createPutRequest({ key: Buffer.from(keyOf(number)) });
@@ -52,17 +56,17 @@ export class UniqueWrites {
     return written.finally(() => this.#underWay.delete(written));
   }
 
-  /** Those that were sent before the last call of this: a copy that is late has come by then. Their keys are removed. */
+  /** Counts the writes sent before the previous call, whose late copies have arrived by now, and deletes their keys. */
   async count(): Promise<UniqueCounts> {
     const before = this.#settled;
     this.#settled = this.#next;
     return this.#countBefore(before);
   }
 
-  /** All that are left, once none is under way. */
+  /** Counts the remaining writes. None may be in flight. */
   async countRest(): Promise<UniqueCounts> {
     await Promise.all(this.#underWay);
-    // One that does not answer is no obstacle: what it still holds back was not acknowledged, and is not counted as missing.
+    // A silent member is ignored. The writes that it still holds were not acknowledged and do not count as missing.
     await Promise.allSettled(this.#endpoints.map((endpoint) => this.#client.kv.put({ key: LAST }, { endpoint })));
     return this.#countBefore(this.#next);
   }

@@ -1,4 +1,4 @@
-// Components side by side: as they are declared, and as their instances are now.
+// The tables of components: their declarations, and the state of their instances.
 import type { ProcessComponent } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
 import { renderTable } from './table.js';
@@ -47,7 +47,7 @@ export const instanceTable = (paint: Paint, rows: readonly InstanceRow[]): reado
     '  ',
   );
 
-/** The agent's own summary, which `why` and `incident` show too. Nothing for a subject that is well. */
+/** Returns the agent's own summary, which `why` and `incident` show too. It is empty for a healthy subject. */
 export function subjectLines(paint: Paint, status: AgentStatus['subjects'][number]): readonly string[] {
   const { subject, state, process, reason, heldBy, escalated, summary = reason, next } = status;
   if (state === 'finished' && escalated === undefined) return [];

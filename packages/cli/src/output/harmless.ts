@@ -1,5 +1,5 @@
-// The way of every text to the terminal. Colours that this command sets itself carry a mark that nobody else can know; all else that a
-// terminal would obey is shown instead.
+// Sanitises all text for the terminal. The colour codes that this command sets carry a random mark and pass through. Every other
+// control sequence is made visible instead of being obeyed.
 import { randomUUID } from 'node:crypto';
 import { printable } from '@reknit/base';
 import picocolors from 'picocolors';
@@ -10,7 +10,7 @@ const MARK: string = randomUUID();
 const OWN_COLOUR = new RegExp(`(${MARK}\\u001b\\[[0-9;]*m)`);
 const ANY_COLOUR = new RegExp(`(?:${MARK})?\\u001b\\[[0-9;]*m`, 'g');
 
-/** Colours for texts from anywhere. */
+/** Returns colour functions that are safe for untrusted text. */
 export function createPaint(enabled: boolean): Paint {
   const colours = picocolors.createColors(enabled);
   if (!enabled) return colours;
@@ -18,7 +18,7 @@ export function createPaint(enabled: boolean): Paint {
     name,
     typeof colour === 'function' ? ownColour(colour) : colour,
   ]);
-  // The same names.
+  // The object has the same keys as `colours`.
   return Object.fromEntries(marked) as Paint;
 }
 
@@ -27,7 +27,7 @@ const ownColour =
   (text) =>
     colour(shown(String(text), (own) => own)).replace(ANY_COLOUR, (code) => (code.startsWith(MARK) ? code : MARK + code));
 
-/** As it may be sent to a terminal. Its own colours, tabs and line ends stay. */
+/** Escapes control characters, except this command's own colours, tabs and line ends. */
 export const harmless = (text: string): string => shown(text, (own) => own.slice(MARK.length));
 
 export const withoutColours = (text: string): string => text.replace(ANY_COLOUR, '');

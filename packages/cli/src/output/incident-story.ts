@@ -1,5 +1,5 @@
-// One incident as a story: what was seen, what it was taken for and why not for something else, what was done, how it was
-// verified, how long each took.
+// Prints one incident in full: the symptoms, the diagnosis and its alternatives, the repair, the verification, and the time of
+// each.
 import type { Diagnosis, Finding, Incident, Mender, PlanStep } from '@reknit/recovery';
 import { pad, wrap } from './table.js';
 import type { Paint, Terminal } from './terminal.js';
@@ -104,7 +104,7 @@ const plan = ({ steps, blastRadius, expectedLoss, expectedDurationMs }: NonNulla
   `${pad('takes about', LABEL_WIDTH)}${spokenDuration(expectedDurationMs)}`,
 ];
 
-/** What humans have said to it, or are asked. */
+/** Describes the approval that is requested or given, and the acknowledgement. */
 function word({ phase, approval, acknowledged }: Incident): readonly string[] {
   const asked =
     phase.kind === 'awaiting-approval'

@@ -5,7 +5,7 @@ import type { Terminal } from './terminal.js';
 import { dateTime, spokenDuration } from './words.js';
 
 const LABEL_WIDTH = 12;
-/** What is cut here stands in full behind `--evidence`. The loss and the command are never cut. */
+/** `--evidence` shows longer texts in full. The data loss and the command are never cut. */
 const TEXT_CHARACTERS_MAX = 240;
 
 /** @param now what the agent says of the subject, while this incident is its present one */

@@ -1,7 +1,7 @@
 import { printableJson } from '@reknit/base';
 
-/** One object, one line: for commands that go on. */
+/** Prints one object on one line, for commands that keep running. */
 export const jsonLine = (value: object): void => void process.stdout.write(`${printableJson(value)}\n`);
 
-/** The whole answer of a command. */
+/** Prints the whole answer of a command. */
 export const jsonDocument = (value: object): void => void process.stdout.write(`${printableJson(value, 2)}\n`);

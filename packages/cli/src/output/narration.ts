@@ -1,4 +1,4 @@
-// The agent's events as a story that can be followed while it happens: a time, one of the four phases, the component, a sentence.
+// Prints the agent's events as they happen. Each line has a time, one of the four phases, the component and a sentence.
 import type { EngineEvent, PhaseKind } from '@reknit/recovery';
 import { pad, wrap } from './table.js';
 import type { Paint, Terminal } from './terminal.js';
@@ -53,7 +53,7 @@ const colourOf = (paint: Paint, label: Label): ((text: string) => string) => {
 const TIME_WIDTH = 12;
 const LABEL_WIDTH = 9;
 const SUBJECT_WIDTH = 4;
-/** On a terminal that narrow the text would be a column of words. */
+/** With less room than this, the text would be a column of single words. */
 const TEXT_WIDTH_MIN = 40;
 
 export interface Told {
@@ -80,7 +80,7 @@ export function narrate(terminal: Terminal, event: EngineEvent): void {
   tell(terminal, { at: event.at, label, colour: colourOf(terminal.paint, label), subject, text });
 }
 
-/** The column before the text says it already. */
+/** The label column already shows these prefixes. */
 const SAID_BY_LABEL: Partial<Readonly<Record<Label, string>>> = { diagnose: 'diagnosed ', resolved: 'resolved: ' };
 
 const withoutPrefix = (text: string, prefix: string): string => (text.startsWith(prefix) ? text.slice(prefix.length) : text);

@@ -1,8 +1,8 @@
-// What keeps the agent from acting, in words: a pause, a mode, or the kill switch.
+// Describes what keeps the agent from acting: a pause, a mode or the kill switch.
 import type { AgentStatus } from '@reknit/host/agent';
 import { clockTime, spokenDuration } from './words.js';
 
-/** @param now wall clock */
+/** @param now the wall-clock time */
 export function pauseSentence({ subject, until, by }: AgentStatus['pauses'][number], now: number): string {
   const what = subject === undefined ? 'healing' : `healing of ${subject}`;
   return `${what}, by ${by}, for another ${spokenDuration(Math.max(0, until - now))} (until ${clockTime(until).slice(0, 8)}); sooner with  reknit resume${subject === undefined ? '' : ` ${subject}`}`;
@@ -13,7 +13,7 @@ export function modeSentence({ subject, mode, by }: AgentStatus['modes'][number]
   return `${word}: ${subject ?? 'everything'}, set by ${by}; as declared again with  reknit mode declared${subject === undefined ? '' : ` ${subject}`}`;
 }
 
-/** Undefined: it is not thrown. */
+/** Returns undefined if the kill switch is off. */
 export function killSwitchSentence(killSwitch: AgentStatus['killSwitch']): string | undefined {
   if (killSwitch === undefined || killSwitch.state === 'absent') return undefined;
   const { path, state } = killSwitch;

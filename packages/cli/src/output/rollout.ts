@@ -1,4 +1,4 @@
-// A change of the declaration for people: the difference, each step as it is carried out, and the outcome.
+// Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
 import { type Change, currentStep, isUnderWay, type Rollout, type Step } from '@reknit/host/agent';
 import { tell } from './narration.js';
 import { pad } from './table.js';
@@ -38,7 +38,7 @@ const WORDS: Readonly<Record<Step['action'], { readonly begun: string; readonly 
   remove: { begun: 'stopping', done: 'removed' },
 };
 
-/** @returns what is told each state of the rollout; it prints every step once as it begins and once as it ends */
+/** @returns a callback for each state of the rollout, which prints every step once as it begins and once as it ends */
 export function progressPrinter(terminal: Terminal): (rollout: Rollout, restraint: string | undefined) => void {
   const { paint } = terminal;
   const told = { begun: 0, ended: 0, restraint: undefined as string | undefined };
@@ -85,7 +85,7 @@ export function showOutcome({ line, paint }: Terminal, { revision, phase, steps 
   if (failures.length > 0 && files.length > 0) line(`    Reknit does not restore files: check ${files.join(', ')}.`);
 }
 
-/** One line for `status`; undefined unless a change is under way or was left half done. */
+/** Returns one line for `status`, or undefined unless a change is under way or was left half done. */
 export function rolloutSentence(rollout: Rollout | undefined, restraint: string | undefined): string | undefined {
   if (rollout === undefined) return undefined;
   const { revision, by, phase, steps = [] } = rollout;

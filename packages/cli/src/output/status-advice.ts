@@ -1,4 +1,4 @@
-// What `reknit status` says below its tables to who does not know yet how things hang together: why nobody answers, and what to do.
+// The advice that `reknit status` prints below its tables: why nothing answers, and what to do.
 import type { AgentStatus } from '@reknit/host/agent';
 import { isClosed } from '@reknit/recovery';
 import type { FoundCluster } from '../cluster/find-cluster.js';
@@ -8,13 +8,13 @@ import { plural, spokenDuration } from './words.js';
 
 export interface Asked {
   readonly cluster: FoundCluster;
-  /** Of its directory; undefined: there is none, or nothing in it. */
+  /** The layout in the cluster's directory, if there is one. */
   readonly layout: Layout | undefined;
   readonly members: readonly MemberView[];
   readonly agent: AgentStatus | undefined;
 }
 
-/** Why each of them is not reached, where nobody else can tell more. */
+/** Gives the reason why each member is unreachable, if no agent can say more. */
 export const whyUnreachable = ({ members, agent }: Asked): readonly string[] =>
   agent !== undefined
     ? []
@@ -53,7 +53,7 @@ function ofAgent(
 ): string {
   const isNew = now - since < FIRST_ELECTION_MS;
   const unled = members.filter(({ role }) => isNew && (role === 'unreachable' || role === 'no leader')).map(({ name }) => name);
-  // One more try of what was given up is no start to wait for.
+  // A retry of a subject that was given up is not a start to wait for.
   const givenUp = open.filter(isClosed);
   const [first] = givenUp;
   if (first !== undefined)

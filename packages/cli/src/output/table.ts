@@ -2,7 +2,7 @@ import { visibleLength } from './terminal.js';
 
 const GAP = '  ';
 
-/** Columns as wide as their widest cell; the last one is left ragged. */
+/** Each column is as wide as its widest cell. The last column is not padded. */
 export function renderTable(head: readonly string[], rows: readonly (readonly string[])[], indent: string = ''): string[] {
   const all = [head, ...rows];
   const widths = head.map((_, column) => Math.max(...all.map((row) => visibleLength(row[column] ?? ''))));

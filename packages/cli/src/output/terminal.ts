@@ -9,7 +9,7 @@ export interface Terminal {
   readonly width: number;
   readonly interactive: boolean;
   line(text?: string): void;
-  /** On a terminal: replaces the bottom line. Elsewhere: a line of its own, at most every few seconds. */
+  /** Replaces the bottom line on a terminal. Elsewhere it prints a line, at most every few seconds. */
   progress(text: string): void;
   /** Removes the bottom line. */
   endProgress(): void;
@@ -54,7 +54,7 @@ export function createTerminal(stream: NodeJS.WriteStream = process.stdout): Ter
   };
 }
 
-/** Nothing for people: the command writes JSON. */
+/** A terminal that prints nothing, for a command that writes JSON. */
 export const silentTerminal = (): Terminal => ({
   paint: createPaint(false),
   width: WIDTH_DEFAULT,

@@ -1,4 +1,4 @@
-// Numbers and moments as people read them.
+// Formats numbers and times for people.
 
 export function spokenDuration(ms: number): string {
   if (ms < 10) return `${Math.round(ms * 10) / 10} ms`;
@@ -12,7 +12,7 @@ export function spokenDuration(ms: number): string {
 
 const two = (value: number): string => String(value).padStart(2, '0');
 
-/** Local time, to the millisecond. */
+/** Formats the local time to the millisecond. */
 export function clockTime(at: number): string {
   const date = new Date(at);
   return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}.${String(date.getMilliseconds()).padStart(3, '0')}`;

@@ -1,4 +1,4 @@
-// The files that a simulation leaves: the trace, an event a line, and the page of a run.
+// Writes the output files of a simulation: the trace with one event per line, and the HTML page of a run.
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { Recording, replayCommand, runPage, runSimulation, type SimulationOptions } from '@reknit/simulator';
 import { CliError } from '../cli-error.js';
@@ -31,7 +31,10 @@ export class TraceFile {
   }
 }
 
-/** Runs it once more, and shows what it sees. Throws CliError. */
+/**
+ * Repeats the run and writes its page.
+ * @throws CliError
+ */
 export function writePage(path: string, options: SimulationOptions): void {
   const recording = new Recording();
   const report = runSimulation({ ...options, observer: recording });

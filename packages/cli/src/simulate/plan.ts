@@ -1,4 +1,4 @@
-// What the flags of `reknit simulate` ask for, checked.
+// Validates the flags of `reknit simulate` and plans the runs.
 import { availableParallelism } from 'node:os';
 import { FAULT_KINDS, parseFaults, parseWorkloads, type ReplayOptions, WORKLOAD_KINDS } from '@reknit/simulator';
 import { CliError } from '../cli-error.js';
@@ -12,18 +12,18 @@ export interface SimulateOptions {
   readonly members?: number;
   readonly clients?: number;
   readonly keys?: number;
-  /** Of virtual time under faults, in ms. */
+  /** The milliseconds of virtual time under faults. */
   readonly for?: number;
-  /** Of real time, in ms. */
+  /** A limit in milliseconds of real time. */
   readonly within?: number;
   readonly thinkTime?: number;
-  /** Runs at the same time. */
+  /** The number of concurrent runs. */
   readonly workers?: number;
-  /** Separated by commas, or 'none'. */
+  /** A list separated by commas, or 'none'. */
   readonly faults?: string;
-  /** Numbers of events, separated by commas. */
+  /** Event numbers, separated by commas. */
   readonly without?: string;
-  /** Separated by commas, or 'none'. */
+  /** A list separated by commas, or 'none'. */
   readonly workloads?: string;
   /** A file for every event of the runs, a line each. */
   readonly trace?: string;
@@ -34,14 +34,14 @@ export interface SimulateOptions {
 }
 
 const SEED_MAX = 2 ** 31;
-/** A thread compiles everything anew, which takes as long as some runs: fewer for each are not worth one. */
+/** Starting a thread takes as long as several runs, so each thread must get at least this many. */
 const RUNS_PER_THREAD_MIN = 10;
 
 export interface RunPlan {
   readonly protocols: readonly Protocol[];
   readonly first: number;
   readonly seeds: number;
-  /** 1: the main one. */
+  /** A value of 1 means the main thread. */
   readonly threads: number;
   readonly shape: ReplayOptions;
 }
@@ -68,7 +68,7 @@ export function planOf(options: SimulateOptions): RunPlan {
   };
 }
 
-/** Events of a trace are written by whoever makes the run: there is one file, and one thread. */
+/** The thread that makes a run writes its trace, so one trace file allows only one thread. */
 function threadsOf({ trace, workers }: SimulateOptions, runs: number): number {
   if (trace !== undefined) return 1;
   return Math.min(runs, workers ?? Math.max(1, Math.min(availableParallelism(), Math.floor(runs / RUNS_PER_THREAD_MIN))));

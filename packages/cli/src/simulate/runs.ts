@@ -1,4 +1,4 @@
-// Many runs, here or on threads, told in the order in which they were asked for: what is printed does not depend on who was faster.
+// Makes many runs, on this thread or on workers, and yields them in the requested order. The output does not depend on timing.
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { runSimulation, type SimulationOptions, type SimulationReport } from '@reknit/simulator';
@@ -9,16 +9,19 @@ export interface Ran {
   readonly tookMs: number;
 }
 
-/** Undefined: it was not made, since time was up. */
+/** Resolves with undefined if the time was up before the run began. */
 export type Run = (options: SimulationOptions) => Promise<Ran | undefined>;
 
-/** Runs that a thread may be ahead of the one that is told next: reports of that many are kept. */
+/** A thread may be this many runs ahead of the next one to be printed. Their reports are kept in memory. */
 const AHEAD_PER_THREAD = 8;
 
-/** Beside the run itself: the nursery of a thread. Most of what a run allocates dies young. */
+/** The size of a thread's young generation. Most of what a run allocates dies young. */
 const NURSERY_MB = 96;
 
-/** @param jobs taken as there is room @param goesOn asked right before each run */
+/**
+ * @param jobs are taken as threads become free
+ * @param goesOn is called right before each run
+ */
 export async function* runOnThreads(
   jobs: Iterable<SimulationOptions>,
   threads: number,
@@ -40,7 +43,7 @@ export function* runHere(jobs: Iterable<SimulationOptions>, goesOn: (options: Si
   }
 }
 
-/** Up to so many at once; ends at the first that was not made. */
+/** Makes up to `atOnceMax` runs at once, and ends at the first that was skipped. */
 export async function* inOrder(jobs: Iterable<SimulationOptions>, atOnceMax: number, run: Run): AsyncGenerator<Ran> {
   const open: Promise<Ran | undefined>[] = [];
   const next = jobs[Symbol.iterator]();
@@ -49,7 +52,7 @@ export async function* inOrder(jobs: Iterable<SimulationOptions>, atOnceMax: num
       const job = next.next();
       if (job.done === true) break;
       const ran = run(job.value);
-      // Whoever awaits it in its turn hears of it.
+      // The rejection is reported when this run is awaited in its turn.
       ran.catch(() => undefined);
       open.push(ran);
     }
@@ -71,7 +74,7 @@ class Threads {
     this.#idle = [...this.#all];
   }
 
-  /** In the order of the calls. */
+  /** Runs start in the order of the calls. */
   async run(options: SimulationOptions, goesOn: (options: SimulationOptions) => boolean): Promise<Ran | undefined> {
     const thread = this.#idle.pop() ?? (await new Promise<Worker>((resolve) => this.#waiting.push(resolve)));
     try {

@@ -1,4 +1,4 @@
-// Runs in words.
+// Prints the results of runs.
 import { type ReplayOptions, replayCommand, type SeedsSummary, type ShrinkStep, type SimulationReport } from '@reknit/simulator';
 import type { Terminal } from '../output/terminal.js';
 import { plural, spokenCount, spokenDuration } from '../output/words.js';
@@ -17,7 +17,7 @@ export function showRun(terminal: Terminal, report: SimulationReport, tookMs: nu
   if (violations.length > 0) terminal.line(`      replay:  ${paint.cyan(replayCommand(seed, { ...shape, protocol }))}`);
 }
 
-/** What clients did beside reading and writing registers, where they did. */
+/** Lists the workloads that ran beside the reads and writes of registers. */
 function checkedOf({ coverage }: SimulationReport): readonly string[] {
   const { watchEvents, watchMarks, watchCuts, leasesGranted, keepAlives, leasesExpired } = coverage;
   const { locksHeld, fencedWrites, fencedOff, listOperations, transactions } = coverage;

@@ -6,7 +6,7 @@ import { ISOLATION, ONE_LINK, ONE_WAY, SLOW_LINKS } from './links.js';
 import { CRASH, CRASH_ALL, HANG, NOTHING, SHORT_PAUSE } from './signals.js';
 import { BLOCKED_LOOP, CRASH_LOOP } from './switched.js';
 
-/** Each has a right name. */
+/** Each of these faults has one correct diagnosis. */
 export const FAULTS: readonly DrillFault[] = [
   CRASH,
   HANG,
@@ -27,5 +27,5 @@ export const FAULTS: readonly DrillFault[] = [
   TWO_AT_ONCE,
 ];
 
-/** The right answer to these is to leave everything alone. */
+/** The engine must do nothing about these. */
 export const FAULTS_OF_NO_CLASS: readonly DrillFault[] = [SHORT_PAUSE, NOTHING, SLOW_LINKS];

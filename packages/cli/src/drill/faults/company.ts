@@ -1,11 +1,11 @@
-// Faults of declared components, beside the nodes.
+// Faults of the sample services.
 import { writeFileSync } from 'node:fs';
 import { processOf } from '../../load/kill.js';
 import { BROKEN_MENU, MENU, menuPath } from '../company.js';
 import { type DrillFault, nothingToUndo } from './drill-fault.js';
 import { CRASH } from './signals.js';
 
-/** What stands on another falls ill with it, and is left alone: only the other is mended. */
+/** The dependants fail with the database, but only the database may be repaired. */
 export const DEPENDENCY_DOWN: DrillFault = {
   kind: 'dependency-down',
   deed: 'SIGSTOP of the database that it needs',
@@ -20,7 +20,7 @@ export const DEPENDENCY_DOWN: DrillFault = {
   relent: nothingToUndo,
 };
 
-/** It ran until somebody changed a file; no start helps until that is undone. */
+/** A configuration file is broken, and no restart helps until it is restored. */
 export const CONFIG_ERROR: DrillFault = {
   kind: 'config-error',
   deed: 'a file that it reads is broken, then SIGKILL',
@@ -34,7 +34,7 @@ export const CONFIG_ERROR: DrillFault = {
   relent: async ({ dataDir }) => writeFileSync(menuPath(dataDir), MENU),
 };
 
-/** Different faults of different subjects at the same moment, each with its own name. */
+/** Two subjects get different faults at the same moment, and each needs its own diagnosis. */
 export const TWO_AT_ONCE: DrillFault = {
   kind: 'two-at-once',
   deed: 'SIGKILL, and SIGSTOP of the database beside it',

@@ -1,4 +1,4 @@
-// Faults of a node's disk: slow, full, failing, and rotten while nobody looks.
+// Faults of a node's disk: it is slow, full or failing, or its data is corrupted at rest.
 import { closeSync, fstatSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { CliError } from '../../cli-error.js';
@@ -8,7 +8,7 @@ import { CRASH } from './signals.js';
 import { throwSwitch } from './throw-switch.js';
 
 const SLOW_MS = 12_000;
-/** A hundred times what a sync takes. */
+/** This is about a hundred times what a sync takes. */
 const DELAY_MS = 700;
 const FULL_MS = 8000;
 
@@ -30,7 +30,7 @@ export const FULL_DISK: DrillFault = {
   relent: nothingToUndo,
 };
 
-/** It ends at once, as it has to: what the page cache says after a failed sync is worth nothing. */
+/** The node must exit at once, because the page cache cannot be trusted after a failed sync. */
 export const FAILED_SYNC: DrillFault = {
   kind: 'failed-sync',
   deed: 'the next sync of its log fails',
@@ -40,7 +40,7 @@ export const FAILED_SYNC: DrillFault = {
   relent: nothingToUndo,
 };
 
-/** Nobody was told of what the half write held; the next life cuts it off, and says so. */
+/** The torn write was never acknowledged. The restarted node truncates it and reports that. */
 export const TORN_TAIL: DrillFault = {
   kind: 'torn-tail',
   deed: 'SIGKILL in the middle of a write of its log',
@@ -50,7 +50,7 @@ export const TORN_TAIL: DrillFault = {
   relent: nothingToUndo,
 };
 
-/** Struck while it is down, in what it acknowledged long ago. */
+/** Data that the node acknowledged long ago is corrupted while it is down. */
 export const ROT: DrillFault = {
   kind: 'rot',
   deed: 'SIGKILL, and a byte of its log changes at rest',
@@ -88,7 +88,7 @@ function rotten(logDirectory: string): void {
 
 const SCAN_BYTES = 1 << 20;
 
-/** Segments are prepared with zeroes: where the last byte stands that is none. */
+/** Returns the position of the last byte that is not zero. Segments are preallocated with zeroes. */
 function lastWritten(file: number, size: number): number {
   const piece = Buffer.alloc(SCAN_BYTES);
   for (let from = Math.max(0, size - SCAN_BYTES); ; from = Math.max(0, from - SCAN_BYTES)) {

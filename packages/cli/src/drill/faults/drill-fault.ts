@@ -1,5 +1,4 @@
-// A fault that a drill makes for real, and what a good recovery engine makes of it. The engine is told nothing: not that a
-// drill is under way, nor which.
+// A fault that a drill injects, and the expected response of the recovery engine. The engine is not told about the drill.
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Expectation } from '@reknit/simulator';
 import type { LocalCluster } from '../../cluster/local-cluster.js';
@@ -13,13 +12,13 @@ export interface Victim {
 
 export interface DrillFault extends Expectation {
   readonly kind: FaultKind;
-  /** What is done, for people. */
+  /** A description of the fault for the report. */
   readonly deed: string;
-  /** Exactly this one, instead of a node that is drawn. */
+  /** The fixed victim. Without it, a node is drawn. */
   readonly subject?: string;
-  /** Resolves in the moment in which it has struck: all times count from there. */
+  /** Resolves as soon as the fault is in effect. All times are counted from then. */
   strike(cluster: LocalCluster, victim: Victim): Promise<void>;
-  /** Takes its cause away, whether or not the engine has dealt with it. */
+  /** Removes the cause, whether or not the engine has dealt with it. */
   relent(cluster: LocalCluster, victim: Victim): Promise<void>;
 }
 

@@ -3,13 +3,13 @@ import type { LocalCluster } from '../../cluster/local-cluster.js';
 import { type DrillFault, nothingToUndo } from './drill-fault.js';
 import { namesBeside, peerAddresses, throwSwitch } from './throw-switch.js';
 
-/** Long enough to be seen for what it is by everybody, and short enough for a round. */
+/** This is long enough for all nodes to diagnose the cut, and short enough for a round. */
 const CUT_MS = 10_000;
 const SLOW_MS = 6000;
-/** A bad road to another town: no reason to do anything. */
+/** This is the delay of a wide-area link, which needs no repair. */
 const DELAY_MS = 40;
 
-/** What one node sends to others does not arrive for a while; all others when none is named. */
+/** Drops what one node sends to the named nodes for a while, or to all others if none is named. */
 const cut = (cluster: LocalCluster, from: string, to: readonly string[]): Promise<void> =>
   throwSwitch(cluster, from, { kind: 'cut-links', peers: peerAddresses(cluster, to), ms: CUT_MS });
 
@@ -25,7 +25,7 @@ export const ISOLATION: DrillFault = {
   relent: nothingToUndo,
 };
 
-/** Of a link both ends are struck. */
+/** A fault of a link affects both of its ends. */
 const OF_A_LINK = {
   right: 'partial-partition',
   response: 'outlast',

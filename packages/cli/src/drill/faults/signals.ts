@@ -5,7 +5,7 @@ import type { LocalCluster } from '../../cluster/local-cluster.js';
 import { sleep } from '../../sleep.js';
 import { type DrillFault, nothingToUndo, type Victim } from './drill-fault.js';
 
-/** As long as a large garbage collection: a detector that takes this for a hang restarts healthy nodes. */
+/** A large garbage collection takes this long. A detector that takes it for a hang restarts healthy nodes. */
 const SHORT_PAUSE_MS = 150;
 
 export const CRASH: DrillFault = {
@@ -26,7 +26,7 @@ export const HANG: DrillFault = {
   relent: async ({ runtime }, { process }) => void runtime.processes.signal(process, 'SIGCONT'),
 };
 
-/** Several at once: nobody is left who could serve meanwhile. */
+/** All nodes are killed at once, so none can serve meanwhile. */
 export const CRASH_ALL: DrillFault = {
   kind: 'crash-all',
   deed: 'SIGKILL of all nodes at once',

@@ -1,4 +1,5 @@
-// Faults that a node makes in itself: through switches that only the nodes of a drill have, and only for who knows the secret.
+// Faults that a node injects into itself through its fault switches. Only the nodes of a drill have them, and they require the
+// secret.
 import { disarmExits } from '@reknit/host/member';
 import { nodeDirectory } from '../../cluster/layout.js';
 import { sleep } from '../../sleep.js';
@@ -6,11 +7,14 @@ import { type DrillFault, nothingToUndo } from './drill-fault.js';
 import { CRASH } from './signals.js';
 import { throwSwitch } from './throw-switch.js';
 
-/** Several times what an engine should wait for a loop to turn again; one that never sees it does not hold up the drill. */
+/**
+ * This is several times what the engine should wait for a blocked loop. It ends, so that a missed fault does not hold up the
+ * drill.
+ */
 const BLOCKED_MS = 30_000;
 /** The node lets its answer leave first, and may accept writes until then. */
 const BLOCK_BEGINS_MS = 25;
-/** More starts than an engine that does not give up would make in a round. */
+/** This is more starts than an engine that never gives up would make in a round. */
 const EXITS = 1000;
 const EXIT_CODE = 37;
 

@@ -1,4 +1,4 @@
-// The way from a drill to the switches of its victim, which only who knows the cluster's secret can throw.
+// Sets the fault switches of a drill's victim, which requires the cluster's secret.
 import { readFileSync } from 'node:fs';
 import { type Fault, throwFault } from '@reknit/host/member';
 import { CliError, reasonOf } from '../../cli-error.js';
@@ -14,7 +14,7 @@ export async function throwSwitch({ layout, dataDir }: LocalCluster, name: strin
   }
 }
 
-/** Of these nodes, as their peers dial them. */
+/** Returns the addresses at which peers dial these nodes. */
 export const peerAddresses = ({ layout }: LocalCluster, names: readonly string[]): string =>
   layout.nodes
     .filter(({ name }) => names.includes(name))
