@@ -11,7 +11,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { secretValues } from '../packages/cli/src/bundle/redact.js';
 import { parseEndpoints } from '../packages/cli/src/cluster/find-cluster.js';
-import { harmless } from '../packages/cli/src/output/harmless.js';
+import { sanitize } from '../packages/cli/src/output/sanitize.js';
 import { wrap } from '../packages/cli/src/output/table.js';
 import { parseCommandLine } from '../packages/host/src/components/command-line.js';
 import { isAddress, parseBytes, parseShare } from '../packages/host/src/components/units.js';
@@ -88,7 +88,7 @@ const READERS: Readonly<Record<string, readonly [read: Read, pieces: readonly st
   endpoints: [orRefuse((text) => parseEndpoints(text, '--endpoints')), ['a', ':', '1', ',', 'http://', '[', ']', '/']],
   'initial cluster': [orRefuse((text) => readMemberFlags([`--initial-cluster=${text}`])), ['a', '=', 'http://', ':1', ',', '/']],
   'name of a flag': [orRefuse((text) => readMemberFlags([`--${text}`])), ['a', '-', '=', 'name']],
-  'text for a terminal': [harmless, ['a', '\u001b', '[', '1', ';', 'm', '\u009b']],
+  'text for a terminal': [sanitize, ['a', '\u001b', '[', '1', ';', 'm', '\u009b']],
   'lines of a terminal': [(text) => wrap(text, Number.POSITIVE_INFINITY, ''), ['a', ' ', '\u001b[1m']],
 };
 

@@ -50,5 +50,5 @@ test('replace of a node is carried out and followed after the wall clock was set
   const up = await bench.up();
   rmSync(behind);
   await up.said(/the wall clock was set/);
-  expect(bench.run('replace', 'n2')).toMatchObject({ code: 0, output: expect.stringMatching(/n2 is replaced, verified/) });
+  expect(bench.run('recreate', 'n2')).toMatchObject({ code: 0, output: expect.stringMatching(/n2 is replaced, verified/) });
 });

@@ -38,3 +38,9 @@ export const durationFrom =
       EXIT.usage,
     );
   };
+
+/** The options of every command that queries a cluster. */
+export interface QueryOptions {
+  readonly endpoints?: string;
+  readonly json?: boolean;
+}

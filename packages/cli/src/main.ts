@@ -33,13 +33,13 @@ for (const stream of [process.stdout, process.stderr])
 try {
   process.exitCode = await run();
 } catch (error) {
-  process.exitCode = await tellError(error);
+  process.exitCode = await printError(error);
 }
 // Standard output is flushed first. Connections that are still closing must not delay the exit.
 process.stdout.write('', () => process.exit());
 
 /** @returns the exit code */
-async function tellError(error: unknown): Promise<number> {
+async function printError(error: unknown): Promise<number> {
   const { printable } = await import('@reknit/base');
   if (isCliError(error)) {
     console.error(`reknit: ${printable(error.message)}`);

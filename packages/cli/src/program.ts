@@ -1,16 +1,16 @@
 // The command tree. Each command's code is loaded when it runs, so that `--help` and quick commands stay quick.
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, Option } from 'commander';
 import { parseEndpoints } from './cluster/find-cluster.js';
 import { LAYOUT_DEFAULTS, PROTOCOLS } from './cluster/layout.js';
-import { addConfig, addRun } from './commands/components.js';
-import { addMember, addProtocol, addUpgrade } from './commands/configuration.js';
-import { addDesiredState } from './commands/desired-state.js';
-import { addOperators } from './commands/operators.js';
-import { addRing } from './commands/ring.js';
+import { addConfig, addRun } from './commands/declare-components.js';
+import { addDesiredState } from './commands/declare-desired-state.js';
+import { addMember, addProtocol, addUpgrade } from './commands/declare-membership.js';
+import { addOperations } from './commands/declare-operations.js';
+import { addRing } from './commands/declare-ring.js';
 import { DRILL_WORDS, parseSubject } from './drill/subjects.js';
 import { EXIT } from './exit-codes.js';
 import { duration, durationFrom, ENDPOINTS, oneOf, whole } from './flag-values.js';
-import { harmless } from './output/harmless.js';
+import { sanitize } from './output/sanitize.js';
 import { ownVersion } from './version.js';
 
 const EXIT_CODES = `
@@ -65,7 +65,7 @@ function createProgram(done: Done): Command {
   addIncidents(program, done);
   addWhy(program, done);
   addRestart(program, done);
-  addOperators(program, done);
+  addOperations(program, done);
   addMember(program, done);
   addProtocol(program, done);
   addUpgrade(program, done);
@@ -75,16 +75,16 @@ function createProgram(done: Done): Command {
   addDrill(program, done);
   addSimulate(program, done);
   addRing(program, done);
-  settle(program, 'reknit');
+  configureErrors(program, 'reknit');
   return program;
 }
 
 /** Overrides what commands inherit: an error names the help of its own command, and surplus arguments are refused. */
-function settle(command: Command, words: string): void {
-  command.configureOutput({ outputError: (text, write) => write(harmless(oneLine(text, words))) });
+function configureErrors(command: Command, words: string): void {
+  command.configureOutput({ outputError: (text, write) => write(sanitize(oneLine(text, words))) });
   for (const child of command.commands) {
     child.allowExcessArguments(child.name() === 'node');
-    settle(child, `${words} ${child.name()}`);
+    configureErrors(child, `${words} ${child.name()}`);
   }
 }
 
@@ -98,7 +98,10 @@ function oneLine(text: string, words: string): string {
 }
 
 function unknownCommand(program: Command, name: string): never {
-  const known = program.commands.map((command) => command.name());
+  const known = program
+    .createHelp()
+    .visibleCommands(program)
+    .map((command) => command.name());
   const near = known.map((other) => ({ other, distance: editDistance(name, other) })).sort((a, b) => a.distance - b.distance)[0]!;
   const hint =
     near.distance <= 2 || near.other.startsWith(name) ? `did you mean "${near.other}"?` : `there are ${known.join(', ')}`;
@@ -121,7 +124,7 @@ function editDistance(left: string, right: string): number {
 const storeList = (text: string): string => parseEndpoints(text.replaceAll('etcd://', ''), '--store').join(',');
 
 function addUp(program: Command, done: Done): void {
-  const { nodes, protocol, clientPort, portStep, dashboardPort } = LAYOUT_DEFAULTS;
+  const { nodes, protocol, clientPort, portStep } = LAYOUT_DEFAULTS;
   program
     .command('up')
     .summary('run a local cluster, supervised and healed')
@@ -134,11 +137,8 @@ function addUp(program: Command, done: Done): void {
     .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
     .option('--client-port <port>', `client port of the first node (default: ${clientPort})`, whole('--client-port', 1, 65_534))
     .option('--port-step <n>', `from one node's ports to the next one's (default: ${portStep})`, whole('--port-step', 2, 10_000))
-    .option(
-      '--dashboard-port <port>',
-      `recorded for the web page, which comes with a later version (default: ${dashboardPort})`,
-      whole('--dashboard-port', 1, 65_535),
-    )
+    // There is no dashboard yet. The flag is accepted so that existing command lines keep working.
+    .addOption(new Option('--dashboard-port <port>').argParser(whole('--dashboard-port', 1, 65_535)).hideHelp())
     .option(
       '--store <list>',
       'an etcd that keeps incidents and elects the controller, HOST:PORT,… (default: the cluster itself)',
@@ -309,7 +309,7 @@ function addDemo(program: Command, done: Done): void {
     .option('--data <dir>', 'replaced if it holds an earlier demo (default: ".reknit/demo")')
     .option('--json', 'one JSON object a line, the summary last')
     .addHelpText('after', '\nExamples:\n  $ reknit demo\n  $ reknit demo --once --seconds 10\n  $ reknit demo --protocol zab')
-    .action(async (options) => done(await (await import('./commands/demo.js')).demo(options)));
+    .action(async (options) => done(await (await import('./demo/run-demo.js')).runDemo(options)));
 }
 
 function addDrill(program: Command, done: Done): void {
@@ -340,7 +340,7 @@ function addDrill(program: Command, done: Done): void {
     .action(async (fault, options) => {
       const parsed = parseSubject(fault);
       if ('unknown' in parsed) return void oneOf('the fault', DRILL_WORDS)(parsed.unknown);
-      done(await (await import('./commands/drill.js')).drill(parsed.subject, options));
+      done(await (await import('./drill/run-drill.js')).runDrill(parsed.subject, options));
     });
 }
 

@@ -17,7 +17,7 @@ export interface StopSignal {
 }
 
 /** npm forwards the Ctrl-C that the terminal has already sent to the whole group. The two count as one signal. */
-const SAME_WISH_MS = 500;
+const SAME_SIGNAL_MS = 500;
 
 /** @param livesOn describes what keeps running if the user does not wait for the orderly stop */
 export function untilStopped(livesOn: () => string): StopSignal {
@@ -29,7 +29,7 @@ export function untilStopped(livesOn: () => string): StopSignal {
   const asked = (cause: 'SIGINT' | 'SIGTERM'): void => {
     const now = performance.now();
     askedAt ??= now;
-    if (now - askedAt < SAME_WISH_MS) return end({ kind: 'signal', cause });
+    if (now - askedAt < SAME_SIGNAL_MS) return end({ kind: 'signal', cause });
     console.error(`\nreknit: ended at once; ${livesOn()}`);
     process.exit(EXIT.failed);
   };
@@ -54,5 +54,5 @@ function onAbandoned(tell: (cause: 'SIGHUP' | 'wrapper') => void): void {
   const processes = createNodeProcesses();
   // A signal that has ended the wrapper may still be on its way here.
   for (const wrapper of findWrappers().flatMap((pid) => processes.identify(pid) ?? []))
-    processes.watch(wrapper, () => setTimeout(wrapperEnded, SAME_WISH_MS));
+    processes.watch(wrapper, () => setTimeout(wrapperEnded, SAME_SIGNAL_MS));
 }

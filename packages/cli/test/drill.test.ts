@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { FAULTS, FAULTS_OF_NO_CLASS } from '../src/drill/faults/catalogue.js';
-import { DEPENDENCY_DOWN } from '../src/drill/faults/company.js';
+import { FAULTS, HARMLESS_FAULTS } from '../src/drill/faults/catalogue.js';
+import { CRASH_LOOP } from '../src/drill/faults/in-process.js';
+import { DEPENDENCY_DOWN } from '../src/drill/faults/sample-services.js';
 import { CRASH, NOTHING } from '../src/drill/faults/signals.js';
-import { CRASH_LOOP } from '../src/drill/faults/switched.js';
-import { type Finding, findingOf, type Witnessed } from '../src/drill/finding.js';
+import { type Finding, findingOf, type RoundObservations } from '../src/drill/finding.js';
 import { planRounds } from '../src/drill/plan.js';
 import { showHead, showReport, showRound } from '../src/drill/show.js';
 import { parseSubject } from '../src/drill/subjects.js';
@@ -12,7 +12,7 @@ import { cleanVerdict, healedIncident, recordingTerminal } from './support.js';
 
 test.each([1, 2, 5])('of %i rounds of all, at least a fifth are faults of no class', (rounds) => {
   const plan = planRounds('all', rounds, 7);
-  const ofNoClass = plan.filter(({ fault }) => FAULTS_OF_NO_CLASS.includes(fault));
+  const ofNoClass = plan.filter(({ fault }) => HARMLESS_FAULTS.includes(fault));
   expect(plan.length - ofNoClass.length).toBe(rounds * FAULTS.length);
   expect(ofNoClass.length * 5).toBeGreaterThanOrEqual(plan.length);
 });
@@ -34,14 +34,14 @@ test('a kind of fault that there is not is found among others', () => {
 });
 
 const incident = healedIncident();
-const witnessed: Witnessed = {
+const witnessed: RoundObservations = {
   fault: CRASH,
   victim: incident.subject,
   struckAt: incident.moments.onset - 5,
   incidents: [incident],
   firstAcceptedWriteMs: 123.456,
   load: cleanVerdict,
-  mishaps: [],
+  errors: [],
 };
 
 test('a crash that was named, healed and verified is in order; its times count from the fault, not from when it was noticed', () => {
@@ -108,9 +108,9 @@ test('where nothing happened, silence is right, and so is "not enough evidence";
   expect(accused.objections.join()).toContain('false alarm');
 });
 
-test('lost writes, stale reads and mishaps fail a round that was healed', () => {
+test('lost writes, stale reads and errors fail a round that was healed', () => {
   const writes = { ...cleanVerdict.writes, lost: 1, stale: 2 };
-  const finding = findingOf({ ...witnessed, load: { ...cleanVerdict, clean: false, writes }, mishaps: ['it rained'] });
+  const finding = findingOf({ ...witnessed, load: { ...cleanVerdict, clean: false, writes }, errors: ['it rained'] });
   expect(finding).toMatchObject({ lost: 1, stale: 2 });
   expect(finding.objections).toHaveLength(3);
 });

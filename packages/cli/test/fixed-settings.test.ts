@@ -1,6 +1,6 @@
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
-import { agentConfigOf } from '../src/cluster/agent-files.js';
+import { agentConfigOf } from '../src/cluster/agent-config.js';
 import { refuseOtherCluster, requireSameFleet } from '../src/cluster/fixed-settings.js';
 import { planUp } from '../src/commands/up.js';
 

@@ -64,7 +64,7 @@ test('a directory that cannot be made leaves nothing behind', () => {
 
 test('flags that contradict the cluster are refused by name, flags that agree are not', () => {
   const layout = planLayout(LAYOUT_DEFAULTS, 'cluster');
-  expect(() => refuseContradiction('d', layout, { nodes: 3, clientPort: 2379 })).not.toThrow();
+  expect(() => refuseContradiction('d', layout, { nodes: 3, clientPort: 2379, dashboardPort: 1 })).not.toThrow();
   expect(() => refuseContradiction('d', layout, { portStep: 2 })).toThrow(/has --port-step 10, not 2; leave --port-step out/);
 });
 

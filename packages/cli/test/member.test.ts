@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { CliError } from '../src/cli-error.js';
-import { type LocalCluster, startCluster } from '../src/embed/start-cluster.js';
+import { type SupervisedCluster, startCluster } from '../src/embed/start-cluster.js';
 import { runProgram } from '../src/program.js';
 
-let cluster: LocalCluster;
+let cluster: SupervisedCluster;
 let output = '';
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 3 });

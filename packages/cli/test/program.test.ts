@@ -77,3 +77,15 @@ test('the version is printed', async () => {
   expect(await runProgram(['--version'])).toBe(0);
   expect(output).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
+
+test.each([
+  [[], 'recreate'],
+  [['member'], 'swap'],
+])('under %j, "replace" is the hidden former name of "%s"', async (parent, name) => {
+  expect(await runProgram([...parent, '--help'])).toBe(0);
+  expect(output).toContain(`\n  ${name} `);
+  expect(output).not.toContain('\n  replace ');
+  output = '';
+  expect(await runProgram([...parent, 'replace', '--help'])).toBe(0);
+  expect(output).toContain(`$ reknit ${[...parent, name].join(' ')} n2`);
+});

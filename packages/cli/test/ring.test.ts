@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { currentStep, deserializePlan, startPlan } from '@reknit/hashring';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { parseNodes } from '../src/commands/ring-nodes.js';
-import { bar, toSvg } from '../src/commands/ring-plot.js';
 import { runProgram } from '../src/program.js';
+import { parseNodes } from '../src/ring/nodes.js';
+import { bar, toSvg } from '../src/ring/plot.js';
 
 let output = '';
 let home = '';

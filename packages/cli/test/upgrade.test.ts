@@ -9,12 +9,12 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, tes
 import { nextFormats } from '../../../tests/support/next-formats.js';
 import { CliError } from '../src/cli-error.js';
 import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout.js';
-import { type LocalCluster, startCluster } from '../src/embed/start-cluster.js';
+import { type SupervisedCluster, startCluster } from '../src/embed/start-cluster.js';
 import { runProgram } from '../src/program.js';
 
 const next = nextFormats('log');
 const RELEASED = next.released;
-let cluster: LocalCluster;
+let cluster: SupervisedCluster;
 let output = '';
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 3 });

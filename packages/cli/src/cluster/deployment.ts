@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { AgentConfig } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
-import { readAgentConfig } from './agent-files.js';
+import { readAgentConfig } from './agent-config.js';
 import { readLastUp } from './last-up.js';
 import { type Layout, readLayout } from './layout.js';
 

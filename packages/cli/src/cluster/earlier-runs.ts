@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { findRunningInstances, type RunningInstance, subjectsOf } from '@reknit/drivers';
 import { agentConfigPath, componentsDirectory, readLastKnown } from '@reknit/host/agent';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
-import { readAgentConfig } from './agent-files.js';
+import { readAgentConfig } from './agent-config.js';
 
 /** No agent may be running in the directory. */
 export const leftInstances = (dataDir: string, runtime: Runtime): readonly RunningInstance[] =>

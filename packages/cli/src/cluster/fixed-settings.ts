@@ -4,7 +4,7 @@ import type { AgentConfig } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
-import { agentConfigOf } from './agent-files.js';
+import { agentConfigOf } from './agent-config.js';
 import { type FleetHost, hostIn } from './fleet-host.js';
 import type { Layout } from './layout.js';
 

@@ -6,14 +6,14 @@ import type { GossipConfig } from '@reknit/host/agent';
 import type { ClusterSettings, Fleet } from '@reknit/host/components';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
-import { clientUrl, LAYOUT_DEFAULTS, type Layout, type LayoutNode, type Seat } from './layout.js';
+import { clientUrl, type HostAddress, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from './layout.js';
 
 export interface FleetHost {
   readonly secretFile: string;
   readonly gossip: GossipConfig & { readonly host: string };
-  readonly seat: Seat;
+  readonly seat: HostAddress;
   /** The hosts on which no node starts. A lost node can be replaced there. */
-  readonly spares: readonly Seat[];
+  readonly spares: readonly HostAddress[];
   readonly replaceAfterMs: number;
 }
 
@@ -38,7 +38,7 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
     secretFile,
     gossip: { listen, host, seeds, ...(insecure ? { insecure } : {}) },
     seat: { host, address: addressIn(listen) },
-    spares: cluster === undefined ? [] : seatsOf(fleet).slice(cluster.nodes ?? LAYOUT_DEFAULTS.nodes),
+    spares: cluster === undefined ? [] : hostAddressesOf(fleet).slice(cluster.nodes ?? LAYOUT_DEFAULTS.nodes),
     replaceAfterMs: cluster?.replaceAfterMs ?? REPLACE_AFTER_MS,
   };
 }
@@ -46,7 +46,7 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
 const addressIn = (listen: string): string => listen.slice(0, listen.lastIndexOf(':'));
 
 /** Lists the hosts in the order of the file. Node i starts on the i-th host. */
-export const seatsOf = ({ hosts }: Fleet): readonly Seat[] =>
+export const hostAddressesOf = ({ hosts }: Fleet): readonly HostAddress[] =>
   Object.entries(hosts).map(([host, listen]) => ({ host, address: addressIn(listen) }));
 
 /** Returns the nodes that run on this host, or may move to it when another host is lost. */

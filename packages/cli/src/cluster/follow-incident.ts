@@ -1,7 +1,7 @@
 // Prints the progress of one incident until the engine has finished with it.
 import type { AgentConnection } from '@reknit/host/agent';
 import { type EngineEvent, type Incident, isClosed, SUPERSEDED } from '@reknit/recovery';
-import { narrate } from '../output/narration.js';
+import { printEvent } from '../output/events.js';
 import type { Terminal } from '../output/terminal.js';
 
 /** No event that an agent remembers comes after this sequence, so only those to come are sent. */
@@ -9,7 +9,7 @@ export const ONLY_NEW_EVENTS: number = Number.MAX_SAFE_INTEGER;
 
 const isSuperseded = ({ phase }: Incident): boolean => phase.kind === 'expired' && phase.reason === SUPERSEDED;
 
-export class Follower {
+export class IncidentFollower {
   readonly #agent: AgentConnection;
   readonly #terminal: Terminal;
   readonly #heard: EngineEvent[] = [];
@@ -21,8 +21,8 @@ export class Follower {
   }
 
   /** Call this before sending the request, so that no event is missed. */
-  static async on(agent: AgentConnection, terminal: Terminal): Promise<Follower> {
-    const follower = new Follower(agent, terminal);
+  static async on(agent: AgentConnection, terminal: Terminal): Promise<IncidentFollower> {
+    const follower = new IncidentFollower(agent, terminal);
     await agent.subscribe((event) => follower.#onEvent(event), ONLY_NEW_EVENTS);
     return follower;
   }
@@ -37,7 +37,7 @@ export class Follower {
         const isFollowed = isSuperseded(latest) ? about.incident.subject === latest.subject : about.incident.id === latest.id;
         if (!isFollowed) return;
         latest = about.incident;
-        narrate(this.#terminal, event);
+        printEvent(this.#terminal, event);
         if ((isClosed(latest) && !isSuperseded(latest)) || (about.kind === 'progress' && about.relay === 'gives-up'))
           resolve(latest);
       };

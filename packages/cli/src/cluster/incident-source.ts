@@ -6,7 +6,7 @@ import { readLastKnown } from '@reknit/host/agent';
 import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/recovery';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
-import { recordsOf } from './agent-files.js';
+import { recordsOf } from './agent-config.js';
 import type { FoundCluster } from './find-cluster.js';
 import { readLayout } from './layout.js';
 import { queryAgent } from './query-agent.js';
@@ -70,10 +70,10 @@ interface Records {
 
 /** The layout of a local cluster says whether its records are in an external etcd. */
 const recordsIn = (cluster: FoundCluster): Records =>
-  recordsElsewhere(cluster) ?? { endpoints: cluster.endpoints, keyspace: '_system', prefix: '' };
+  externalRecords(cluster) ?? { endpoints: cluster.endpoints, keyspace: '_system', prefix: '' };
 
 /** Returns undefined if the records are in the cluster itself. */
-export function recordsElsewhere({ dataDir }: FoundCluster): Omit<Records, 'keyspace'> | undefined {
+export function externalRecords({ dataDir }: FoundCluster): Omit<Records, 'keyspace'> | undefined {
   const layout = dataDir === undefined ? undefined : readLayout(dataDir);
   return layout?.store === undefined ? undefined : recordsOf(layout.store, layout.token);
 }

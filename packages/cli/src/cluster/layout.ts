@@ -20,7 +20,7 @@ import { dirname, join, resolve } from 'node:path';
 import type { ProtocolName } from '@reknit/host/embedded';
 import { CliError, systemReason } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
-import { spokenBytes } from '../output/words.js';
+import { formatBytes } from '../output/format.js';
 
 /** This repeats the store's list, so that printing the help does not load the store. */
 export const PROTOCOLS: readonly ProtocolName[] = ['raft', 'paxos', 'zab'];
@@ -31,11 +31,11 @@ export interface LayoutNode {
   readonly clientPort: number;
   readonly peerPort: number;
   /** The host of a fleet on which the node starts. If it is absent, the node runs on this machine. */
-  readonly home?: Seat;
+  readonly home?: HostAddress;
 }
 
 /** A host's name, and the address at which the other hosts reach it. */
-export interface Seat {
+export interface HostAddress {
   readonly host: string;
   readonly address: string;
 }
@@ -49,6 +49,7 @@ export interface Layout {
   readonly token: string;
   readonly clientPort: number;
   readonly portStep: number;
+  /** This has no effect. It is stored because version 0.1 expects the field. */
   readonly dashboardPort: number;
   /** Where the engine keeps its records, `http://host:port,…`. Default: in the cluster's own keyspace `_system`. */
   readonly store?: string;
@@ -177,7 +178,7 @@ function refuseFull(dataDir: string, nodes: number): void {
   const needed = nodes * NODE_BYTES_MIN;
   if (free === undefined || free >= needed) return;
   throw new CliError(
-    `${dataDir} is on a disk with ${spokenBytes(free)} free, and ${nodes} nodes need ${spokenBytes(needed)} to begin`,
+    `${dataDir} is on a disk with ${formatBytes(free)} free, and ${nodes} nodes need ${formatBytes(needed)} to begin`,
     'free some space there, or choose another directory with --data',
   );
 }
@@ -220,7 +221,7 @@ function readIfThere(path: string): string | undefined {
     if (isMissing(error)) return undefined;
     throw new CliError(
       `cannot read ${path}: ${systemReason(error)}`,
-      `choose another directory with --data, or mend ${dirname(path)}`,
+      `choose another directory with --data, or repair ${dirname(path)}`,
     );
   }
 }
@@ -262,6 +263,5 @@ const FLAGS: readonly (readonly [keyof LayoutSettings, string])[] = [
   ['protocol', '--protocol'],
   ['clientPort', '--client-port'],
   ['portStep', '--port-step'],
-  ['dashboardPort', '--dashboard-port'],
   ['store', '--store'],
 ];

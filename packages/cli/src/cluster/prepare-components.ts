@@ -4,7 +4,7 @@ import { type ProcessComponent, type RunningInstance, subjectsOf } from '@reknit
 import { stopDependantsFirst } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { CliError } from '../cli-error.js';
-import { readAgentConfig } from './agent-files.js';
+import { readAgentConfig } from './agent-config.js';
 import { leftInstances } from './earlier-runs.js';
 import { requireExecutables } from './executables.js';
 import { requireFreeForComponents } from './ports.js';

@@ -1,7 +1,7 @@
 // Queries the agent for a command that must answer even if the agent hangs.
 import { type AgentConnection, readAgentFile } from '@reknit/host/agent';
 import { createNodeProcesses } from '@reknit/runtime/node';
-import { findAgent, unlessSilent } from './agent-keeper.js';
+import { findAgent, unlessSilent } from './agent-launcher.js';
 
 export interface AgentReply<Answer> {
   /** This is absent if no agent runs or if it is silent. */

@@ -12,10 +12,10 @@ import {
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';
-import { readAgentConfig } from './agent-files.js';
-import { findAgent } from './agent-keeper.js';
+import { readAgentConfig } from './agent-config.js';
+import { findAgent } from './agent-launcher.js';
 
-export interface RolloutWatcher {
+export interface RolloutCallbacks {
   readonly onProgress: (rollout: Rollout, restraint: string | undefined) => void;
   readonly onAgentLost: () => void;
 }
@@ -48,7 +48,7 @@ export const outdatedAgent = ({ message }: AgentError): CliError =>
   );
 
 /** @returns the rollout as it has ended */
-export async function followRollout(dataDir: string, begun: Rollout, watcher: RolloutWatcher): Promise<Rollout> {
+export async function followRollout(dataDir: string, begun: Rollout, watcher: RolloutCallbacks): Promise<Rollout> {
   let agent = await findAgent(dataDir);
   for (;;) {
     const ended = agent === undefined ? undefined : await followWith(agent, begun, watcher);
@@ -64,7 +64,11 @@ export async function followRollout(dataDir: string, begun: Rollout, watcher: Ro
 }
 
 /** Returns undefined if the agent is lost first. */
-async function followWith(agent: AgentConnection, begun: Rollout, { onProgress }: RolloutWatcher): Promise<Rollout | undefined> {
+async function followWith(
+  agent: AgentConnection,
+  begun: Rollout,
+  { onProgress }: RolloutCallbacks,
+): Promise<Rollout | undefined> {
   try {
     for (let after = 0; ; ) {
       const { sequence, rollout, restraint }: RolloutReport = await agent.rollout(after);

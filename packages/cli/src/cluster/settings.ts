@@ -2,14 +2,14 @@
 import type { Problem, ReknitFile } from '@reknit/host/components';
 import { CliError, systemReason } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
-import { harmless } from '../output/harmless.js';
+import { sanitize } from '../output/sanitize.js';
 import { LAYOUT_DEFAULTS, type LayoutSettings } from './layout.js';
 
 /** Prints its warnings. @throws CliError with every mistake that it has */
 export async function readSettingsFile(path: string, consequence: string = 'nothing was started'): Promise<ReknitFile> {
   const read = await readReknit(path);
-  if (!read.ok) throw new CliError(told(path, read.problems), consequence, EXIT.usage);
-  for (const warning of read.warnings ?? []) console.error(harmless(`warning: ${lineOf(path, warning)}`));
+  if (!read.ok) throw new CliError(describeProblems(path, read.problems), consequence, EXIT.usage);
+  for (const warning of read.warnings ?? []) console.error(sanitize(`warning: ${lineOf(path, warning)}`));
   return read.file;
 }
 
@@ -24,7 +24,7 @@ export async function readReknit(path: string): Promise<ReturnType<typeof import
 }
 
 /** A single problem is reported on one line. */
-function told(path: string, problems: readonly Problem[]): string {
+function describeProblems(path: string, problems: readonly Problem[]): string {
   const lines = problems.map((each) => lineOf(path, each));
   return lines.length === 1 ? lines.join('') : [`${path} has ${lines.length} mistakes`, ...lines].join('\n  ');
 }

@@ -11,11 +11,11 @@ import { followRollout, sendDeclaration } from '../cluster/rollout-client.js';
 import { readSettingsFile } from '../cluster/settings.js';
 import { unenforcedLimits } from '../cluster/unenforced-limits.js';
 import { EXIT } from '../exit-codes.js';
+import { note } from '../output/events.js';
+import { plural } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
-import { note } from '../output/narration.js';
 import { progressPrinter, showChanges, showOutcome } from '../output/rollout.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { plural } from '../output/words.js';
 import { userName } from '../user-name.js';
 
 export interface ChangeOptions {

@@ -1,13 +1,13 @@
 // `reknit approve|reject|ack ID`: an operator's answer to an incident.
 import { type Incident, isClosed, spokenPlan } from '@reknit/recovery';
-import { Follower } from '../cluster/follow-incident.js';
-import { askAgent } from '../cluster/the-agent.js';
+import { askAgent } from '../cluster/agent-request.js';
+import { IncidentFollower } from '../cluster/follow-incident.js';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
-import { exitCodeAfter, tellOutcome } from './mend.js';
-import type { QueryOptions } from './query-options.js';
+import { exitCodeAfter, printOutcome } from './repair.js';
 
 export interface ApproveOptions extends QueryOptions {
   /** The fingerprint of the plan that the operator saw. */
@@ -20,14 +20,14 @@ export async function approve(id: string, options: ApproveOptions): Promise<numb
   const terminal = options.json === true ? silentTerminal() : createTerminal();
   const { plan: fingerprint, wait = true } = options;
   const incident = await askAgent(options.endpoints, undefined, async (agent) => {
-    const follower = wait ? await Follower.on(agent, terminal) : undefined;
+    const follower = wait ? await IncidentFollower.on(agent, terminal) : undefined;
     const answer = { by: userName(), ...(fingerprint === undefined ? {} : { fingerprint }) };
     const approved = await agent.approve(id, answer);
     if (approved.plan !== undefined) terminal.line(`  approved: ${spokenPlan(approved.plan)}`);
     return follower === undefined || isClosed(approved) ? approved : await follower.end(approved);
   });
   if (options.json === true) jsonDocument({ format: 1, incident });
-  else tellOutcome(terminal, incident, 'is mended');
+  else printOutcome(terminal, incident, 'is mended');
   return exitCodeAfter(incident, wait);
 }
 

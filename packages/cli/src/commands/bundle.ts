@@ -9,12 +9,12 @@ import { type TarFile, tar } from '../bundle/tar.js';
 import { CliError, systemReason } from '../cli-error.js';
 import { clusterIn, type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
+import { formatBytes, plural } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { plural, spokenBytes } from '../output/words.js';
 import { ownVersion } from '../version.js';
-import type { QueryOptions } from './query-options.js';
 
 export interface BundleOptions extends QueryOptions {
   readonly data?: string;
@@ -111,14 +111,14 @@ function show(
   { file, bytes }: { file: string; bytes: number },
 ): void {
   const { paint } = terminal;
-  const noteOf = ({ tailOf }: Entry): string => (tailOf === undefined ? '' : `the end of ${spokenBytes(tailOf)}`);
-  const rows = entries.map((entry) => [entry.path, spokenBytes(entry.bytes), paint.dim(noteOf(entry))]);
+  const noteOf = ({ tailOf }: Entry): string => (tailOf === undefined ? '' : `the end of ${formatBytes(tailOf)}`);
+  const rows = entries.map((entry) => [entry.path, formatBytes(entry.bytes), paint.dim(noteOf(entry))]);
   const head = ['inside', 'size', ''].map((title) => paint.dim(title));
   for (const line of renderTable(head, rows, '  ')) terminal.line(line);
   if (missing.length > 0) terminal.line();
   for (const { path, why } of missing) terminal.line(`  ${paint.yellow('missing')}  ${path}  ${why}`);
   terminal.line();
-  terminal.line(`  ${paint.bold(file)}  ${spokenBytes(bytes)}`);
+  terminal.line(`  ${paint.bold(file)}  ${formatBytes(bytes)}`);
   terminal.line(
     `  ${leftOut === 0 ? 'Nothing looked like a secret' : `${plural(leftOut, 'secret')}, or what looked like one, left out`}; no keys, no values of environments. Look through it before you hand it on.`,
   );

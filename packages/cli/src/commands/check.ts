@@ -9,10 +9,10 @@ import { findCluster } from '../cluster/find-cluster.js';
 import { currentEndpoints } from '../cluster/members.js';
 import { type MemberScrub, scrubMember } from '../cluster/scrub.js';
 import { EXIT, type ExitCode } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Paint } from '../output/terminal.js';
-import type { QueryOptions } from './query-options.js';
 
 const TIMEOUT_MS = 3000;
 

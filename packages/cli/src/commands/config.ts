@@ -3,12 +3,12 @@ import { lineOf, readReknit } from '../cluster/settings.js';
 import { unenforcedLimits } from '../cluster/unenforced-limits.js';
 import { EXIT } from '../exit-codes.js';
 import { describeComponents } from '../output/components.js';
-import { harmless } from '../output/harmless.js';
+import { plural } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
+import { sanitize } from '../output/sanitize.js';
 import { createTerminal } from '../output/terminal.js';
-import { plural } from '../output/words.js';
 import { expressionWarnings } from './expression-warnings.js';
-import { startObstacles } from './start-obstacles.js';
+import { preflightProblems } from './preflight.js';
 
 export const FILE_DEFAULT = 'reknit.yaml';
 
@@ -26,7 +26,7 @@ export async function configCheck(
 ): Promise<number> {
   const read = await readReknit(file);
   const problems = read.ok ? [] : read.problems;
-  const obstacles = read.ok ? await startObstacles(read.file, where) : [];
+  const obstacles = read.ok ? await preflightProblems(read.file, where) : [];
   const warnings = read.ok
     ? [
         ...(read.warnings ?? []).map((each) => lineOf(file, each)),
@@ -39,10 +39,10 @@ export async function configCheck(
   if (json) jsonDocument({ format: 1, file, ok, problems, ...(warnings.length === 0 ? {} : { warnings }) });
   else if (read.ok) describe(`${file} ${verdict({ warnings, obstacles })}`, read.file);
   else {
-    for (const problem of problems) console.error(harmless(lineOf(file, problem)));
-    console.error(`${plural(problems.length, 'mistake')} in ${harmless(file)}`);
+    for (const problem of problems) console.error(sanitize(lineOf(file, problem)));
+    console.error(`${plural(problems.length, 'mistake')} in ${sanitize(file)}`);
   }
-  if (!json) for (const warning of warnings) console.error(harmless(`warning: ${warning}`));
+  if (!json) for (const warning of warnings) console.error(sanitize(`warning: ${warning}`));
   return ok ? EXIT.ok : EXIT.usage;
 }
 

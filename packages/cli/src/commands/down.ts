@@ -1,9 +1,9 @@
 // `reknit down`: stops everything of a data directory in order, whether `reknit up` and the agent still run or not.
 import { deploymentIn, nearestDirectory } from '../cluster/deployment.js';
-import { LocalCluster } from '../cluster/local-cluster.js';
+import { SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { EXIT } from '../exit-codes.js';
+import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
-import { note } from '../output/narration.js';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
@@ -11,7 +11,7 @@ export async function down({ data, json = false }: { readonly data?: string; rea
   const terminal = json ? silentTerminal() : createTerminal();
   const deployment = deploymentIn(nearestDirectory(data));
   const { dataDir } = deployment;
-  const wasRunning = await LocalCluster.shutDown(deployment, `reknit down (${userName()})`, (text) => note(terminal, text));
+  const wasRunning = await SupervisedCluster.shutDown(deployment, `reknit down (${userName()})`, (text) => note(terminal, text));
   terminal.line(wasRunning ? `  Stopped. The data is in ${dataDir}.` : `  Nothing runs in ${dataDir}.`);
   if (json) jsonDocument({ format: 1, dataDir, wasRunning });
   return EXIT.ok;

@@ -5,17 +5,17 @@ import type { EngineEvent } from '@reknit/recovery';
 import { reasonOf } from '../cli-error.js';
 import { readLastUp } from '../cluster/last-up.js';
 import type { Layout } from '../cluster/layout.js';
-import { LocalCluster, livesOn, type OpenSettings } from '../cluster/local-cluster.js';
+import { livesOn, type OpenSettings, SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { EXIT } from '../exit-codes.js';
 import { instanceRows, instanceTable } from '../output/components.js';
+import { note, printEvent } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
-import { narrate, note } from '../output/narration.js';
 import type { Terminal } from '../output/terminal.js';
 import { sleep } from '../sleep.js';
 import { type CommandEnd, untilStopped } from '../stop-signal.js';
 import { nodeRows, nodeTable } from './member-table.js';
 
-export interface Held {
+export interface ForegroundOptions {
   readonly dataDir: string;
   readonly layout: Layout;
   readonly settings: OpenSettings;
@@ -34,15 +34,15 @@ export interface Foreground {
 /** A service manager signals this command first and all other processes right after it. They must not be signalled twice. */
 const GROUP_SIGNAL_MS = 200;
 
-export async function runInForeground({ dataDir, layout, settings }: Held, show: Foreground): Promise<number> {
+export async function runInForeground({ dataDir, layout, settings }: ForegroundOptions, show: Foreground): Promise<number> {
   const { terminal, json, command, about } = show;
   const stop = untilStopped(() => livesOn(dataDir));
-  const say = (event: EngineEvent): void => (json ? jsonLine({ kind: 'event', event }) : narrate(terminal, event));
+  const say = (event: EngineEvent): void => (json ? jsonLine({ kind: 'event', event }) : printEvent(terminal, event));
   terminal.line(`${terminal.paint.bold(command)}  ${about}`);
   terminal.line();
   const tell = (text: string): void => (json ? jsonLine({ kind: 'note', at: Date.now(), text }) : note(terminal, text));
   if (show.hint !== undefined) tell(show.hint);
-  const { cluster, agent, hadLife } = await LocalCluster.open(dataDir, layout, settings, {
+  const { cluster, agent, wasRunning } = await SupervisedCluster.open(dataDir, layout, settings, {
     onEvent: say,
     onNote: tell,
     onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
@@ -51,7 +51,7 @@ export async function runInForeground({ dataDir, layout, settings }: Held, show:
   try {
     if (agent === 'started') await cluster.startGivenUp(command);
     const isReady = cluster.settled(tell).catch((error: unknown) => {
-      if (!hadLife) throw error;
+      if (!wasRunning) throw error;
       // A cluster that ran before this command can be watched and stopped from here in any state.
       tell(reasonOf(error));
     });
@@ -59,7 +59,7 @@ export async function runInForeground({ dataDir, layout, settings }: Held, show:
     // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
   } catch (error) {
-    if (!hadLife) await cluster.stop(`${command}, which could not start it`);
+    if (!wasRunning) await cluster.stop(`${command}, which could not start it`);
     throw error;
   }
   const end = await stop.ended;
@@ -73,7 +73,7 @@ export async function runInForeground({ dataDir, layout, settings }: Held, show:
 }
 
 async function showReady(
-  cluster: LocalCluster,
+  cluster: SupervisedCluster,
   agent: 'attached' | 'started',
   { terminal, json, command }: Foreground,
 ): Promise<void> {
@@ -114,7 +114,7 @@ async function showReady(
   terminal.line();
 }
 
-async function finish(cluster: LocalCluster, end: CommandEnd, { terminal, json, command }: Foreground): Promise<number> {
+async function finish(cluster: SupervisedCluster, end: CommandEnd, { terminal, json, command }: Foreground): Promise<number> {
   if (end.kind === 'failed') throw end.error;
   const hasNodes = cluster.layout.nodes.length > 0;
   if (end.kind === 'elsewhere') {

@@ -5,13 +5,13 @@ import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { readIncidents, sourceNote } from '../cluster/incident-source.js';
 import { queryAgent } from '../cluster/query-agent.js';
 import { EXIT } from '../exit-codes.js';
-import { tellIncident } from '../output/incident-story.js';
+import type { QueryOptions } from '../flag-values.js';
+import { dateTime, formatElapsed, plural } from '../output/format.js';
+import { describeIncident } from '../output/incident-details.js';
 import { summariseIncident } from '../output/incident-summary.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Paint } from '../output/terminal.js';
-import { dateTime, plural, spokenDuration } from '../output/words.js';
-import type { QueryOptions } from './query-options.js';
 
 const LAST_DEFAULT = 20;
 
@@ -34,7 +34,7 @@ export async function incidents(options: QueryOptions & { readonly last?: number
 
 function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
   const head = ['began', 'component', 'cause', 'state', 'MTTD', 'MTTA', 'MTTM', 'MTTR', 'id'].map((title) => paint.dim(title));
-  const time = (ms: number | undefined): string => (ms === undefined ? '–' : spokenDuration(ms));
+  const time = (ms: number | undefined): string => (ms === undefined ? '–' : formatElapsed(ms));
   const rows = shown.map(({ moments, subject, diagnosis, phase, times, id }) => [
     dateTime(moments.onset),
     paint.bold(subject),
@@ -66,7 +66,7 @@ export async function incident(id: string, options: QueryOptions & { readonly ev
   const terminal = createTerminal();
   const from = sourceNote(source, cluster);
   if (from !== undefined) terminal.line(`  ${terminal.paint.yellow(from)}\n`);
-  if (options.evidence === true) tellIncident(terminal, found);
+  if (options.evidence === true) describeIncident(terminal, found);
   else summariseIncident(terminal, found, await presentState(cluster, found));
   return EXIT.ok;
 }

@@ -1,15 +1,14 @@
-// `reknit member …`: lists and changes the members of a cluster.
-import type { ClusterConfiguration, ConfiguredMember } from '@reknit/client';
+// `reknit member …` and `reknit protocol switch`: they list and change the configuration of a cluster.
+import type { ClusterConfiguration, ConfiguredMember, ProtocolName } from '@reknit/client';
 import { CliError } from '../cli-error.js';
-import { configuredSecret } from '../cluster/agent-files.js';
+import { configuredSecret } from '../cluster/agent-config.js';
 import { findCluster } from '../cluster/find-cluster.js';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
-import { planSentence } from './plan-sentence.js';
-import type { QueryOptions } from './query-options.js';
-import { type ChangeCommandOptions, carryOut, type Done, memberNamed, shown, withClient } from './reconfigure.js';
+import { type ChangeCommandOptions, carryOut, type Done, memberNamed, planSentence, shown, withClient } from './reconfigure.js';
 
 export interface AddOptions extends ChangeCommandOptions {
   readonly peerUrls: string;
@@ -148,4 +147,20 @@ export function showMembers(terminal: Terminal, { members, plan, protocol, epoch
   terminal.line(`  ${protocol}, configuration ${epoch}`);
   if (plan === undefined) return;
   terminal.line(`  ${paint.yellow('under way')}  ${planSentence(plan)}`);
+}
+
+/** `reknit protocol switch`: another consensus protocol for a cluster that runs, without losing a write. */
+export async function switchProtocol(protocol: ProtocolName, options: ChangeCommandOptions): Promise<number> {
+  return carryOut(
+    options,
+    () => ({ kind: 'switch', protocol }),
+    (terminal, { before, after }) => {
+      const same = before.protocol === protocol;
+      terminal.line(
+        same
+          ? `  ${protocol} already runs, configuration ${after.epoch}`
+          : `  ${terminal.paint.green('✔')} ${before.protocol} → ${after.protocol}, configuration ${after.epoch}`,
+      );
+    },
+  );
 }

@@ -1,13 +1,13 @@
 // `reknit mode MODE [TARGET]`: how much the engine may do, of one component or of everything.
 import type { AgentStatus, ModeSetting } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
-import { changeRestraints } from '../cluster/the-agent.js';
+import { changeRestraints } from '../cluster/agent-request.js';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { modeSentence } from '../output/restraints.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
-import type { QueryOptions } from './query-options.js';
 
 export const MODES = ['observe', 'passive', 'active', 'maintenance', 'declared'] as const;
 

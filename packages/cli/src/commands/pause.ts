@@ -1,13 +1,13 @@
 // `reknit pause` and `reknit resume`: for a while the agent only observes. A pause always has an end: one that is forgotten must
 // not leave a cluster unhealed for good.
 import type { AgentStatus } from '@reknit/host/agent';
-import { changeRestraints } from '../cluster/the-agent.js';
+import { changeRestraints } from '../cluster/agent-request.js';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { pauseSentence } from '../output/restraints.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
-import type { QueryOptions } from './query-options.js';
 
 export interface PauseOptions extends QueryOptions {
   /** A duration in milliseconds. */

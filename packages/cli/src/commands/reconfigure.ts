@@ -1,5 +1,6 @@
 // Changes a cluster's members or protocol. One request is repeated under one id until its outcome is known, and the phases of the
 // plan are printed as they pass.
+
 import { randomUUID } from 'node:crypto';
 import {
   type Client,
@@ -13,11 +14,10 @@ import {
 import { CliError } from '../cli-error.js';
 import { findCluster } from '../cluster/find-cluster.js';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
 import { sleep } from '../sleep.js';
-import { planSentence } from './plan-sentence.js';
-import type { QueryOptions } from './query-options.js';
 
 export interface ChangeCommandOptions extends QueryOptions {
   /** A duration in milliseconds. */
@@ -188,3 +188,7 @@ function explained(error: EtcdError): Error {
   const [cause, ...rest] = error.message.split('; ');
   return new CliError(cause!, rest.length > 0 ? rest.join('; ') : 'see  reknit status');
 }
+
+/** Says what the plan changes, its phase, and what it waits for. */
+export const planSentence = ({ what, phase, missing }: PlanUnderWay): string =>
+  `${what.replace(/ \([^)]*\)$/, '')}: ${phase}${missing.length > 0 ? `, ${missing[0]}` : ''}`;

@@ -1,13 +1,13 @@
 // `reknit restart TARGET`: asks the agent, then follows what it does until the node is verified.
 import { type Incident, isClosed } from '@reknit/recovery';
-import { Follower } from '../cluster/follow-incident.js';
-import { askAgent } from '../cluster/the-agent.js';
+import { askAgent } from '../cluster/agent-request.js';
+import { IncidentFollower } from '../cluster/follow-incident.js';
 import { EXIT, type ExitCode } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
+import { formatElapsed } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { spokenDuration } from '../output/words.js';
 import { userName } from '../user-name.js';
-import type { QueryOptions } from './query-options.js';
 
 export interface RestartOptions extends QueryOptions {
   /** Restarts even if that costs the majority. */
@@ -20,7 +20,7 @@ export async function restart(target: string, options: RestartOptions): Promise<
   const terminal = options.json === true ? silentTerminal() : createTerminal();
   const { force = false, wait = true } = options;
   const incident = await askAgent(options.endpoints, target, async (agent) => {
-    const follower = wait ? await Follower.on(agent, terminal) : undefined;
+    const follower = wait ? await IncidentFollower.on(agent, terminal) : undefined;
     const begun = await agent.restart(target, { by: userName(), force });
     return follower === undefined ? begun : await follower.end(begun);
   });
@@ -38,7 +38,7 @@ function show({ line, paint }: Terminal, incident: Incident): void {
   const follow = `reknit incident ${id}`;
   if (phase.kind === 'resolved')
     return line(
-      `  ${paint.green('✔')} ${subject} is restarted (pid ${phase.boot.process.pid}) and verified, in ${spokenDuration(phase.at - moments.onset)}`,
+      `  ${paint.green('✔')} ${subject} is restarted (pid ${phase.boot.process.pid}) and verified, in ${formatElapsed(phase.at - moments.onset)}`,
     );
   if (!isClosed(incident)) return line(`  ${subject} is being restarted: follow it with  ${follow}`);
   const reason = 'reason' in phase ? `: ${phase.reason}` : '';

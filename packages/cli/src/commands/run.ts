@@ -3,14 +3,14 @@ import { resolve } from 'node:path';
 import type { Processes } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
-import { findAgent } from '../cluster/agent-keeper.js';
+import { findAgent } from '../cluster/agent-launcher.js';
 import { readLastUp } from '../cluster/last-up.js';
 import { planLayout, readLayout } from '../cluster/layout.js';
+import { acquireRunLock } from '../cluster/run-lock.js';
 import { completeSettings } from '../cluster/settings.js';
-import { requireSoleProgram } from '../cluster/sole-program.js';
 import { EXIT } from '../exit-codes.js';
+import { plural } from '../output/format.js';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
-import { plural } from '../output/words.js';
 import { runInForeground } from './foreground.js';
 import { componentOf, NAME_DEFAULT, type RunOptions } from './run-component.js';
 
@@ -27,7 +27,7 @@ export async function run(command: readonly string[], options: RunOptions): Prom
   const layout = readLayout(dataDir) ?? planLayout({ ...completeSettings({ nodes: 1 }), nodes: 0 }, 'cluster');
   if (layout.nodes.length > 0)
     throw new CliError(`${dataDir} holds a cluster`, 'choose another directory with --data', EXIT.usage);
-  await requireSoleProgram(dataDir, component, runtime.disk);
+  await acquireRunLock(dataDir, component, runtime.disk);
   const what = observe === undefined ? command.join(' ') : `pid ${observe}, only observed`;
   return await runInForeground(
     { dataDir, layout, settings: { components: [component], soakMs: SOAK_MS, remember: await isTheOnlyOne() } },

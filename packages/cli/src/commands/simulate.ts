@@ -11,9 +11,9 @@ import {
   shrink,
 } from '@reknit/simulator';
 import { EXIT } from '../exit-codes.js';
+import { formatCount, plural } from '../output/format.js';
 import { jsonLine } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { plural, spokenCount } from '../output/words.js';
 import { TraceFile, writePage } from '../simulate/files.js';
 import { planOf, type RunPlan, type SimulateOptions } from '../simulate/plan.js';
 import { type Ran, runHere, runOnThreads } from '../simulate/runs.js';
@@ -111,8 +111,8 @@ class Runs {
 
   #progress(): string {
     const { runs, failed, virtualMs, realMs } = this.#totals.summary(performance.now() - this.#begun);
-    const rate = spokenCount(Math.round(virtualMs / Math.max(1, realMs)));
-    return `  ${spokenCount(runs)} of ${plural(this.#count, 'run')}, ${failed.length} with violations, ${rate} times real time`;
+    const rate = formatCount(Math.round(virtualMs / Math.max(1, realMs)));
+    return `  ${formatCount(runs)} of ${plural(this.#count, 'run')}, ${failed.length} with violations, ${rate} times real time`;
   }
 }
 

@@ -2,23 +2,23 @@
 import { type ClusterConfiguration, createClient, type PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
-import { readAgentsElsewhere, type Upgrade } from '../cluster/agents-elsewhere.js';
+import { readExternalAgents, type Upgrade } from '../cluster/external-agents.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { clientUrl, isSpread, type Layout, readLayout } from '../cluster/layout.js';
 import { type MemberView, readMembers, roleOf } from '../cluster/members.js';
 import { queryAgent, silentAgentSentence } from '../cluster/query-agent.js';
 import { EXIT, type ExitCode } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { type InstanceRow, instanceRows, instanceTable, subjectLines } from '../output/components.js';
+import { formatBytes, formatCount } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
 import { rolloutSentence } from '../output/rollout.js';
 import { adviceOf, whyUnreachable } from '../output/status-advice.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Paint, type Terminal } from '../output/terminal.js';
-import { spokenBytes, spokenCount } from '../output/words.js';
 import { paintRole } from './member-table.js';
-import { planSentence } from './plan-sentence.js';
-import type { QueryOptions } from './query-options.js';
+import { planSentence } from './reconfigure.js';
 
 /** 'degraded' means that clients are served but something is missing. */
 export type Health = 'healthy' | 'degraded' | 'unavailable' | 'unreachable';
@@ -51,7 +51,7 @@ export async function status(options: QueryOptions): Promise<number> {
   const [{ answers, configuration }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
     askMembers(cluster),
     // The agent itself reports an outage of an external etcd.
-    readAgentsElsewhere(cluster).catch(() => undefined),
+    readExternalAgents(cluster).catch(() => undefined),
     queryAgent(cluster.dataDir, (connection) => connection.status()),
   ]);
   const members = answers.map((member) => ({
@@ -59,7 +59,7 @@ export async function status(options: QueryOptions): Promise<number> {
     name: nameIn(cluster, member.endpoint) ?? member.name,
     role: roleOf(member.role, subjectOf(agent, member.endpoint)),
   }));
-  const upgrade = together(configuration?.upgrade, elsewhere?.upgrade);
+  const upgrade = combinedUpgrade(configuration?.upgrade, elsewhere?.upgrade);
   const found = healthOf(members, agent);
   const health: Health = found === 'healthy' && silentPid !== undefined ? 'degraded' : found;
   const report = { health, silentPid, cluster, members, agent, plan: configuration?.plan, upgrade };
@@ -99,7 +99,7 @@ async function askMembers(
 const CONFIGURATION_TIMEOUT_MS = 1500;
 
 /** Combines the upgrade of the members with that of agents whose records are in an external etcd. */
-function together(members: Upgrade | undefined, agents: Upgrade | undefined): Upgrade | undefined {
+function combinedUpgrade(members: Upgrade | undefined, agents: Upgrade | undefined): Upgrade | undefined {
   if (members === undefined || agents === undefined) return members ?? agents;
   return { to: Math.max(members.to, agents.to), waitsFor: [...members.waitsFor, ...agents.waitsFor] };
 }
@@ -252,7 +252,7 @@ function table(paint: Paint, members: readonly MemberView[], agent: AgentStatus 
   const head = ['node', 'pid', 'role', 'clients', 'revision', 'applied', 'protocol', round, 'size', 'restarts'].map((title) =>
     paint.dim(title),
   );
-  const number = (value: number | undefined): string => (value === undefined ? '–' : spokenCount(value));
+  const number = (value: number | undefined): string => (value === undefined ? '–' : formatCount(value));
   const rows = members.map((member) => {
     const subject = subjectOf(agent, member.endpoint);
     return [
@@ -264,7 +264,7 @@ function table(paint: Paint, members: readonly MemberView[], agent: AgentStatus 
       number(member.raftAppliedIndex),
       protocolOf(member),
       number(member.replica?.round ?? member.raftTerm),
-      member.dbSize === undefined ? '–' : spokenBytes(member.dbSize),
+      member.dbSize === undefined ? '–' : formatBytes(member.dbSize),
       number(subject?.restarts),
     ];
   });

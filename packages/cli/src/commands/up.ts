@@ -4,10 +4,17 @@ import { resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { Fleet, ReknitFile } from '@reknit/host/components';
 import { CliError } from '../cli-error.js';
-import { findAgent } from '../cluster/agent-keeper.js';
+import { findAgent } from '../cluster/agent-launcher.js';
 import { DATA_DEFAULT } from '../cluster/deployment.js';
-import { componentsOn, type FleetHost, hostIn, seatsOf } from '../cluster/fleet-host.js';
-import { type Layout, type LayoutSettings, planLayout, readLayout, refuseContradiction, type Seat } from '../cluster/layout.js';
+import { componentsOn, type FleetHost, hostAddressesOf, hostIn } from '../cluster/fleet-host.js';
+import {
+  type HostAddress,
+  type Layout,
+  type LayoutSettings,
+  planLayout,
+  readLayout,
+  refuseContradiction,
+} from '../cluster/layout.js';
 import { completeSettings, readSettingsFile } from '../cluster/settings.js';
 import { EXIT } from '../exit-codes.js';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
@@ -95,11 +102,12 @@ function hostOf({ fleet, cluster }: ReknitFile, name: string | undefined): Fleet
 }
 
 /** The token separates these records from others in the same store. It is the same on every host of a fleet. */
-type Records = Pick<LayoutSettings, 'store'> & { readonly token?: string; readonly seats?: readonly Seat[] };
+type Records = Pick<LayoutSettings, 'store'> & { readonly token?: string; readonly seats?: readonly HostAddress[] };
 
 function recordsFor(fleet: Fleet | undefined, store: string | undefined): Records {
   const kept = store ?? fleet?.store?.join(',');
-  if (fleet !== undefined) return { ...(kept === undefined ? {} : { store: kept }), token: fleet.name, seats: seatsOf(fleet) };
+  if (fleet !== undefined)
+    return { ...(kept === undefined ? {} : { store: kept }), token: fleet.name, seats: hostAddressesOf(fleet) };
   return store === undefined ? {} : { store };
 }
 

@@ -2,14 +2,14 @@
 import { randomUUID } from 'node:crypto';
 import { type Client, type ClusterConfiguration, EtcdError } from '@reknit/client';
 import { CliError, reasonOf } from '../cli-error.js';
-import { raiseAgentsElsewhere, readAgentsElsewhere, type Upgrade } from '../cluster/agents-elsewhere.js';
+import { raiseExternalAgents, readExternalAgents, type Upgrade } from '../cluster/external-agents.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { currentEndpoints } from '../cluster/members.js';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
 import { sleep } from '../sleep.js';
-import type { QueryOptions } from './query-options.js';
 import { withClient } from './reconfigure.js';
 
 const CALL_TIMEOUT_MS = 5000;
@@ -20,7 +20,7 @@ const ASK_EVERY_MS = 250;
 export async function finishUpgrade(options: QueryOptions): Promise<number> {
   const cluster = findCluster(options.endpoints);
   // This is read first, so that a refusal changes nothing.
-  const agents = await readAgentsElsewhere(cluster).catch((error: unknown) => {
+  const agents = await readExternalAgents(cluster).catch((error: unknown) => {
     throw new CliError(
       `the etcd that keeps the records of the agents does not answer (${reasonOf(error)})`,
       'bring it back first',
@@ -31,7 +31,7 @@ export async function finishUpgrade(options: QueryOptions): Promise<number> {
   if (agents?.upgrade !== undefined && agents.upgrade.waitsFor.length > 0) throw waits(agents.upgrade);
   const members =
     cluster.endpoints.length === 0 ? undefined : await withClient(options, (client) => finishMembers(client, cluster));
-  if (agents?.upgrade !== undefined) await raiseAgentsElsewhere(cluster, agents.upgrade.to);
+  if (agents?.upgrade !== undefined) await raiseExternalAgents(cluster, agents.upgrade.to);
   const before = Math.min(members?.before ?? Number.POSITIVE_INFINITY, agents?.level ?? Number.POSITIVE_INFINITY);
   const level = members?.level ?? agents?.upgrade?.to ?? agents?.level;
   if (level === undefined) throw noStore();
@@ -55,7 +55,7 @@ function tell({ json }: QueryOptions, { before, level }: Finished): void {
 }
 
 async function finishMembers(client: Client, cluster: FoundCluster): Promise<Finished> {
-  const { endpoint, configuration } = await whoCan(client, await currentEndpoints(cluster.endpoints));
+  const { endpoint, configuration } = await finishingEndpoints(client, await currentEndpoints(cluster.endpoints));
   const before = configuration.level!;
   const id = randomUUID();
   const deadline = performance.now() + PATIENCE_MS;
@@ -77,7 +77,7 @@ const mayPass = (error: unknown): boolean =>
   error instanceof EtcdError && (error.outcome === 'unknown' || error.message.includes('cannot be reached'));
 
 /** A member of an older version cannot finish it, and does not know who else is old. */
-async function whoCan(
+async function finishingEndpoints(
   client: Client,
   endpoints: readonly string[],
 ): Promise<{ readonly endpoint: string; readonly configuration: ClusterConfiguration }> {

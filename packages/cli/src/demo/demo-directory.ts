@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { markStopping } from '@reknit/host/agent';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { CliError } from '../cli-error.js';
-import { findAgent } from '../cluster/agent-keeper.js';
+import { findAgent } from '../cluster/agent-launcher.js';
 import { cannotWrite, readLayout } from '../cluster/layout.js';
 import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';

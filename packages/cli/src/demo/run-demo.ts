@@ -5,17 +5,17 @@ import type { EngineEvent, Incident } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import type { CliError } from '../cli-error.js';
 import { LAYOUT_DEFAULTS, type Protocol, planLayout } from '../cluster/layout.js';
-import { LocalCluster, livesOn } from '../cluster/local-cluster.js';
 import { freeBlock } from '../cluster/ports.js';
+import { livesOn, SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { nodeRows, nodeTable } from '../commands/member-table.js';
 import { EXIT } from '../exit-codes.js';
-import { IncidentWatch } from '../load/await-incident.js';
 import { CheckedLoad, type ClientFactory } from '../load/checked-load.js';
+import { IncidentWatch } from '../load/incident-watch.js';
 import { type Killed, kill, leaderName, processOf } from '../load/kill.js';
+import { note, printEvent, tell } from '../output/events.js';
+import { formatCount, plural } from '../output/format.js';
 import { jsonLine } from '../output/json.js';
-import { narrate, note, tell } from '../output/narration.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { plural, spokenCount } from '../output/words.js';
 import { sleep } from '../sleep.js';
 import { type StopSignal, untilStopped } from '../stop-signal.js';
 import { claim, prepareDirectory } from './demo-directory.js';
@@ -51,14 +51,14 @@ export async function runDemo(options: DemoOptions = {}, parts: DemoParts = {}):
   const stop = untilStopped(() => livesOn(dataDir));
   const demo = await Demo.begin(dataDir, options, { terminal, stop, json, createClient: parts.createClient });
   try {
-    return await course(demo, options, stop);
+    return await runSteps(demo, options, stop);
   } finally {
     await settle(demo, stop);
   }
 }
 
 /** @returns the exit code */
-async function course(demo: Demo, { once = false }: DemoOptions, stop: StopSignal): Promise<number> {
+async function runSteps(demo: Demo, { once = false }: DemoOptions, stop: StopSignal): Promise<number> {
   const summary = await Promise.race([demo.perform(), stop.ended.then(() => undefined)]);
   if (summary === undefined) return await endOf(stop, EXIT.failed);
   const code = summary.passed ? EXIT.ok : EXIT.failed;
@@ -79,7 +79,7 @@ async function settle(demo: Demo, stop: StopSignal): Promise<void> {
   else demo.leave();
 }
 
-interface Scene {
+interface DemoContext {
   readonly terminal: Terminal;
   readonly stop: StopSignal;
   readonly json: boolean;
@@ -87,18 +87,18 @@ interface Scene {
 }
 
 class Demo {
-  readonly #scene: Scene;
+  readonly #scene: DemoContext;
   readonly #seconds: number;
   readonly #incidents: IncidentWatch = new IncidentWatch();
-  #cluster: LocalCluster | undefined;
+  #cluster: SupervisedCluster | undefined;
   #invited = false;
 
-  private constructor(scene: Scene, { seconds = SECONDS_DEFAULT }: DemoOptions) {
+  private constructor(scene: DemoContext, { seconds = SECONDS_DEFAULT }: DemoOptions) {
     this.#scene = scene;
     this.#seconds = seconds;
   }
 
-  static async begin(dataDir: string, options: DemoOptions, scene: Scene): Promise<Demo> {
+  static async begin(dataDir: string, options: DemoOptions, scene: DemoContext): Promise<Demo> {
     const demo = new Demo(scene, options);
     const { terminal } = scene;
     terminal.line(`${terminal.paint.bold('reknit demo')}  three nodes under load lose their leader`);
@@ -169,7 +169,7 @@ class Demo {
       onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
       onFailed: (error: CliError) => stop.end({ kind: 'failed', error }),
     };
-    const { cluster } = await LocalCluster.open(dataDir, layout, { soakMs }, watcher);
+    const { cluster } = await SupervisedCluster.open(dataDir, layout, { soakMs }, watcher);
     claim(dataDir, processes);
     this.#cluster = cluster;
   }
@@ -178,7 +178,7 @@ class Demo {
     const { terminal, json } = this.#scene;
     this.#incidents.note(event);
     if (json) jsonLine({ kind: 'event', event });
-    else narrate(terminal, event);
+    else printEvent(terminal, event);
     const ended = event.about.kind === 'phase' && event.about.phase === 'resolved';
     if (ended && this.#invited && this.#incidents.open.length === 0) void this.invite().catch(() => undefined);
   }
@@ -217,7 +217,7 @@ class Demo {
       const rate = ((now.operations - last.operations) / (now.at - last.at)) * 1000;
       last = now;
       const seconds = Math.round((now.at - began) / 1000);
-      terminal.progress(`  ${seconds} s   ${plural(now.operations, 'operation')}   ${spokenCount(Math.round(rate))} per second`);
+      terminal.progress(`  ${seconds} s   ${plural(now.operations, 'operation')}   ${formatCount(Math.round(rate))} per second`);
     }, PROGRESS_EVERY_MS);
     return () => {
       clearInterval(timer);

@@ -1,11 +1,11 @@
 // The summary of a demo, and the rule for its verdict.
 import type { Incident, Times } from '@reknit/recovery';
 import type { LoadVerdict } from '../load/checked-load.js';
+import { describeViolations } from '../load/checked-load.js';
 import type { Killed } from '../load/kill.js';
-import { objectionsTo } from '../load/objections.js';
+import { formatCount, formatElapsed } from '../output/format.js';
 import { renderTable } from '../output/table.js';
 import type { Paint, Terminal } from '../output/terminal.js';
-import { spokenCount, spokenDuration } from '../output/words.js';
 
 export interface Summary {
   readonly kind: 'summary';
@@ -37,7 +37,7 @@ export interface Findings {
 
 export function summarize({ killed, incident, verdict, firstAcceptedWriteMs }: Findings): Summary {
   const { linearizability, revisions, writes, operations, reads } = verdict;
-  const objections = objectionsOf(incident, verdict);
+  const objections = failuresOf(incident, verdict);
   return {
     kind: 'summary',
     passed: objections.length === 0,
@@ -58,13 +58,13 @@ export function summarize({ killed, incident, verdict, firstAcceptedWriteMs }: F
   };
 }
 
-function objectionsOf(incident: Incident | undefined, verdict: LoadVerdict): readonly string[] {
+function failuresOf(incident: Incident | undefined, verdict: LoadVerdict): readonly string[] {
   const healed = incident?.phase.kind === 'resolved';
   const what =
     incident === undefined
       ? 'the agent opened no incident for the kill'
       : `the incident is not resolved but ${incident.phase.kind}`;
-  return [...(healed ? [] : [what]), ...objectionsTo(verdict)];
+  return [...(healed ? [] : [what]), ...describeViolations(verdict)];
 }
 
 export function showSummary(terminal: Terminal, summary: Summary, incident: Incident | undefined): void {
@@ -90,7 +90,7 @@ function timesRows(
   { firstAcceptedWriteMs }: Summary,
   incident: Incident | undefined,
 ): readonly (readonly string[])[] {
-  const time = (ms: number | null | undefined): string => paint.bold(ms === undefined || ms === null ? '–' : spokenDuration(ms));
+  const time = (ms: number | null | undefined): string => paint.bold(ms === undefined || ms === null ? '–' : formatElapsed(ms));
   const { mttd, mtta, mttm, mttr } = incident?.times ?? {};
   return [
     ['detected', time(mttd), paint.dim(`MTTD, from the ${incident?.moments.onsetSource ?? 'onset'}`)],
@@ -103,14 +103,14 @@ function timesRows(
 
 function countRows(paint: Paint, summary: Summary): readonly (readonly string[])[] {
   const { operations, acknowledged, reads, refused, unknown, lost, stale } = summary;
-  const zero = (value: number): string => (value === 0 ? paint.green('0') : paint.red(spokenCount(value)));
+  const zero = (value: number): string => (value === 0 ? paint.green('0') : paint.red(formatCount(value)));
   const good = (value: boolean, text: string): string => (value ? paint.green(text) : paint.red(text));
   return [
-    ['operations', spokenCount(operations), paint.dim(`${spokenCount(reads)} reads`)],
-    ['acknowledged', spokenCount(acknowledged), paint.dim('writes')],
+    ['operations', formatCount(operations), paint.dim(`${formatCount(reads)} reads`)],
+    ['acknowledged', formatCount(acknowledged), paint.dim('writes')],
     ['lost', zero(lost), paint.dim('acknowledged writes that the store no longer has')],
     ['stale', zero(stale), paint.dim('reads older than what was acknowledged before them')],
-    ['unknown', spokenCount(unknown), paint.dim(`unanswered while the leader was down; ${spokenCount(refused)} refused`)],
+    ['unknown', formatCount(unknown), paint.dim(`unanswered while the leader was down; ${formatCount(refused)} refused`)],
     ['linearizable', good(summary.linearizable === 'yes', summary.linearizable), paint.dim('one order explains every answer')],
   ];
 }

@@ -3,13 +3,13 @@
 import type { Action, Incident, Times } from '@reknit/recovery';
 import { type Diagnosed, judgeHandling } from '@reknit/simulator';
 import type { LoadVerdict } from '../load/checked-load.js';
-import { objectionsTo } from '../load/objections.js';
+import { describeViolations } from '../load/checked-load.js';
 import type { DrillFault } from './faults/drill-fault.js';
 
 /** Each time is in milliseconds from the injection, which the engine does not know. A phase that was not reached is absent. */
 export type RoundTimes = Times;
 
-export interface Witnessed {
+export interface RoundObservations {
   readonly fault: DrillFault;
   readonly victim: string;
   /** The wall-clock time of the injection. */
@@ -20,7 +20,7 @@ export interface Witnessed {
   readonly firstAcceptedWriteMs: number | undefined;
   readonly load: LoadVerdict;
   /** Other errors during the round. */
-  readonly mishaps: readonly string[];
+  readonly errors: readonly string[];
 }
 
 export interface Finding {
@@ -45,8 +45,8 @@ export interface Finding {
   readonly objections: readonly string[];
 }
 
-export function findingOf(witnessed: Witnessed): Finding {
-  const { fault, victim, struckAt, load, firstAcceptedWriteMs, mishaps } = witnessed;
+export function findingOf(witnessed: RoundObservations): Finding {
+  const { fault, victim, struckAt, load, firstAcceptedWriteMs, errors } = witnessed;
   const { diagnosedAs, rightlyNamed, incidents, decisive, falseActions, objections } = judgeHandling(
     fault,
     victim,
@@ -66,7 +66,7 @@ export function findingOf(witnessed: Witnessed): Finding {
     lost: load.writes.lost,
     stale: load.writes.stale,
     falseActions,
-    objections: [...objections, ...objectionsTo(load), ...mishaps],
+    objections: [...objections, ...describeViolations(load), ...errors],
   };
 }
 

@@ -1,6 +1,6 @@
 // Draws the faults, their victims and their order from the seed, before anything is started.
 import { Prng } from '@reknit/runtime/simulated';
-import { FAULTS, FAULTS_OF_NO_CLASS } from './faults/catalogue.js';
+import { FAULTS, HARMLESS_FAULTS } from './faults/catalogue.js';
 import type { DrillFault } from './faults/drill-fault.js';
 import type { DrillSubject, FaultKind } from './subjects.js';
 
@@ -14,7 +14,7 @@ export interface Round {
 }
 
 /** This share of the rounds of `all` needs no repair, so that an engine that always repairs something fails. */
-const SHARE_OF_NO_CLASS = 1 / 5;
+const HARMLESS_SHARE = 1 / 5;
 const CALM_MS_MIN = 500;
 const CALM_MS_SPREAD = 1500;
 
@@ -33,14 +33,14 @@ export function planRounds(subject: DrillSubject, rounds: number, seed: number):
 /** Returns `rounds` faults of each class, and the harmless ones in their share of the total. */
 function mixed(rounds: number): readonly DrillFault[] {
   const ofClasses = FAULTS.length * rounds;
-  const ofNoClass = Math.ceil((ofClasses * SHARE_OF_NO_CLASS) / (1 - SHARE_OF_NO_CLASS));
-  return [...dealt(FAULTS_OF_NO_CLASS, ofNoClass), ...dealt(FAULTS, ofClasses)];
+  const ofNoClass = Math.ceil((ofClasses * HARMLESS_SHARE) / (1 - HARMLESS_SHARE));
+  return [...dealt(HARMLESS_FAULTS, ofNoClass), ...dealt(FAULTS, ofClasses)];
 }
 
 const dealt = (faults: readonly DrillFault[], count: number): readonly DrillFault[] =>
   Array.from({ length: count }, (_, at) => faults[at % faults.length]!);
 
-const faultOf = (asked: FaultKind): DrillFault => [...FAULTS, ...FAULTS_OF_NO_CLASS].find(({ kind }) => kind === asked)!;
+const faultOf = (asked: FaultKind): DrillFault => [...FAULTS, ...HARMLESS_FAULTS].find(({ kind }) => kind === asked)!;
 
 function shuffled<Item>(items: readonly Item[], random: Prng): readonly Item[] {
   const rest = [...items];

@@ -7,14 +7,14 @@ import { join, resolve } from 'node:path';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { LAYOUT_DEFAULTS, type Protocol } from '../cluster/layout.js';
-import { livesOn } from '../cluster/local-cluster.js';
+import { livesOn } from '../cluster/supervised-cluster.js';
 import { claim, prepareDirectory } from '../demo/demo-directory.js';
 import { EXIT } from '../exit-codes.js';
+import { formatElapsed, plural } from '../output/format.js';
 import { jsonLine } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { plural, spokenDuration } from '../output/words.js';
 import { type StopSignal, untilStopped } from '../stop-signal.js';
-import { Exercise } from './exercise.js';
+import { DrillCluster } from './drill-cluster.js';
 import { planRounds, type Round } from './plan.js';
 import { showHead, showReport, showRound } from './show.js';
 import { type DrillSubject, nameOfSubject } from './subjects.js';
@@ -45,13 +45,13 @@ export async function runDrill(subject: DrillSubject, options: DrillOptions = {}
   const show: Show = { terminal, json, wanted };
   const stop = untilStopped(() => livesOn(dataDir));
   begin(show, { subject, seed, dataDir, protocol: options.protocol ?? LAYOUT_DEFAULTS.protocol });
-  const exercise = await Exercise.open(dataDir, options.protocol, {
+  const drilled = await DrillCluster.open(dataDir, options.protocol, {
     onNote: (text) => note(show, text),
     onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
     onFailed: (error) => stop.end({ kind: 'failed', error }),
   });
-  claim(dataDir, exercise.processes);
-  const performed = await performAndSettle(exercise, plan, show, stop);
+  claim(dataDir, drilled.processes);
+  const performed = await performAndSettle(drilled, plan, show, stop);
   const scratch = options.data === undefined ? dataDir : undefined;
   const full = tally(performed.results, { seed, wanted, cutShort: performed.cutShort });
   const isSpent = full.passed || performed.cutShort === INTERRUPTED;
@@ -80,23 +80,28 @@ async function directoryFor(data: string | undefined, say: (text: string) => voi
   return await prepareDirectory(resolve(data), processes, say);
 }
 
-async function performAndSettle(exercise: Exercise, rounds: readonly Round[], show: Show, stop: StopSignal): Promise<Performed> {
+async function performAndSettle(
+  drilled: DrillCluster,
+  rounds: readonly Round[],
+  show: Show,
+  stop: StopSignal,
+): Promise<Performed> {
   try {
-    return await perform(exercise, rounds, show, stop);
+    return await perform(drilled, rounds, show, stop);
   } finally {
-    await settle(exercise, stop, show);
+    await settle(drilled, stop, show);
   }
 }
 
-async function perform(exercise: Exercise, rounds: readonly Round[], show: Show, { ended }: StopSignal): Promise<Performed> {
+async function perform(drilled: DrillCluster, rounds: readonly Round[], show: Show, { ended }: StopSignal): Promise<Performed> {
   const results: RoundResult[] = [];
-  const endProgress = showProgress(exercise, show.terminal);
+  const endProgress = showProgress(drilled, show.terminal);
   const outside = ended.then((end) => {
     if (end.kind === 'failed') throw end.error;
     return INTERRUPTED;
   });
   try {
-    const cutShort = await Promise.race([allRounds(exercise, rounds, show, results), outside]);
+    const cutShort = await Promise.race([allRounds(drilled, rounds, show, results), outside]);
     return { results, cutShort };
   } finally {
     endProgress();
@@ -108,20 +113,20 @@ async function perform(exercise: Exercise, rounds: readonly Round[], show: Show,
  * @returns the reason why not all rounds were run
  */
 async function allRounds(
-  exercise: Exercise,
+  drilled: DrillCluster,
   rounds: readonly Round[],
   show: Show,
   results: RoundResult[],
 ): Promise<string | undefined> {
   try {
-    await exercise.ready();
+    await drilled.ready();
     showHead(show.terminal);
     for (const [at, round] of rounds.entries()) {
-      const result = await exercise.round(at + 1, round);
+      const result = await drilled.round(at + 1, round);
       results.push(result);
       if (show.json) jsonLine(result);
       else showRound(show.terminal, result, show.wanted);
-      if (!exercise.isWhole && at + 1 < rounds.length) return 'the cluster is not whole';
+      if (!drilled.isWhole && at + 1 < rounds.length) return 'the cluster is not whole';
     }
     return undefined;
   } catch (error) {
@@ -130,11 +135,11 @@ async function allRounds(
   }
 }
 
-async function settle(exercise: Exercise, { ended }: StopSignal, { terminal }: Show): Promise<void> {
+async function settle(drilled: DrillCluster, { ended }: StopSignal, { terminal }: Show): Promise<void> {
   const end = await Promise.race([ended, undefined]);
-  if (end?.kind === 'elsewhere' || end?.kind === 'failed') return exercise.leave();
+  if (end?.kind === 'elsewhere' || end?.kind === 'failed') return drilled.leave();
   terminal.progress('  stopping the nodes…');
-  await exercise.stop();
+  await drilled.stop();
   terminal.endProgress();
 }
 
@@ -165,10 +170,10 @@ function conclude({ terminal, json }: Show, report: Report, scratch: string | un
 }
 
 /** @returns a function that ends the display */
-function showProgress(exercise: Exercise, terminal: Terminal): () => void {
+function showProgress(drilled: DrillCluster, terminal: Terminal): () => void {
   const timer = setInterval(() => {
-    const { text, since } = exercise.doing;
-    terminal.progress(`  ${text}   ${spokenDuration(Math.round((performance.now() - since) / 100) * 100)}`);
+    const { text, since } = drilled.doing;
+    terminal.progress(`  ${text}   ${formatElapsed(Math.round((performance.now() - since) / 100) * 100)}`);
   }, PROGRESS_EVERY_MS);
   return () => {
     clearInterval(timer);

@@ -1,9 +1,9 @@
 // Prints a drill: one line per round while it runs, then the confusion matrix and the times.
 
 import type { Diagnosed } from '@reknit/simulator';
+import { formatCount, formatElapsed, plural } from '../output/format.js';
 import { pad, renderTable } from '../output/table.js';
 import type { Paint, Terminal } from '../output/terminal.js';
-import { plural, spokenCount, spokenDuration } from '../output/words.js';
 import type { Report, RoundResult, TimeName } from './tally.js';
 
 const COLUMNS: readonly (readonly [title: string, width: number])[] = [
@@ -92,11 +92,11 @@ function timesTable(paint: Paint, { times }: Report): readonly string[] {
     const spread = times[name];
     return spread === undefined
       ? []
-      : [[title, spokenDuration(spread.median), spokenDuration(spread.max), spokenCount(spread.count)]];
+      : [[title, formatElapsed(spread.median), formatElapsed(spread.max), formatCount(spread.count)]];
   });
   return rows.length === 0 ? [] : ['', ...renderTable(head, rows, '  ')];
 }
 
-const spokenTime = (ms: number | null | undefined): string => (ms === undefined || ms === null ? '–' : spokenDuration(ms));
+const spokenTime = (ms: number | null | undefined): string => (ms === undefined || ms === null ? '–' : formatElapsed(ms));
 
-const count = (paint: Paint, value: number): string => (value === 0 ? paint.green('0') : paint.red(spokenCount(value)));
+const count = (paint: Paint, value: number): string => (value === 0 ? paint.green('0') : paint.red(formatCount(value)));

@@ -1,4 +1,5 @@
 // A load whose every operation is recorded, so that in the end a checker can tell whether anything was lost or stale.
+
 import { type Client, type ClientOptions, createClient } from '@reknit/client';
 import type { Clock } from '@reknit/runtime';
 import {
@@ -12,6 +13,7 @@ import {
   type RegisterWorkload,
   registerWorkload,
 } from '@reknit/simulator';
+import { plural } from '../output/format.js';
 import { CheckedClient } from './checked-client.js';
 
 export type ClientFactory = (options: ClientOptions) => Client;
@@ -28,7 +30,7 @@ export interface CheckedLoadOptions {
 }
 
 /** The state that an earlier load over the same keys left: writes that may still take effect, and the keys as they were read back. */
-interface Heritage {
+interface CarriedState {
   readonly generation: number;
   readonly history: History;
   readonly initial: InitialStates;
@@ -49,22 +51,25 @@ const READ_BACK_PATIENCE_MS = 15_000;
 export class CheckedLoad {
   readonly clients: number;
   readonly #options: CheckedLoadOptions;
-  readonly #heritage: Heritage;
+  readonly #carried: CarriedState;
   readonly #connections: readonly Client[];
   readonly #workload: RegisterWorkload;
   #final: FinalState | undefined;
 
-  constructor(options: CheckedLoadOptions, heritage: Heritage = { generation: 0, history: new History(), initial: new Map() }) {
+  constructor(
+    options: CheckedLoadOptions,
+    carried: CarriedState = { generation: 0, history: new History(), initial: new Map() },
+  ) {
     this.#options = options;
-    this.#heritage = heritage;
+    this.#carried = carried;
     const { endpoints, clock, createClient: connect = createClient } = options;
     this.clients = options.clients ?? CLIENTS_DEFAULT;
     this.#connections = Array.from({ length: this.clients }, () => connect({ endpoints, retry: 'none' }));
     this.#workload = registerWorkload({
       clients: this.#connections.map((connection, at) => new CheckedClient(connection, endpoints, at % endpoints.length)),
       keys: Array.from({ length: options.keys ?? KEYS_DEFAULT }, (_, at) => `checked/${at}`),
-      history: heritage.history,
-      valuePrefix: `g${heritage.generation}c`,
+      history: carried.history,
+      valuePrefix: `g${carried.generation}c`,
       clock,
       random: Math.random,
       thinkTime: THINK_TIME_MS,
@@ -73,7 +78,7 @@ export class CheckedLoad {
 
   /** The number of operations begun so far. */
   get operations(): number {
-    return this.#heritage.history.operations.length;
+    return this.#carried.history.operations.length;
   }
 
   start(): void {
@@ -89,14 +94,14 @@ export class CheckedLoad {
 
   /** Call this after `finish`. */
   judge(): LoadVerdict {
-    const { history, initial } = this.#heritage;
+    const { history, initial } = this.#carried;
     const judgement = judgeHistory(history.operations, this.#final?.reads ?? new Map(), { initial });
     return { ...judgement, operations: history.operations.length, reads: history.counts().read };
   }
 
   /** Returns a load that continues on the same keys with a new history. Call this after `finish`. */
   successor(): CheckedLoad {
-    const { generation, history } = this.#heritage;
+    const { generation, history } = this.#carried;
     const initial = new Map<string, KnownState>([...(this.#final?.reads ?? [])].map(([key, { state }]) => [key, state]));
     return new CheckedLoad(this.#options, { generation: generation + 1, history: history.successor(), initial });
   }
@@ -106,7 +111,7 @@ export class CheckedLoad {
    * there is none yet.
    */
   firstAcknowledgedWriteAfter(since: number): number | undefined {
-    const moments = this.#heritage.history.operations
+    const moments = this.#carried.history.operations
       .filter((operation) => operation.invokedAt >= since && isAcknowledgedWrite(operation))
       .map(({ returnedAt = Number.POSITIVE_INFINITY }) => returnedAt - since);
     return moments.length === 0 ? undefined : moments.reduce((least, moment) => Math.min(least, moment));
@@ -114,3 +119,18 @@ export class CheckedLoad {
 }
 
 const isAcknowledgedWrite = ({ outcome }: Operation): boolean => outcome.kind === 'ok' && outcome.wrote;
+
+/** Describes each violation in a checked history. The list is empty if the history is clean. */
+export function describeViolations({ linearizability, revisions, writes, clean }: LoadVerdict): readonly string[] {
+  const objections: string[] = [];
+  if (writes.lost > 0)
+    objections.push(`${plural(writes.lost, 'acknowledged write')} lost: ${writes.examples.lost[0]?.reason ?? ''}`);
+  if (writes.stale > 0) objections.push(`${plural(writes.stale, 'stale read')}`);
+  if (writes.unread.length > 0) objections.push(`${plural(writes.unread.length, 'key')} could not be read back`);
+  if (linearizability.kind === 'violation')
+    objections.push(`the history is not linearizable at key ${linearizability.key}: ${linearizability.reason}`);
+  if (linearizability.kind === 'unknown') objections.push(`the history could not be searched whole: ${linearizability.why}`);
+  if (revisions.kind !== 'ordered') objections.push('revisions are out of order');
+  if (!clean && objections.length === 0) objections.push('the checkers are not satisfied');
+  return objections;
+}

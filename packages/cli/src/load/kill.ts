@@ -2,7 +2,7 @@
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { CliError } from '../cli-error.js';
-import type { LocalCluster } from '../cluster/local-cluster.js';
+import type { SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { sleep } from '../sleep.js';
 
 export interface Killed {
@@ -18,7 +18,7 @@ const LEADER_WITHIN_MS = 10_000;
 const POLL_MS = 50;
 
 /** The leader of the clients' keyspace. */
-export async function leaderName(cluster: LocalCluster): Promise<string> {
+export async function leaderName(cluster: SupervisedCluster): Promise<string> {
   const deadline = performance.now() + LEADER_WITHIN_MS;
   for (;;) {
     const leader = (await cluster.members()).find(({ role }) => role === 'leader');
@@ -28,14 +28,14 @@ export async function leaderName(cluster: LocalCluster): Promise<string> {
   }
 }
 
-export async function processOf(cluster: LocalCluster, name: string): Promise<ProcessIdentity> {
+export async function processOf(cluster: SupervisedCluster, name: string): Promise<ProcessIdentity> {
   const { subjects } = await cluster.agentStatus();
   const process = subjects.find(({ subject }) => subject === name)?.process;
   if (process === undefined) throw new CliError(`${name} has no process`, `see  reknit why ${name}`);
   return process;
 }
 
-export function kill(cluster: LocalCluster, name: string, process: ProcessIdentity): Killed {
+export function kill(cluster: SupervisedCluster, name: string, process: ProcessIdentity): Killed {
   const { clock, processes } = cluster.runtime;
   const killed = { name, process, at: Date.now(), moment: clock.now() };
   if (processes.signal(process, 'SIGKILL')) return killed;

@@ -1,8 +1,8 @@
 // A temporary cluster that a command creates, breaks and removes. It has three nodes on a free block of ports, and never becomes
 // the default of this user's other commands.
 import { LAYOUT_DEFAULTS, type Protocol, planLayout } from '../cluster/layout.js';
-import { type ClusterWatcher, LocalCluster, type OpenSettings } from '../cluster/local-cluster.js';
 import { freeBlock } from '../cluster/ports.js';
+import { type ClusterCallbacks, type OpenSettings, SupervisedCluster } from '../cluster/supervised-cluster.js';
 
 /** This is below the ports that the kernel gives to outgoing connections. */
 const PORT_FIRST = 10_000;
@@ -15,10 +15,10 @@ export const freeScratchPorts = (): Promise<number> =>
 export async function openScratchCluster(
   dataDir: string,
   settings: Omit<OpenSettings, 'remember'>,
-  watcher: ClusterWatcher,
+  watcher: ClusterCallbacks,
   protocol: Protocol = LAYOUT_DEFAULTS.protocol,
-): Promise<LocalCluster> {
+): Promise<SupervisedCluster> {
   const layout = planLayout({ ...LAYOUT_DEFAULTS, clientPort: await freeScratchPorts(), protocol }, 'demo');
-  const { cluster } = await LocalCluster.open(dataDir, layout, { ...settings, remember: false }, watcher);
+  const { cluster } = await SupervisedCluster.open(dataDir, layout, { ...settings, remember: false }, watcher);
   return cluster;
 }

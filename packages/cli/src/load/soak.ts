@@ -11,15 +11,14 @@ import { isClosed } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { CliError } from '../cli-error.js';
 import { clientUrl, type Protocol, peerUrl, secretPath } from '../cluster/layout.js';
-import type { LocalCluster } from '../cluster/local-cluster.js';
 import { isLed } from '../cluster/members.js';
-import { harmless } from '../output/harmless.js';
-import { plural, spokenCount, spokenDuration } from '../output/words.js';
+import type { SupervisedCluster } from '../cluster/supervised-cluster.js';
+import { formatCount, formatElapsed, plural } from '../output/format.js';
+import { sanitize } from '../output/sanitize.js';
 import { sleep } from '../sleep.js';
-import { IncidentWatch } from './await-incident.js';
-import { CheckedLoad, type LoadVerdict } from './checked-load.js';
+import { CheckedLoad, describeViolations, type LoadVerdict } from './checked-load.js';
+import { IncidentWatch } from './incident-watch.js';
 import { leaderName, processOf } from './kill.js';
-import { objectionsTo } from './objections.js';
 import { openScratchCluster } from './scratch-cluster.js';
 import { UniqueLoad } from './unique-load.js';
 import type { UniqueCounts } from './unique-writes.js';
@@ -81,7 +80,7 @@ class CheckedSoak implements Soak {
   readonly #dataDir: string;
   readonly #options: SoakOptions;
   readonly #random: () => number;
-  readonly #cluster: LocalCluster;
+  readonly #cluster: SupervisedCluster;
   readonly #incidents: IncidentWatch;
   /** The times from a fault of the leader to the first accepted write, by fault. */
   readonly #served: Map<SoakFault, number[]> = new Map();
@@ -89,7 +88,7 @@ class CheckedSoak implements Soak {
   #load: CheckedLoad;
   #rounds = 0;
 
-  private constructor(dataDir: string, options: SoakOptions, cluster: LocalCluster, incidents: IncidentWatch) {
+  private constructor(dataDir: string, options: SoakOptions, cluster: SupervisedCluster, incidents: IncidentWatch) {
     this.#dataDir = dataDir;
     this.#options = options;
     this.#random = options.random ?? Math.random;
@@ -106,9 +105,9 @@ class CheckedSoak implements Soak {
       { soakMs: options.soakMs ?? SOAK_MS_DEFAULT, faultSwitches: true },
       {
         onEvent: (event) => incidents.note(event),
-        onNote: (text) => console.log(harmless(text)),
+        onNote: (text) => console.log(sanitize(text)),
         onStoppedElsewhere: () => console.log('the cluster was stopped by another command'),
-        onFailed: (error) => console.error(harmless(error.message)),
+        onFailed: (error) => console.error(sanitize(error.message)),
       },
       options.protocol,
     );
@@ -133,7 +132,7 @@ class CheckedSoak implements Soak {
 
   async conclude(): Promise<SoakReport> {
     const { lines = [], ...judged } = await this.#judge(await this.#unique.finish());
-    return { ...judged, lines: [...lines, ...[...this.#served].map(spokenOutages)] };
+    return { ...judged, lines: [...lines, ...[...this.#served].map(formatOutages)] };
   }
 
   async close(): Promise<void> {
@@ -214,7 +213,7 @@ class CheckedSoak implements Soak {
     const served = this.#load.firstAcknowledgedWriteAfter(at);
     return {
       served,
-      line: `${DEEDS.stall} ${victim} for ${spokenDuration(ms)}${replaced}  first write ${spokenTime(served)}`,
+      line: `${DEEDS.stall} ${victim} for ${formatElapsed(ms)}${replaced}  first write ${spokenTime(served)}`,
       objections,
       figures: { [FIGURES.stall]: 1 },
     };
@@ -239,7 +238,7 @@ class CheckedSoak implements Soak {
     const served = this.#load.firstAcknowledgedWriteAfter(at);
     return {
       served,
-      line: `${DEEDS.cut} ${victim} for ${spokenDuration(ms)}  first write ${spokenTime(served)}`,
+      line: `${DEEDS.cut} ${victim} for ${formatElapsed(ms)}  first write ${spokenTime(served)}`,
       objections,
       figures: { [FIGURES.cut]: 1 },
     };
@@ -271,7 +270,7 @@ class CheckedSoak implements Soak {
     const { acknowledged, lost, stale, unknown } = verdict.writes;
     return {
       lines: [spokenVerdict(verdict)],
-      objections: [...objectionsTo(verdict), ...repeated.map((key) => `the write of ${key} was applied more than once`)],
+      objections: [...describeViolations(verdict), ...repeated.map((key) => `the write of ${key} was applied more than once`)],
       figures: { operations: verdict.operations, acknowledged, lost, stale, unknown, unique: applied, repeated: repeated.length },
     };
   }
@@ -296,13 +295,13 @@ const FIGURES: Readonly<Record<SoakFault, string>> = {
   'kill-all': 'kills',
 };
 
-function spokenOutages([fault, times]: readonly [SoakFault, readonly number[]]): string {
+function formatOutages([fault, times]: readonly [SoakFault, readonly number[]]): string {
   const sorted = times.toSorted((left, right) => left - right);
   const median = spokenTime(sorted[Math.floor(sorted.length / 2)]);
   return `leader: ${fault} → first accepted write: median ${median}, worst ${spokenTime(sorted.at(-1))}, ${plural(sorted.length, 'time')}`;
 }
 
-const spokenTime = (ms: number | undefined): string => (ms === undefined ? '–' : spokenDuration(ms));
+const spokenTime = (ms: number | undefined): string => (ms === undefined ? '–' : formatElapsed(ms));
 
 const spokenVerdict = ({ operations, writes, linearizability }: LoadVerdict): string =>
-  `  judged ${plural(operations, 'operation')}: ${spokenCount(writes.acknowledged)} acknowledged, ${writes.lost} lost, ${writes.stale} stale, ${spokenCount(writes.unknown)} unknown, ${linearizability.kind}`;
+  `  judged ${plural(operations, 'operation')}: ${formatCount(writes.acknowledged)} acknowledged, ${writes.lost} lost, ${writes.stale} stale, ${formatCount(writes.unknown)} unknown, ${linearizability.kind}`;

@@ -4,9 +4,9 @@
 import { utf8Encode } from '@reknit/base';
 import type { Transport } from '@reknit/client';
 import { createRangeRequest, createRequestOp, createTxnRequest, encodeTxnRequest } from '@reknit/etcd-api';
-import { MAIN } from '../cluster/agent-files.js';
+import { MAIN } from '../cluster/agent-config.js';
 import type { Protocol } from '../cluster/layout.js';
-import { plural } from '../output/words.js';
+import { plural } from '../output/format.js';
 import { sleep } from '../sleep.js';
 import { type BareMember, BareMembers } from './bare-members.js';
 import { createEtcdLikeTransport } from './repeating-writer.js';

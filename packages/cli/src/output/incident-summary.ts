@@ -1,8 +1,8 @@
 // One incident in at most ten lines: what, since when, why, what was done, and the next command to type.
 import { type Incident, isFinal, lastWordsOf, nextCommand, type SubjectStatus } from '@reknit/recovery';
+import { dateTime, formatElapsed } from './format.js';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
-import { dateTime, spokenDuration } from './words.js';
 
 const LABEL_WIDTH = 12;
 /** `--evidence` shows longer texts in full. The data loss and the command are never cut. */
@@ -41,7 +41,7 @@ function what({ subject, diagnosis, request, phase, acknowledged }: Incident): s
 
 function since({ moments, times: { mttd, mttm, mttr } }: Incident): string {
   const after = (event: string, ms: number | undefined): string =>
-    ms === undefined ? '' : `, ${event} after ${spokenDuration(ms)}`;
+    ms === undefined ? '' : `, ${event} after ${formatElapsed(ms)}`;
   return `${dateTime(moments.onset)}${after('detected', mttd)}${after('clients served', mttm)}${after('repaired', mttr)}`;
 }
 

@@ -1,11 +1,11 @@
 // Describes what keeps the agent from acting: a pause, a mode or the kill switch.
 import type { AgentStatus } from '@reknit/host/agent';
-import { clockTime, spokenDuration } from './words.js';
+import { clockTime, formatElapsed } from './format.js';
 
 /** @param now the wall-clock time */
 export function pauseSentence({ subject, until, by }: AgentStatus['pauses'][number], now: number): string {
   const what = subject === undefined ? 'healing' : `healing of ${subject}`;
-  return `${what}, by ${by}, for another ${spokenDuration(Math.max(0, until - now))} (until ${clockTime(until).slice(0, 8)}); sooner with  reknit resume${subject === undefined ? '' : ` ${subject}`}`;
+  return `${what}, by ${by}, for another ${formatElapsed(Math.max(0, until - now))} (until ${clockTime(until).slice(0, 8)}); sooner with  reknit resume${subject === undefined ? '' : ` ${subject}`}`;
 }
 
 export function modeSentence({ subject, mode, by }: AgentStatus['modes'][number]): string {

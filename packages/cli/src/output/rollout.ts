@@ -1,6 +1,6 @@
 // Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
 import { type Change, currentStep, isUnderWay, type Rollout, type Step } from '@reknit/host/agent';
-import { tell } from './narration.js';
+import { tell } from './events.js';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
 

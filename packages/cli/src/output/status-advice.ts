@@ -4,7 +4,7 @@ import { isClosed } from '@reknit/recovery';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import type { Layout } from '../cluster/layout.js';
 import type { MemberView } from '../cluster/members.js';
-import { plural, spokenDuration } from './words.js';
+import { formatElapsed, plural } from './format.js';
 
 export interface Asked {
   readonly cluster: FoundCluster;
@@ -62,5 +62,5 @@ function ofAgent(
   if (begins.length > 0) return `Still starting: ${begins.join(', ')}. Ask again in a moment.`;
   const incidents = open.length === 0 ? 'no open incident' : plural(open.length, 'open incident');
   const metrics = metricsUrl === undefined ? '' : ` Its metrics: ${metricsUrl}`;
-  return `The agent (pid ${process.pid}) has watched for ${spokenDuration(now - since)}; ${incidents}.${metrics}`;
+  return `The agent (pid ${process.pid}) has watched for ${formatElapsed(now - since)}; ${incidents}.${metrics}`;
 }

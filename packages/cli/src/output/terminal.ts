@@ -1,6 +1,6 @@
 // The only writer of a command's standard output for people. On a terminal it keeps one line at the bottom that is rewritten
 // in place; elsewhere that line is left out, and progress comes as plain lines now and then.
-import { createPaint, harmless, type Paint, withoutColours } from './harmless.js';
+import { createPaint, type Paint, sanitize, withoutColours } from './sanitize.js';
 
 export type { Paint };
 
@@ -32,19 +32,19 @@ export function createTerminal(stream: NodeJS.WriteStream = process.stdout): Ter
     },
     interactive,
     line: (given = '') => {
-      const text = harmless(given);
+      const text = sanitize(given);
       stream.write(bottom === '' ? `${text}\n` : `${ERASE_LINE}${text}\n${bottom}`);
     },
     progress: (text) => {
       if (interactive) {
-        bottom = truncate(harmless(text), width() - 1);
+        bottom = truncate(sanitize(text), width() - 1);
         stream.write(`${ERASE_LINE}${bottom}`);
         return;
       }
       const now = performance.now();
       if (now - lastPlain < PLAIN_PROGRESS_EVERY_MS) return;
       lastPlain = now;
-      stream.write(`${harmless(text)}\n`);
+      stream.write(`${sanitize(text)}\n`);
     },
     endProgress: () => {
       if (bottom !== '') stream.write(ERASE_LINE);

@@ -1,14 +1,14 @@
 // Prints the results of runs.
 import { type ReplayOptions, replayCommand, type SeedsSummary, type ShrinkStep, type SimulationReport } from '@reknit/simulator';
+import { formatCount, formatElapsed, plural } from '../output/format.js';
 import type { Terminal } from '../output/terminal.js';
-import { plural, spokenCount, spokenDuration } from '../output/words.js';
 
 export function showRun(terminal: Terminal, report: SimulationReport, tookMs: number, shape: ReplayOptions): void {
   const { paint } = terminal;
   const { seed, protocol, violations, operations, acknowledged, unknown, virtualMs, fired, digest } = report;
   const happened = Object.entries(fired).map(([kind, times]) => `${times} × ${kind}`);
   const mark = violations.length === 0 ? paint.green('✔') : paint.red('✗');
-  const time = `${spokenDuration(virtualMs)} in ${spokenDuration(tookMs)}`;
+  const time = `${formatElapsed(virtualMs)} in ${formatElapsed(tookMs)}`;
   const load = `${plural(operations, 'operation')}, ${acknowledged} acknowledged, ${unknown} unknown`;
   terminal.line(`  ${mark} ${protocol} seed ${seed}  ${time}  ${load}  ${paint.dim(`${happened.join(', ')}  digest ${digest}`)}`);
   const checked = checkedOf(report);
@@ -27,10 +27,10 @@ function checkedOf({ coverage }: SimulationReport): readonly string[] {
       : [`${plural(watchEvents, 'watch event')} checked, ${plural(watchMarks, 'progress mark')}, ${plural(watchCuts, 'cut')}`]),
     ...(leasesGranted === 0
       ? []
-      : [`${plural(leasesGranted, 'lease')}, ${plural(keepAlives, 'keep-alive')}, ${spokenCount(leasesExpired)} expired`]),
+      : [`${plural(leasesGranted, 'lease')}, ${plural(keepAlives, 'keep-alive')}, ${formatCount(leasesExpired)} expired`]),
     ...(locksHeld === 0
       ? []
-      : [`${plural(locksHeld, 'lock')} held, ${plural(fencedWrites, 'fenced write')}, ${spokenCount(fencedOff)} fenced off`]),
+      : [`${plural(locksHeld, 'lock')} held, ${plural(fencedWrites, 'fenced write')}, ${formatCount(fencedOff)} fenced off`]),
     ...(listOperations === 0 ? [] : [`${plural(listOperations, 'operation')} on lists`]),
     ...(transactions === 0 ? [] : [plural(transactions, 'transaction')]),
   ];
@@ -40,14 +40,14 @@ export function showSummary(terminal: Terminal, summary: SeedsSummary): void {
   const { paint } = terminal;
   const { runs, failed, operations, virtualMs, realMs, fired } = summary;
   const verdict = failed.length === 0 ? paint.green('all clean') : paint.red(`${failed.length} with violations`);
-  const rate = spokenCount(Math.round(virtualMs / Math.max(1, realMs)));
+  const rate = formatCount(Math.round(virtualMs / Math.max(1, realMs)));
   terminal.line(
-    `  ${plural(runs, 'run')}: ${verdict}; ${plural(operations, 'operation')}, ${spokenDuration(virtualMs)} in ${spokenDuration(realMs)}, ${rate} times real time`,
+    `  ${plural(runs, 'run')}: ${verdict}; ${plural(operations, 'operation')}, ${formatElapsed(virtualMs)} in ${formatElapsed(realMs)}, ${rate} times real time`,
   );
   const happened = Object.entries(fired).sort(([one], [other]) => one.localeCompare(other));
-  terminal.line(paint.dim(`      ${happened.map(([kind, times]) => `${spokenCount(times)} × ${kind}`).join(', ')}`));
+  terminal.line(paint.dim(`      ${happened.map(([kind, times]) => `${formatCount(times)} × ${kind}`).join(', ')}`));
 }
 
 export const shrinkProgress = ({ attempts, what, options }: ShrinkStep): string =>
   `  shrinking: ${plural(attempts, 'run')}, fewer ${what}: ${options.faults?.join() || 'no faults'}, ` +
-  `${plural(options.clients ?? 16, 'client')}, ${spokenDuration(options.duration ?? 15_000)}`;
+  `${plural(options.clients ?? 16, 'client')}, ${formatElapsed(options.duration ?? 15_000)}`;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { writeAgentConfig } from '../../src/cluster/agent-files.js';
+import { writeAgentConfig } from '../../src/cluster/agent-config.js';
 import { LAYOUT_DEFAULTS, nodeDirectory, nodeLog, planLayout, secretPath, writeLayout } from '../../src/cluster/layout.js';
 import { bundle } from '../../src/commands/bundle.js';
 

@@ -174,7 +174,7 @@ function place(action: Intent, question: WhyNotQuestion): readonly Reason[] {
   // What is retired may come back with new data, so only a start with the old data is forbidden.
   const retired = action === 'start' || action === 'restart' ? view.retired : undefined;
   return [
-    ...reasonIf('place', retired, `reknit replace ${subject}`),
+    ...reasonIf('place', retired, `reknit recreate ${subject}`),
     ...reasonIf('unconfirmed', needsStart(action, question) ? view.unconfirmed : undefined, 'reknit status'),
   ];
 }

@@ -1,10 +1,9 @@
-import { WRONG_CLOCK } from './clocks.js';
-import { CONFIG_ERROR, DEPENDENCY_DOWN, TWO_AT_ONCE } from './company.js';
 import { FAILED_SYNC, FULL_DISK, ROT, SLOW_DISK, TORN_TAIL } from './disks.js';
 import type { DrillFault } from './drill-fault.js';
+import { BLOCKED_LOOP, CRASH_LOOP, WRONG_CLOCK } from './in-process.js';
 import { ISOLATION, ONE_LINK, ONE_WAY, SLOW_LINKS } from './links.js';
+import { CONFIG_ERROR, DEPENDENCY_DOWN, TWO_AT_ONCE } from './sample-services.js';
 import { CRASH, CRASH_ALL, HANG, NOTHING, SHORT_PAUSE } from './signals.js';
-import { BLOCKED_LOOP, CRASH_LOOP } from './switched.js';
 
 /** Each of these faults has one correct diagnosis. */
 export const FAULTS: readonly DrillFault[] = [
@@ -28,4 +27,4 @@ export const FAULTS: readonly DrillFault[] = [
 ];
 
 /** The engine must do nothing about these. */
-export const FAULTS_OF_NO_CLASS: readonly DrillFault[] = [SHORT_PAUSE, NOTHING, SLOW_LINKS];
+export const HARMLESS_FAULTS: readonly DrillFault[] = [SHORT_PAUSE, NOTHING, SLOW_LINKS];

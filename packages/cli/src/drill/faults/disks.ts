@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { CliError } from '../../cli-error.js';
 import { nodeDirectory } from '../../cluster/layout.js';
 import { type DrillFault, nothingToUndo } from './drill-fault.js';
+import { setFaultSwitch } from './fault-switch.js';
 import { CRASH } from './signals.js';
-import { throwSwitch } from './throw-switch.js';
 
 const SLOW_MS = 12_000;
 /** This is about a hundred times what a sync takes. */
@@ -14,57 +14,57 @@ const FULL_MS = 8000;
 
 export const SLOW_DISK: DrillFault = {
   kind: 'slow-disk',
-  deed: `each sync of its log takes ${DELAY_MS} ms longer, for ${SLOW_MS / 1000} s`,
+  description: `each sync of its log takes ${DELAY_MS} ms longer, for ${SLOW_MS / 1000} s`,
   right: 'slow-disk',
   response: 'outlast',
-  strike: (cluster, { name }) => throwSwitch(cluster, name, { kind: 'slow-disk', delayMs: DELAY_MS, ms: SLOW_MS }),
-  relent: nothingToUndo,
+  inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'slow-disk', delayMs: DELAY_MS, ms: SLOW_MS }),
+  revert: nothingToUndo,
 };
 
 export const FULL_DISK: DrillFault = {
   kind: 'full-disk',
-  deed: `no room on its disk, for ${FULL_MS / 1000} s`,
+  description: `no room on its disk, for ${FULL_MS / 1000} s`,
   right: 'disk-full',
   response: 'outlast',
-  strike: (cluster, { name }) => throwSwitch(cluster, name, { kind: 'full-disk', ms: FULL_MS }),
-  relent: nothingToUndo,
+  inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'full-disk', ms: FULL_MS }),
+  revert: nothingToUndo,
 };
 
 /** The node must exit at once, because the page cache cannot be trusted after a failed sync. */
 export const FAILED_SYNC: DrillFault = {
   kind: 'failed-sync',
-  deed: 'the next sync of its log fails',
+  description: 'the next sync of its log fails',
   right: 'crash',
   response: 'heal',
-  strike: (cluster, { name }) => throwSwitch(cluster, name, { kind: 'failed-sync' }),
-  relent: nothingToUndo,
+  inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'failed-sync' }),
+  revert: nothingToUndo,
 };
 
 /** The torn write was never acknowledged. The restarted node truncates it and reports that. */
 export const TORN_TAIL: DrillFault = {
   kind: 'torn-tail',
-  deed: 'SIGKILL in the middle of a write of its log',
+  description: 'SIGKILL in the middle of a write of its log',
   right: 'torn-tail',
   response: 'heal',
-  strike: (cluster, { name }) => throwSwitch(cluster, name, { kind: 'torn-write' }),
-  relent: nothingToUndo,
+  inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'torn-write' }),
+  revert: nothingToUndo,
 };
 
 /** Data that the node acknowledged long ago is corrupted while it is down. */
 export const ROT: DrillFault = {
   kind: 'rot',
-  deed: 'SIGKILL, and a byte of its log changes at rest',
+  description: 'SIGKILL, and a byte of its log changes at rest',
   right: 'corruption',
   response: 'heal',
-  strike: async (cluster, victim) => {
-    rotten(join(nodeDirectory(cluster.dataDir, victim.name), 'wal'));
-    await CRASH.strike(cluster, victim);
+  inject: async (cluster, victim) => {
+    corruptSegment(join(nodeDirectory(cluster.dataDir, victim.name), 'wal'));
+    await CRASH.inject(cluster, victim);
   },
-  relent: nothingToUndo,
+  revert: nothingToUndo,
 };
 
 /** Changes a byte in the first half of what the newest segment holds. */
-function rotten(logDirectory: string): void {
+function corruptSegment(logDirectory: string): void {
   const [newest] = readdirSync(logDirectory)
     .filter((name) => name.endsWith('.log'))
     .sort()

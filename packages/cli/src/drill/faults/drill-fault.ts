@@ -1,7 +1,7 @@
 // A fault that a drill injects, and the expected response of the recovery engine. The engine is not told about the drill.
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Expectation } from '@reknit/simulator';
-import type { LocalCluster } from '../../cluster/local-cluster.js';
+import type { SupervisedCluster } from '../../cluster/supervised-cluster.js';
 import type { FaultKind } from '../subjects.js';
 
 export interface Victim {
@@ -13,13 +13,13 @@ export interface Victim {
 export interface DrillFault extends Expectation {
   readonly kind: FaultKind;
   /** A description of the fault for the report. */
-  readonly deed: string;
+  readonly description: string;
   /** The fixed victim. Without it, a node is drawn. */
   readonly subject?: string;
   /** Resolves as soon as the fault is in effect. All times are counted from then. */
-  strike(cluster: LocalCluster, victim: Victim): Promise<void>;
+  inject(cluster: SupervisedCluster, victim: Victim): Promise<void>;
   /** Removes the cause, whether or not the engine has dealt with it. */
-  relent(cluster: LocalCluster, victim: Victim): Promise<void>;
+  revert(cluster: SupervisedCluster, victim: Victim): Promise<void>;
 }
 
 export const nothingToUndo = (): Promise<void> => Promise.resolve();

@@ -1,7 +1,7 @@
 // Faults of the links between nodes, while every node itself is well.
-import type { LocalCluster } from '../../cluster/local-cluster.js';
+import type { SupervisedCluster } from '../../cluster/supervised-cluster.js';
 import { type DrillFault, nothingToUndo } from './drill-fault.js';
-import { namesBeside, peerAddresses, throwSwitch } from './throw-switch.js';
+import { otherNodeNames, peerAddresses, setFaultSwitch } from './fault-switch.js';
 
 /** This is long enough for all nodes to diagnose the cut, and short enough for a round. */
 const CUT_MS = 10_000;
@@ -10,19 +10,19 @@ const SLOW_MS = 6000;
 const DELAY_MS = 40;
 
 /** Drops what one node sends to the named nodes for a while, or to all others if none is named. */
-const cut = (cluster: LocalCluster, from: string, to: readonly string[]): Promise<void> =>
-  throwSwitch(cluster, from, { kind: 'cut-links', peers: peerAddresses(cluster, to), ms: CUT_MS });
+const cut = (cluster: SupervisedCluster, from: string, to: readonly string[]): Promise<void> =>
+  setFaultSwitch(cluster, from, { kind: 'cut-links', peers: peerAddresses(cluster, to), ms: CUT_MS });
 
 export const ISOLATION: DrillFault = {
   kind: 'isolation',
-  deed: `all its links cut both ways, for ${CUT_MS / 1000} s`,
+  description: `all its links cut both ways, for ${CUT_MS / 1000} s`,
   right: 'full-partition',
   response: 'outlast',
-  strike: async (cluster, { name }) => {
-    for (const other of namesBeside(cluster, name)) await cut(cluster, other, [name]);
+  inject: async (cluster, { name }) => {
+    for (const other of otherNodeNames(cluster, name)) await cut(cluster, other, [name]);
     await cut(cluster, name, []);
   },
-  relent: nothingToUndo,
+  revert: nothingToUndo,
 };
 
 /** A fault of a link affects both of its ends. */
@@ -30,15 +30,15 @@ const OF_A_LINK = {
   right: 'partial-partition',
   response: 'outlast',
   spreads: 'to others',
-  relent: nothingToUndo,
+  revert: nothingToUndo,
 } as const;
 
 export const ONE_LINK: DrillFault = {
   ...OF_A_LINK,
   kind: 'one-link',
-  deed: `its link with one other node cut both ways, for ${CUT_MS / 1000} s`,
-  strike: async (cluster, { name }) => {
-    const [other = name] = namesBeside(cluster, name);
+  description: `its link with one other node cut both ways, for ${CUT_MS / 1000} s`,
+  inject: async (cluster, { name }) => {
+    const [other = name] = otherNodeNames(cluster, name);
     await cut(cluster, other, [name]);
     await cut(cluster, name, [other]);
   },
@@ -47,15 +47,16 @@ export const ONE_LINK: DrillFault = {
 export const ONE_WAY: DrillFault = {
   ...OF_A_LINK,
   kind: 'one-way',
-  deed: `one other node does not hear it any more, for ${CUT_MS / 1000} s`,
-  strike: async (cluster, { name }) => cut(cluster, name, namesBeside(cluster, name).slice(0, 1)),
+  description: `one other node does not hear it any more, for ${CUT_MS / 1000} s`,
+  inject: async (cluster, { name }) => cut(cluster, name, otherNodeNames(cluster, name).slice(0, 1)),
 };
 
 export const SLOW_LINKS: DrillFault = {
   kind: 'slow-links',
-  deed: `all that it sends arrives ${DELAY_MS} ms later, for ${SLOW_MS / 1000} s`,
+  description: `all that it sends arrives ${DELAY_MS} ms later, for ${SLOW_MS / 1000} s`,
   right: 'silence',
   response: 'nothing',
-  strike: (cluster, { name }) => throwSwitch(cluster, name, { kind: 'delay-links', peers: '', delayMs: DELAY_MS, ms: SLOW_MS }),
-  relent: nothingToUndo,
+  inject: (cluster, { name }) =>
+    setFaultSwitch(cluster, name, { kind: 'delay-links', peers: '', delayMs: DELAY_MS, ms: SLOW_MS }),
+  revert: nothingToUndo,
 };

@@ -1,7 +1,7 @@
 // Faults that a signal makes.
 import type { ProcessIdentity } from '@reknit/runtime';
 import { CliError } from '../../cli-error.js';
-import type { LocalCluster } from '../../cluster/local-cluster.js';
+import type { SupervisedCluster } from '../../cluster/supervised-cluster.js';
 import { sleep } from '../../sleep.js';
 import { type DrillFault, nothingToUndo, type Victim } from './drill-fault.js';
 
@@ -10,59 +10,59 @@ const SHORT_PAUSE_MS = 150;
 
 export const CRASH: DrillFault = {
   kind: 'crash',
-  deed: 'SIGKILL',
+  description: 'SIGKILL',
   right: 'crash',
   response: 'heal',
-  strike: async (cluster, victim) => send(cluster, victim, 'SIGKILL'),
-  relent: nothingToUndo,
+  inject: async (cluster, victim) => send(cluster, victim, 'SIGKILL'),
+  revert: nothingToUndo,
 };
 
 export const HANG: DrillFault = {
   kind: 'hang',
-  deed: 'SIGSTOP, for good',
+  description: 'SIGSTOP, for good',
   right: 'hang',
   response: 'heal',
-  strike: async (cluster, victim) => send(cluster, victim, 'SIGSTOP'),
-  relent: async ({ runtime }, { process }) => void runtime.processes.signal(process, 'SIGCONT'),
+  inject: async (cluster, victim) => send(cluster, victim, 'SIGSTOP'),
+  revert: async ({ runtime }, { process }) => void runtime.processes.signal(process, 'SIGCONT'),
 };
 
 /** All nodes are killed at once, so none can serve meanwhile. */
 export const CRASH_ALL: DrillFault = {
   kind: 'crash-all',
-  deed: 'SIGKILL of all nodes at once',
+  description: 'SIGKILL of all nodes at once',
   right: 'crash',
   response: 'heal',
   spreads: 'to others',
-  strike: async (cluster) => {
+  inject: async (cluster) => {
     const { subjects } = await cluster.agentStatus();
     for (const { process } of subjects) if (process !== undefined) cluster.runtime.processes.signal(process, 'SIGKILL');
   },
-  relent: nothingToUndo,
+  revert: nothingToUndo,
 };
 
 export const SHORT_PAUSE: DrillFault = {
   kind: 'short-pause',
-  deed: `SIGSTOP, and SIGCONT after ${SHORT_PAUSE_MS} ms`,
+  description: `SIGSTOP, and SIGCONT after ${SHORT_PAUSE_MS} ms`,
   right: 'silence',
   response: 'nothing',
-  strike: async (cluster, victim) => {
+  inject: async (cluster, victim) => {
     send(cluster, victim, 'SIGSTOP');
     await sleep(SHORT_PAUSE_MS);
     send(cluster, victim, 'SIGCONT');
   },
-  relent: nothingToUndo,
+  revert: nothingToUndo,
 };
 
 export const NOTHING: DrillFault = {
   kind: 'nothing',
-  deed: 'nothing at all',
+  description: 'nothing at all',
   right: 'silence',
   response: 'nothing',
-  strike: nothingToUndo,
-  relent: nothingToUndo,
+  inject: nothingToUndo,
+  revert: nothingToUndo,
 };
 
-function send({ runtime }: LocalCluster, { name, process }: Victim, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void {
+function send({ runtime }: SupervisedCluster, { name, process }: Victim, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void {
   if (!runtime.processes.signal(process, signal)) throw goneTooEarly(name, process);
 }
 

@@ -18,10 +18,10 @@ import { createNodeProcesses } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';
-import { MAIN } from './agent-files.js';
+import { MAIN } from './agent-config.js';
 import { ONLY_NEW_EVENTS } from './follow-incident.js';
 
-export interface KeeperWatcher {
+export interface LauncherCallbacks {
   readonly onEvent: (event: EngineEvent) => void;
   /** Another agent is being started in place of one that died, or that its watchdog has killed. */
   readonly onAgentLost: (how: 'died' | 'hung') => void;
@@ -45,14 +45,14 @@ type State =
   | { readonly kind: 'reconnecting' }
   | { readonly kind: 'released' };
 
-export class AgentKeeper {
+export class AgentLauncher {
   readonly #dataDir: string;
   readonly #processes: Processes;
-  readonly #watcher: KeeperWatcher;
+  readonly #watcher: LauncherCallbacks;
   #state: State = { kind: 'new' };
   #reconnecting: Promise<void> | undefined;
 
-  constructor(dataDir: string, processes: Processes, watcher: KeeperWatcher) {
+  constructor(dataDir: string, processes: Processes, watcher: LauncherCallbacks) {
     this.#dataDir = dataDir;
     this.#processes = processes;
     this.#watcher = watcher;
@@ -200,7 +200,7 @@ async function startAgent(dataDir: string, processes: Processes): Promise<AgentC
   );
   const deadline = performance.now() + CONNECT_WITHIN_MS;
   for (;;) {
-    const connection = await unlessOf(await findAgent(dataDir), previous);
+    const connection = await unlessProcess(await findAgent(dataDir), previous);
     if (connection !== undefined) return connection;
     if (ended.code !== undefined) throw cannotRun(dataDir, `ended with ${ended.code}`);
     if (performance.now() > deadline) throw cannotRun(dataDir, `has not answered for ${CONNECT_WITHIN_MS / 1000} s`);
@@ -209,7 +209,7 @@ async function startAgent(dataDir: string, processes: Processes): Promise<AgentC
 }
 
 /** Skips the agent that is dying. Any other will do, because a watchdog or another command may have started one first. */
-async function unlessOf(
+async function unlessProcess(
   connection: AgentConnection | undefined,
   previous: ProcessIdentity | undefined,
 ): Promise<AgentConnection | undefined> {

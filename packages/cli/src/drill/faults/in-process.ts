@@ -4,8 +4,8 @@ import { disarmExits } from '@reknit/host/member';
 import { nodeDirectory } from '../../cluster/layout.js';
 import { sleep } from '../../sleep.js';
 import { type DrillFault, nothingToUndo } from './drill-fault.js';
+import { setFaultSwitch } from './fault-switch.js';
 import { CRASH } from './signals.js';
-import { throwSwitch } from './throw-switch.js';
 
 /**
  * This is several times what the engine should wait for a blocked loop. It ends, so that a missed fault does not hold up the
@@ -20,24 +20,36 @@ const EXIT_CODE = 37;
 
 export const CRASH_LOOP: DrillFault = {
   kind: 'crash-loop',
-  deed: `SIGKILL, and exit code ${EXIT_CODE} at each start`,
+  description: `SIGKILL, and exit code ${EXIT_CODE} at each start`,
   right: 'crash-loop',
   response: 'escalate',
-  strike: async (cluster, victim) => {
-    await throwSwitch(cluster, victim.name, { kind: 'exit-at-start', times: EXITS, code: EXIT_CODE });
-    await CRASH.strike(cluster, victim);
+  inject: async (cluster, victim) => {
+    await setFaultSwitch(cluster, victim.name, { kind: 'exit-at-start', times: EXITS, code: EXIT_CODE });
+    await CRASH.inject(cluster, victim);
   },
-  relent: async ({ dataDir }, { name }) => disarmExits(nodeDirectory(dataDir, name)),
+  revert: async ({ dataDir }, { name }) => disarmExits(nodeDirectory(dataDir, name)),
 };
 
 export const BLOCKED_LOOP: DrillFault = {
   kind: 'blocked-loop',
-  deed: `its event loop computes for ${BLOCKED_MS / 1000} s`,
+  description: `its event loop computes for ${BLOCKED_MS / 1000} s`,
   right: 'blocked-loop',
   response: 'heal',
-  strike: async (cluster, victim) => {
-    await throwSwitch(cluster, victim.name, { kind: 'block-loop', ms: BLOCKED_MS });
+  inject: async (cluster, victim) => {
+    await setFaultSwitch(cluster, victim.name, { kind: 'block-loop', ms: BLOCKED_MS });
     await sleep(BLOCK_BEGINS_MS);
   },
-  relent: nothingToUndo,
+  revert: nothingToUndo,
+};
+
+const OFFSET_MS = 5 * 60_000;
+const WRONG_MS = 8000;
+
+export const WRONG_CLOCK: DrillFault = {
+  kind: 'wrong-clock',
+  description: `its wall clock is ${OFFSET_MS / 60_000} minutes ahead, for ${WRONG_MS / 1000} s`,
+  right: 'clock-jump',
+  response: 'outlast',
+  inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'clock-offset', offsetMs: OFFSET_MS, ms: WRONG_MS }),
+  revert: nothingToUndo,
 };

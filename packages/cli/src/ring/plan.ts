@@ -15,9 +15,9 @@ import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
-import type { RingOptions } from './ring.js';
-import { hashOf, listOf, parseEpsilon, parseNodes, refusing, writeText } from './ring-nodes.js';
-import { bar, type Chart, toSvg } from './ring-plot.js';
+import { asUsageError, hashOf, listOf, parseEpsilon, parseNodes, writeText } from './nodes.js';
+import type { RingOptions } from './options.js';
+import { bar, type Chart, toSvg } from './plot.js';
 
 interface PlanRingOptions extends RingOptions {
   readonly join?: string;
@@ -38,7 +38,7 @@ interface Planned {
 }
 
 export async function planRing(options: PlanRingOptions): Promise<number> {
-  const planned = refusing(() => makePlan(options));
+  const planned = asUsageError(() => makePlan(options));
   if (options.out !== undefined) writeText(options.out, serializePlan(planned.plan));
   if (options.svg !== undefined) writeText(options.svg, toSvg(loadChart(planned)));
   if (options.json === true) jsonDocument({ format: 1, ...planned.plan });

@@ -5,11 +5,11 @@ import { type ClusterConfiguration, createClient } from '@reknit/client';
 import { levelIn } from '@reknit/drivers';
 import { agentKey, LEVEL_KEY } from '@reknit/recovery';
 import type { FoundCluster } from './find-cluster.js';
-import { recordsElsewhere } from './incident-source.js';
+import { externalRecords } from './incident-source.js';
 
 export type Upgrade = NonNullable<ClusterConfiguration['upgrade']>;
 
-export interface AgentsElsewhere {
+export interface ExternalAgents {
   readonly level: number;
   /** The unfinished upgrade, if there is one. */
   readonly upgrade: Upgrade | undefined;
@@ -18,8 +18,8 @@ export interface AgentsElsewhere {
 const CALL_TIMEOUT_MS = 2000;
 
 /** Returns undefined if there is no external etcd. Rejects with EtcdError if it does not answer. */
-export async function readAgentsElsewhere(cluster: FoundCluster): Promise<AgentsElsewhere | undefined> {
-  const records = recordsElsewhere(cluster);
+export async function readExternalAgents(cluster: FoundCluster): Promise<ExternalAgents | undefined> {
+  const records = externalRecords(cluster);
   if (records === undefined) return undefined;
   const client = createClient({ endpoints: records.endpoints, timeoutMs: CALL_TIMEOUT_MS });
   try {
@@ -37,8 +37,8 @@ export async function readAgentsElsewhere(cluster: FoundCluster): Promise<Agents
   }
 }
 
-export async function raiseAgentsElsewhere(cluster: FoundCluster, level: number): Promise<void> {
-  const records = recordsElsewhere(cluster);
+export async function raiseExternalAgents(cluster: FoundCluster, level: number): Promise<void> {
+  const records = externalRecords(cluster);
   if (records === undefined) return;
   const client = createClient({ endpoints: records.endpoints, timeoutMs: CALL_TIMEOUT_MS });
   try {

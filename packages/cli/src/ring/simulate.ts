@@ -5,16 +5,16 @@ import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
-import type { RingOptions } from './ring.js';
-import { hashOf, listOf, parseNodes, refusing, sampleKeys, writeText } from './ring-nodes.js';
-import { bar, type Chart, toSvg } from './ring-plot.js';
+import { asUsageError, hashOf, listOf, parseNodes, sampleKeys, writeText } from './nodes.js';
+import type { RingOptions } from './options.js';
+import { bar, type Chart, toSvg } from './plot.js';
 
 interface SimulateOptions extends RingOptions {
   readonly events?: string;
   readonly keys: number;
 }
 
-interface Happening {
+interface RingEvent {
   readonly event: string;
   readonly apply: (hash: ConsistentHash) => ConsistentHash;
 }
@@ -30,10 +30,10 @@ interface Outcome {
 
 export async function simulateRing(options: SimulateOptions): Promise<number> {
   const nodes = parseNodes('--nodes', options.nodes);
-  const happenings = (options.events === undefined ? defaultEvents(nodes) : listOf(options.events)).map(toHappening);
+  const happenings = (options.events === undefined ? defaultEvents(nodes) : listOf(options.events)).map(toRingEvent);
   const keys = sampleKeys(options.keys);
   const equal = nodes.every(({ weight }) => weight === nodes[0]!.weight);
-  const outcomes = refusing(() =>
+  const outcomes = asUsageError(() =>
     HASH_KINDS.filter((kind) => equal || kind !== 'jump').flatMap((kind) =>
       run(hashOf(kind, nodes, options.virtualNodes), happenings, keys),
     ),
@@ -50,7 +50,7 @@ function defaultEvents(nodes: readonly { readonly id: string }[]): readonly stri
   return ['join', `leave:${nodes[0]!.id}`, `die:${nodes[nodes.length >> 1]!.id}`, `replace:${nodes[1]!.id}=spare`];
 }
 
-function toHappening(event: string, at: number): Happening {
+function toRingEvent(event: string, at: number): RingEvent {
   const [kind = '', argument = ''] = event.split(':');
   const id = argument === '' ? `joined-${at + 1}` : argument;
   if (kind === 'join') return { event: `${id} joins`, apply: (hash) => hash.with({ id, domain: hash.nodes[0]!.domain }) };
@@ -66,7 +66,7 @@ function toHappening(event: string, at: number): Happening {
   throw new CliError(`--events has ${JSON.stringify(event)}`, 'write join, leave:ID, die:ID or replace:ID=ID', EXIT.usage);
 }
 
-function run(start: ConsistentHash, happenings: readonly Happening[], keys: readonly string[]): readonly Outcome[] {
+function run(start: ConsistentHash, happenings: readonly RingEvent[], keys: readonly string[]): readonly Outcome[] {
   let hash = start;
   return happenings.map(({ event, apply }) => {
     const next = apply(hash);
@@ -96,7 +96,7 @@ function show(terminal: Terminal, nodes: number, outcomes: readonly Outcome[], k
   terminal.line('\n  ideal: what a perfectly balanced hash must move. peak: the fullest node over its fair share.');
 }
 
-function movementChart(nodes: number, happenings: readonly Happening[], outcomes: readonly Outcome[]): Chart {
+function movementChart(nodes: number, happenings: readonly RingEvent[], outcomes: readonly Outcome[]): Chart {
   const algorithms = [...new Set(outcomes.map(({ algorithm }) => algorithm))];
   const ratio = ({ moved, minimum }: Outcome): number => (minimum === 0 ? 0 : moved / minimum);
   return {

@@ -1,8 +1,8 @@
 // Prints the agent's events as they happen. Each line has a time, one of the four phases, the component and a sentence.
 import type { EngineEvent, PhaseKind } from '@reknit/recovery';
+import { clockTime } from './format.js';
 import { pad, wrap } from './table.js';
 import type { Paint, Terminal } from './terminal.js';
-import { clockTime } from './words.js';
 
 export type Label = 'detect' | 'diagnose' | 'recover' | 'verify' | 'resolved' | 'escalated' | 'closed' | 'note';
 
@@ -73,7 +73,7 @@ export function tell(terminal: Terminal, { at, label, colour, subject, text }: T
   for (const line of rest) terminal.line(indent + line);
 }
 
-export function narrate(terminal: Terminal, event: EngineEvent): void {
+export function printEvent(terminal: Terminal, event: EngineEvent): void {
   const label = labelOf(event);
   const subject = event.subject ?? '';
   const text = withoutPrefix(withoutPrefix(event.text, `${subject}: `), SAID_BY_LABEL[label] ?? '');

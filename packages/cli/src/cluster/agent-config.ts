@@ -10,12 +10,12 @@ import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import {
   cannotWrite,
   clientUrl,
+  type HostAddress,
   type Layout,
   type LayoutNode,
   nodeDirectory,
   nodeLog,
   peerUrl,
-  type Seat,
   secretPath,
 } from './layout.js';
 import { areSameComponents } from './same-components.js';
@@ -145,7 +145,7 @@ export function specOf(
 }
 
 /** @param spares the hosts to which the others may have moved; a joining node asks all of them */
-const peersOf = ({ nodes }: Layout, own: LayoutNode, spares: readonly Seat[]): string =>
+const peersOf = ({ nodes }: Layout, own: LayoutNode, spares: readonly HostAddress[]): string =>
   nodes
     .flatMap((peer) => (peer.name === own.name ? [own] : [peer, ...spares.map((home) => ({ ...peer, home }))]))
     .map((peer) => `${peer.name}=${peerUrl(peer)}`)

@@ -4,16 +4,16 @@ import type { Millis } from '@reknit/base';
 import { type EngineEvent, type Incident, isClosed, isFinal } from '@reknit/recovery';
 import type { Processes } from '@reknit/runtime';
 import type { Protocol } from '../cluster/layout.js';
-import type { ClusterWatcher, LocalCluster } from '../cluster/local-cluster.js';
-import { IncidentWatch } from '../load/await-incident.js';
+import type { ClusterCallbacks, SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { CheckedLoad } from '../load/checked-load.js';
+import { IncidentWatch } from '../load/incident-watch.js';
 import { leaderName, processOf } from '../load/kill.js';
 import { openScratchCluster } from '../load/scratch-cluster.js';
 import { sleep } from '../sleep.js';
-import { declareCompany } from './company.js';
 import type { DrillFault, Victim } from './faults/drill-fault.js';
 import { findingOf } from './finding.js';
 import type { Round } from './plan.js';
+import { declareSampleServices } from './sample-services.js';
 import type { RoundResult } from './tally.js';
 
 /** A short soak keeps rounds short. A node that dies again after it is noticed in the next round. */
@@ -27,12 +27,12 @@ const SERVES_WITHIN_MS = 10_000;
 const WHOLE_WITHIN_MS = 60_000;
 const POLL_MS = 50;
 
-export interface Doing {
+export interface Activity {
   readonly text: string;
   readonly since: number;
 }
 
-interface Struck {
+interface Injection {
   readonly fault: DrillFault;
   readonly victim: Victim;
   /** The wall-clock time. */
@@ -41,16 +41,16 @@ interface Struck {
   readonly moment: Millis;
 }
 
-export class Exercise {
-  readonly #cluster: LocalCluster;
+export class DrillCluster {
+  readonly #cluster: SupervisedCluster;
   readonly #incidents: IncidentWatch;
   /** The ids of the incidents that were already checked. */
   readonly #judged: Set<string> = new Set();
   #load: CheckedLoad;
   #isWhole = true;
-  #doing: Doing = { text: 'starting three nodes', since: performance.now() };
+  #doing: Activity = { text: 'starting three nodes', since: performance.now() };
 
-  private constructor(cluster: LocalCluster, incidents: IncidentWatch) {
+  private constructor(cluster: SupervisedCluster, incidents: IncidentWatch) {
     this.#cluster = cluster;
     this.#incidents = incidents;
     this.#load = new CheckedLoad({ endpoints: cluster.endpoints, clock: cluster.runtime.clock });
@@ -59,13 +59,13 @@ export class Exercise {
   static async open(
     dataDir: string,
     protocol: Protocol | undefined,
-    watcher: Omit<ClusterWatcher, 'onEvent'>,
-  ): Promise<Exercise> {
+    watcher: Omit<ClusterCallbacks, 'onEvent'>,
+  ): Promise<DrillCluster> {
     const incidents = new IncidentWatch();
     const onEvent = (event: EngineEvent): void => incidents.note(event);
-    const settings = { soakMs: SOAK_MS, faultSwitches: true, components: await declareCompany(dataDir) };
+    const settings = { soakMs: SOAK_MS, faultSwitches: true, components: await declareSampleServices(dataDir) };
     const cluster = await openScratchCluster(dataDir, settings, { ...watcher, onEvent }, protocol);
-    return new Exercise(cluster, incidents);
+    return new DrillCluster(cluster, incidents);
   }
 
   get processes(): Processes {
@@ -78,7 +78,7 @@ export class Exercise {
   }
 
   /** The current activity, for the progress line. */
-  get doing(): Doing {
+  get doing(): Activity {
     return this.#doing;
   }
 
@@ -91,13 +91,13 @@ export class Exercise {
     this.#load.start();
     await sleep(calmMs);
     const victim = await this.#choose(fault.subject ?? role, pick);
-    this.#do(`round ${number}: ${fault.kind} of ${victim.name} (${fault.deed})`);
-    await fault.strike(this.#cluster, victim);
-    const struck: Struck = { fault, victim, at: Date.now(), moment: this.#cluster.runtime.clock.now() };
+    this.#do(`round ${number}: ${fault.kind} of ${victim.name} (${fault.description})`);
+    await fault.inject(this.#cluster, victim);
+    const struck: Injection = { fault, victim, at: Date.now(), moment: this.#cluster.runtime.clock.now() };
     await this.#awaitEnd(fault, victim);
-    const mishaps = await this.#clearUp(fault, victim);
+    const errors = await this.#clearUp(fault, victim);
     this.#do(`round ${number}: judging what the clients saw`);
-    return { kind: 'round', round: number, ...(await this.#judge(struck, mishaps)) };
+    return { kind: 'round', round: number, ...(await this.#judge(struck, errors)) };
   }
 
   async stop(): Promise<void> {
@@ -144,12 +144,15 @@ export class Exercise {
   /** @returns what went wrong with it */
   async #clearUp(fault: DrillFault, victim: Victim): Promise<readonly string[]> {
     const stalled = fault.response === 'escalate' ? await this.#goesOn() : [];
-    await fault.relent(this.#cluster, victim);
+    await fault.revert(this.#cluster, victim);
     await sleep(AFTER_MS);
     return [...stalled, ...(await this.#whole(victim.name))];
   }
 
-  async #judge({ fault, victim, at, moment }: Struck, mishaps: readonly string[]): Promise<Omit<RoundResult, 'kind' | 'round'>> {
+  async #judge(
+    { fault, victim, at, moment }: Injection,
+    errors: readonly string[],
+  ): Promise<Omit<RoundResult, 'kind' | 'round'>> {
     const load = this.#load;
     const isOutage = victim.role === 'leader' && fault.response !== 'nothing';
     const firstAcceptedWriteMs = isOutage ? load.firstAcknowledgedWriteAfter(moment) : undefined;
@@ -158,7 +161,7 @@ export class Exercise {
     const incidents = this.#news();
     for (const { id } of incidents) this.#judged.add(id);
     const { name, role, process } = victim;
-    const witnessed = { fault, victim: name, struckAt: at, incidents, firstAcceptedWriteMs, load: load.judge(), mishaps };
+    const witnessed = { fault, victim: name, struckAt: at, incidents, firstAcceptedWriteMs, load: load.judge(), errors };
     const finding = findingOf(witnessed);
     const passed = finding.objections.length === 0;
     return { fault: fault.kind, victim: { name, pid: process.pid, role }, at, passed, ...finding };

@@ -3,8 +3,8 @@ import { type AgentConnection, AgentError } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { createTerminal } from '../output/terminal.js';
-import { configuredSubjects } from './agent-files.js';
-import { findAgent } from './agent-keeper.js';
+import { configuredSubjects } from './agent-config.js';
+import { findAgent } from './agent-launcher.js';
 import { findCluster } from './find-cluster.js';
 
 /**

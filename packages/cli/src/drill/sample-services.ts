@@ -7,22 +7,22 @@ import type { ProcessComponent } from '@reknit/drivers';
 import { freeBlock } from '../cluster/ports.js';
 import { readSettingsFile } from '../cluster/settings.js';
 
-const PROGRAM = fileURLToPath(new URL('company-program.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('sample-service-program.js', import.meta.url));
 const PORT_FIRST = 31_000;
 const PORT_SPREAD = 1000;
 const PORT_STEP = 10;
 
-const directoryOf = (dataDir: string): string => join(dataDir, 'company');
-export const menuPath = (dataDir: string): string => join(directoryOf(dataDir), 'menu.json');
+const directoryOf = (dataDir: string): string => join(dataDir, 'sample-services');
+export const frontConfigPath = (dataDir: string): string => join(directoryOf(dataDir), 'config.json');
 
-export const MENU = '{"serves": true}\n';
-export const BROKEN_MENU = '{"serves": tr\n';
+export const VALID_CONFIG = '{"serves": true}\n';
+export const BROKEN_CONFIG = '{"serves": tr\n';
 
 /** @param dataDir the drill's directory */
-export async function declareCompany(dataDir: string): Promise<readonly ProcessComponent[]> {
+export async function declareSampleServices(dataDir: string): Promise<readonly ProcessComponent[]> {
   const base = await freeBlock(PORT_FIRST + Math.floor(Math.random() * PORT_SPREAD), 2, PORT_STEP);
   mkdirSync(directoryOf(dataDir), { recursive: true });
-  writeFileSync(menuPath(dataDir), MENU);
+  writeFileSync(frontConfigPath(dataDir), VALID_CONFIG);
   const file = join(directoryOf(dataDir), 'reknit.yaml');
   writeFileSync(file, fileOf(dataDir, { database: base, fronts: base + PORT_STEP }));
   return (await readSettingsFile(file)).components;
@@ -39,10 +39,10 @@ const fileOf = (dataDir: string, ports: { readonly database: number; readonly fr
       - { soak: 1s }
   front:
     driver: process
-    command: [${JSON.stringify(process.execPath)}, ${JSON.stringify(PROGRAM)}, ${JSON.stringify(menuPath(dataDir))}, "${ports.database}"]
+    command: [${JSON.stringify(process.execPath)}, ${JSON.stringify(PROGRAM)}, ${JSON.stringify(frontConfigPath(dataDir))}, "${ports.database}"]
     instances: 2
     ports: ${ports.fronts}
-    config: [${JSON.stringify(menuPath(dataDir))}]
+    config: [${JSON.stringify(frontConfigPath(dataDir))}]
     detect:
       - { http: "http://127.0.0.1:\${port}/health", every: 200ms, timeout: 400ms, failures: 3 }
     recover: { dependsOn: [db] }

@@ -17,8 +17,8 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';
-import { type AgentSettings, hasOtherComponents, specOf, writeAgentConfig } from './agent-files.js';
-import { AgentKeeper, findAgent } from './agent-keeper.js';
+import { type AgentSettings, hasOtherComponents, specOf, writeAgentConfig } from './agent-config.js';
+import { AgentLauncher, findAgent } from './agent-launcher.js';
 import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
@@ -28,7 +28,7 @@ import { isLed, type MemberView, readMembers } from './members.js';
 import { requireFreePorts } from './ports.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
 
-export interface ClusterWatcher {
+export interface ClusterCallbacks {
   readonly onEvent: (event: EngineEvent) => void;
   /** Receives messages that are not events of the agent. */
   readonly onNote: (text: string) => void;
@@ -59,17 +59,17 @@ const GONE_POLL_MS = 20;
 const GONE_WITHIN_MS = 30_000;
 
 export interface Opened {
-  readonly cluster: LocalCluster;
+  readonly cluster: SupervisedCluster;
   readonly agent: 'attached' | 'started';
   /** Whether something was already running here. If so, a component that cannot start does not end the command. */
-  readonly hadLife: boolean;
+  readonly wasRunning: boolean;
 }
 
-export class LocalCluster {
+export class SupervisedCluster {
   readonly dataDir: string;
   readonly layout: Layout;
   readonly runtime: Runtime;
-  readonly #keeper: AgentKeeper;
+  readonly #launcher: AgentLauncher;
   /** Subjects that others started, and that nobody here stops. */
   readonly #observed: ReadonlySet<string>;
   /** Programs that were ready in this directory before this command began. A node that refuses to start needs a human. */
@@ -82,7 +82,7 @@ export class LocalCluster {
   private constructor(
     { dataDir, layout, host, components = [] }: Pick<OpenSettings, 'components' | 'host'> & { dataDir: string; layout: Layout },
     runtime: Runtime,
-    watcher: ClusterWatcher,
+    watcher: ClusterCallbacks,
   ) {
     this.dataDir = dataDir;
     this.layout = layout;
@@ -94,7 +94,7 @@ export class LocalCluster {
       [...recordEverReady(dataDir)].filter((subject) => !layout.nodes.some(({ name }) => name === subject)),
     );
     this.#ownComponents = components.length - observed.length;
-    this.#keeper = new AgentKeeper(dataDir, runtime.processes, {
+    this.#launcher = new AgentLauncher(dataDir, runtime.processes, {
       ...watcher,
       // A requested stop is not reported.
       onEvent: (event) => {
@@ -109,7 +109,7 @@ export class LocalCluster {
   }
 
   /** Writes the layout if the cluster is new; resolves once an agent owns the nodes. */
-  static async open(directory: string, layout: Layout, settings: OpenSettings, watcher: ClusterWatcher): Promise<Opened> {
+  static async open(directory: string, layout: Layout, settings: OpenSettings, watcher: ClusterCallbacks): Promise<Opened> {
     const dataDir = resolve(directory);
     const runtime = createNodeRuntime({ log: { log: () => undefined } });
     const isNew = readLayout(dataDir) === undefined;
@@ -117,18 +117,18 @@ export class LocalCluster {
     agent?.close();
     if (agent === undefined) {
       const ours = isNew ? new Set<string>() : await livingNodes(dataDir, layout, settings, runtime);
-      await requireFreePorts(startsOn(settings.host, standing(runtime, dataDir, layout)), ours);
+      await requireFreePorts(startsOn(settings.host, unremovedNodes(runtime, dataDir, layout)), ours);
       const hasNodes = layout.nodes.length > 0;
       await prepareComponents({ dataDir, runtime, components: settings.components, hasNodes, tell: watcher.onNote });
       if (isNew) writeLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
     } else refuseOtherComponents(dataDir, settings.components ?? []);
-    const hadLife = agent !== undefined || isAnyLeft(dataDir, runtime);
+    const wasRunning = agent !== undefined || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
-    const cluster = new LocalCluster({ ...settings, dataDir, layout }, runtime, watcher);
-    const how = await cluster.#keeper.begin();
+    const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
+    const how = await cluster.#launcher.begin();
     if (settings.remember !== false) rememberUp({ dataDir, endpoints: cluster.endpoints });
-    return { cluster, agent: how, hadLife };
+    return { cluster, agent: how, wasRunning };
   }
 
   /** Stops all that runs in a directory. If the agent is dead, one is started for the stop. @returns whether anything ran */
@@ -143,7 +143,7 @@ export class LocalCluster {
     const watcher = { onEvent: ignore, onNote: tell, onStoppedElsewhere: ignore, onFailed: ignore };
     if (needsAgent) {
       tell(`stopping everything in ${dataDir} in order`);
-      await new LocalCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by);
+      await new SupervisedCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by);
     } else markStopping(dataDir);
     const left = leftInstances(dataDir, runtime);
     await stopSurplus(left, { dataDir, tell });
@@ -187,7 +187,7 @@ export class LocalCluster {
   }
 
   async members(): Promise<readonly MemberView[]> {
-    const endpoints = everyClientUrl(this.#host, standing(this.runtime, this.dataDir, this.layout));
+    const endpoints = everyClientUrl(this.#host, unremovedNodes(this.runtime, this.dataDir, this.layout));
     return endpoints.length === 0 ? [] : await readMembers(this.client, endpoints, { areSpread: isSpread(this.layout) });
   }
 
@@ -267,7 +267,7 @@ export class LocalCluster {
   /** From now on the agent is not kept alive, and one that starts meanwhile starts nothing. `stop` must follow. */
   announceStop(by: string): void {
     this.#stopping = true;
-    this.#keeper.release();
+    this.#launcher.release();
     markStopping(this.dataDir, { by, process: this.runtime.processes.self });
   }
 
@@ -288,7 +288,7 @@ export class LocalCluster {
 
   /** @returns the processes that are to end */
   async #stopAll(by: string): Promise<readonly ProcessIdentity[]> {
-    const connection = await this.#keeper.lastConnection();
+    const connection = await this.#launcher.lastConnection();
     try {
       const { process, subjects } = await connection.status();
       await connection.stopAll(by);
@@ -301,12 +301,12 @@ export class LocalCluster {
 
   /** Closes all connections and leaves the cluster running. */
   close(): void {
-    this.#keeper.release();
+    this.#launcher.release();
     this.#client?.close();
   }
 
   #agent(): AgentConnection {
-    const { connection } = this.#keeper;
+    const { connection } = this.#launcher;
     if (connection === undefined) throw new CliError('no agent answers', 'it is being started again');
     return connection;
   }
@@ -372,7 +372,7 @@ const isBegun = ({ state }: AgentStatus['subjects'][number]): boolean =>
   state !== 'new' && state !== 'looking' && state !== 'launching';
 
 /** Leaves out the nodes whose member was removed from the cluster, because they are never started. */
-const standing = ({ disk }: Pick<Runtime, 'disk'>, dataDir: string, { nodes }: Layout): Pick<Layout, 'nodes'> => ({
+const unremovedNodes = ({ disk }: Pick<Runtime, 'disk'>, dataDir: string, { nodes }: Layout): Pick<Layout, 'nodes'> => ({
   nodes: nodes.filter(({ name }) => readRemoval(disk, nodeDirectory(dataDir, name)) === undefined),
 });
 
@@ -398,7 +398,7 @@ async function livingNodes(
   settings: OpenSettings,
   runtime: Runtime,
 ): Promise<ReadonlySet<string>> {
-  const nodes = nodesOn(settings.host, standing(runtime, dataDir, layout));
+  const nodes = nodesOn(settings.host, unremovedNodes(runtime, dataDir, layout));
   const driver = createNodeDriver({
     runtime,
     nodes: nodes.map((node) => specOf(dataDir, layout, node, settings)),

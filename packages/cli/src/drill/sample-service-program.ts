@@ -4,16 +4,16 @@ import { readFileSync } from 'node:fs';
 import { createServer, request, type ServerResponse } from 'node:http';
 
 const DATABASE_WITHIN_MS = 200;
-const BAD_MENU_EXIT_CODE = 3;
+const BAD_CONFIG_EXIT_CODE = 3;
 
-const [menu, databasePort] = process.argv.slice(2);
+const [config, databasePort] = process.argv.slice(2);
 
-function readMenu(path: string): void {
+function readConfig(path: string): void {
   try {
     JSON.parse(readFileSync(path, 'utf8'));
   } catch (error) {
-    console.error(`the menu ${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
-    process.exit(BAD_MENU_EXIT_CODE);
+    console.error(`the config ${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    process.exit(BAD_CONFIG_EXIT_CODE);
   }
 }
 
@@ -29,7 +29,7 @@ function askDatabase(port: string, response: ServerResponse): void {
   asked.end();
 }
 
-if (menu !== undefined) readMenu(menu);
+if (config !== undefined) readConfig(config);
 createServer((_, response) => {
   if (databasePort === undefined) answer(response, 200);
   else askDatabase(databasePort, response);

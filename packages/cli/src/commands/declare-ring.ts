@@ -1,16 +1,7 @@
 // Declares `reknit ring`, which explores consistent hashing. It needs no cluster and computes everything from the named nodes.
 import type { Command } from 'commander';
 import { oneOf, whole } from '../flag-values.js';
-
-export const RING_KINDS = ['ring', 'jump', 'rendezvous', 'maglev'] as const;
-
-export interface RingOptions {
-  readonly nodes: string;
-  readonly algorithm: (typeof RING_KINDS)[number];
-  readonly virtualNodes?: number;
-  readonly svg?: string;
-  readonly json?: true;
-}
+import { RING_KINDS } from '../ring/options.js';
 
 const NODES = 'how many, or a list ID[*WEIGHT][@ZONE/RACK],…: a,b*2 or a@z1,b@z2';
 
@@ -43,7 +34,7 @@ function addShow(ring: Command, done: (code: number) => void): void {
       'after',
       '\nExamples:\n  $ reknit ring show --nodes 10\n  $ reknit ring show --nodes a,b*2,c --bounded 0.05\n  $ reknit ring show --nodes 100 --sweep --svg balance.svg',
     )
-    .action(async (options) => done(await (await import('./ring-show.js')).showRing(options)));
+    .action(async (options) => done(await (await import('../ring/show.js')).showRing(options)));
 }
 
 function addPlan(ring: Command, done: (code: number) => void): void {
@@ -65,7 +56,7 @@ function addPlan(ring: Command, done: (code: number) => void): void {
       'after',
       '\nExamples:\n  $ reknit ring plan --nodes 10 --join node-11\n  $ reknit ring plan --nodes a@z1,b@z2,c@z3,d@z1 --dead d --out plan.json',
     )
-    .action(async (options) => done(await (await import('./ring-plan.js')).planRing(options)));
+    .action(async (options) => done(await (await import('../ring/plan.js')).planRing(options)));
 }
 
 function addSimulate(ring: Command, done: (code: number) => void): void {
@@ -80,5 +71,5 @@ function addSimulate(ring: Command, done: (code: number) => void): void {
       'after',
       '\nExamples:\n  $ reknit ring simulate --nodes 100\n  $ reknit ring simulate --nodes 10 --events join,join,die:node-3 --svg movement.svg',
     )
-    .action(async (options) => done(await (await import('./ring-simulate.js')).simulateRing(options)));
+    .action(async (options) => done(await (await import('../ring/simulate.js')).simulateRing(options)));
 }

@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { type Fault, throwFault } from '@reknit/host/member';
 import { CliError, reasonOf } from '../../cli-error.js';
 import { clientUrl, peerUrl, secretPath } from '../../cluster/layout.js';
-import type { LocalCluster } from '../../cluster/local-cluster.js';
+import type { SupervisedCluster } from '../../cluster/supervised-cluster.js';
 
-export async function throwSwitch({ layout, dataDir }: LocalCluster, name: string, fault: Fault): Promise<void> {
+export async function setFaultSwitch({ layout, dataDir }: SupervisedCluster, name: string, fault: Fault): Promise<void> {
   const node = layout.nodes.find((each) => each.name === name)!;
   try {
     await throwFault(clientUrl(node), readFileSync(secretPath(dataDir)), fault);
@@ -15,11 +15,11 @@ export async function throwSwitch({ layout, dataDir }: LocalCluster, name: strin
 }
 
 /** Returns the addresses at which peers dial these nodes. */
-export const peerAddresses = ({ layout }: LocalCluster, names: readonly string[]): string =>
+export const peerAddresses = ({ layout }: SupervisedCluster, names: readonly string[]): string =>
   layout.nodes
     .filter(({ name }) => names.includes(name))
     .map((node) => new URL(peerUrl(node)).host)
     .join(',');
 
-export const namesBeside = ({ layout }: LocalCluster, victim: string): readonly string[] =>
+export const otherNodeNames = ({ layout }: SupervisedCluster, victim: string): readonly string[] =>
   layout.nodes.map(({ name }) => name).filter((name) => name !== victim);

@@ -40,7 +40,7 @@ export function parseEpsilon(text: string): number {
 export const sampleKeys = (count: number): readonly string[] => Array.from({ length: count }, (_, at) => `key-${at}`);
 
 /** The library's input comes from the command line, so its refusals are usage errors. */
-export function refusing<Result>(action: () => Result): Result {
+export function asUsageError<Result>(action: () => Result): Result {
   try {
     return action();
   } catch (error) {

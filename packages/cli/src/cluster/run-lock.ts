@@ -6,14 +6,14 @@ import type { Disk } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
-import { configuredComponents } from './agent-files.js';
-import { findAgent } from './agent-keeper.js';
+import { configuredComponents } from './agent-config.js';
+import { findAgent } from './agent-launcher.js';
 import { leftInstances } from './earlier-runs.js';
 import { cannotWrite } from './layout.js';
 import { areSameComponents } from './same-components.js';
 
 /** @throws CliError when this name is taken by another command, or by what an earlier one left running */
-export async function requireSoleProgram(dataDir: string, component: ProcessComponent, disk: Disk): Promise<void> {
+export async function acquireRunLock(dataDir: string, component: ProcessComponent, disk: Disk): Promise<void> {
   const otherwise = 'call this one otherwise with --name';
   // Two commands at once would write one configuration, and one agent would run whatever was written last.
   if (!claim(dataDir, disk))

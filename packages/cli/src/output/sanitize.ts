@@ -28,7 +28,7 @@ const ownColour =
     colour(shown(String(text), (own) => own)).replace(ANY_COLOUR, (code) => (code.startsWith(MARK) ? code : MARK + code));
 
 /** Escapes control characters, except this command's own colours, tabs and line ends. */
-export const harmless = (text: string): string => shown(text, (own) => own.slice(MARK.length));
+export const sanitize = (text: string): string => shown(text, (own) => own.slice(MARK.length));
 
 export const withoutColours = (text: string): string => text.replace(ANY_COLOUR, '');
 

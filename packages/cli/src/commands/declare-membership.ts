@@ -20,9 +20,7 @@ export function addMember(program: Command, done: Done): void {
   const member = program
     .command('member')
     .summary('who belongs to the cluster, and its changes')
-    .description(
-      'Lists the members of a cluster that runs, and adds, promotes, removes and replaces them without losing a write.',
-    )
+    .description('Lists the members of a cluster that runs, and adds, promotes, removes and swaps them without losing a write.')
     .addHelpText(
       'after',
       '\nExamples:\n  $ reknit member list\n  $ reknit member add --learner --peer-urls http://127.0.0.1:2410',
@@ -56,15 +54,17 @@ export function addMember(program: Command, done: Done): void {
     )
     .addHelpText('after', '\nExamples:\n  $ reknit member remove n4\n  $ reknit member remove n4 --timeout 5m')
     .action(async (name, options) => done(await (await import('./member.js')).memberRemove(name, options)));
-  changing(member.command('replace').argument('<member>', 'the name or id of the one that goes'))
-    .summary('put a new member in the place of another, in one step')
-    .description('Announces a new member; once it is up and has caught up, one step takes it in and the old one out.')
-    .requiredOption('--peer-urls <list>', 'of the new one: http://HOST:PORT,…')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit member replace n2 --peer-urls http://127.0.0.1:2410\n  $ reknit member replace n2 --peer-urls http://127.0.0.1:2410 --timeout 10m',
-    )
-    .action(async (name, options) => done(await (await import('./member.js')).memberReplace(name, options)));
+  // `replace` is the former name. It is a hidden command, because the help would show an alias.
+  for (const swap of [member.command('swap'), member.command('replace', { hidden: true })])
+    changing(swap.argument('<member>', 'the name or id of the one that goes'))
+      .summary('put a new member in the place of another, in one step')
+      .description('Announces a new member; once it is up and has caught up, one step takes it in and the old one out.')
+      .requiredOption('--peer-urls <list>', 'of the new one: http://HOST:PORT,…')
+      .addHelpText(
+        'after',
+        '\nExamples:\n  $ reknit member swap n2 --peer-urls http://127.0.0.1:2410\n  $ reknit member swap n2 --peer-urls http://127.0.0.1:2410 --timeout 10m',
+      )
+      .action(async (name, options) => done(await (await import('./member.js')).memberReplace(name, options)));
   changing(member.command('cancel'))
     .summary('take back the change that is under way')
     .description(
@@ -91,7 +91,7 @@ export function addProtocol(program: Command, done: Done): void {
     )
     .action(async (name, options) => {
       const wanted = oneOf('the protocol', PROTOCOLS)(name);
-      done(await (await import('./protocol.js')).switchProtocol(wanted, options));
+      done(await (await import('./member.js')).switchProtocol(wanted, options));
     });
 }
 

@@ -15,7 +15,7 @@ import { planUp, type UpOptions, type UpPlan } from './up.js';
 type Check = () => unknown;
 
 /** Each obstacle is a sentence with its cause and its cure. */
-export async function startObstacles(file: ReknitFile, options: Pick<UpOptions, 'data' | 'host'>): Promise<readonly string[]> {
+export async function preflightProblems(file: ReknitFile, options: Pick<UpOptions, 'data' | 'host'>): Promise<readonly string[]> {
   const obstacles = new Set<string>();
   const attempt = async <Result>(check: () => Result): Promise<Result | undefined> => {
     try {

@@ -1,18 +1,18 @@
 // Prints one incident in full: the symptoms, the diagnosis and its alternatives, the repair, the verification, and the time of
 // each.
 import type { Diagnosis, Finding, Incident, Mender, PlanStep } from '@reknit/recovery';
+import { clockTime, dateTime, formatElapsed } from './format.js';
 import { pad, wrap } from './table.js';
 import type { Paint, Terminal } from './terminal.js';
-import { clockTime, dateTime, spokenDuration } from './words.js';
 
-export function tellIncident(terminal: Terminal, incident: Incident): void {
+export function describeIncident(terminal: Terminal, incident: Incident): void {
   const { paint } = terminal;
   terminal.line(`  ${paint.bold(`Incident ${incident.id}`)}`);
   terminal.line(`  ${headline(paint, incident)}`);
   section(terminal, 'Times', times(paint, incident));
   section(terminal, 'Evidence', evidence(incident));
   if (incident.diagnosis !== undefined) section(terminal, 'Diagnosis', diagnosis(paint, incident.diagnosis));
-  if (incident.plan !== undefined) section(terminal, 'Plan', [...plan(incident.plan), ...word(incident)]);
+  if (incident.plan !== undefined) section(terminal, 'Plan', [...plan(incident.plan), ...approvalLines(incident)]);
   section(
     terminal,
     'Steps',
@@ -63,7 +63,7 @@ const MENDED: Readonly<Record<Mender, string>> = {
   itself: ' · it came back by itself',
 };
 
-const time = (ms: number | undefined): string => (ms === undefined ? '–' : spokenDuration(ms));
+const time = (ms: number | undefined): string => (ms === undefined ? '–' : formatElapsed(ms));
 
 function times(paint: Paint, { times: { mttd, mtta, mttm, mttr }, moments }: Incident): readonly string[] {
   const row = (name: string, value: number | undefined, what: string): string =>
@@ -101,11 +101,11 @@ const plan = ({ steps, blastRadius, expectedLoss, expectedDurationMs }: NonNulla
   ...steps.map(planStep),
   `${pad('touches', LABEL_WIDTH)}${blastRadius}`,
   `${pad('may lose', LABEL_WIDTH)}${expectedLoss}`,
-  `${pad('takes about', LABEL_WIDTH)}${spokenDuration(expectedDurationMs)}`,
+  `${pad('takes about', LABEL_WIDTH)}${formatElapsed(expectedDurationMs)}`,
 ];
 
 /** Describes the approval that is requested or given, and the acknowledgement. */
-function word({ phase, approval, acknowledged }: Incident): readonly string[] {
+function approvalLines({ phase, approval, acknowledged }: Incident): readonly string[] {
   const asked =
     phase.kind === 'awaiting-approval'
       ? [
@@ -125,7 +125,7 @@ const planStep = ({ text, rung = 0, skipped }: PlanStep, at: number, steps: read
 
 function step(paint: Paint, { action, attempt, startedAt, endedAt, outcome, detail }: Incident['runs'][number]): string {
   const mark = outcome === undefined ? paint.yellow('…') : outcome === 'succeeded' ? paint.green('✔') : paint.red('✗');
-  const took = endedAt === undefined ? '' : ` in ${spokenDuration(endedAt - startedAt)}`;
+  const took = endedAt === undefined ? '' : ` in ${formatElapsed(endedAt - startedAt)}`;
   return `${paint.dim(clockTime(startedAt))} ${mark} ${action}, attempt ${attempt}${outcome === undefined ? '' : ` ${outcome}${took}`}${detail === undefined ? '' : `: ${detail}`}`;
 }
 
@@ -133,4 +133,4 @@ const verification = (paint: Paint, { at, check, ok, detail }: Incident['reading
   `${paint.dim(clockTime(at))} ${ok ? paint.green('✔') : paint.yellow('…')} ${pad(check, 11)} ${detail}`;
 
 const course = ({ history, moments }: Incident): string =>
-  history.map(({ phase, at }) => `${phase} +${spokenDuration(Math.max(0, at - moments.onset))}`).join(' → ');
+  history.map(({ phase, at }) => `${phase} +${formatElapsed(Math.max(0, at - moments.onset))}`).join(' → ');

@@ -5,9 +5,9 @@ import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
-import type { RingOptions } from './ring.js';
-import { hashOf, parseEpsilon, parseNodes, refusing, sampleKeys, writeText } from './ring-nodes.js';
-import { bar, type Chart, toSvg } from './ring-plot.js';
+import { asUsageError, hashOf, parseEpsilon, parseNodes, sampleKeys, writeText } from './nodes.js';
+import type { RingOptions } from './options.js';
+import { bar, type Chart, toSvg } from './plot.js';
 
 interface ShowOptions extends RingOptions {
   readonly keys: number;
@@ -17,7 +17,7 @@ interface ShowOptions extends RingOptions {
 
 export async function showRing(options: ShowOptions): Promise<number> {
   const nodes = parseNodes('--nodes', options.nodes);
-  const hash = refusing(() => hashOf(options.algorithm, nodes, options.virtualNodes));
+  const hash = asUsageError(() => hashOf(options.algorithm, nodes, options.virtualNodes));
   if (options.sweep === true) return sweep(hash, options);
   const epsilon = options.bounded === undefined ? undefined : parseEpsilon(options.bounded);
   const balance =
@@ -29,7 +29,7 @@ export async function showRing(options: ShowOptions): Promise<number> {
 }
 
 function boundedBalance(hash: ConsistentHash, epsilon: number, keys: number): Balance {
-  const loads = refusing(() => new BoundedLoads(hash, { epsilon }));
+  const loads = asUsageError(() => new BoundedLoads(hash, { epsilon }));
   for (const key of sampleKeys(keys)) loads.assign(key);
   return balanceOf(hash, new Map(hash.nodes.map(({ id }) => [id, loads.load(id)])));
 }
@@ -87,7 +87,7 @@ function sweep({ nodes, kind }: ConsistentHash, options: ShowOptions): number {
     throw new CliError('--sweep is about a ring of at least two nodes', 'leave --algorithm away, or name more nodes', EXIT.usage);
   const total = nodes.reduce((sum, { weight }) => sum + weight, 0);
   const points = SWEEP.map((virtualNodes): Point => {
-    const ring = refusing(() => new Ring(nodes, { virtualNodes }));
+    const ring = asUsageError(() => new Ring(nodes, { virtualNodes }));
     const ratios = ring.shares().map((share, at) => (share * total) / ring.nodes[at]!.weight);
     return {
       virtualNodes,

@@ -1,6 +1,6 @@
 import type { EngineEvent, Incident } from '@reknit/recovery';
 import { expect, test } from 'vitest';
-import { IncidentWatch } from '../src/load/await-incident.js';
+import { IncidentWatch } from '../src/load/incident-watch.js';
 import { healedIncident } from './support.js';
 
 const told = (incident: Incident): EngineEvent => ({ sequence: 1, at: 0, text: '', about: { kind: 'progress', incident } });

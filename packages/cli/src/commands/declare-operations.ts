@@ -7,40 +7,44 @@ type Done = (code: number) => void;
 /** No maintenance takes longer than this. */
 const MAINTENANCE_MS_MAX = 7 * 24 * 3_600_000;
 
-export function addOperators(program: Command, done: Done): void {
-  addMends(program, done);
+export function addOperations(program: Command, done: Done): void {
+  addRepairs(program, done);
   addAnswers(program, done);
   addMode(program, done);
   addCheck(program, done);
 }
 
-function addMends(program: Command, done: Done): void {
-  const texts = {
-    repair: {
-      summary: 'let a node have its data anew from its peers',
-      description:
-        'Ends a node, sets its data aside (they are kept), starts it empty as a new replica, and follows until it has caught up, votes and is verified.',
-    },
-    replace: {
-      summary: 'let a new replica take the place of a node, or an instance move',
-      description:
-        'Ends a node and lets a new replica take its place at its address: it catches up as a learner, then votes. The data of the old one are set aside and kept. An instance of a declared component moves to another of its ports or hosts.',
-    },
-  } as const;
-  for (const action of ['repair', 'replace'] as const)
-    program
-      .command(action)
-      .summary(texts[action].summary)
+const REPAIRS = {
+  repair: {
+    summary: "restore a node's data from its peers",
+    description:
+      'Ends a node, sets its data aside (they are kept), starts it empty as a new replica, and follows until it has caught up, votes and is verified.',
+  },
+  replace: {
+    summary: 'recreate a node as a new replica, or an instance elsewhere',
+    description:
+      'Ends a node and lets a new replica take its place at its address: it catches up as a learner, then votes. The data of the old one are set aside and kept. An instance of a declared component moves to another of its ports or hosts. For a member that you start yourself, see  reknit member swap.',
+  },
+} as const;
+
+function addRepairs(program: Command, done: Done): void {
+  const add = (command: Command, name: string, action: keyof typeof REPAIRS): Command =>
+    command
+      .summary(REPAIRS[action].summary)
       .description(
-        `${texts[action].description} Refused while it would cost the majority. Exit code 0: verified; 1: not, or refused; 3: no agent answers.`,
+        `${REPAIRS[action].description} Refused while it would cost the majority. Exit code 0: verified; 1: not, or refused; 3: no agent answers.`,
       )
       .argument('<target>', 'for example n2')
       .option('--force', 'though it costs the majority')
       .option('--no-wait', 'end as soon as it has begun')
       .option('--endpoints <list>', ENDPOINTS)
       .option('--json', 'as JSON: schemas/restart.schema.json')
-      .addHelpText('after', `\nExamples:\n  $ reknit ${action} n2\n  $ reknit ${action} n2 --no-wait --json`)
-      .action(async (target, options) => done(await (await import('./mend.js')).mend(action, target, options)));
+      .addHelpText('after', `\nExamples:\n  $ reknit ${name} n2\n  $ reknit ${name} n2 --no-wait --json`)
+      .action(async (target, options) => done(await (await import('./repair.js')).repair(action, target, options)));
+  add(program.command('repair'), 'repair', 'repair');
+  add(program.command('recreate'), 'recreate', 'replace');
+  // `replace` is the former name. It is a hidden command, because the help would show an alias.
+  add(program.command('replace', { hidden: true }), 'recreate', 'replace');
 }
 
 function addAnswers(program: Command, done: Done): void {
@@ -63,7 +67,7 @@ function addAnswers(program: Command, done: Done): void {
   program
     .command('reject')
     .summary('refuse a plan that waits')
-    .description('Rejects the plan of a passive recovery: the component is left as it is. A mend by hand is still recognised.')
+    .description('Rejects the plan of a passive recovery: the component is left as it is. A repair by hand is still recognised.')
     .argument('<id>', 'the incident, or the beginning of exactly one')
     .requiredOption('--reason <text>', 'why; kept in the incident')
     .option('--endpoints <list>', ENDPOINTS)

@@ -1,2 +1,0 @@
-// `reknit demo`, which is `npm start`.
-export { runDemo as demo } from '../demo/run-demo.js';

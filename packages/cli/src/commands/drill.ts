@@ -1,2 +1,0 @@
-// `reknit drill`.
-export { runDrill as drill } from '../drill/run-drill.js';
