@@ -8,7 +8,7 @@ import {
   encodeRangeResponse,
 } from '@reknit/etcd-api';
 import { type Method, Status, type UnaryHandler } from '@reknit/grpc';
-import { type BoundGrpcServer, createHttp2Server } from '@reknit/grpc/node-http2';
+import { type BoundGrpcServer, createFramedServer } from '@reknit/grpc/node';
 
 export const RANGE = '/etcdserverpb.KV/Range';
 export const PUT = '/etcdserverpb.KV/Put';
@@ -42,7 +42,7 @@ export async function startMember(
     };
     services.set(path, { kind: 'unary', handle });
   }
-  const server: BoundGrpcServer = createHttp2Server({
+  const server: BoundGrpcServer = createFramedServer({
     addresses: [address],
     services,
     http: (_request, respond) => respond({ status: 503, headers: {}, body: '' }),

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import { type BidirectionalHandler, type Method, Status, type StreamReply } from '@reknit/grpc';
-import { type BoundGrpcServer, createHttp2Server } from '@reknit/grpc/node-http2';
+import { type BoundGrpcServer, createFramedServer } from '@reknit/grpc/node';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { createNodeTransport, type OpenStream, type StreamEnd, type Transport } from '../src/index.js';
 import { FramingError, frame, MessageFrames } from '../src/node/message-frames.js';
@@ -18,7 +18,7 @@ afterEach(async () => {
 
 async function serving(handle: BidirectionalHandler): Promise<{ endpoint: string; server: BoundGrpcServer }> {
   const services = new Map<string, Method>([[PATH, { kind: 'bidirectional', handle }]]);
-  const server = createHttp2Server({
+  const server = createFramedServer({
     addresses: ['127.0.0.1:0'],
     services,
     http: (_request, respond) => respond({ status: 404, headers: {}, body: '' }),

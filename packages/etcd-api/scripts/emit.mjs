@@ -28,6 +28,7 @@ export function emit(schema) {
   const names = [...new Set(schema.messages.map((message) => message.file))].sort();
   const files = new Map(names.map((name) => [`${name}.ts`, emitFile(name, schema)]));
   files.set('methods.ts', emitMethods(schema.methods));
+  files.set('descriptors.ts', emitDescriptors(schema));
   files.set('index.ts', emitIndex(names, schema));
   return files;
 }
@@ -219,6 +220,50 @@ export interface MethodDescription {
 export const methods: readonly MethodDescription[] = [
 ${entries.join('\n')}
 ];
+`;
+}
+
+/** The JSON codec reads these tables. The binary codecs need none. */
+function emitDescriptors({ messages, enums }) {
+  const emitField = (field) => {
+    const of = field.type ?? field.enumType;
+    const parts = [
+      `number: ${field.number}`,
+      `name: '${field.protoName}'`,
+      `type: '${field.protoType}'`,
+      ...(of === undefined ? [] : [`of: '${of}'`]),
+      ...(field.repeated ? ['repeated: true'] : []),
+      ...(field.oneof === undefined ? [] : [`oneof: '${field.oneof}'`]),
+    ];
+    return `    { ${parts.join(', ')} },\n`;
+  };
+  const messageLines = messages.map(({ name, fields }) =>
+    fields.length === 0 ? `  ${name}: [],` : `  ${name}: [\n${fields.map(emitField).join('')}  ],`,
+  );
+  const enumLines = enums.map(({ name, values }) => {
+    const entries = Object.entries(values).map(([key, value]) => `${key}: ${value}`);
+    return `  ${name}: { ${entries.join(', ')} },`;
+  });
+  return `${BANNER}
+export interface FieldDescriptor {
+  readonly number: number;
+  /** The name as the .proto file spells it. */
+  readonly name: string;
+  readonly type: 'bytes' | 'string' | 'bool' | 'uint32' | 'int64' | 'uint64' | 'enum' | 'message';
+  /** The name of the message or enum that the field holds. */
+  readonly of?: string;
+  readonly repeated?: true;
+  /** The full name of the oneof to which the field belongs. */
+  readonly oneof?: string;
+}
+
+export const MESSAGE_FIELDS: Readonly<Record<string, readonly FieldDescriptor[]>> = {
+${messageLines.join('\n')}
+};
+
+export const ENUM_VALUES: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+${enumLines.join('\n')}
+};
 `;
 }
 

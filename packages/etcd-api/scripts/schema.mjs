@@ -67,6 +67,10 @@ function describeField(field) {
     repeated: field.repeated,
     kind: isMessage ? 'message' : isEnum ? 'enum' : scalarKind(field),
     type: isMessage ? field.resolvedType.name : undefined,
+    protoName: field.name,
+    protoType: isMessage ? 'message' : isEnum ? 'enum' : field.type,
+    enumType: isEnum ? enumName(field.resolvedType) : undefined,
+    oneof: field.partOf?.fullName.slice(1),
     oneofSiblings: siblings.map((other) => camelCase(other.name)),
   };
 }

@@ -1,16 +1,15 @@
-// node bench/echo-server.mjs [http2|framed] [port] (after a build): a unary echo for h2load, to measure a back end alone.
+// node bench/echo-server.mjs [port] (after a build) serves a unary echo, so that h2load can measure the server alone.
 //   printf '\0\0\0\0\5hello' > body
 //   h2load -n 200000 -c 10 -m 100 -d body -H 'content-type: application/grpc' -H 'te: trailers' http://127.0.0.1:7777/echo.Echo/Unary
-import * as backEnds from '../dist/node-http2/index.js';
+import { createFramedServer } from '../dist/node/index.js';
 
-const [kind = 'http2', port = '7777'] = process.argv.slice(2);
-const create = kind === 'framed' ? backEnds.createFramedServer : backEnds.createHttp2Server;
+const [port = '7777'] = process.argv.slice(2);
 let calls = 0;
 const echo = (request, _context, reply) => {
   calls++;
   reply.ok(request);
 };
-const server = create({
+const server = createFramedServer({
   addresses: [`127.0.0.1:${port}`],
   services: new Map([['/echo.Echo/Unary', { kind: 'unary', handle: echo }]]),
   http: (_request, respond) => respond({ status: 404, headers: {}, body: '' }),
@@ -19,6 +18,6 @@ const server = create({
 await server.listen();
 process.on('SIGTERM', async () => {
   const { user, system } = process.cpuUsage();
-  console.log(`${kind}: ${calls} calls, ${((user + system) / calls).toFixed(1)} µs of CPU each`);
+  console.log(`${calls} calls, ${((user + system) / calls).toFixed(1)} µs of CPU each`);
   await server.close(0);
 });

@@ -1,19 +1,20 @@
-// One call, between the stream of an HTTP/2 back end (its wire) and the service: splits and counts the request's messages,
-// keeps the deadline, and sees to it that a call ends once. It is context and reply in one object, because a call per
-// request makes every further object felt.
+// A call connects a transport (its wire) with a service. It splits the request into messages, keeps the deadline, and ends
+// exactly once. It is context and reply in one object, because every further object per request costs throughput.
 //
-// What ends a call: the service's reply, a refusal (malformed, too large, deadline), or the client's going. After either
-// of the last two the service's reply is dropped; after a reply a second one is a bug in the service.
+// A call ends with the service's reply, with a refusal by the server (malformed, too large, deadline), or when the client goes
+// away. In the last two cases the service's reply is dropped. A second reply is a bug in the service.
 import { assert, unreachable } from '@reknit/base';
 import type { Deadline, Deadlines, Expiring } from './deadlines.js';
-import { MessageReader, type MessageSink, wholeMessage } from './message-reader.js';
-import type { RequestRoom } from './request-room.js';
+import { MessageReader, type MessageSink, messageBytes, wholeMessage } from './message-reader.js';
+import type { MethodCounters } from './method-counters.js';
+import type { RequestBudget } from './request-budget.js';
 import {
   type CallContext,
   type Failure,
   type Method,
   type RequestStream,
   Status,
+  type StatusCode,
   type StreamReply,
   type UnaryReply,
   undecidedOf,
@@ -23,12 +24,13 @@ import {
 export interface CallWire {
   readonly authority: string;
   readonly peer: string;
+  readonly commonName?: string | undefined;
   metadata(name: string): string | undefined;
-  /** Headers, the message, trailers with status 0. */
+  /** Sends the headers, the message, and trailers with status 0. */
   sendUnary(message: Uint8Array, more?: readonly Uint8Array[]): void;
-  /** The first goes after headers. False when the stream's buffer is full: `Call.drained` will be called. */
+  /** Sends headers before the first message. Returns false when the buffer is full; `Call.drained` is called later. */
   sendMessage(message: Uint8Array): boolean;
-  /** Trailers; on their own when nothing was sent before. Undefined: status 0. */
+  /** Ends the response with this status, or with status 0 if there is no failure. */
   sendStatus(failure: Failure | undefined): void;
 }
 
@@ -36,7 +38,7 @@ export interface CallWire {
 export interface CallEnvironment {
   readonly receiveBytesMax: number;
   readonly deadlines: Deadlines;
-  readonly room: RequestRoom;
+  readonly room: RequestBudget;
   callBegan(): void;
   callEnded(): void;
 }
@@ -54,30 +56,41 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
   readonly #wire: CallWire;
   readonly #method: Method;
   readonly #environment: CallEnvironment;
-  /** Made once a chunk is not one whole message: most calls never need it. */
+  /** The reader is created only when a chunk is not one whole message, which is rare. */
   #reader: MessageReader | undefined;
   readonly #deadline: Deadline | undefined;
+  readonly #counters: MethodCounters | undefined;
+  readonly #startedAt: number;
   #phase: Phase = 'open';
-  /** Of methods that take one. */
+  /** The request of a unary or server-streaming method. */
   #request: Uint8Array | undefined;
-  /** Of bidirectional methods. */
+  /** The receiver of the requests of a bidirectional method. */
   #requests: RequestStream = NO_REQUESTS;
   #onCancel: (() => void) | undefined;
   #onDrain: (() => void) | undefined;
 
   /** @param timeout in milliseconds; the call expires by itself */
-  constructor(wire: CallWire, method: Method, timeout: number | undefined, environment: CallEnvironment) {
+  constructor(
+    wire: CallWire,
+    method: Method,
+    timeout: number | undefined,
+    environment: CallEnvironment,
+    counters?: MethodCounters,
+  ) {
     this.#wire = wire;
     this.#method = method;
     this.timeout = timeout;
     this.#environment = environment;
     this.#deadline = timeout === undefined ? undefined : environment.deadlines.set(this, timeout);
+    this.#counters = counters;
+    this.#startedAt = counters?.handling?.now() ?? 0;
+    if (counters !== undefined) counters.started++;
     environment.callBegan();
   }
 
-  // From the wire.
+  // The wire calls these methods.
 
-  /** Once, before anything else. */
+  /** Must be called once, before any other method. */
   begin(): void {
     if (this.#method.kind === 'bidirectional') this.#requests = this.#method.handle(this, this);
   }
@@ -112,21 +125,22 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
     if (this.#phase === 'open') this.#onDrain?.();
   }
 
-  /** The client cancelled or its connection is gone. Idempotent, and nothing happens after a reply. */
+  /** The client cancelled or its connection is gone. This does nothing if the call has already ended. */
   abandoned(): void {
     if (this.#phase !== 'open') return;
     this.#phase = 'gone';
-    this.#release();
+    this.#release(Status.canceled);
     this.#tellService();
   }
 
-  // From the reader and the deadline.
+  // The message reader and the deadline call these methods.
 
   get encoding(): string | undefined {
     return this.#wire.metadata('grpc-encoding');
   }
 
   onMessage(message: Uint8Array): boolean {
+    this.#counters?.countReceived(message.length);
     if (this.#method.kind === 'bidirectional') this.#requests.onMessage(message);
     else if (this.#request === undefined) this.#request = message;
     else this.#refuse(CARDINALITY);
@@ -141,7 +155,7 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
     if (this.#phase === 'open') this.#refuse(undecidedOf(this.#method) ?? DEADLINE);
   }
 
-  // For the service.
+  // The service calls these methods.
 
   get open(): boolean {
     return this.#phase === 'open';
@@ -153,6 +167,10 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
 
   get peer(): string {
     return this.#wire.peer;
+  }
+
+  get commonName(): string | undefined {
+    return this.#wire.commonName;
   }
 
   metadata(name: string): string | undefined {
@@ -169,21 +187,24 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
   }
 
   ok(response: Uint8Array, more?: readonly Uint8Array[]): void {
-    if (!this.#endWithReply()) return;
+    if (!this.#endWithReply(Status.ok)) return;
+    this.#counters?.countSent(more === undefined ? response.length : messageBytes(response, more));
     this.#wire.sendUnary(response, more);
   }
 
   send(response: Uint8Array): boolean {
     assert(this.#phase !== 'replied', 'a service sends nothing after the end of its reply');
-    return this.#phase === 'open' && this.#wire.sendMessage(response);
+    if (this.#phase !== 'open') return false;
+    this.#counters?.countSent(response.length);
+    return this.#wire.sendMessage(response);
   }
 
   end(): void {
-    if (this.#endWithReply()) this.#wire.sendStatus(undefined);
+    if (this.#endWithReply(Status.ok)) this.#wire.sendStatus(undefined);
   }
 
   fail(failure: Failure): void {
-    if (this.#endWithReply()) this.#wire.sendStatus(failure);
+    if (this.#endWithReply(failure.code)) this.#wire.sendStatus(failure);
   }
 
   #dispatch(request: Uint8Array): void {
@@ -202,20 +223,20 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
     }
   }
 
-  /** False when the client no longer waits. */
-  #endWithReply(): boolean {
+  /** Returns false when the client no longer waits. */
+  #endWithReply(code: StatusCode): boolean {
     assert(this.#phase !== 'replied', 'a service replies once');
     if (this.#phase === 'gone') return false;
     this.#phase = 'replied';
-    this.#release();
+    this.#release(code);
     return true;
   }
 
-  /** The server ends the call without the service, which learns of it as of a cancellation. */
+  /** Ends the call without a reply from the service, which sees a cancellation. */
   #refuse(failure: Failure): void {
     this.#phase = 'gone';
     this.#wire.sendStatus(failure);
-    this.#release();
+    this.#release(failure.code);
     this.#tellService();
   }
 
@@ -225,7 +246,12 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
     callback?.();
   }
 
-  #release(): void {
+  #release(code: StatusCode): void {
+    const counters = this.#counters;
+    if (counters !== undefined) {
+      counters.handled[code]!++;
+      counters.handling?.observeSince(this.#startedAt);
+    }
     this.#reader?.release();
     if (this.#deadline !== undefined) this.#environment.deadlines.clear(this.#deadline);
     this.#environment.callEnded();

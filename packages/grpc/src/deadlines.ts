@@ -1,7 +1,7 @@
-// Deadlines of thousands of calls under one timer: a wheel of slots, each a linked list, so that setting and clearing one
-// costs a few assignments. Each keeps the absolute tick at which it is due, counted from the time at which it was set, never
-// from the wheel's last turn: a deadline never fires early, however long the wheel stood still. Turned every tick, it fires at
-// most two ticks late.
+// A timer wheel keeps the deadlines of thousands of calls under one timer. Each slot is a linked list, so setting or clearing a
+// deadline costs a few assignments. The tick at which a deadline is due counts from the time at which it was set, not from the
+// wheel's last turn. So it never fires early, however long the wheel stood still. If the wheel turns every tick, a deadline
+// fires at most two ticks late.
 import type { Millis } from '@reknit/base';
 
 export const TICK_MS: Millis = 10;
@@ -13,7 +13,7 @@ export interface Expiring {
 
 export class Deadline {
   readonly #owner: Expiring;
-  /** The first tick at which its time is over. */
+  /** The first tick at which the deadline has passed. */
   readonly dueTick: number;
   previous: Deadline = this;
   next: Deadline = this;
@@ -31,11 +31,11 @@ export class Deadline {
 export class Deadlines {
   readonly #now: () => Millis;
   readonly #slots: readonly Deadline[];
-  /** The last one whose slot was looked at. */
+  /** The last tick whose slot was examined. */
   #tick: number;
   #count = 0;
 
-  /** @param now monotonic; the only time that is used */
+  /** @param now a monotonic clock, and the only source of time */
   constructor(now: () => Millis) {
     this.#now = now;
     this.#tick = tickOf(now());
@@ -48,7 +48,6 @@ export class Deadlines {
     return this.#count;
   }
 
-  /** @param delay from now */
   set(owner: Expiring, delay: Millis): Deadline {
     const deadline = new Deadline(owner, tickOf(this.#now() + delay) + 1);
     insertBefore(this.#slotOf(deadline.dueTick), deadline);
@@ -56,7 +55,7 @@ export class Deadlines {
     return deadline;
   }
 
-  /** Idempotent. */
+  /** Does nothing if the deadline is not set. */
   clear(deadline: Deadline): void {
     if (!isSet(deadline)) return;
     remove(deadline);
@@ -86,7 +85,7 @@ export class Deadlines {
 
 const tickOf = (time: Millis): number => Math.floor(time / TICK_MS);
 
-/** Collected first: expiring one call may clear or set others in the same slot. */
+/** The due deadlines are collected first, because expiring one may clear or set others in the same slot. */
 function dueOf(slot: Deadline, now: number): Deadline[] {
   const due: Deadline[] = [];
   for (let deadline = slot.next; deadline !== slot; deadline = deadline.next) if (deadline.dueTick <= now) due.push(deadline);

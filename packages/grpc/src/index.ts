@@ -1,5 +1,7 @@
 export { Call, type CallEnvironment, type CallWire } from './call.js';
 export { type Deadline, Deadlines, type Expiring, TICK_MS } from './deadlines.js';
-export { RequestRoom } from './request-room.js';
+export * from './deprecated.js';
+export { type MethodCounters, STATUS_NAMES } from './method-counters.js';
+export { RequestBudget } from './request-budget.js';
 export * from './server.js';
 export { Ticker, type TickerClock } from './ticker.js';

@@ -1,30 +1,30 @@
-// Splits the bytes of a request stream into gRPC messages (five bytes of prefix: compressed flag, big-endian length).
-// A message that arrives in one chunk, as nearly all do, is handed on as a view of that chunk; one that arrives in pieces
-// is joined once, when it is complete. Nothing is allocated on the word of a length that was only announced.
-import { HeldPieces, NO_ROOM, type RequestRoom } from './request-room.js';
+// The reader splits the bytes of a request stream into gRPC messages. Each has a prefix of five bytes: the compressed flag and a
+// big-endian length. A message that arrives in one chunk, as nearly all do, is passed on as a view of that chunk. One that
+// arrives in pieces is joined once, when it is complete. An announced length alone allocates nothing.
+import { BUDGET_EXHAUSTED, PartialRequest, type RequestBudget } from './request-budget.js';
 import { type Failure, Status } from './server.js';
 
 export const PREFIX_BYTES = 5;
 
 export interface MessageSink {
-  /** False ends the splitting: nothing more is wanted. */
+  /** Returns false if no more messages are wanted. */
   onMessage(message: Uint8Array): boolean;
-  /** The stream cannot be read on. */
+  /** The rest of the stream cannot be read. */
   onUnreadable(failure: Failure): void;
-  /** What the compressed flag refers to. */
+  /** The `grpc-encoding` to which the compressed flag refers. */
   readonly encoding: string | undefined;
 }
 
 export class MessageReader {
   readonly #sink: MessageSink;
   readonly #bytesMax: number;
-  readonly #held: HeldPieces;
+  readonly #held: PartialRequest;
   #needed = 0;
 
-  constructor(sink: MessageSink, bytesMax: number, room: RequestRoom) {
+  constructor(sink: MessageSink, bytesMax: number, room: RequestBudget) {
     this.#sink = sink;
     this.#bytesMax = bytesMax;
-    this.#held = new HeldPieces(room);
+    this.#held = new PartialRequest(room);
   }
 
   /** Whether the stream may end here. */
@@ -41,7 +41,7 @@ export class MessageReader {
     if (this.#keep(chunk) && this.#held.bytes >= this.#needed) this.#split(this.#held.join());
   }
 
-  /** Forgets what it holds. Idempotent. */
+  /** Frees what it holds. It may be called more than once. */
   release(): void {
     this.#held.release();
   }
@@ -57,7 +57,7 @@ export class MessageReader {
     }
   }
 
-  /** Undefined when the message is not complete, and held back, or refused. */
+  /** Returns undefined if the message is refused, or incomplete and therefore held. */
   #endOfMessage(bytes: Uint8Array, at: number): number | undefined {
     const available = bytes.length - at;
     const length = available < PREFIX_BYTES ? 0 : readLength(bytes, at);
@@ -70,11 +70,7 @@ export class MessageReader {
 
   #refusal(compressed: number, length: number): Failure | undefined {
     if (compressed !== 0) return compressionRefusal(compressed, this.#sink.encoding);
-    if (length <= this.#bytesMax) return undefined;
-    return {
-      code: Status.resourceExhausted,
-      message: `grpc: received message larger than max (${length} vs. ${this.#bytesMax})`,
-    };
+    return length <= this.#bytesMax ? undefined : messageTooLarge(length, this.#bytesMax);
   }
 
   #hold(bytes: Uint8Array, at: number, needed: number): void {
@@ -82,15 +78,15 @@ export class MessageReader {
     this.#keep(at === 0 ? bytes : bytes.subarray(at));
   }
 
-  /** False: there is no room for it. */
+  /** Returns false if the budget does not suffice. */
   #keep(part: Uint8Array): boolean {
     if (this.#held.add(part)) return true;
-    this.#sink.onUnreadable(NO_ROOM);
+    this.#sink.onUnreadable(BUDGET_EXHAUSTED);
     return false;
   }
 }
 
-/** The message when a chunk is exactly one, uncompressed and not too large: a view of it. Everything else needs a reader. */
+/** Returns a view of the message if the chunk is exactly one, uncompressed and not too large. Other chunks need a reader. */
 export function wholeMessage(chunk: Uint8Array, bytesMax: number): Uint8Array | undefined {
   const length = chunk.length - PREFIX_BYTES;
   if (length < 0 || length > bytesMax || chunk[0] !== 0 || readLength(chunk, 0) !== length) return undefined;
@@ -100,21 +96,18 @@ export function wholeMessage(chunk: Uint8Array, bytesMax: number): Uint8Array | 
 const readLength = (bytes: Uint8Array, at: number): number =>
   bytes[at + 1]! * 0x100_0000 + ((bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!);
 
-/** The texts of grpc-go, which etcd's clients know. */
+export const messageTooLarge = (bytes: number, bytesMax: number): Failure => ({
+  code: Status.resourceExhausted,
+  message: `grpc: received message larger than max (${bytes} vs. ${bytesMax})`,
+});
+
+/** These are the texts of grpc-go, which etcd's clients know. */
 function compressionRefusal(flag: number, encoding: string | undefined): Failure {
   if (flag !== 1) return { code: Status.internal, message: `grpc: received unexpected payload format ${flag}` };
   if (encoding === undefined || encoding === 'identity') {
     return { code: Status.internal, message: 'grpc: compressed flag set with identity or empty encoding' };
   }
   return { code: Status.unimplemented, message: `grpc: Decompressor is not installed for grpc-encoding "${encoding}"` };
-}
-
-/** The prefix and the message in one piece. */
-export function frameMessage(message: Uint8Array): Uint8Array {
-  const frame = new Uint8Array(PREFIX_BYTES + message.length);
-  writePrefix(frame, 0, message.length);
-  frame.set(message, PREFIX_BYTES);
-  return frame;
 }
 
 /** @param more what follows `first` in the same message */

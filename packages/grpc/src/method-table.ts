@@ -1,15 +1,27 @@
-// Finds the method of a path; refuses unknown ones in the words of grpc-go, by which clients tell a missing service
-// from a missing method.
+// The table finds the method of a path. It refuses unknown paths in the words of grpc-go, by which clients tell a missing
+// service from a missing method.
+import type { Millis } from '@reknit/base';
+import { MethodCounters } from './method-counters.js';
 import { type Failure, type Method, type Services, Status } from './server.js';
 
-export type Lookup = { readonly found: true; readonly method: Method } | { readonly found: false; readonly failure: Failure };
+export type Lookup =
+  | { readonly found: true; readonly method: Method; readonly counters: MethodCounters }
+  | { readonly found: false; readonly failure: Failure };
 
 export class MethodTable {
+  readonly counters: readonly MethodCounters[];
   readonly #methods: ReadonlyMap<string, Lookup>;
   readonly #serviceNames: ReadonlySet<string>;
 
-  constructor(services: Services) {
-    this.#methods = new Map(Array.from(services, ([path, method]) => [path, { found: true, method }]));
+  /** @param now a monotonic clock, if the duration of calls is to be measured */
+  constructor(services: Services, now?: () => Millis) {
+    const entries = Array.from(services, ([path, method]) => ({
+      path,
+      method,
+      counters: new MethodCounters(path, method.kind, now),
+    }));
+    this.counters = entries.map(({ counters }) => counters);
+    this.#methods = new Map(entries.map(({ path, method, counters }) => [path, { found: true, method, counters }]));
     this.#serviceNames = new Set(Array.from(services.keys(), serviceOf));
   }
 

@@ -1,10 +1,11 @@
-// What the headers of a request mean, worked out once for all requests that repeat them.
+// A request head holds the meaning of a header block. It is computed once for all requests that repeat the block.
 import { isGrpcContentType, parseTimeout } from './headers.js';
+import type { MethodCounters } from './method-counters.js';
 import type { Lookup, MethodTable } from './method-table.js';
 import { type Failure, type Method, Status } from './server.js';
 
 export type RequestKind =
-  | { readonly kind: 'call'; readonly method: Method; readonly timeout: number | undefined }
+  | { readonly kind: 'call'; readonly method: Method; readonly counters: MethodCounters; readonly timeout: number | undefined }
   | { readonly kind: 'refused'; readonly failure: Failure }
   | { readonly kind: 'http' };
 
@@ -13,7 +14,7 @@ const PSEUDO = { method: 1, scheme: 2, path: 4, authority: 8, unknown: 16 } as c
 const REQUIRED = PSEUDO.method | PSEUDO.scheme | PSEUDO.path;
 
 export class RequestHead {
-  /** Names and values by turns. */
+  /** Names and values alternate. */
   readonly headers: readonly string[];
   readonly request: RequestKind;
   #method = '';
@@ -26,12 +27,13 @@ export class RequestHead {
   #pseudo = 0;
   #malformed = false;
 
-  constructor(headers: readonly string[], table: MethodTable) {
+  /** @param table undefined on a listener that serves no gRPC */
+  constructor(headers: readonly string[], table: MethodTable | undefined) {
     this.headers = headers;
     let at = 0;
     for (; at < headers.length && headers[at]!.charCodeAt(0) === COLON; at += 2) this.#readPseudo(headers[at]!, headers[at + 1]!);
     for (; at < headers.length; at += 2) this.#readRegular(headers[at]!, headers[at + 1]!);
-    const isCall = this.#method === 'POST' && isGrpcContentType(this.#contentType);
+    const isCall = table !== undefined && this.#method === 'POST' && isGrpcContentType(this.#contentType);
     this.request = isCall ? callOf(table.find(this.#path), this.#timeout) : { kind: 'http' };
   }
 
@@ -101,8 +103,9 @@ function pseudoBit(name: string): number {
 
 function callOf(lookup: Lookup, timeoutHeader: string | undefined): RequestKind {
   if (!lookup.found) return { kind: 'refused', failure: lookup.failure };
-  if (timeoutHeader === undefined) return { kind: 'call', method: lookup.method, timeout: undefined };
+  const { method, counters } = lookup;
+  if (timeoutHeader === undefined) return { kind: 'call', method, counters, timeout: undefined };
   const timeout = parseTimeout(timeoutHeader);
-  if (timeout !== undefined) return { kind: 'call', method: lookup.method, timeout };
+  if (timeout !== undefined) return { kind: 'call', method, counters, timeout };
   return { kind: 'refused', failure: { code: Status.internal, message: `malformed grpc-timeout: "${timeoutHeader}"` } };
 }

@@ -1,7 +1,7 @@
-// The narrow waist between gRPC services and whatever speaks HTTP/2. Messages are bytes; the services decode.
-// Callback-based for the same reasons as Runtime: no promise per call, and services run unchanged in the simulator.
+// These interfaces separate gRPC services from the transport. Messages are bytes, which the services decode. As in `Runtime`,
+// everything uses callbacks: a call needs no promise, and services run unchanged in the simulator.
 
-/** google.rpc.Code */
+/** The status codes of gRPC (google.rpc.Code). */
 export const Status = {
   ok: 0,
   canceled: 1,
@@ -30,15 +30,18 @@ export interface Failure {
 
 /** What a call brings besides its messages. */
 export interface CallContext {
-  /** Lower-case name; the first value where there are several. */
+  /** Takes a name in lower case, and returns the first value if there are several. */
   metadata(name: string): string | undefined;
   readonly authority: string;
-  /** Milliseconds the client still waits, from the call's arrival; undefined: for ever. */
+  /** How many milliseconds the client waits from the arrival of the call, or undefined if it has no deadline. */
   readonly timeout: number | undefined;
+  /** The client's address as `host:port`, or `unix` for a Unix socket. */
   readonly peer: string;
-  /** False once the client cancelled, timed out or went away; replies are then dropped silently. */
+  /** The common name of the client's verified certificate. A call through the JSON gateway never has one. */
+  readonly commonName?: string | undefined;
+  /** This is false once the client cancelled, timed out or went away. Replies are then dropped silently. */
   readonly open: boolean;
-  /** At most one callback; called at once when the call is no longer open. Not called after a reply ended the call. */
+  /** Sets the one callback that runs when the call is cancelled, at once if it already is. It does not run after a reply. */
   onCancel(callback: () => void): void;
 }
 
@@ -52,9 +55,9 @@ export interface UnaryReply {
 export type UnaryHandler = (request: Uint8Array, context: CallContext, reply: UnaryReply) => void;
 
 export interface StreamReply {
-  /** False when the client reads slower than this is written: wait for `onDrain`. Never dropped. */
+  /** Never drops the message. Returns false when the client reads too slowly; then wait for `onDrain`. */
   send(response: Uint8Array): boolean;
-  /** At most one callback, the last one given; called each time there is room again after `send` was false. */
+  /** Sets the one callback that runs each time there is room again after `send` returned false. */
   onDrain(callback: () => void): void;
   end(): void;
   fail(failure: Failure): void;
@@ -62,7 +65,7 @@ export interface StreamReply {
 
 export type ServerStreamHandler = (request: Uint8Array, context: CallContext, reply: StreamReply) => void;
 
-/** Calls of these come one at a time and in order. */
+/** These methods are called one at a time and in order. */
 export interface RequestStream {
   onMessage(request: Uint8Array): void;
   /** The client half-closed; the response stream goes on until it is ended. */
@@ -75,8 +78,8 @@ export interface UnaryMethod {
   readonly kind: 'unary';
   readonly handle: UnaryHandler;
   /**
-   * Of a method that changes something: what a call is answered that the server ends without the handler's outcome, at its
-   * deadline. Some clients take DeadlineExceeded for a sign that nothing was done, and send the change again.
+   * A method that changes something gives the failure with which its calls end at their deadline. Some clients take
+   * DeadlineExceeded to mean that nothing was done, and send the change again.
    */
   readonly undecided?: Failure;
 }
@@ -88,14 +91,22 @@ export type Method =
 
 export const undecidedOf = (method: Method): Failure | undefined => (method.kind === 'unary' ? method.undecided : undefined);
 
-/** Full path (`/etcdserverpb.KV/Put`) to method. Unknown paths answer Unimplemented. */
+/** Maps a full path (`/etcdserverpb.KV/Put`) to its method. Unknown paths answer Unimplemented. */
 export type Services = ReadonlyMap<string, Method>;
 
-export interface HttpRequest {
+export interface HttpHead {
   readonly method: string;
-  /** With the query. */
+  /** The path includes the query. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string | undefined>>;
+  readonly peer?: string;
+  /** Whether the request came over TLS. */
+  readonly secure?: boolean;
+  /** The common name of the client's verified certificate. */
+  readonly commonName?: string | undefined;
+}
+
+export interface HttpRequest extends HttpHead {
   readonly body: Uint8Array;
 }
 
@@ -105,11 +116,35 @@ export interface HttpResponse {
   readonly body: Uint8Array | string;
 }
 
-/** Plain HTTP/1 on the same port: /health, /version, /metrics. */
+/** Answers requests that are not gRPC, such as /health, /version and /metrics. */
 export type HttpHandler = (request: HttpRequest, respond: (response: HttpResponse) => void) => void;
 
+/** Where an HTTP request goes. The `headers` are added to its response. */
+export type HttpRoute =
+  | { readonly to: 'response'; readonly response: HttpResponse }
+  | { readonly to: 'handler'; readonly headers: HttpResponse['headers'] }
+  | { readonly to: 'gateway'; readonly path: string; readonly headers: HttpResponse['headers'] };
+
+export type HttpRouter = (head: HttpHead) => HttpRoute;
+
+/** A gRPC method with the translation of its messages from and to JSON. */
+export interface JsonMethod {
+  /** The gRPC path of the method. */
+  readonly path: string;
+  /** Encodes the first JSON value in these bytes as a request. Throws `MalformedBytesError` with a text for the client. */
+  parseRequest(json: Uint8Array): Uint8Array;
+  /** @param pieces the parts of one response message */
+  printResponse(pieces: readonly Uint8Array[]): JsonText;
+}
+
+/** JSON text that is produced in parts, so that a large response does not block the event loop. */
+export interface JsonText {
+  next(): string;
+  readonly done: boolean;
+}
+
 export interface ServerOptions {
-  /** `host:port`; several share the services. `localhost` binds both loopback addresses. */
+  /** Each is `host:port` or `unix:PATH`, and serves gRPC and `http` without TLS. `localhost` binds both loopback addresses. */
   readonly addresses: readonly string[];
   readonly services: Services;
   readonly http: HttpHandler;

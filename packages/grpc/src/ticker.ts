@@ -1,14 +1,14 @@
-// Turns the deadlines' wheel, only while there are deadlines. When a timer of a stalled loop comes at last, the answers and
-// cancellations of the meantime still lie in the sockets: they are read first, then the deadlines are judged.
+// The ticker advances the timer wheel, but only while it has deadlines. After a stall of the event loop, answers and
+// cancellations still lie in the sockets. They are read first, and only then do deadlines expire.
 import type { Millis } from '@reknit/base';
 import { Deadlines, TICK_MS } from './deadlines.js';
 
-/** What it needs of a platform's clock; the `Clock` of a `Runtime` is one. */
+/** The `Clock` of a `Runtime` satisfies this interface. */
 export interface TickerClock {
-  /** Monotonic. */
+  /** The time is monotonic. */
   now(): Millis;
   after(delay: Millis, callback: () => void): { cancel(): void };
-  /** Once the input that is at hand has been read. */
+  /** Calls back once the pending input has been read. */
   soon(callback: () => void): void;
 }
 
@@ -22,7 +22,7 @@ export class Ticker {
     this.deadlines = new Deadlines(() => clock.now());
   }
 
-  /** After a deadline may have been set. */
+  /** Must be called after a deadline may have been set. */
   wake(): void {
     if (this.#timer === undefined && this.deadlines.size > 0) this.#timer = this.#clock.after(TICK_MS, this.#due);
   }

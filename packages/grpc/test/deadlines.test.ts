@@ -1,10 +1,10 @@
 // Deadlines under clocks that the tests move: the loop may stand still at any moment, for any time.
 import { connect } from 'node:net';
 import fc from 'fast-check';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { type CallContext, Deadlines, type Method, TICK_MS, Ticker } from '../src/index.js';
 import { BLOCK, field, GREETING, headers, PATH } from './framed-peer.js';
-import { BACK_ENDS, deferred, serve } from './support.js';
+import { deferred, serve } from './support.js';
 
 const COMPLETE = [...field(':authority', 'test'), ...BLOCK];
 
@@ -70,32 +70,30 @@ test('after a stall what lies in the sockets is read before deadlines are judged
   expect([timers.length, soon.length]).toEqual([0, 0]);
 });
 
-describe.each(BACK_ENDS)('on %s', (_name, create) => {
-  afterEach(() => vi.restoreAllMocks());
+afterEach(() => vi.restoreAllMocks());
 
-  test('a call that is read after a stall of the loop has all of its time', async () => {
-    const real = performance.now.bind(performance);
-    let stalled = 0;
-    vi.spyOn(performance, 'now').mockImplementation(() => real() + stalled);
-    const outcome = deferred<boolean>();
-    const contexts: CallContext[] = [];
-    // Of a method of this kind the service hears at the call's headers, before the next ones are read.
-    const method: Method = {
-      kind: 'bidirectional',
-      handle: (context) => {
-        if (contexts.push(context) === 1) stalled = 3_600_000;
-        if (contexts.length === 3) context.onCancel(() => setImmediate(() => outcome.resolve(contexts[1]!.open)));
-        return { onMessage: () => undefined, onEnd: () => undefined };
-      },
-    };
-    const harness = await serve(create, { [PATH]: method });
-    const [host, port] = harness.address.split(':');
-    const socket = connect(Number(port), host);
-    const call = (stream: number, timeout: string): Buffer => headers(stream, [...COMPLETE, ...field('grpc-timeout', timeout)]);
-    // In one piece: no timer comes between the stall at the first call and the calls behind it.
-    socket.write(Buffer.concat([GREETING, call(1, '9H'), call(3, '30M'), call(5, '1m')]));
-    expect(await outcome.promise).toBe(true);
-    socket.destroy();
-    await harness.stop();
-  });
+test('a call that is read after a stall of the loop has all of its time', async () => {
+  const real = performance.now.bind(performance);
+  let stalled = 0;
+  vi.spyOn(performance, 'now').mockImplementation(() => real() + stalled);
+  const outcome = deferred<boolean>();
+  const contexts: CallContext[] = [];
+  // Of a method of this kind the service hears at the call's headers, before the next ones are read.
+  const method: Method = {
+    kind: 'bidirectional',
+    handle: (context) => {
+      if (contexts.push(context) === 1) stalled = 3_600_000;
+      if (contexts.length === 3) context.onCancel(() => setImmediate(() => outcome.resolve(contexts[1]!.open)));
+      return { onMessage: () => undefined, onEnd: () => undefined };
+    },
+  };
+  const harness = await serve({ [PATH]: method });
+  const [host, port] = harness.address.split(':');
+  const socket = connect(Number(port), host);
+  const call = (stream: number, timeout: string): Buffer => headers(stream, [...COMPLETE, ...field('grpc-timeout', timeout)]);
+  // In one piece: no timer comes between the stall at the first call and the calls behind it.
+  socket.write(Buffer.concat([GREETING, call(1, '9H'), call(3, '30M'), call(5, '1m')]));
+  expect(await outcome.promise).toBe(true);
+  socket.destroy();
+  await harness.stop();
 });

@@ -7,9 +7,9 @@ import { Flag, FrameType } from '../src/framed/protocol.js';
 import { openRequest } from '../src/framed/requests.js';
 import type { Method } from '../src/index.js';
 import { MethodTable } from '../src/method-table.js';
+import { RequestBudget } from '../src/request-budget.js';
 import { RequestHead } from '../src/request-head.js';
-import { RequestRoom } from '../src/request-room.js';
-import { echo, NOT_FOUND, prefixed } from './support.js';
+import { echo, NOT_FOUND, openHttp, prefixed } from './support.js';
 
 export const PATH = '/test.Service/Call';
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
@@ -59,7 +59,7 @@ interface SentFrame {
 export interface Peer {
   readonly connection: FramedConnection;
   readonly ended: boolean;
-  /** Of everything sent so far. */
+  /** Returns all frames that were sent so far. */
   frames(): readonly SentFrame[];
 }
 
@@ -67,7 +67,8 @@ export function newPeer(
   method: Method = echo,
   accepts: () => boolean = () => true,
   backlog: Backlog = Backlog.ofServer(),
-  room: RequestRoom = new RequestRoom(),
+  room: RequestBudget = new RequestBudget(),
+  streamsMax?: number,
 ): Peer {
   const sent: Uint8Array[] = [];
   const planned: (() => void)[] = [];
@@ -83,8 +84,9 @@ export function newPeer(
   const connection = new FramedConnection({
     peer: 'a test',
     backlog,
+    streamsMax,
     interpret: (fields) => new RequestHead(fields, table),
-    open: (stream) => openRequest(stream, environment, NOT_FOUND),
+    open: (stream) => openRequest(stream, environment, openHttp(NOT_FOUND, environment)),
     write: (chunks) => {
       sent.push(...chunks);
       return accepts() ? 'open' : 'full';

@@ -7,7 +7,6 @@ import { decodeHuffman } from '../src/framed/huffman.js';
 import { ErrorCode, Flag, FrameType, Setting } from '../src/framed/protocol.js';
 import { FramedStream } from '../src/framed/stream.js';
 import type { Method, StreamReply } from '../src/index.js';
-import { createFramedServer } from '../src/node-http2/index.js';
 import {
   BLOCK,
   data,
@@ -223,7 +222,7 @@ describe('well-formed input', () => {
     };
     const peer = newPeer(method);
     peer.connection.receive(Buffer.concat([GREETING, request(1, '')]));
-    peer.connection.retire();
+    peer.connection.goAway();
     peer.connection.receive(request(3, ''));
     const refused = peer.frames().find((sent) => sent.type === FrameType.rstStream);
     expect([goawayCode(peer.frames()), refused?.stream, refused?.payload.readUInt32BE(0)]).toEqual([
@@ -370,7 +369,7 @@ describe('headers', () => {
 
   test('every character that a header may hold arrives, in an encoding that another implementation chose', async () => {
     const seen: (string | undefined)[] = [];
-    const harness = await serve(createFramedServer, {
+    const harness = await serve({
       [PATH]: {
         kind: 'unary',
         handle: (message, context, reply) => {

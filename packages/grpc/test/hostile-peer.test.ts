@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Backlog } from '../src/framed/backlog.js';
 import { ErrorCode, Flag, FrameType, Setting } from '../src/framed/protocol.js';
 import { type Method, Status, type StreamReply } from '../src/index.js';
-import { RequestRoom } from '../src/request-room.js';
+import { RequestBudget } from '../src/request-budget.js';
 import {
   data,
   dataOf,
@@ -106,23 +106,23 @@ test('of those who hoard answers and read none as many have to go as take the ro
   ask(greedier, [1, 3, 5]);
   ask(slow, [1]);
   const connections = [greedy, greedier, slow, modest].map((peer) => peer!.connection);
-  expect(backlog.hoarders(connections)).toEqual([]);
+  expect(backlog.stalledClients(connections)).toEqual([]);
   slow!.connection.receive(windowUpdate(0, 1000));
   slow!.connection.receive(windowUpdate(1, 1000));
-  expect(backlog.hoarders(connections)).toEqual([greedier!.connection]);
+  expect(backlog.stalledClients(connections)).toEqual([greedier!.connection]);
   greedier!.connection.closed();
   ask(modest, [1]);
   expect(modest!.frames().some(({ payload }) => payload.includes('not read'))).toBe(false);
 });
 
-test('what hoarders hold costs nobody a small answer that has to wait', () => {
+test('what stalledClients hold costs nobody a small answer that has to wait', () => {
   const backlog = Backlog.ofServer(2_000_000);
   const answer: Method = {
     kind: 'unary',
     handle: (bytes, _context, reply) => reply.ok(new Uint8Array(bytes.length === 0 ? 1_500 : 900_000)),
   };
-  const hoarders = Array.from({ length: 3 }, () => newPeer(answer, () => true, backlog));
-  for (const peer of hoarders) peer.connection.receive(Buffer.concat([GREETING, request(1, 'large')]));
+  const stalledClients = Array.from({ length: 3 }, () => newPeer(answer, () => true, backlog));
+  for (const peer of stalledClients) peer.connection.receive(Buffer.concat([GREETING, request(1, 'large')]));
   const modest = newPeer(answer, () => true, backlog);
   modest.connection.receive(Buffer.concat([PREFACE, settings([Setting.initialWindowSize, 0]), request(1, '')]));
   modest.connection.receive(windowUpdate(1, 2000));
@@ -130,7 +130,7 @@ test('what hoarders hold costs nobody a small answer that has to wait', () => {
 });
 
 test('requests that begin and do not end are kept up to a bound, whole ones pass', () => {
-  const room = new RequestRoom(100_000);
+  const room = new RequestBudget(100_000);
   const peer = newPeer(echo, () => true, Backlog.ofServer(), room);
   peer.connection.receive(GREETING);
   const half = prefixed(Buffer.alloc(10_000)).subarray(0, 9_000);
@@ -153,7 +153,7 @@ test('requests that begin and do not end are kept up to a bound, whole ones pass
 });
 
 test('a message byte by byte counts for what it takes in memory', () => {
-  const room = new RequestRoom(100_000);
+  const room = new RequestBudget(100_000);
   const peer = newPeer(echo, () => true, Backlog.ofServer(), room);
   peer.connection.receive(Buffer.concat([GREETING, headers(1), data(1, prefixed(Buffer.alloc(10_000)).subarray(0, 5), 0)]));
   for (let at = 0; at < 1000; at++) peer.connection.receive(data(1, [0], 0));

@@ -7,7 +7,6 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ErrorCode, Flag, FrameType, Setting } from '../src/framed/protocol.js';
 import { type Method, Status } from '../src/index.js';
-import { createFramedServer } from '../src/node-http2/index.js';
 import {
   BLOCK,
   data,
@@ -273,7 +272,7 @@ describe("frames that cross the server's RST_STREAM", () => {
   });
 
   test('cost a real client neither its status nor its connection', async () => {
-    const harness = await serve(createFramedServer, { [PATH]: refusing });
+    const harness = await serve({ [PATH]: refusing });
     const session = connectHttp2(`http://${harness.address}`);
     onTestFinished(async () => {
       session.destroy();
@@ -295,7 +294,7 @@ test.each([
   ['NOT A PREFACE AT ALL\r\n\r\n', /^$/],
   ['BREW / HTTP/1.1\r\n\r\n', /^HTTP\/1.1 400/],
 ])('a connection that begins with %j is closed, with a response only if it speaks HTTP/1', async (first, response) => {
-  const harness = await serve(createFramedServer, {});
+  const harness = await serve({});
   onTestFinished(() => harness.stop());
   const { hostname, port } = new URL(`http://${harness.address}`);
   const socket = connect(Number(port), hostname);

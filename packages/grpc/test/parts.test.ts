@@ -6,22 +6,23 @@ import { Call, type CallWire } from '../src/call.js';
 import { Deadlines } from '../src/deadlines.js';
 import { encodeStatusMessage, isGrpcContentType, parseTimeout } from '../src/headers.js';
 import { type Failure, type Method, Status } from '../src/index.js';
-import { frameMessage, MessageReader } from '../src/message-reader.js';
+import { MessageReader } from '../src/message-reader.js';
 import { MethodTable } from '../src/method-table.js';
-import { RequestRoom } from '../src/request-room.js';
+import { RequestBudget } from '../src/request-budget.js';
+import { prefixed } from './support.js';
 
 test('messages come out as they went in, however the bytes are cut', () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
   const cuts = fc.array(fc.nat(400), { maxLength: 12 });
   fc.assert(
     fc.property(messages, cuts, (sent, at) => {
-      const bytes = Buffer.concat(sent.map(frameMessage));
+      const bytes = Buffer.concat(sent.map((message) => prefixed(message)));
       const received: Uint8Array[] = [];
       const onUnreadable = (failure: Failure): void => expect.unreachable(failure.message);
       const reader = new MessageReader(
         { encoding: undefined, onUnreadable, onMessage: (message) => received.push(message) > 0 },
         40,
-        new RequestRoom(),
+        new RequestBudget(),
       );
       const bounds = [0, ...at.map((cut) => Math.min(cut, bytes.length)).sort((left, right) => left - right), bytes.length];
       for (let index = 1; index < bounds.length; index++)
@@ -70,13 +71,13 @@ function newCall(handle: Extract<Method, { kind: 'unary' }>['handle']): { readon
   const environment = {
     receiveBytesMax: 10,
     deadlines: new Deadlines(() => 0),
-    room: new RequestRoom(),
+    room: new RequestBudget(),
     callBegan: () => undefined,
     callEnded: () => sent.push('ended'),
   };
   const call = new Call(wire, { kind: 'unary', handle }, undefined, environment);
   call.begin();
-  call.received(frameMessage(new Uint8Array(3)));
+  call.received(prefixed(new Uint8Array(3)));
   call.receivedEnd();
   return { call, sent };
 }

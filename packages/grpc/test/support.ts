@@ -2,14 +2,10 @@
 // well-behaved client never sends.
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import * as grpc from '@grpc/grpc-js';
-import type { HttpHandler, Method, ServerOptions, Services } from '../src/index.js';
-import { type BoundGrpcServer, createFramedServer, createHttp2Server } from '../src/node-http2/index.js';
-
-export type CreateServer = (options: ServerOptions) => BoundGrpcServer;
-export const BACK_ENDS: readonly (readonly [string, CreateServer])[] = [
-  ['node:http2', createHttp2Server],
-  ['our own framing', createFramedServer],
-];
+import type { OpenHttp } from '../src/framed/requests.js';
+import { HandlerExchange, type HandlerOptions } from '../src/http-exchange.js';
+import type { HttpHandler, Method, Services } from '../src/index.js';
+import { type BoundGrpcServer, createFramedServer, type FramedServerOptions } from '../src/node/index.js';
 
 export interface Deferred<T> {
   readonly promise: Promise<T>;
@@ -28,6 +24,11 @@ const RECEIVE_BYTES_MAX = 16 * 1024 * 1024;
 
 export const NOT_FOUND: HttpHandler = (_request, respond) => respond({ status: 404, headers: {}, body: 'nothing here' });
 
+export const openHttp =
+  (handler: HttpHandler, limits: Omit<HandlerOptions, 'handler'>): OpenHttp =>
+  (head, output) =>
+    new HandlerExchange(head, output, {}, { ...limits, handler });
+
 export const echo: Method = { kind: 'unary', handle: (request, _context, reply) => reply.ok(request) };
 
 export interface Harness {
@@ -39,12 +40,11 @@ export interface Harness {
 }
 
 export async function serve(
-  create: CreateServer,
   services: Readonly<Record<string, Method>>,
-  options: Partial<ServerOptions> = {},
+  options: Partial<FramedServerOptions> = {},
 ): Promise<Harness> {
   const table: Services = new Map(Object.entries(services));
-  const server = create({
+  const server = createFramedServer({
     addresses: ['127.0.0.1:0'],
     services: table,
     http: NOT_FOUND,

@@ -1,12 +1,12 @@
-// Answers that wait for their clients to make room. One whole answer may be large, and clients may ask for many and read none:
-// what a server holds for all of them, and for the connections of one client, is bounded. Beyond it an answer that could not
-// leave at once is replaced by an error, which needs no room. A stream ends with it, as unavailable: its client begins anew where it was.
+// A backlog counts the bytes of responses that wait for their clients to read. Clients may ask for many large responses and read
+// none, so the bytes are bounded for each connection and for the whole server. Beyond the bound, a response that cannot leave at
+// once is replaced by an error. A stream then ends as Unavailable, and its client resumes where it was.
 import { type Failure, Status } from '../server.js';
 
-/** Two answers of a million small keys each, and some. */
+/** This holds somewhat more than two responses of a million small keys each. */
 const SERVER_BYTES_MAX = 1024 * 1024 * 1024;
 
-/** Of what one connection may hold, the part that nobody else can take from it: a megabyte. */
+/** A connection can always use this part of its limit (a megabyte), whatever the others hold. */
 const SHARE = 1 / 512;
 
 const UNREAD: Failure = {
@@ -18,10 +18,10 @@ export class Backlog {
   readonly #bytesMax: number;
   readonly #server: Backlog | undefined;
   #bytes = 0;
-  /** Whether clients have taken anything since the last `standsStill`. */
-  #moves = false;
+  /** Whether any bytes have left since the last call of `isStalled`. */
+  #progressed = false;
 
-  /** @param server of which this is one connection's part, at most half */
+  /** @param server the backlog of the whole server, if this is a connection's */
   private constructor(bytesMax: number, server: Backlog | undefined) {
     this.#bytesMax = bytesMax;
     this.#server = server;
@@ -39,7 +39,7 @@ export class Backlog {
     return this.#bytes;
   }
 
-  /** Undefined when an answer of this size may wait. The first may always: whoever asked for it may be reading already. */
+  /** Returns undefined if a response of this size may wait. The first always may, because its client may already be reading. */
   refusal(bytes: number): Failure | undefined {
     if (this.#server !== undefined && this.#bytes + bytes <= this.#bytesMax * SHARE) return undefined;
     const fits = this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax;
@@ -49,23 +49,23 @@ export class Backlog {
   /** @param bytes negative when they have left */
   add(bytes: number): void {
     this.#bytes += bytes;
-    this.#moves ||= bytes < 0;
+    this.#progressed ||= bytes < 0;
     this.#server?.add(bytes);
   }
 
-  /** Something waits here, and nobody has taken anything since this was asked last. */
-  standsStill(): boolean {
-    const stands = this.#bytes > 0 && !this.#moves;
-    this.#moves = false;
+  /** Whether bytes wait and none has left since the last call. */
+  isStalled(): boolean {
+    const stands = this.#bytes > 0 && !this.#progressed;
+    this.#progressed = false;
     return stands;
   }
 
   /**
-   * Who has to go so that others can be served, asked every so often: while more than half of all room is taken, those who take nothing
-   * of what they asked for, the greediest first.
+   * Chooses the clients to disconnect so that others can be served, and is called periodically. While more than half of the
+   * limit is used, it picks clients that read nothing, the largest backlog first.
    */
-  hoarders<Client extends { readonly backlog: Backlog }>(clients: Iterable<Client>): readonly Client[] {
-    const idle = Array.from(clients).filter(({ backlog }) => backlog.standsStill());
+  stalledClients<Client extends { readonly backlog: Backlog }>(clients: Iterable<Client>): readonly Client[] {
+    const idle = Array.from(clients).filter(({ backlog }) => backlog.isStalled());
     idle.sort((left, right) => right.backlog.bytes - left.backlog.bytes);
     let excess = this.#bytes - this.#bytesMax / 2;
     return idle.filter(({ backlog }) => {

@@ -1,9 +1,9 @@
-// One HTTP/2 connection, server side, without a socket: bytes in, frames to streams, bytes out at the end of the turn. Only
-// what a gRPC server needs: no push, no priorities. A malformed request, or a frame after the end of a request, resets that
-// stream only. Every other breach of the protocol ends the connection with a GOAWAY.
+// This is the server side of one HTTP/2 connection, without a socket. It passes incoming frames to their streams, and writes its
+// output at the end of the turn. It has no push and no priorities. A malformed request, or a frame after the end of a request,
+// resets only that stream. Every other breach of the protocol ends the connection with a GOAWAY.
 //
-// Receive windows are large and refilled at half, because services take every message at once; so nothing is gained by
-// checking that the client keeps to them. What bounds memory is the limit on messages. The number of streams is not limited, as etcd does not.
+// Receive windows are large and refilled at half. Services take every message at once, so nothing is gained by checking that the
+// client keeps to the windows. The limit on messages bounds memory instead.
 import { concatBytes } from '@reknit/base';
 import type { RequestHead } from '../request-head.js';
 import type { Backlog } from './backlog.js';
@@ -11,8 +11,17 @@ import { type Frame, FrameAssembler } from './frame-assembler.js';
 import { FrameWriter } from './frame-writer.js';
 import { HEADERS_BYTES_MAX, HeaderDecoder } from './header-decoder.js';
 import { HeaderEncoder } from './header-encoder.js';
-import { Outflow, type SocketRoom } from './outflow.js';
-import { checkLength, checkPriority, headerFragment, PRIORITY_BYTES, readU32, withoutPadding } from './payload.js';
+import {
+  checkGoaway,
+  checkLength,
+  checkOfConnection,
+  checkPriorityFrame,
+  checkWindow,
+  headerFragment,
+  readU32,
+  withoutPadding,
+} from './payload.js';
+import type { PingLimit } from './ping-limit.js';
 import {
   DEFAULT_FRAME_BYTES_MAX,
   DEFAULT_WINDOW_BYTES,
@@ -23,28 +32,33 @@ import {
   Setting,
   WINDOW_BYTES_MAX,
 } from './protocol.js';
+import { SendScheduler, type SocketState } from './send-scheduler.js';
 import { FramedStream, type RequestReceiver } from './stream.js';
 
-/** What one stream may send before it must wait: most messages fit. */
+/** A stream may send this much before it must wait, which is enough for most messages. */
 const STREAM_WINDOW_BYTES = 1024 * 1024;
-/** The same for all streams together. */
+/** All streams together may send this much. */
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
-/** What streams may write before it leaves: answers of usual size share one write. */
+/** Streams may write this much before a flush, so that responses of usual size share one write. */
 const UNFLUSHED_BYTES_MAX = 256 * 1024;
-/** Answers (to pings, settings, resets) that a peer may provoke while it reads nothing. */
+/** A peer that reads nothing may provoke this many answers to pings, settings and resets. */
 const UNREAD_ANSWERS_MAX = 10_000;
 
 export interface ConnectionHost {
   readonly peer: string;
+  readonly commonName?: string | undefined;
+  /** The most streams that may be open at once. Without it there is no limit, as in etcd. */
+  readonly streamsMax?: number | undefined;
+  readonly pingLimit?: PingLimit | undefined;
   readonly backlog: Backlog;
   interpret(headers: readonly string[]): RequestHead;
-  /** A new request. */
+  /** Starts serving a new request. */
   open(stream: FramedStream): RequestReceiver;
-  /** All is taken; `drained` will be called unless it answers 'open'. */
-  write(chunks: readonly Uint8Array[]): SocketRoom;
+  /** Takes all chunks. Unless it returns 'open', `drained` is called later. */
+  write(chunks: readonly Uint8Array[]): SocketState;
   /** Calls back at the end of the turn. */
   soon(callback: () => void): void;
-  /** No more will be written: close once all is out. */
+  /** Closes the socket once everything has been sent. */
   end(): void;
 }
 
@@ -52,14 +66,14 @@ export class FramedConnection {
   readonly writer: FrameWriter = new FrameWriter();
   readonly encoder: HeaderEncoder = new HeaderEncoder();
   readonly backlog: Backlog;
-  readonly outflow: Outflow = new Outflow();
+  readonly scheduler: SendScheduler = new SendScheduler();
   readonly #host: ConnectionHost;
   readonly #streams: Map<number, FramedStream> = new Map();
   readonly #assembler: FrameAssembler = new FrameAssembler((frame) => this.#frame(frame));
   readonly #decoder: HeaderDecoder<RequestHead>;
   #flushPlanned = false;
   #receiving = false;
-  /** The highest number seen, and the highest that was served. */
+  /** The highest stream number that was seen, and the highest that was accepted. */
   #lastStream = 0;
   #lastAccepted = 0;
   /**
@@ -69,15 +83,15 @@ export class FramedConnection {
   #highestReset = 0;
   /** The only type that the next frame may have: SETTINGS after the preface, CONTINUATION within a header block. */
   #requiredType: number | undefined = FrameType.settings;
-  /** Written by streams since the last flush. */
   #unflushedBytes = 0;
-  /** The client's setting for all streams grew within what is being read. */
+  /** Whether the input that is being read has enlarged the windows of all streams. */
   #allOpened = false;
   #unreturnedBytes = 0;
   #unreadAnswers = 0;
-  /** The parts of a header block that CONTINUATION frames go on with. */
+  #answeredSincePing = false;
+  /** The parts of a header block that still awaits CONTINUATION frames. */
   #headerParts: { readonly stream: number; readonly flags: number; readonly parts: Uint8Array[]; bytes: number } | undefined;
-  #state: 'open' | 'retiring' | 'ended' = 'open';
+  #state: 'open' | 'draining' | 'ended' = 'open';
 
   constructor(host: ConnectionHost) {
     this.#host = host;
@@ -86,6 +100,7 @@ export class FramedConnection {
     this.writer.settings([
       [Setting.initialWindowSize, STREAM_WINDOW_BYTES],
       [Setting.maxHeaderListSize, HEADERS_BYTES_MAX],
+      ...(host.streamsMax === undefined ? [] : [[Setting.maxConcurrentStreams, host.streamsMax] as const]),
     ]);
     this.writer.windowUpdate(0, CONNECTION_WINDOW_BYTES - DEFAULT_WINDOW_BYTES);
   }
@@ -94,9 +109,13 @@ export class FramedConnection {
     return this.#host.peer;
   }
 
-  // From the socket.
+  get commonName(): string | undefined {
+    return this.#host.commonName;
+  }
 
-  /** @param bytes the connection's from now on; the preface included */
+  // The socket calls these methods.
+
+  /** @param bytes input, beginning with the preface; the caller must not change it afterwards */
   receive(bytes: Uint8Array): void {
     if (this.#state === 'ended') return;
     this.#receiving = true;
@@ -112,8 +131,8 @@ export class FramedConnection {
   }
 
   drained(): void {
-    if (this.outflow.socket === 'open') return;
-    this.outflow.socket = 'open';
+    if (this.scheduler.socket === 'open') return;
+    this.scheduler.socket = 'open';
     this.#unreadAnswers = 0;
     this.#serveStreams();
   }
@@ -130,19 +149,26 @@ export class FramedConnection {
   }
 
   /** Takes no new streams and ends after the last open one. */
-  retire(): void {
+  goAway(): void {
     if (this.#state !== 'open') return;
-    this.#state = 'retiring';
+    this.#state = 'draining';
     this.writer.goaway(this.#lastAccepted, ErrorCode.noError, '');
     this.#endIfIdle();
     this.flushSoon();
   }
 
-  // For the streams.
+  ping(): void {
+    if (this.#state === 'ended') return;
+    this.writer.ping();
+    this.flushSoon();
+  }
 
-  /** Before a frame of so many bytes is written. Once it is much, it leaves, so that the socket can tell in time that it is full. */
+  // The streams call these methods.
+
+  /** Is called before a DATA frame is written. It flushes a large output early, so that a full socket is noticed in time. */
   spend(bytes: number): void {
-    this.outflow.window -= bytes;
+    this.#answeredSincePing = true;
+    this.scheduler.window -= bytes;
     this.#unflushedBytes += bytes;
     if (this.#unflushedBytes > UNFLUSHED_BYTES_MAX) this.#flush();
   }
@@ -153,6 +179,7 @@ export class FramedConnection {
   }
 
   remove(stream: FramedStream): void {
+    this.#answeredSincePing = true;
     this.#streams.delete(stream.id);
     this.#discard(stream);
     this.#endIfIdle();
@@ -167,11 +194,11 @@ export class FramedConnection {
     });
   }
 
-  /** Once for all that was read, however often the client made room in it. */
+  /** Runs once for each read, however many window updates the read held. */
   #serveStreams(): void {
-    if (this.#allOpened) this.outflow.allOpened();
+    if (this.#allOpened) this.scheduler.allOpened();
     this.#allOpened = false;
-    this.outflow.serve();
+    this.scheduler.serve();
     this.#flush();
   }
 
@@ -179,16 +206,16 @@ export class FramedConnection {
     this.#unflushedBytes = 0;
     if (this.writer.empty) return;
     const room = this.#host.write(this.writer.take());
-    if (room !== 'open') this.outflow.socket = room;
+    if (room !== 'open') this.scheduler.socket = room;
   }
 
   #discard(stream: FramedStream): void {
-    this.outflow.leave(stream);
+    this.scheduler.leave(stream);
     stream.discard();
   }
 
   #endIfIdle(): void {
-    if (this.#state !== 'retiring' || this.#streams.size > 0) return;
+    if (this.#state !== 'draining' || this.#streams.size > 0) return;
     this.#state = 'ended';
     this.#flush();
     this.#host.end();
@@ -215,7 +242,7 @@ export class FramedConnection {
     stream.receiver?.abandoned();
   }
 
-  // Frames.
+  // These methods handle the frames.
 
   #frame(frame: Frame): void {
     if (this.#requiredType !== undefined && frame.type !== this.#requiredType) {
@@ -314,7 +341,7 @@ export class FramedConnection {
     this.#headersComplete(stream, held.flags, concatBytes(held.parts));
   }
 
-  /** The block is decoded even when nobody wants it: the table depends on it. */
+  /** The block is decoded even for a stream that is refused, because the header table depends on it. */
   #headersComplete(id: number, flags: number, block: Uint8Array): void {
     const head = this.#decoder.decode(block);
     if (id <= this.#lastStream) {
@@ -322,7 +349,7 @@ export class FramedConnection {
       return;
     }
     this.#lastStream = id;
-    if (this.#state !== 'open') {
+    if (this.#state !== 'open' || this.#streams.size === this.#host.streamsMax) {
       this.#failStream(id, ErrorCode.refusedStream);
       return;
     }
@@ -366,17 +393,17 @@ export class FramedConnection {
     const increment = readU32(frame.payload, 0) & WINDOW_BYTES_MAX;
     if (frame.stream !== 0) this.#checkStreamKnown(frame);
     if (increment === 0) throw new Http2Error(ErrorCode.protocolError, 'a window update of nothing');
-    const { outflow } = this;
+    const { scheduler } = this;
     if (frame.stream === 0) {
-      outflow.window += increment;
-      checkWindow(outflow.window);
+      scheduler.window += increment;
+      checkWindow(scheduler.window);
       return;
     }
     const stream = this.#streams.get(frame.stream);
     if (stream === undefined) return;
     stream.spent -= increment;
-    if (outflow.initialWindow - stream.spent > WINDOW_BYTES_MAX) this.#failStream(stream.id, ErrorCode.flowControlError);
-    else outflow.opened(stream);
+    if (scheduler.initialWindow - stream.spent > WINDOW_BYTES_MAX) this.#failStream(stream.id, ErrorCode.flowControlError);
+    else scheduler.opened(stream);
   }
 
   #onReset(frame: Frame): void {
@@ -412,7 +439,7 @@ export class FramedConnection {
         return;
       case Setting.maxFrameSize:
         if (value < DEFAULT_FRAME_BYTES_MAX || value > 0xff_ffff) throw new Http2Error(ErrorCode.protocolError, 'frame size');
-        this.outflow.frameBytesMax = Math.min(value, UNFLUSHED_BYTES_MAX);
+        this.scheduler.frameBytesMax = Math.min(value, UNFLUSHED_BYTES_MAX);
         return;
       default:
       // The others limit what this side never does.
@@ -421,8 +448,8 @@ export class FramedConnection {
 
   #resizeWindows(bytes: number): void {
     checkWindow(bytes);
-    if (bytes > this.outflow.initialWindow) this.#allOpened = true;
-    this.outflow.initialWindow = bytes;
+    if (bytes > this.scheduler.initialWindow) this.#allOpened = true;
+    this.scheduler.initialWindow = bytes;
   }
 
   #onPing(frame: Frame): void {
@@ -431,11 +458,13 @@ export class FramedConnection {
     if ((frame.flags & Flag.ack) !== 0) return;
     this.#countAnswer();
     this.writer.pingAcknowledged(frame.payload);
+    this.#host.pingLimit?.count(this.#answeredSincePing ? 'answered' : 'quiet');
+    this.#answeredSincePing = false;
   }
 
   /** A peer that provokes answers and reads none could fill the memory. */
   #countAnswer(): void {
-    if (this.outflow.socket === 'full' && ++this.#unreadAnswers > UNREAD_ANSWERS_MAX) {
+    if (this.scheduler.socket === 'full' && ++this.#unreadAnswers > UNREAD_ANSWERS_MAX) {
       throw new Http2Error(ErrorCode.enhanceYourCalm, 'answers are not read');
     }
   }
@@ -444,24 +473,4 @@ export class FramedConnection {
     if ((stream & 1) === 0 || stream > this.#lastStream)
       throw new Http2Error(ErrorCode.protocolError, `stream ${stream} is not open`);
   }
-}
-
-function checkOfConnection({ stream }: Frame, type: string): void {
-  if (stream !== 0) throw new Http2Error(ErrorCode.protocolError, `${type} belongs to the connection, not to stream ${stream}`);
-}
-
-function checkPriorityFrame(frame: Frame): void {
-  if (frame.stream === 0) throw new Http2Error(ErrorCode.protocolError, 'PRIORITY names no stream');
-  checkLength(frame, PRIORITY_BYTES);
-  checkPriority(frame.stream, frame.payload);
-}
-
-/** A valid one needs no action: the open streams are still answered, and the client closes the socket. */
-function checkGoaway(frame: Frame): void {
-  checkOfConnection(frame, 'GOAWAY');
-  if (frame.payload.length < 8) throw new Http2Error(ErrorCode.frameSizeError, 'a GOAWAY is cut short');
-}
-
-function checkWindow(bytes: number): void {
-  if (bytes > WINDOW_BYTES_MAX) throw new Http2Error(ErrorCode.flowControlError, 'a window is too large');
 }

@@ -1,10 +1,10 @@
-// Cuts the bytes of a connection into frames, after the client's preface. A frame that arrives in pieces is joined once.
+// The assembler cuts the bytes that follow the client's preface into frames. A frame that arrives in pieces is joined once.
 import { concatBytes, EMPTY_BYTES } from '@reknit/base';
 import { DEFAULT_FRAME_BYTES_MAX, ErrorCode, FRAME_HEADER_BYTES, Http2Error } from './protocol.js';
 
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 
-/** One object for all frames of a connection: valid until its handler returns. */
+/** All frames of a connection share one object, which is valid until the handler returns. */
 export interface Frame {
   readonly type: number;
   readonly flags: number;
@@ -74,7 +74,7 @@ export class FrameAssembler {
   }
 }
 
-/** Of the frame that begins there. A word of too much is not waited for. */
+/** Reads the length of the frame at this offset. A frame that is too long is refused before it arrives. */
 function lengthAt(bytes: Uint8Array, at: number): number {
   const length = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
   if (length > DEFAULT_FRAME_BYTES_MAX) throw new Http2Error(ErrorCode.frameSizeError, `a frame of ${length} bytes`);

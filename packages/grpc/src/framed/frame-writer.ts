@@ -1,4 +1,4 @@
-// Writes frames into the output of a turn.
+// The writer appends frames to the output of the current turn.
 import { PREFIX_BYTES } from '../message-reader.js';
 import { Output } from './output.js';
 import { Flag, FrameType } from './protocol.js';
@@ -19,7 +19,7 @@ export class FrameWriter {
     this.#output.bytes(block);
   }
 
-  /** A whole gRPC message in one frame. */
+  /** Writes a whole gRPC message as one frame. */
   message(stream: number, message: Uint8Array): void {
     this.#output.frame(FrameType.data, 0, stream, PREFIX_BYTES + message.length);
     this.#output.u8(0);
@@ -41,7 +41,7 @@ export class FrameWriter {
     this.#output.u32(code);
   }
 
-  /** @param stream 0 for the connection's */
+  /** @param stream 0 for the window of the connection */
   windowUpdate(stream: number, bytes: number): void {
     this.#output.frame(FrameType.windowUpdate, 0, stream, 4);
     this.#output.u32(bytes);
@@ -58,6 +58,12 @@ export class FrameWriter {
 
   settingsAcknowledged(): void {
     this.#output.frame(FrameType.settings, Flag.ack, 0, 0);
+  }
+
+  ping(): void {
+    this.#output.frame(FrameType.ping, 0, 0, 8);
+    this.#output.u32(0);
+    this.#output.u32(0);
   }
 
   pingAcknowledged(payload: Uint8Array): void {

@@ -1,12 +1,11 @@
-// Decodes header blocks (HPACK, RFC 7541). A client repeats itself: the same few blocks, byte for byte, once its table is
-// filled. So what was made of a block is remembered as long as the table stands, and a usual request costs one comparison.
+// The decoder reads header blocks (HPACK, RFC 7541). Once its table is filled, a client repeats the same few blocks byte for
+// byte. So the result for a block is cached while the table is unchanged, and a usual request costs one comparison.
 import { compareBytes, toBinaryString } from '@reknit/base';
-import { areLegalFields, isLegalName, isLegalValue } from './field-rules.js';
 import { FIELD_OVERHEAD_BYTES, HeaderTable, TRANSFER_ENCODING_INDEX } from './header-table.js';
 import { decodeHuffman } from './huffman.js';
 import { ErrorCode, Http2Error } from './protocol.js';
 
-/** Of names and values together, each field with its overhead. A block of one-byte references may stand for a thousand times its size. */
+/** This limits the decoded size of a block, because a block of one-byte references can expand a thousandfold. */
 export const HEADERS_BYTES_MAX: number = 64 * 1024;
 
 /** A client alternates between few methods. */
@@ -18,7 +17,7 @@ interface Remembered<T> {
 }
 
 export class HeaderDecoder<T> {
-  /** Gets names and values by turns. */
+  /** It gets a list in which names and values alternate. */
   readonly #interpret: (headers: readonly string[]) => T;
   readonly #table: HeaderTable = new HeaderTable();
   #remembered: Remembered<T>[] = [];
@@ -32,7 +31,7 @@ export class HeaderDecoder<T> {
     this.#interpret = interpret;
   }
 
-  /** Undefined when the block holds a field that HTTP/2 forbids. The table is kept up to date all the same. */
+  /** Returns undefined if the block holds a field that HTTP/2 forbids. The table is updated all the same. */
   decode(block: Uint8Array): T | undefined {
     const version = this.#table.version;
     if (version !== this.#rememberedVersion) this.#remembered = [];
@@ -125,4 +124,41 @@ export class HeaderDecoder<T> {
     if (byte === undefined) throw new Http2Error(ErrorCode.compressionError, 'a header block ends in the middle of a field');
     return byte;
   }
+}
+
+// HTTP/2 forbids some fields wherever they stand (RFC 9113, section 8.2). `RequestHead` checks the order and number of fields.
+
+/** A name is visible ASCII without capitals, and has a colon only as its first character. */
+const NAME = /^:?[!-9;-@[-~]+$/;
+const NUL = 0;
+const LINE_FEED = 10;
+const CARRIAGE_RETURN = 13;
+
+/** These describe an HTTP/1 connection. */
+const CONNECTION_FIELDS: ReadonlySet<string> = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'transfer-encoding',
+  'upgrade',
+]);
+
+const isLegalName = (name: string): boolean => NAME.test(name) && !CONNECTION_FIELDS.has(name);
+
+/** This runs for every call that has a deadline, and a loop costs less than a regular expression. */
+function isLegalValue(name: string, value: string): boolean {
+  if (name === 'te') return value.toLowerCase() === 'trailers';
+  for (let at = 0; at < value.length; at++) {
+    const code = value.charCodeAt(at);
+    if (code === NUL || code === LINE_FEED || code === CARRIAGE_RETURN) return false;
+  }
+  return true;
+}
+
+/** @param headers names and values, alternating */
+function areLegalFields(headers: readonly string[]): boolean {
+  for (let at = 0; at < headers.length; at += 2) {
+    if (!isLegalName(headers[at]!) || !isLegalValue(headers[at]!, headers[at + 1]!)) return false;
+  }
+  return true;
 }

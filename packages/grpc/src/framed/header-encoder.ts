@@ -1,5 +1,6 @@
-// Header blocks of responses. Two fields go into the client's table, the two that every successful call repeats, so that its
-// headers take two bytes and its trailers one. All else is written out. A client that offers no room gets all written out.
+// The encoder writes the header blocks of responses. The two fields that every successful call repeats go into the client's
+// table, so that its headers take two bytes and its trailers one. All other fields are literals, and so is everything for a
+// client that offers no table.
 import { concatBytes, utf8Encode } from '@reknit/base';
 import { CONTENT_TYPE } from '../headers.js';
 import { DEFAULT_HEADER_TABLE_BYTES } from './protocol.js';
@@ -8,7 +9,7 @@ const STATUS_200 = 0x88;
 const CONTENT_TYPE_NAME = 31;
 const INDEXED = 0x80;
 const WITH_INDEXING = 0x40;
-/** Behind the static table; the newest entry comes first. */
+/** The dynamic table follows the static one, with its newest entry first. */
 const NEWEST = 62;
 const EMPTY_THE_TABLE = 0x20;
 
@@ -20,21 +21,21 @@ const OK = Uint8Array.of(INDEXED | NEWEST);
 const PLAIN_HEADERS = literalBlock({ ':status': '200', 'content-type': CONTENT_TYPE });
 const PLAIN_OK = literalBlock({ 'grpc-status': '0' });
 
-/** How far the client's table is filled. `plain`: it is not used. */
+/** How far the client's table is filled. In the state `plain` it is not used. */
 type TableState = 'empty' | 'content-type' | 'both' | 'plain';
 
 export class HeaderEncoder {
   #state: TableState = 'empty';
   #announceEmptyTable = false;
 
-  /** The peer's setting. A table smaller than the default is not worth the trouble. */
+  /** Applies the peer's setting. A table smaller than the default is not used. */
   tableSizeOffered(bytes: number): void {
     if (bytes >= DEFAULT_HEADER_TABLE_BYTES || this.#state === 'plain') return;
     this.#state = 'plain';
     this.#announceEmptyTable = true;
   }
 
-  /** Of a response that begins well. */
+  /** Returns the headers of a response that begins without a failure. */
   headers(): Uint8Array {
     switch (this.#state) {
       case 'empty':
@@ -49,7 +50,7 @@ export class HeaderEncoder {
     }
   }
 
-  /** Trailers of success; always after some `headers`. */
+  /** Returns the trailers of a successful call. `headers` must have been called before. */
   ok(): Uint8Array {
     switch (this.#state) {
       case 'content-type':
@@ -83,7 +84,7 @@ function stringOf(text: string): readonly number[] {
   return [...integerOf(bytes.length, 7), ...bytes];
 }
 
-/** With all bits above the prefix zero. */
+/** Encodes an integer and leaves all bits above its prefix zero. */
 function integerOf(value: number, prefixBits: number): readonly number[] {
   const mask = (1 << prefixBits) - 1;
   if (value < mask) return [value];

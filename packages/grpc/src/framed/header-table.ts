@@ -1,7 +1,7 @@
 // The tables of HPACK (RFC 7541, section 2.3): the static one, and the dynamic one that the peer fills.
 import { DEFAULT_HEADER_TABLE_BYTES, ErrorCode, Http2Error } from './protocol.js';
 
-/** Appendix A, from index 1 on. */
+/** The static table of appendix A, from index 1 on. */
 const STATIC: readonly (readonly [string, string])[] = [
   [':authority', ''],
   [':method', 'GET'],
@@ -31,12 +31,12 @@ export const TRANSFER_ENCODING_INDEX: number = STATIC.findIndex(([name]) => name
 export const FIELD_OVERHEAD_BYTES = 32;
 
 export class HeaderTable {
-  /** Oldest first. */
+  /** The oldest entry comes first. */
   readonly #names: string[] = [];
   readonly #values: string[] = [];
   #bytes = 0;
   #bytesMax = DEFAULT_HEADER_TABLE_BYTES;
-  /** Grows with every change: what was decoded under an older one may mean something else now. */
+  /** The version grows with every change. A block that was decoded under an older one may mean something else now. */
   version = 0;
 
   name(index: number): string {

@@ -2,7 +2,7 @@
 // order of their symbols, shorter ones first. So the lengths are the whole table.
 import { ErrorCode, Http2Error } from './protocol.js';
 
-/** Bits of the code for each byte value. */
+/** The length in bits of the code of each byte value. */
 const LENGTHS: readonly number[] = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28,
   6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6, 5, 5, 5, 6, 6, 6, 6, 6, 6, 6, 7, 8, 15, 6, 12, 10, 13, 6, 7, 7, 7, 7, 7,
@@ -15,19 +15,19 @@ const LENGTHS: readonly number[] = [
 ];
 
 const BITS_MAX = 30;
-/** Covers all letters and digits at one look. */
+/** A lookup of this many bits decodes any letter or digit in one step. */
 const QUICK_BITS = 8;
 /** A table entry is the symbol above the length of its code; no entry is 0. */
 const LENGTH_BITS = 5;
 const LENGTH_MASK = 31;
 
 interface Code {
-  /** Per length: the first code, how many there are, and where their symbols begin in `symbols`. */
+  /** For each length these hold the first code, the number of codes, and where their symbols begin in `symbols`. */
   readonly first: readonly number[];
   readonly count: readonly number[];
   readonly offset: readonly number[];
   readonly symbols: readonly number[];
-  /** By the next eight bits; 0 when the code is longer. */
+  /** This table is indexed by the next eight bits, and holds 0 if the code is longer. */
   readonly quick: Uint16Array;
 }
 
@@ -83,7 +83,7 @@ export function decodeHuffman(bytes: Uint8Array, start: number, end: number): st
   return text;
 }
 
-/** The next 32 bits; ones beyond the end, as padding has them. */
+/** Returns the next 32 bits. Bits beyond the end are ones, as in padding. */
 function windowAt(bytes: Uint8Array, bit: number, end: number): number {
   const at = bit >>> 3;
   const shift = bit & 7;
@@ -100,7 +100,7 @@ function findLong(window: number): number {
   return 0;
 }
 
-/** Fewer than eight bits, all ones. */
+/** Padding must be fewer than eight bits, all of them ones. */
 function checkPadding(bytes: Uint8Array, bit: number, end: number): void {
   const remaining = end * 8 - bit;
   if (remaining === 0) return;

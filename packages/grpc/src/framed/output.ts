@@ -1,9 +1,9 @@
-// What a connection will send at the end of the turn. Small pieces are copied into slabs, so that a hundred responses leave
-// in one write; large ones are passed on as they are. What was taken is never written to again.
+// The output holds what a connection sends at the end of the turn. Small pieces are copied into slabs, so that a hundred
+// responses leave in one write. Large ones are passed on as they are. Bytes that were taken are never overwritten.
 import { FRAME_HEADER_BYTES } from './protocol.js';
 
 const SLAB_BYTES = 64 * 1024;
-/** Above this a piece of its own costs less than a copy. */
+/** Above this size a separate chunk costs less than a copy. */
 const COPIED_BYTES_MAX = 8 * 1024;
 
 export class Output {

@@ -1,4 +1,4 @@
-// Numbers of HTTP/2 (RFC 9113).
+// These are the constants of HTTP/2 (RFC 9113).
 
 export const FRAME_HEADER_BYTES = 9;
 
@@ -20,6 +20,7 @@ export const Flag = { endStream: 0x1, ack: 0x1, endHeaders: 0x4, padded: 0x8, pr
 export const Setting = {
   headerTableSize: 1,
   enablePush: 2,
+  maxConcurrentStreams: 3,
   initialWindowSize: 4,
   maxFrameSize: 5,
   maxHeaderListSize: 6,
@@ -36,13 +37,13 @@ export const ErrorCode = {
   enhanceYourCalm: 11,
 } as const;
 
-/** What both sides assume before any settings. */
+/** Both sides assume these values until settings change them. */
 export const DEFAULT_WINDOW_BYTES = 65_535;
 export const DEFAULT_FRAME_BYTES_MAX = 16_384;
 export const DEFAULT_HEADER_TABLE_BYTES = 4096;
 export const WINDOW_BYTES_MAX = 0x7fff_ffff;
 
-/** The peer broke the protocol: the connection ends with this code. Never a bug of this side. */
+/** The peer broke the protocol, and the connection ends with this code. It never stands for a bug on this side. */
 export class Http2Error extends Error {
   override readonly name: string = 'Http2Error';
   readonly code: number;

@@ -1,54 +1,68 @@
-// One stream of a connection: the wire of its call, the flow control of its response, and the end of both directions.
-// What fits into the windows is written at once; the rest waits here, in order, until the client makes room.
+// A stream is the wire of one call. It controls the flow of the response and ends both directions. What fits into the windows is
+// written at once, and the rest waits here in order until the client makes room.
 
 import { utf8Encode } from '@reknit/base';
 import type { CallWire } from '../call.js';
 import { CONTENT_TYPE, encodeStatusMessage } from '../headers.js';
+import type { HttpOutput, HttpReceiver } from '../http-exchange.js';
 import { messageBytes, PREFIX_BYTES, writePrefix } from '../message-reader.js';
 import type { RequestHead } from '../request-head.js';
 import { type Failure, type HttpResponse, Status, undecidedOf } from '../server.js';
-import type { FramedConnection } from './connection.js';
+import type { Backlog } from './backlog.js';
+import type { FrameWriter } from './frame-writer.js';
+import type { HeaderEncoder } from './header-encoder.js';
 import { ErrorCode, Flag } from './protocol.js';
+import type { SendScheduler } from './send-scheduler.js';
 
-/** What the request's frames go to: a call, or a plain HTTP request. */
-export interface RequestReceiver {
+/** A call or a plain HTTP request, which receives the request's frames. */
+export interface RequestReceiver extends HttpReceiver {
   /** The server ends the stream; what was sent before still arrives. */
-  ended(failure: Failure): void;
-  received(chunk: Uint8Array): void;
-  receivedEnd(): void;
-  drained(): void;
-  abandoned(): void;
+  ended?(failure: Failure): void;
 }
 
-/** Above this the service is told to wait. */
+/** The part of a connection that its streams use. */
+export interface StreamConnection {
+  readonly peer: string;
+  readonly commonName: string | undefined;
+  readonly writer: FrameWriter;
+  readonly encoder: HeaderEncoder;
+  readonly backlog: Backlog;
+  readonly scheduler: SendScheduler;
+  spend(bytes: number): void;
+  sendReset(id: number, code: number): void;
+  remove(stream: FramedStream): void;
+  flushSoon(): void;
+}
+
+/** Above this many queued bytes the service is told to wait. */
 const QUEUED_BYTES_MAX = 64 * 1024;
 
-/** After so many it is the next stream's turn. */
+/** A stream sends this many bytes before the next one gets its turn. */
 const TURN_BYTES = 16 * 1024;
 
-export class FramedStream implements CallWire {
+export class FramedStream implements CallWire, HttpOutput {
   readonly id: number;
   readonly head: RequestHead;
-  readonly #connection: FramedConnection;
-  /** Set by the connection before the first frame is passed on. */
+  readonly #connection: StreamConnection;
+  /** The connection sets this before it passes on the first frame. */
   receiver: RequestReceiver | undefined;
-  /** Sent, less what the client has given back: what is left of its window is a matter of the connection's settings. */
+  /** The bytes that were sent, less those that the client has acknowledged with window updates. */
   spent = 0;
-  /** Received and not yet given back to the client's window. */
+  /** The bytes that were received and not yet acknowledged with a window update. */
   unreturnedBytes = 0;
   requestEnded = false;
-  /** Counted only for requests with a content-length. */
+  /** The body is counted only if the request has a content-length. */
   #bodyBytes = 0;
   #headersSent = false;
-  /** Made when first needed: most responses leave at once. */
+  /** The queue is created on demand, because most responses leave at once. */
   #queue: Uint8Array[] | undefined;
   #queuedBytes = 0;
-  /** What follows the queue. */
+  /** How the response ends once the queue is empty. */
   #ending: 'not-yet' | 'status' | 'http' | 'sent' = 'not-yet';
   #failure: Failure | undefined;
   #toldToWait = false;
 
-  constructor(connection: FramedConnection, id: number, head: RequestHead) {
+  constructor(connection: StreamConnection, id: number, head: RequestHead) {
     this.#connection = connection;
     this.id = id;
     this.head = head;
@@ -62,11 +76,15 @@ export class FramedStream implements CallWire {
     return this.#connection.peer;
   }
 
+  get commonName(): string | undefined {
+    return this.#connection.commonName;
+  }
+
   metadata(name: string): string | undefined {
     return this.head.get(name);
   }
 
-  /** Counts a part of the request's body. False when the body contradicts its content-length. */
+  /** Counts a part of the request's body. Returns false if the body contradicts its content-length. */
   countBody(bytes: number, flags: number): boolean {
     const declared = this.head.contentLength;
     if (declared === undefined) return true;
@@ -87,15 +105,20 @@ export class FramedStream implements CallWire {
 
   sendMessage(message: Uint8Array): boolean {
     const refusal = this.#leavesAtOnce(message.length) ? undefined : this.#connection.backlog.refusal(message.length);
-    if (refusal !== undefined && this.receiver !== undefined) {
+    if (refusal !== undefined && this.receiver?.ended !== undefined) {
       this.receiver.ended({ ...refusal, code: Status.unavailable });
       return false;
     }
     if (!this.#headersSent) this.#sendHeaders();
     this.#queueMessage(message);
-    const { outflow } = this.#connection;
-    this.#toldToWait = this.#queuedBytes > QUEUED_BYTES_MAX || outflow.socket === 'full';
-    if (this.#toldToWait && this.#queuedBytes === 0) outflow.expect(this);
+    return this.#hasRoom();
+  }
+
+  /** Plans a flush. If it returns false, the receiver's `drained` is called later. */
+  #hasRoom(): boolean {
+    const { scheduler } = this.#connection;
+    this.#toldToWait = this.#queuedBytes > QUEUED_BYTES_MAX || scheduler.socket === 'full';
+    if (this.#toldToWait && this.#queuedBytes === 0) scheduler.awaitDrain(this);
     this.#connection.flushSoon();
     return !this.#toldToWait;
   }
@@ -107,24 +130,39 @@ export class FramedStream implements CallWire {
     this.#connection.flushSoon();
   }
 
-  /** A response that is not gRPC; the body ends it. */
-  sendHttp({ status, headers, body }: HttpResponse): void {
+  // These methods send a response that is not gRPC.
+
+  respond({ status, headers, body }: HttpResponse): void {
+    this.begin(status, headers);
+    if (this.head.method !== 'HEAD') this.#enqueue(typeof body === 'string' ? utf8Encode(body) : body);
+    this.end();
+  }
+
+  begin(status: number, headers: HttpResponse['headers']): void {
     const lowerCase = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]);
     const block = this.#connection.encoder.other({ ':status': String(status), ...Object.fromEntries(lowerCase) });
     this.#connection.writer.headers(this.id, block, 0);
-    if (this.head.method !== 'HEAD') this.#enqueue(typeof body === 'string' ? utf8Encode(body) : body);
+  }
+
+  write(text: string): boolean {
+    this.#enqueue(utf8Encode(text));
+    this.#sendQueued();
+    return this.#hasRoom();
+  }
+
+  end(): void {
     this.#ending = 'http';
     this.#sendQueued();
     this.#finishWhenSent();
     this.#connection.flushSoon();
   }
 
-  /** It is this stream's turn. */
+  /** Sends the next part of the queue when it is this stream's turn. */
   pump(): void {
     this.#sendQueued(TURN_BYTES);
     if (this.#queuedBytes > 0) return;
     if (this.#ending !== 'not-yet') this.#finishWhenSent();
-    else if (this.#connection.outflow.socket === 'full') this.#connection.outflow.expect(this);
+    else if (this.#connection.scheduler.socket === 'full') this.#connection.scheduler.awaitDrain(this);
     else this.resumeSender();
   }
 
@@ -135,7 +173,7 @@ export class FramedStream implements CallWire {
     this.receiver?.drained();
   }
 
-  /** Of a whole answer. That of a change tells nothing of whether it was made, so the code must not say that it was not. */
+  /** Checks the backlog for a unary response. A write may have been applied, so its code must not suggest that it was not. */
   #refusal(length: number): Failure | undefined {
     const refusal = this.#connection.backlog.refusal(length);
     const { request } = this.head;
@@ -166,14 +204,14 @@ export class FramedStream implements CallWire {
     this.#sendQueued();
   }
 
-  /** The client is gone, or the connection: what waits here never leaves. */
+  /** Drops the queue, because the client or the connection is gone. */
   discard(): void {
     this.#queue = undefined;
     this.#countQueued(-this.#queuedBytes);
   }
 
   #leavesAtOnce(bytes: number): boolean {
-    return this.#queuedBytes === 0 && bytes + PREFIX_BYTES <= this.#connection.outflow.room(this.spent);
+    return this.#queuedBytes === 0 && bytes + PREFIX_BYTES <= this.#connection.scheduler.room(this.spent);
   }
 
   #enqueue(bytes: Uint8Array): void {
@@ -189,16 +227,16 @@ export class FramedStream implements CallWire {
   }
 
   #sendQueued(bytesMax: number = Number.POSITIVE_INFINITY): void {
-    const { outflow } = this.#connection;
+    const { scheduler } = this.#connection;
     const until = this.spent + bytesMax;
-    while (this.#queuedBytes > 0 && this.spent < until && outflow.socket === 'open' && this.#sendFrame());
-    if (this.#queuedBytes > 0) outflow.enqueue(this);
-    else outflow.leave(this);
+    while (this.#queuedBytes > 0 && this.spent < until && scheduler.socket === 'open' && this.#sendFrame());
+    if (this.#queuedBytes > 0) scheduler.enqueue(this);
+    else scheduler.leave(this);
   }
 
-  /** False: there is no room. */
+  /** Returns false if there is no room. */
   #sendFrame(): boolean {
-    const room = this.#connection.outflow.room(this.spent);
+    const room = this.#connection.scheduler.room(this.spent);
     const next = this.#queue?.[0];
     if (room <= 0 || next === undefined) return false;
     const piece = next.length <= room ? next : next.subarray(0, room);

@@ -2,7 +2,7 @@
 // and for tests. What ends a member process for good (a failed sync, a broken invariant) ends this process: nothing that is in
 // memory may be trusted then.
 import { type Millis, ownValue } from '@reknit/base';
-import { createFramedServer } from '@reknit/grpc/node-http2';
+import { createFramedServer } from '@reknit/grpc/node';
 import type { Logger, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import {

@@ -1,7 +1,6 @@
 // The life of a member process, from its settings to its exit: check, open, listen, announce, stop.
 import { setFlagsFromString } from 'node:v8';
 import type { GrpcServer } from '@reknit/grpc';
-import { createFramedServer } from '@reknit/grpc/node-http2';
 import type { Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import {
@@ -19,6 +18,7 @@ import { announceReady } from './announce-ready.js';
 import { chooseBootstrap } from './bootstrap.js';
 import { checkDirectory } from './check-directory.js';
 import { checkPorts } from './check-ports.js';
+import { createClientServer } from './client-listeners.js';
 import { writeExitRecord } from './exit-journal.js';
 import { exitDueAtStart, faultyRuntime, withFaultSwitches } from './faults/fault-switches.js';
 import { FlagError, splitUrl } from './flags/flag-values.js';
@@ -74,8 +74,8 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
 
     const metrics = createMetrics(registry, member, () => server);
     const switches = { enabled: settings.faultSwitches, clock: runtime.clock, secret: options.secret, dataDirectory };
-    const server: GrpcServer = createFramedServer({
-      addresses: settings.listeners.clientUrls.map((url) => splitUrl(url).address),
+    const server: GrpcServer = createClientServer({
+      settings: settings.listeners,
       services: servicesOf(member),
       http: withFaultSwitches({ ...switches, injectors: faults.injectors }, httpHandler(member, metrics)),
       receiveBytesMax: receiveBytesMax(options),
@@ -91,8 +91,9 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
   });
 }
 
-function refuseUnservedUrls({ tls, listeners }: MemberSettings): void {
-  const unserved = [...tls.client.urls, ...tls.peer.urls].find((url) => !url.startsWith('http://')) ?? listeners.httpUrls[0];
+function refuseUnservedUrls({ tls }: MemberSettings): void {
+  const unserved =
+    tls.client.urls.find((url) => /^(https|unixs):/.test(url)) ?? tls.peer.urls.find((url) => !url.startsWith('http://'));
   if (unserved !== undefined)
     throw new FlagError(`${unserved} is not served by this version: use http:// in --listen-client-urls`);
 }

@@ -1,7 +1,7 @@
 // The unary calls of one simulated process. They run through the gRPC server's own `Call` and its wheel of deadlines, on the
 // process's clock; only HTTP/2 is left out.
 import { concatBytes, type Millis } from '@reknit/base';
-import { Call, type CallEnvironment, type CallWire, type Failure, type Method, RequestRoom, Ticker } from '@reknit/grpc';
+import { Call, type CallEnvironment, type CallWire, type Failure, type Method, RequestBudget, Ticker } from '@reknit/grpc';
 import type { Clock } from '@reknit/runtime';
 
 export interface UnaryRequest {
@@ -20,7 +20,7 @@ export class SimulatedServer {
     this.#environment = {
       receiveBytesMax: Number.POSITIVE_INFINITY,
       deadlines: this.#ticker.deadlines,
-      room: new RequestRoom(),
+      room: new RequestBudget(),
       callBegan: () => this.#ticker.wake(),
       callEnded: () => undefined,
     };

@@ -18,7 +18,7 @@ import {
   encodePutRequest,
   encodeTxnRequest,
 } from '@reknit/etcd-api';
-import { type BoundGrpcServer, createFramedServer } from '@reknit/grpc/node-http2';
+import { type BoundGrpcServer, createFramedServer } from '@reknit/grpc/node';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { prefixed, rawCall } from '../../../grpc/test/support.js';
 import { servicesOf } from '../../src/index.js';

@@ -1,19 +1,19 @@
-// Room for requests of which not everything has arrived. Each may grow as large as a message, and a client may begin as many as it
-// likes and end none of them: what a server keeps of all together is bounded.
+// A budget bounds the memory of all requests that have arrived only in part. Without it a client could begin any number of large
+// requests and end none.
 import { concatBytes } from '@reknit/base';
 import { type Failure, Status } from './server.js';
 
 const BYTES_MAX = 256 * 1024 * 1024;
 
-/** What a piece costs besides its bytes: a message may come byte by byte. */
+/** Each piece is charged this much beyond its size, because a message may arrive byte by byte. */
 const PIECE_OVERHEAD_BYTES = 256;
 
-export const NO_ROOM: Failure = {
+export const BUDGET_EXHAUSTED: Failure = {
   code: Status.resourceExhausted,
   message: 'grpc: too many requests have begun and not ended: send them again, fewer at a time',
 };
 
-export class RequestRoom {
+export class RequestBudget {
   readonly #bytesMax: number;
   #bytes = 0;
 
@@ -25,7 +25,7 @@ export class RequestRoom {
     return this.#bytes;
   }
 
-  /** False when there is none; then nothing is taken. */
+  /** Returns false, and takes nothing, if the budget does not suffice. */
   take(bytes: number): boolean {
     if (this.#bytes + bytes > this.#bytesMax) return false;
     this.#bytes += bytes;
@@ -37,15 +37,15 @@ export class RequestRoom {
   }
 }
 
-/** Of one request: what has arrived, until the rest has. */
-export class HeldPieces {
-  readonly #room: RequestRoom;
-  /** Made when first needed: most requests come whole. */
+/** Holds the pieces of one request until the rest has arrived. */
+export class PartialRequest {
+  readonly #room: RequestBudget;
+  /** The list is created on demand, because most requests arrive whole. */
   #pieces: Uint8Array[] | undefined;
   #bytes = 0;
   #taken = 0;
 
-  constructor(room: RequestRoom) {
+  constructor(room: RequestBudget) {
     this.#room = room;
   }
 
@@ -53,25 +53,25 @@ export class HeldPieces {
     return this.#bytes;
   }
 
-  /** False when there is no room for it: it is not held then. */
+  /** Returns false, and does not hold the piece, if the budget does not suffice. */
   add(piece: Uint8Array): boolean {
     const cost = piece.length + PIECE_OVERHEAD_BYTES;
     if (!this.#room.take(cost)) return false;
     this.#taken += cost;
     this.#bytes += piece.length;
     this.#pieces ??= [];
-    this.#pieces.push(withoutRest(piece));
+    this.#pieces.push(detached(piece));
     return true;
   }
 
-  /** All of them in one, and none of them held any more. */
+  /** Joins the pieces and releases them. */
   join(): Uint8Array {
     const joined = concatBytes(this.#pieces ?? []);
     this.release();
     return joined;
   }
 
-  /** Idempotent. */
+  /** It may be called more than once. */
   release(): void {
     this.#room.giveBack(this.#taken);
     this.#taken = 0;
@@ -80,5 +80,5 @@ export class HeldPieces {
   }
 }
 
-/** A small view would keep all that was read together with it. */
-const withoutRest = (piece: Uint8Array): Uint8Array => (piece.length * 4 < piece.buffer.byteLength ? piece.slice() : piece);
+/** A small view is copied, because it would keep the whole buffer of its read alive. */
+const detached = (piece: Uint8Array): Uint8Array => (piece.length * 4 < piece.buffer.byteLength ? piece.slice() : piece);

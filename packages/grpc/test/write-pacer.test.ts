@@ -5,10 +5,9 @@ import { expect, it } from 'vitest';
 import { Deadlines } from '../src/deadlines.js';
 import type { Method } from '../src/index.js';
 import { MethodTable } from '../src/method-table.js';
-import { FramedEngine } from '../src/node-http2/framed-engine.js';
-import { RequestRoom } from '../src/request-room.js';
+import { Http2Connections } from '../src/node/http2-connections.js';
+import { RequestBudget } from '../src/request-budget.js';
 import { PATH, PREFACE, request, settings, windowUpdate } from './framed-peer.js';
-import { NOT_FOUND } from './support.js';
 
 const MIB = 1024 * 1024;
 const ANSWER_BYTES = 16 * MIB;
@@ -31,26 +30,28 @@ class SwiftSocket extends Duplex {
   }
 }
 
-function newEngine(): FramedEngine {
-  const answer: Method = { kind: 'unary', handle: (_request, _context, reply) => reply.ok(new Uint8Array(ANSWER_BYTES)) };
+const answer: Method = { kind: 'unary', handle: (_request, _context, reply) => reply.ok(new Uint8Array(ANSWER_BYTES)) };
+const client = { peer: 'a test', table: new MethodTable(new Map([[PATH, answer]])) };
+
+function newConnections(): Http2Connections {
   const nothing = (): void => undefined;
   const environment = {
     receiveBytesMax: 4 * MIB,
     deadlines: new Deadlines(() => 0),
-    room: new RequestRoom(),
+    room: new RequestBudget(),
     callBegan: nothing,
     callEnded: nothing,
   };
-  return new FramedEngine({ table: new MethodTable(new Map([[PATH, answer]])), environment, http: NOT_FOUND });
+  return new Http2Connections(environment, {});
 }
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 it('no turn of the loop writes more than a few megabytes, however many read at once; and all of it leaves', async () => {
-  const engine = newEngine();
+  const connections = newConnections();
   const sockets = Array.from({ length: 3 }, () => new SwiftSocket());
   for (const socket of sockets) {
-    engine.accept(socket as unknown as Socket);
+    connections.accept(socket as unknown as Socket, client);
     socket.push(Buffer.concat([OPEN_WIDE, request(1, '')]));
   }
   const written = (): number => sockets.reduce((sum, { taken }) => sum + taken, 0);
@@ -62,5 +63,5 @@ it('no turn of the loop writes more than a few megabytes, however many read at o
   }
   expect(most).toBeLessThan(3 * MIB);
   expect(Math.min(...sockets.map(({ taken }) => taken))).toBeGreaterThan(ANSWER_BYTES);
-  engine.retire();
+  connections.goAway();
 });
