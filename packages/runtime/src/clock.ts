@@ -1,16 +1,16 @@
 import type { Millis } from '@reknit/base';
 
 export interface Timer {
-  /** Idempotent; after it the callback is never called. */
+  /** The callback is never called after this. It may be called more than once. */
   cancel(): void;
 }
 
 export interface Clock {
-  /** Monotonic time, from an arbitrary start. The only time that decisions may rest on. */
+  /** Returns monotonic time since an arbitrary start. Decisions may rest on this time only. */
   now(): Millis;
-  /** Wall-clock time since 1970. For people and records only: it may jump. */
+  /** Returns wall-clock time since 1970. It may jump, so it is only for people and records. */
   wall(): Millis;
   after(delay: Millis, callback: () => void): Timer;
-  /** Once the input that is at hand has been read: the end of the turn, where batches are closed. */
+  /** Calls back at the end of this turn of the event loop, after the available input has been read. Batches are closed there. */
   soon(callback: () => void): void;
 }

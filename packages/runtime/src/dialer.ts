@@ -45,10 +45,14 @@ export class Dialer {
   /** Makes an attempt now, and further ones until `keep` or `stop` is called. */
   dial(): void {
     const { clock, network } = this.#runtime;
+    const connected = (): void => {
+      this.#promising = session;
+      this.#dialAfter(DIAL_EVERY_CONNECTED);
+    };
     const session = network.connect(this.address, {
+      onHandshake: connected,
       onOpen: () => {
-        this.#promising = session;
-        this.#dialAfter(DIAL_EVERY_CONNECTED);
+        connected();
         handlers.onOpen?.();
       },
       onFrame: (frame) => handlers.onFrame(frame),

@@ -1,5 +1,5 @@
-// Files as the log needs them. Reads and metadata are synchronous (opening, recovery, catch-up in bounded slices);
-// the one call on the hot path, `writeAndSync`, is asynchronous and runs off the event loop.
+// The file interface that the log needs. Reads and metadata calls are synchronous; they are used for opening, recovery and
+// catch-up in bounded slices. The one call on the hot path, `writeAndSync`, runs off the event loop.
 
 export type DiskErrorCode = 'not-found' | 'exists' | 'no-space' | 'not-permitted' | 'io';
 
@@ -19,11 +19,11 @@ export class DiskError extends Error {
 export interface DiskFile {
   readonly path: string;
   size(): number;
-  /** Up to `length` bytes from `offset`; shorter at the end of the file. The result is the caller's. */
+  /** Returns up to `length` bytes from `offset`, fewer at the end of the file. The caller owns the result. */
   read(offset: number, length: number): Uint8Array;
-  /** Into the page cache: lost at a crash until `sync` returns. */
+  /** Writes to the page cache. A crash may lose the data until `sync` returns. */
   write(offset: number, data: Uint8Array): void;
-  /** Durable when it returns; throws DiskError, after which the file must not be used. */
+  /** The data is durable when this returns. If it throws DiskError, the file must not be used again. */
   sync(): void;
   /**
    * Writes the chunks one after the other from `offset` and makes them durable, off the event loop. One call may be
@@ -37,21 +37,21 @@ export interface DiskFile {
 }
 
 export interface Disk {
-  /** With its parents; mode 0700. What it creates is durable when it returns. */
+  /** Creates the directory and its parents with mode 0700. They are durable when this returns. */
   makeDirectory(path: string): void;
-  /** Names, sorted. Throws not-found. */
+  /** Returns the names in sorted order. Throws not-found if the directory does not exist. */
   list(path: string): readonly string[];
   exists(path: string): boolean;
   /** 'read' and 'write' need the file to exist, 'create' needs it not to. 'write' and 'create' can read too. */
   open(path: string, mode: 'read' | 'write' | 'create'): DiskFile;
-  /** Atomic; durable once both directories are synced. */
+  /** A rename is atomic. It is durable once both directories are synced. */
   rename(from: string, to: string): void;
-  /** A file, or an empty directory. */
+  /** Removes a file or an empty directory. */
   remove(path: string): void;
   /** Makes creations, renames and removals within `path` durable. */
   syncDirectory(path: string): void;
-  /** Bytes that this process may still write below `path`. */
+  /** Returns how many bytes this process may still write below `path`. */
   freeBytes(path: string): number;
-  /** Exclusive for this process until it ends; false when another living process holds it. */
+  /** Takes a lock that lasts until this process ends. Returns false if another living process holds it. */
   lock(path: string): boolean;
 }

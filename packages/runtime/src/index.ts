@@ -1,3 +1,4 @@
+export { addressOfUrl, usesTls, withoutTls } from './address.js';
 export type { Clock, Timer } from './clock.js';
 export { Dialer } from './dialer.js';
 export { type Disk, DiskError, type DiskErrorCode, type DiskFile } from './disk.js';

@@ -5,7 +5,7 @@ import { assert } from '@reknit/base';
 import type { Clock } from './clock.js';
 import { type Disk, DiskError, type DiskFile } from './disk.js';
 
-/** What is reported as free: no limit is kept but the process's own. */
+/** The free space that is reported. Only the process's memory limits this disk. */
 const FREE_BYTES = 2 ** 40;
 
 /** @param soon when a `writeAndSync` calls back */
@@ -15,7 +15,7 @@ type Entry = Content | 'directory';
 
 class MemoryDisk implements Disk {
   readonly #soon: Clock['soon'];
-  /** By normalised path; a directory's children begin with its path. */
+  /** The keys are normalised paths, so a directory's children begin with its path. */
   readonly #entries: Map<string, Entry> = new Map([['', 'directory']]);
 
   constructor(soon: Clock['soon']) {

@@ -1,6 +1,6 @@
-// Sessions between nodes: ordered, framed, and broken as a whole. A frame arrives complete or not at all. On Node a
-// session is one TCP connection. The simulated network may also drop, duplicate and reorder single frames, which is
-// harsher than TCP: protocols above must bear it (those that need FIFO number their frames and end the session on a gap).
+// A session carries ordered frames between two processes, and fails as a whole. A frame arrives complete or not at all. On Node
+// a session is one TCP connection. The simulated network may also drop, duplicate and reorder single frames, which is harsher
+// than TCP. The protocols above must tolerate that; those that need order number their frames and end the session on a gap.
 
 export type CloseReason =
   /** Nobody listens there: evidence that the process is gone. */
@@ -15,47 +15,49 @@ export type CloseReason =
   | 'malformed';
 
 export interface SessionHandlers {
-  /** The session can carry frames. Not called for accepted sessions, which are open from the start. */
+  /** The other machine has accepted a dialled connection, and the TLS handshake begins. It is not called without TLS. */
+  onHandshake?(): void;
+  /** The session can carry frames now. It is not called for accepted sessions, which are open from the start. */
   onOpen?(): void;
-  /** The frame is the receiver's. On Node it may be a view that keeps up to 64 KiB of neighbours alive while it is kept. */
+  /** The receiver owns the frame. On Node it may be a view that keeps up to 64 KiB of other frames in memory. */
   onFrame(frame: Uint8Array): void;
   /** Bytes have arrived that may not complete a frame. It tells a slow session from a silent one. */
   onProgress?(): void;
-  /** Exactly once, and nothing after it. */
+  /** It is called exactly once, and no other handler is called after it. */
   onClose(reason: CloseReason): void;
 }
 
 export interface Session {
   readonly remoteAddress: string;
-  /** Bytes accepted by `send` that have not left yet: what senders bound their output by. */
+  /** The bytes that `send` has accepted and that have not left yet. Senders use it to bound their output. */
   readonly bufferedBytes: number;
   /**
-   * The largest frame that is taken; a larger one ends the session as soon as its length is known. STRANGERS_FRAME_BYTES_MAX at first,
-   * so that no stranger has us keep much for a frame that never ends: who knows whom it talks to sets it higher.
+   * The largest frame that is accepted; a larger one ends the session as soon as its length is known. The limit starts low,
+   * so that an unauthenticated sender cannot make us buffer much. Raise it once the other side has proved who it is.
    */
   frameBytesMax: number;
-  /** One frame from these chunks in order; nobody may change them any more. Ignored once closed. */
+  /** Sends the chunks as one frame. They must not be changed afterwards. A closed session ignores the call. */
   send(chunks: readonly Uint8Array[]): void;
-  /** What was sent leaves now, not at the end of the turn: for who has more to do in it than to send. */
+  /** Writes what was sent now instead of at the end of the turn. It helps a caller that has more work to do in this turn. */
   flush(): void;
-  /** What was sent before still leaves, where the other end takes it. */
+  /** Frames that were sent before are still delivered if the other end reads them. */
   close(): void;
 }
 
 export interface Listener {
-  /** Accepted sessions live on. Closed before `ready` was called, it never is. */
+  /** Accepted sessions stay open. If `ready` has not been called yet, it never is. */
   close(): void;
 }
 
-/** Frames above this are refused: more than the largest snapshot chunk or entry batch, less than would hurt memory. */
+/** Larger frames are refused. The limit is above the largest snapshot chunk or batch of entries, and still safe for memory. */
 export const MAX_FRAME_BYTES: number = 64 * 1024 * 1024;
 
-/** For those who have not proved yet who they are: greetings are far smaller. */
+/** The frame limit for a sender that has not proved who it is. Handshake frames are far smaller. */
 export const STRANGERS_FRAME_BYTES_MAX: number = 64 * 1024;
 
 export interface Network {
   /**
-   * @param address `host:port`, `[ipv6]:port` or `unix:/path`; a name is bound on all of its addresses
+   * @param address `host:port`, `[ipv6]:port` or `unix:/path`, after `tls:` for TLS; a name is bound on all of its addresses
    * @param accept gives the handlers of a new session
    * @param ready called once, with the cause when the address cannot be bound
    */

@@ -3,7 +3,7 @@
 
 export interface ProcessIdentity {
   readonly pid: number;
-  /** In the kernel's own unit since boot; equal for the same process only. */
+  /** The start time since boot, in the kernel's own unit. It tells a process from a later one with the same pid. */
   readonly startTime: number;
 }
 
@@ -21,9 +21,9 @@ export interface ProcessExit {
 export interface SpawnOptions {
   readonly command: string;
   readonly args: readonly string[];
-  /** Default: this process's own. */
+  /** The default is this process's working directory. */
   readonly cwd?: string;
-  /** Added to this process's own environment. */
+  /** These are added to this process's environment. */
   readonly env?: Readonly<Record<string, string>>;
   /** Both streams are appended to this file. */
   readonly logFile: string;
@@ -32,27 +32,33 @@ export interface SpawnOptions {
    * If it cannot be created, the process starts without it.
    */
   readonly markerFile?: string;
-  /** Its standard input. Absent: none. */
+  /** The text on its standard input. By default it has none. */
   readonly input?: string;
-  /** Whom it runs as, without supplementary groups. That user gets the log file, so that `/dev/stdout` can be opened. */
+  /**
+   * The user and group that it runs as, without supplementary groups. That user gets the log file, so that `/dev/stdout` can
+   * be opened.
+   */
   readonly ids?: { readonly uid: number; readonly gid: number };
 }
 
-/** Above the numbers that shell scripts and socket activation use. */
+/** The number is above those that shell scripts and socket activation use. */
 export const MARKER_DESCRIPTOR = 29;
 
 type SignalName = `SIG${'TERM' | 'KILL' | 'STOP' | 'CONT' | 'INT' | 'HUP' | 'QUIT' | 'USR1' | 'USR2' | 'WINCH'}`;
 
 export interface Processes {
-  /** The own process. */
+  /** The identity of this process. */
   readonly self: ProcessIdentity;
-  /** In a session of its own, so that signals to this process's group do not reach it. Throws when it cannot be started. */
+  /**
+   * Starts a process in a session of its own, so that signals to our process group do not reach it. Throws if it cannot
+   * start.
+   */
   spawn(options: SpawnOptions, onExit: (exit: ProcessExit) => void): ProcessIdentity;
-  /** Undefined when no process has this pid. */
+  /** Returns undefined if no process has this pid. */
   identify(pid: number): ProcessIdentity | undefined;
   state(identity: ProcessIdentity): ProcessState;
-  /** Sends to exactly this process, never to a later holder of its pid; false when it is gone. */
+  /** Signals exactly this process, never a later holder of its pid. Returns false if it is gone. */
   signal(identity: ProcessIdentity, signal: SignalName): boolean;
-  /** For a process that is not this one's child: calls back once it is gone. The returned function ends the watch. */
+  /** Calls back once a process that is not our child is gone. The returned function ends the watch. */
   watch(identity: ProcessIdentity, onGone: () => void): () => void;
 }

@@ -1,6 +1,6 @@
 export interface Random {
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed number in [0, 1). */
   next(): number;
-  /** `length` bytes that no outsider can guess (on Node: from the operating system). */
+  /** Returns bytes that no outsider can guess. On Node they come from the operating system. */
   bytes(length: number): Uint8Array;
 }

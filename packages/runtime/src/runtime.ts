@@ -1,9 +1,8 @@
-// Everything that Reknit's logic may ask of the world. Below the adapters nothing else is touched, so the same
-// code runs on Node (`runtime/node`) and, to the byte reproducibly, in the simulator (`runtime/simulated`).
+// `Runtime` is all that Reknit's logic may use of the platform. So the same code runs on Node (`runtime/node`) and, exactly
+// reproducibly, in the simulator (`runtime/simulated`).
 //
-// All of it is callback-based on purpose: a promise per operation costs on the hot path, and callbacks let the
-// simulator run a whole cluster in one synchronous loop. No callback is ever called from within the call that
-// registered it.
+// It uses callbacks on purpose: a promise per operation is costly on the hot path, and callbacks let the simulator run a whole
+// cluster in one synchronous loop. No callback is ever called from within the call that registered it.
 import type { Clock } from './clock.js';
 import type { Disk } from './disk.js';
 import type { Logger } from './logger.js';
@@ -19,8 +18,8 @@ export interface Runtime {
   readonly processes: Processes;
   readonly log: Logger;
   /**
-   * Ends this process at once, without any clean-up that could still acknowledge something. For faults after which
-   * nothing that is in memory may be trusted: a failed sync, a broken invariant.
+   * Ends this process at once, without any clean-up that could still acknowledge something. It is for faults after which
+   * memory cannot be trusted, such as a failed sync or a broken invariant.
    */
   fatal(reason: string, cause?: unknown): never;
 }

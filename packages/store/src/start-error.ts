@@ -17,6 +17,7 @@ export type StartErrorCode =
   | 'unsafe-recovery'
   | 'version-too-old'
   | 'wrong-secret'
+  | 'tls'
   | 'insecure-address';
 
 export class StartError extends Error {

@@ -1,17 +1,17 @@
-// The machine's own clocks. A timer never fires early by `now()`: libuv counts whole milliseconds from the start of
-// the loop's turn, so its timers may come a little too soon; those are armed again. Rounded up few of them are, and each that is
+// The machine's own clocks. A timer never fires early by `now()`. libuv counts whole milliseconds from the start of the loop's
+// turn, so its timers may come a little too soon, and are then armed again. Delays are rounded up to keep that rare, because it
 // wakes the process twice.
 //
-// One that comes late fires after what lies in the sockets was read: the loop has stood still, and the answer that a time-out is
-// about to miss may be there.
+// A late timer fires only after the sockets have been read: the loop has stalled, and the answer that a time-out is waiting for
+// may have arrived meanwhile.
 import { performance } from 'node:perf_hooks';
 import type { Clock, Timer } from '../clock.js';
 
-/** Above it `setTimeout` fires at once; longer waits are made of several. */
+/** `setTimeout` fires at once for a longer delay, so longer waits are made of several timers. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
-/** A timer that is so late was held up: an ordinary turn of the loop is shorter. */
+/** A timer that is this late was held up by a stall, because an ordinary turn of the loop is shorter. */
 const HELD_UP_MS = 20;
-/** Timers that let the sockets go first. Those that are due after them wait too: timers keep their order. */
+/** The number of timers that wait for the sockets to be read. Later timers wait too, so that timers keep their order. */
 let heldUp = 0;
 
 class NodeTimer implements Timer {

@@ -10,14 +10,14 @@ import { mapErrors, toDiskError } from './disk-error.js';
 
 const { O_CREAT, O_DSYNC, O_EXCL, O_NOFOLLOW, O_RDONLY, O_RDWR, O_WRONLY } = fs.constants;
 type Mode = 'read' | 'write' | 'create';
-/** A link in the place of a file would lead the writes to a file of somebody else. */
+/** Links are not followed, because a link in place of a file would lead the writes to somebody else's file. */
 const FLAGS: Readonly<Record<Mode, number>> = {
   read: O_RDONLY | O_NOFOLLOW,
   write: O_RDWR | O_NOFOLLOW,
   create: O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW,
 };
 
-/** Large enough that the system calls do not count, small enough to stay in the cache. */
+/** The buffer is large enough to make the system calls negligible, and small enough to stay in the cache. */
 const ZEROES: Uint8Array = new Uint8Array(1024 * 1024);
 
 type Done = (error: DiskError | undefined) => void;
@@ -162,7 +162,10 @@ function writeAll(descriptor: number, offset: number, data: Uint8Array): void {
   while (written < data.length) written += fs.writeSync(descriptor, data, written, data.length - written, offset + written);
 }
 
-/** What remains after a short write: the kernel may stop early, e.g. at a signal or just before the disk is full. */
+/**
+ * Returns what remains after a short write. The kernel may stop early, for example at a signal or when the disk is nearly
+ * full.
+ */
 function afterBytes(chunks: readonly Uint8Array[], written: number): readonly Uint8Array[] {
   let left = written;
   for (let at = 0; at < chunks.length; at++) {

@@ -64,7 +64,7 @@ function syncPath(path: string): void {
   }
 }
 
-/** From the parent of the last new directory up to `top`, which was there before. */
+/** Syncs each directory from the parent of the last new one up to `top`, which existed before. */
 function syncParents(path: string, top: string): void {
   let at = path;
   do {

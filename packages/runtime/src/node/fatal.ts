@@ -3,7 +3,7 @@
 // an exit code, by which the agent tells a fault that the process saw itself from a kill.
 import { writeSync } from 'node:fs';
 
-/** EX_SOFTWARE of sysexits.h. */
+/** This is EX_SOFTWARE of sysexits.h. */
 export const FATAL_EXIT_CODE: number = 70;
 
 export type FatalHook = (reason: string, cause: unknown) => void;
@@ -13,12 +13,12 @@ export function exitFatally(reason: string, cause: unknown, hook?: FatalHook): n
   const fields = { level: 'fatal', time: new Date().toISOString(), pid: process.pid, message: reason, cause: describe(cause) };
   attempt(() => writeSync(2, `${JSON.stringify(fields)}\n`));
   attempt(() => hook?.(reason, cause));
-  // Not in the type declarations: Node's internal entry, stable since 0.x and used by tools such as signal-exit.
+  // This internal function of Node has no type declaration. It has been stable since 0.x, and tools such as signal-exit use it.
   (process as unknown as { reallyExit(code: number): never }).reallyExit(FATAL_EXIT_CODE);
   return process.abort();
 }
 
-/** Nothing may keep a process alive that has to end: a closed stderr as little as a faulty hook. */
+/** Ignores errors, because neither a closed stderr nor a faulty hook may keep the process alive. */
 function attempt(action: () => void): void {
   try {
     action();

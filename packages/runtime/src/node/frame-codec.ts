@@ -18,7 +18,7 @@ export function frameHeader(chunks: readonly Uint8Array[], length: number): Uint
 }
 
 export interface FrameSink {
-  /** False ends the reading, so that nothing is delivered after a close. */
+  /** Reading ends when this is false, so that nothing is delivered after a close. */
   readonly receiving: boolean;
   readonly frameBytesMax: number;
   onFrame(frame: Uint8Array): void;
@@ -26,7 +26,7 @@ export interface FrameSink {
 
 export class FrameReader {
   readonly #sink: FrameSink;
-  /** Bytes of an incomplete frame, joined once when the last of them is there. */
+  /** The parts of an incomplete frame. They are joined once, when the last one has arrived. */
   #parts: Uint8Array[] = [];
   #held = 0;
   #needed = HEADER_BYTES;

@@ -1,8 +1,12 @@
 export { createNodeClock } from './clock.js';
 export { createNodeDisk } from './disk.js';
 export { exitFatally, FATAL_EXIT_CODE, type FatalHook } from './fatal.js';
-export { createNodeNetwork } from './network.js';
+export { createNodeNetwork, type NodeNetworkOptions } from './network.js';
 export { createNodeProcesses } from './processes.js';
 export { createNodeRandom } from './random.js';
 export { createNodeRuntime, type NodeRuntimeOptions } from './runtime.js';
+export { hostsOf } from './tls/certificate-checks.js';
+export { readCertificates } from './tls/credentials.js';
+export { createTls, type Tls, type TlsOptions, type TlsPeer } from './tls/endpoint.js';
+export { checkTlsSettings, TlsError, type TlsSettings, type TlsVersion } from './tls/settings.js';
 export { findUntrusted, type UntrustedFile, writeOwnFile } from './trusted-files.js';

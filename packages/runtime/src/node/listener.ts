@@ -4,14 +4,13 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import type { Address } from '../address.js';
-import type { Listener, Session, SessionHandlers } from '../network.js';
+import type { Listener } from '../network.js';
 import { resolveAll } from './lookup.js';
-import { remoteAddressOf, SocketSession } from './session.js';
 
-export type Accept = (session: Session) => SessionHandlers;
+type Accept = (socket: net.Socket) => void;
 export type Ready = (error: Error | undefined) => void;
 
-/** Bursts of reconnecting peers after a restart fit in; the kernel cuts it to net.core.somaxconn. */
+/** The backlog holds a burst of peers that reconnect after a restart. The kernel limits it to net.core.somaxconn. */
 const BACKLOG = 511;
 const NO_SUCH_ADDRESS: ReadonlySet<string | undefined> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT']);
 
@@ -66,7 +65,7 @@ export class NodeListener implements Listener {
   }
 
   #bind(options: net.ListenOptions, onError: (cause: NodeJS.ErrnoException) => void): void {
-    const server = net.createServer({ noDelay: true }, (socket) => this.#onConnection(socket));
+    const server = net.createServer({ noDelay: true }, this.#accept);
     server.once('error', onError);
     server.listen(options, () => {
       // Later errors are failed accepts (no descriptor left): that caller retries, the listener stays.
@@ -76,11 +75,6 @@ export class NodeListener implements Listener {
       this.#bound();
     });
     this.#servers.push(server);
-  }
-
-  #onConnection(socket: net.Socket): void {
-    const session = new SocketSession(socket, remoteAddressOf(socket), 'open');
-    session.attach(this.#accept(session));
   }
 
   #bound(): void {

@@ -8,7 +8,10 @@ import net from 'node:net';
 import { basename, dirname } from 'node:path';
 import { writeOwnFile } from './trusted-files.js';
 
-/** All of `sun_path`: Node versions differ in whether they pad a shorter name, and would then not exclude each other. */
+/**
+ * The name fills all of `sun_path`. Node versions differ in whether they pad a shorter name, and would then not exclude each
+ * other.
+ */
 const NAME_BYTES = 108;
 
 const held = new Map<string, net.Server>();
@@ -24,8 +27,8 @@ export function tryLock(path: string): boolean {
 }
 
 /**
- * By the directory's identity, not its path: links and relative paths lead to the same lock. (A directory made anew may
- * get the number of a removed one, whose holder then still excludes others while it lives: the safe side.)
+ * The name comes from the directory's identity, so that links and relative paths lead to the same lock. A new directory may
+ * get the inode number of a removed one, whose holder then excludes others while it lives. That errs on the safe side.
  */
 function lockName(path: string): string {
   const { dev, ino } = fs.statSync(dirname(path), { bigint: true });
@@ -37,7 +40,7 @@ function lockName(path: string): string {
 
 function bind(name: string): net.Server | undefined {
   const server = net.createServer((socket) => socket.destroy());
-  // A name in use is told below; its error event follows later and carries nothing more.
+  // A name that is in use is detected below. Its error event comes later and adds nothing.
   server.on('error', () => {});
   // `exclusive` makes Node bind within this call, so `listening` is known when it returns.
   server.listen({ path: name, exclusive: true });

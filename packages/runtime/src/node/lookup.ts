@@ -1,4 +1,4 @@
-// Host names to addresses.
+// Resolves host names to addresses.
 import { type LookupAddress, lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { sharedLookup } from '@reknit/base';
@@ -10,13 +10,19 @@ const LOOPBACK: readonly LookupAddress[] = [
 
 const lookupShared: LookupFunction = sharedLookup(lookup as LookupFunction, process.nextTick);
 
-/** `localhost` without the resolver, whose threads the disk shares: a stalled name server must not delay a sync. */
+/**
+ * Resolves `localhost` without the resolver, which shares its threads with the disk: a stalled name server must not delay a
+ * sync.
+ */
 export const lookupLocalFirst: LookupFunction = (hostname, options, callback) => {
   if (hostname === 'localhost' && options.all === true) process.nextTick(callback, null, [...LOOPBACK]);
   else lookupShared(hostname, options, callback);
 };
 
-/** All addresses to bind for a host; '' stays '', which binds every interface. Calls back within the call where nothing is to be asked. */
+/**
+ * Finds all addresses to bind for a host; '' stays '', which binds every interface. It calls back synchronously if no lookup
+ * is needed.
+ */
 export function resolveAll(host: string, done: (error: Error | undefined, addresses: readonly string[]) => void): void {
   if (host === '') done(undefined, [host]);
   else if (host === 'localhost') done(undefined, namesOf(LOOPBACK));

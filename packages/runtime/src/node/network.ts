@@ -1,24 +1,89 @@
 // Sessions over TCP and Unix sockets. Keep-alive stays off: the protocols above have heartbeats that are faster.
 import net from 'node:net';
-import { parseAddress } from '../address.js';
+import { assert } from '@reknit/base';
+import { parseAddress, usesTls, withoutTls } from '../address.js';
+import type { Logger } from '../logger.js';
 import type { Listener, Network, Session, SessionHandlers } from '../network.js';
 import { createNodeClock } from './clock.js';
-import { type Accept, NodeListener, type Ready } from './listener.js';
+import { NodeListener, type Ready } from './listener.js';
 import { lookupLocalFirst } from './lookup.js';
-import { SocketSession } from './session.js';
+import { remoteAddressOf, SocketSession } from './session.js';
+import type { Tls } from './tls/endpoint.js';
+import { FailureLog } from './tls/failure-log.js';
 
 /** On a network that Reknit can serve at all, a handshake takes milliseconds; the third SYN goes out after 3 s. */
 const CONNECT_MS_MAX = 2_000;
+/** A TLS connection begins with these bytes. No first frame does, because they would announce one that is too large. */
+const CLIENT_HELLO = Buffer.from([0x16, 3, 1]);
 const clock = createNodeClock();
 
-export function createNodeNetwork(): Network {
+export interface NodeNetworkOptions {
+  /** Secures the addresses that begin with `tls:`. */
+  readonly tls?: Tls | undefined;
+  /** Receives a warning when only one side of a session uses TLS. */
+  readonly log?: Logger;
+}
+
+type Accept = (session: Session) => SessionHandlers;
+
+export function createNodeNetwork({ tls, log }: NodeNetworkOptions = {}): Network {
+  const failures = log === undefined ? undefined : new FailureLog(log);
   return {
-    listen: (address: string, accept: Accept, ready: Ready): Listener => new NodeListener(parseAddress(address), accept, ready),
-    connect,
+    listen: (address, accept, ready) => {
+      if (!usesTls(address)) return listenPlain(address, failures, accept, ready);
+      assert(tls !== undefined, 'listening with TLS needs a certificate', () => address);
+      return listenSecure(address, tls, accept, ready);
+    },
+    connect: (address, handlers) => {
+      // A cluster without certificates may have registered https URLs for its members, and must keep working.
+      if (usesTls(address) && tls === undefined)
+        failures?.report(
+          'dialling an https URL without TLS',
+          withoutTls(address),
+          'no certificate or authority is set for peers',
+        );
+      return connect(address, usesTls(address) ? tls : undefined, handlers);
+    },
   };
 }
 
-function connect(address: string, handlers: SessionHandlers): Session {
+function openAccepted(socket: net.Socket, accept: Accept): void {
+  const session = new SocketSession(socket, remoteAddressOf(socket), 'open');
+  session.attach(accept(session));
+}
+
+function listenPlain(address: string, failures: FailureLog | undefined, accept: Accept, ready: Ready): Listener {
+  const open = (socket: net.Socket): void => {
+    const from = remoteAddressOf(socket);
+    socket.once('data', (first: Buffer) => {
+      if (first.subarray(0, CLIENT_HELLO.length).equals(CLIENT_HELLO))
+        failures?.report('rejected connection', from, `the other side begins TLS, but ${address} listens without it`);
+    });
+    openAccepted(socket, accept);
+  };
+  return new NodeListener(parseAddress(address), open, ready);
+}
+
+function listenSecure(address: string, tls: Tls, accept: Accept, ready: Ready): Listener {
+  // No session may begin after `close`, so the handshakes that are under way end with the listener.
+  const handshaking = new Set<net.Socket>();
+  const secure = (socket: net.Socket): void => {
+    handshaking.add(socket.once('close', () => handshaking.delete(socket)));
+    tls.acceptSession(socket, (secured) => {
+      handshaking.delete(socket);
+      openAccepted(secured, accept);
+    });
+  };
+  const listener = new NodeListener(parseAddress(address), secure, ready);
+  return {
+    close: () => {
+      listener.close();
+      for (const socket of handshaking) socket.destroy();
+    },
+  };
+}
+
+function connect(address: string, tls: Tls | undefined, handlers: SessionHandlers): Session {
   const target = parseAddress(address);
   const socket =
     target.kind === 'unix'
@@ -28,10 +93,15 @@ function connect(address: string, handlers: SessionHandlers): Session {
   session.attach(handlers);
   const timer = clock.after(CONNECT_MS_MAX, () => session.abandon('failed'));
   socket.once('close', () => timer.cancel());
-  socket.once('connect', () => {
+  const open = (ready: net.Socket): void => {
     timer.cancel();
-    if (isConnectedToItself(socket)) session.abandon('refused');
-    else session.opened();
+    session.opened(ready);
+  };
+  socket.once('connect', () => {
+    if (isConnectedToItself(socket)) return session.abandon('refused');
+    if (tls === undefined) return open(socket);
+    tls.dialSession(socket, (target.kind === 'tcp' && target.host) || 'localhost', open);
+    handlers.onHandshake?.();
   });
   return session;
 }

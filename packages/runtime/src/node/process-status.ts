@@ -1,5 +1,5 @@
-// /proc/PID/stat, see proc_pid_stat(5). The command's name stands in parentheses and may hold anything, spaces and
-// parentheses included: fields are counted from the last ')'.
+// Reads /proc/PID/stat; see proc_pid_stat(5). The command's name stands in parentheses and may itself hold spaces and
+// parentheses, so the fields are counted from the last ')'.
 import fs from 'node:fs';
 import type { ProcessState } from '../processes.js';
 
@@ -7,16 +7,16 @@ export interface ProcessStatus {
   /** The kernel's state letter. */
   readonly letter: string;
   readonly threads: number;
-  /** Clock ticks since boot. */
+  /** The start time, in clock ticks since boot. */
   readonly startTime: number;
 }
 
-/** Index of the fields after the ')': state is field 3 of the manual, num_threads 20, starttime 22. */
+/** These are the indexes of the fields after the ')'. In the manual, state is field 3, num_threads 20 and starttime 22. */
 const STATE = 0;
 const THREADS = 17;
 const START_TIME = 19;
 
-/** One line of 52 numbers and a name of 64 bytes at most. Read in one piece, a dozen times a second: no buffer for each. */
+/** The line has 52 numbers and a name of at most 64 bytes. It is read a dozen times a second, so the buffer is shared. */
 const LINE = Buffer.allocUnsafe(2048);
 
 export function readProcessStatus(pid: number): ProcessStatus | undefined {
@@ -29,7 +29,7 @@ export function readProcessStatus(pid: number): ProcessStatus | undefined {
       fs.closeSync(file);
     }
   } catch {
-    // Gone before the opening (ENOENT) or between opening and reading (ESRCH).
+    // The process ended before the file was opened (ENOENT) or before it was read (ESRCH).
     return undefined;
   }
 }
@@ -44,13 +44,13 @@ export function toProcessState({ letter, threads }: ProcessStatus): ProcessState
     case 'Z':
     case 'X':
     case 'x':
-      // A killed process with a thread in an unfinished disk write: its files and sockets are open until that ends.
+      // A killed process may have a thread in an unfinished disk write. Its files and sockets stay open until that ends.
       return threads > 1 ? 'blocked' : 'gone';
     case 'T':
       return 'stopped';
     case 'D':
       return 'blocked';
-    // Also one that a debugger holds for a moment ('t'): somebody has it in hand.
+    // This includes a process that a debugger holds for a moment ('t'), because somebody is in control of it.
     default:
       return 'running';
   }

@@ -55,7 +55,10 @@ function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => voi
   }
 }
 
-/** A file without a name: unlike the socket that Node.js calls a pipe, it can be opened as `/dev/stdin`, and outlives this process. */
+/**
+ * Uses a file without a name. Unlike the socket that Node.js calls a pipe, it can be opened as `/dev/stdin`, and outlives
+ * this process.
+ */
 function openInput(text: string, ids: SpawnOptions['ids']): number | 'pipe' {
   const path = join(tmpdir(), `reknit-input-${randomUUID()}`);
   let input: number | undefined;
@@ -72,7 +75,7 @@ function openInput(text: string, ids: SpawnOptions['ids']): number | 'pipe' {
   return 'pipe';
 }
 
-/** Never through a link: the user may have made it, to be given another's file. */
+/** It never follows a link, which the user could have made in order to be given somebody else's file. */
 function giveLog(output: number, path: string, { uid, gid }: NonNullable<SpawnOptions['ids']>): void {
   try {
     const [opened, named] = [fs.fstatSync(output), fs.lstatSync(path)];
@@ -95,7 +98,7 @@ function openMarker(path: string): number | undefined {
 }
 
 function observe(child: ChildProcess, command: string, onExit: (exit: ProcessExit) => void): ProcessIdentity {
-  // Tells again, later, what the missing pid tells below; unheard it would end this process.
+  // The missing pid below reports the same failure. Without a listener this event would end our process.
   child.on('error', () => {});
   // Until its exit is reported, a child that ended stands in /proc as a zombie: it always has an identity here.
   const identity = child.pid === undefined ? undefined : identify(child.pid);
@@ -133,7 +136,7 @@ function signal(identity: ProcessIdentity, name: NodeJS.Signals): boolean {
 interface Watch {
   readonly identity: ProcessIdentity;
   readonly onGone: () => void;
-  /** Somebody has asked for its state since the last poll, so the next poll need not. */
+  /** Its state has been read since the last poll, so the next poll can skip it. */
   wasRead: boolean;
 }
 

@@ -6,20 +6,23 @@ import { exitFatally, type FatalHook } from './fatal.js';
 import { createNodeNetwork } from './network.js';
 import { createNodeProcesses } from './processes.js';
 import { createNodeRandom } from './random.js';
+import type { Tls } from './tls/endpoint.js';
 
 export interface NodeRuntimeOptions {
   readonly log: Logger;
-  /** Called by `fatal` after its log line and before the exit: synchronous, for a last record only. */
+  /** `fatal` calls it after its log line and before the exit. It must be synchronous, and should only write a last record. */
   readonly onFatal?: FatalHook;
+  /** Secures the sessions at addresses that begin with `tls:`. */
+  readonly tls?: Tls | undefined;
 }
 
-/** The world as it is, on Linux: real clock, files, TCP and /proc. */
-export function createNodeRuntime({ log, onFatal }: NodeRuntimeOptions): Runtime {
+/** Creates the runtime for Linux, with the real clock, files, TCP and /proc. */
+export function createNodeRuntime({ log, onFatal, tls }: NodeRuntimeOptions): Runtime {
   return {
     clock: createNodeClock(),
     random: createNodeRandom(),
     disk: createNodeDisk(),
-    network: createNodeNetwork(),
+    network: createNodeNetwork({ tls, log }),
     processes: createNodeProcesses(),
     log,
     fatal: (reason, cause) => exitFatally(reason, cause, onFatal),

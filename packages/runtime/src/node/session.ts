@@ -25,7 +25,7 @@ const CLOSED: SocketState = { kind: 'closed' };
 export class SocketSession implements Session, FrameSink {
   readonly remoteAddress: string;
   frameBytesMax: number = STRANGERS_FRAME_BYTES_MAX;
-  readonly #socket: Socket;
+  #socket: Socket;
   readonly #reader: FrameReader = new FrameReader(this);
   #handlers: SessionHandlers | undefined;
   #state: SocketState;
@@ -36,13 +36,11 @@ export class SocketSession implements Session, FrameSink {
     this.#socket = socket;
     this.remoteAddress = remoteAddress;
     this.#state = state === 'open' ? OPEN : CONNECTING;
-    socket.on('data', (chunk: Uint8Array) => this.#read(chunk));
-    socket.on('end', () => this.abandon('ended'));
-    socket.on('error', (error) => this.abandon(closeReason(error, this.#state)));
-    socket.on('close', () => this.#finish());
+    this.#watchEnd(socket);
+    if (state === 'open') this.#startReading();
   }
 
-  /** Once, before the first event. */
+  /** It must be called once, before the first event. */
   attach(handlers: SessionHandlers): void {
     this.#handlers = handlers;
   }
@@ -79,9 +77,14 @@ export class SocketSession implements Session, FrameSink {
     process.nextTick(() => this.#handlers?.onClose('closed-here'));
   }
 
-  opened(): void {
+  /** Opens a dialled session on its own socket, or on the TLS socket around it. */
+  opened(socket: Socket): void {
+    if (socket !== this.#socket) this.#watchEnd(socket);
     if (this.#state.kind !== 'connecting') return;
+    this.#socket = socket;
     this.#state = OPEN;
+    this.#startReading();
+    this.flush();
     this.#handlers?.onOpen?.();
   }
 
@@ -91,16 +94,28 @@ export class SocketSession implements Session, FrameSink {
     this.#socket.destroy();
   }
 
-  /** The end of a turn comes too late for nothing: what has left by then is not there any more. */
+  /** After an early call, the one at the end of the turn finds nothing to write. */
   flush(): void {
     const chunks = this.#pending;
     const bytes = this.#pendingBytes;
-    if (bytes === 0) return;
+    // Frames that were sent early wait here, because the other side's certificate may not have been checked yet.
+    if (bytes === 0 || this.#state.kind === 'connecting') return;
     this.#pending = [];
     this.#pendingBytes = 0;
     if (this.#socket.destroyed) return;
     if (bytes <= COPY_BYTES_MAX) this.#socket.write(Buffer.concat(chunks, bytes));
     else this.#writeVector(chunks);
+  }
+
+  #watchEnd(socket: Socket): void {
+    socket.on('error', (error) => this.abandon(closeReason(error, this.#state)));
+    socket.on('close', () => this.#finish());
+  }
+
+  #startReading(): void {
+    this.#socket.on('data', (chunk: Uint8Array) => this.#read(chunk));
+    this.#socket.on('end', () => this.abandon('ended'));
+    this.#socket.resume();
   }
 
   #writeVector(chunks: readonly Uint8Array[]): void {
@@ -129,7 +144,8 @@ export class SocketSession implements Session, FrameSink {
 
   #finish(): void {
     if (this.#state.kind === 'closed') return;
-    const reason = this.#state.kind === 'closing' ? this.#state.reason : 'ended';
+    const unexplained = this.#state.kind === 'connecting' ? 'failed' : 'ended';
+    const reason = this.#state.kind === 'closing' ? this.#state.reason : unexplained;
     this.#state = CLOSED;
     this.#pending = [];
     this.#pendingBytes = 0;

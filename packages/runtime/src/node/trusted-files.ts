@@ -1,27 +1,27 @@
-// Whether all that stands below a directory is this process's own to read and write. Whoever else owns a file could change it at any time, and
-// a symbolic link leads writes to files outside.
+// Checks that everything below a directory belongs to this process's user. Another owner could change a file at any time, and a
+// symbolic link leads writes to files outside.
 //
-// Surprising: the directory itself may be reached through a link, and root's files count as anybody's own: root could change them anyway.
+// The directory itself may be reached through a link. Root's files are trusted, because root could change any file anyway.
 import { closeSync, constants, lstatSync, openSync, readdirSync, type Stats, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface UntrustedFile {
   readonly path: string;
   readonly why: 'link' | 'other-owner';
-  /** User id. */
+  /** The owner's user id. */
   readonly owner: number;
 }
 
 const ROOT = 0;
 
-/** The first that is not; undefined when all are, or nothing is there. */
+/** Returns the first untrusted file, or undefined if there is none or the directory does not exist. */
 export function findUntrusted(directory: string, user: number | undefined = process.getuid?.()): UntrustedFile | undefined {
   const stats = unlessRefused(() => statSync(directory));
   if (stats === undefined) return undefined;
   return objectionTo(directory, stats, user) ?? (stats.isDirectory() ? findBelow(directory, user) : undefined);
 }
 
-/** As a whole, and not through a link to a file of somebody else. */
+/** Replaces the file's content, and refuses to follow a link. */
 export function writeOwnFile(path: string, text: string): void {
   const { O_CREAT, O_NOFOLLOW, O_TRUNC, O_WRONLY } = constants;
   const file = openSync(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0o600);

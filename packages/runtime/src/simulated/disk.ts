@@ -1,5 +1,5 @@
-// The disk of one machine. It outlives the machine's processes: their end leaves the page cache as it is, and of a
-// write that was under way a prefix; a crash of the machine leaves what was synced and, of the rest, what chance says.
+// The disk of one machine outlives the machine's processes. The end of a process leaves the page cache as it is, with a prefix
+// of any write that was under way. A crash of the machine leaves what was synced and a random choice of the rest.
 import type { Millis } from '@reknit/base';
 import { DiskError } from '../disk.js';
 import type { DiskFaults } from './faults.js';
@@ -9,7 +9,7 @@ import type { Prng } from './prng.js';
 import type { SimulatedProcess } from './process.js';
 import type { Timeline } from './timeline.js';
 
-/** What a disk without a limit reports as free: still a number to calculate with. */
+/** The free space that a disk without a limit reports. It is finite, so that callers can calculate with it. */
 const UNLIMITED_BYTES = 2 ** 50;
 
 /** A `writeAndSync` between its call and its end. */
@@ -55,33 +55,36 @@ export class SimulatedDisk {
     this.#failNextSync = true;
   }
 
-  /** The next write to a file whose path ends so stops before its last sector and is never done; `then` is for whoever ends the process. */
+  /**
+   * The next write to a file whose path has this suffix stops before its last sector and never completes. `then` should end
+   * the process.
+   */
   tearNextWrite(suffix: string, then: () => void): void {
     this.#tear = { suffix, then };
   }
 
-  /** Flips bits of one byte where it lies, beneath every checksum. */
+  /** Flips bits of one stored byte, without updating any checksum. */
   corrupt(path: string, offset: number, mask: number = 1): void {
     this.#tree.file(path).flip(offset, mask);
   }
 
-  /** A sector that the disk had acknowledged never arrived: it holds zeroes, as before the file was written. */
+  /** Simulates a lost write: a sector that the disk had acknowledged holds zeroes again. */
   eraseSector(path: string, offset: number): void {
     this.#tree.file(path).erase(offset);
   }
 
-  /** The file ends there, as after `truncate -s`. */
+  /** Cuts the file to this size, as `truncate -s` does. */
   cut(path: string, size: number): void {
     this.#tree.file(path).cut(size);
   }
 
-  /** A block stands where another one was written: `from` stays as it is. */
+  /** Simulates a misdirected write: the block at `from` also appears at `to`. */
   repeatBlock(path: string, from: number, to: number, length: number): void {
     const inode = this.#tree.file(path);
     inode.overwrite(to, inode.read(from, length));
   }
 
-  /** Two blocks stand in each other's place. */
+  /** Swaps two blocks of a file. */
   swapBlocks(path: string, one: number, other: number, length: number): void {
     const inode = this.#tree.file(path);
     const [first, second] = [inode.read(one, length), inode.read(other, length)];
@@ -89,7 +92,7 @@ export class SimulatedDisk {
     inode.overwrite(other, first);
   }
 
-  /** It is as fast and as large as it was made, and the next sync succeeds. What was damaged stays so. */
+  /** Restores the disk's speed and size, and lets the next sync succeed. Damaged data stays damaged. */
   mend(): void {
     this.slowFactor = 1;
     this.capacityBytes = this.#faults.capacityBytes;
@@ -102,13 +105,13 @@ export class SimulatedDisk {
     return used;
   }
 
-  /** A new, empty disk. */
+  /** Replaces the disk with an empty one. */
   wipe(): void {
     this.#tree = new FileTree();
     this.#pending.clear();
   }
 
-  /** What would be there if the machine lost power now and nothing that was not synced had arrived. */
+  /** Returns the files that would remain if the machine lost power now and all unsynced data were lost. */
   durableFiles(): Map<string, Uint8Array> {
     return new Map([...this.#tree.files('durable')].map(([path, inode]) => [path, inode.durableCopy()]));
   }
@@ -122,7 +125,7 @@ export class SimulatedDisk {
     if (growth > 0 && growth > this.freeBytes()) throw new DiskError('no-space', path, `no space left on the disk for ${path}`);
   }
 
-  /** Consumes the switch: true when this sync must fail. */
+  /** Returns true if this sync must fail, and resets the fault. */
   takeSyncFailure(): boolean {
     const fails = this.#failNextSync;
     this.#failNextSync = false;
@@ -137,7 +140,7 @@ export class SimulatedDisk {
     return true;
   }
 
-  /** @returns whether the write was torn: it is not to be begun then */
+  /** @returns whether the write was torn, in which case the caller must not begin it */
   tears(path: string, write: PendingWrite, length: number): boolean {
     const tear = this.#tear;
     if (tear === undefined || !path.endsWith(tear.suffix)) return false;
@@ -147,7 +150,7 @@ export class SimulatedDisk {
     return true;
   }
 
-  /** @returns when this write will be durable: one after the other, as a disk's queue of depth one */
+  /** @returns when this write will be durable; writes complete one after the other */
   begin(write: PendingWrite, length: number): Millis {
     this.#pending.add(write);
     const { syncMinMs, syncTailMs, bytesPerMs } = this.#faults;
@@ -161,7 +164,7 @@ export class SimulatedDisk {
     return this.#pending.delete(write);
   }
 
-  /** The process is gone, the machine lives: what the kernel had taken over by then is in the page cache. */
+  /** Ends the writes of a process that is gone while its machine lives. What the kernel had accepted stays in the page cache. */
   abandon(process: SimulatedProcess): void {
     for (const write of this.#pending) {
       if (write.process !== process) continue;
@@ -180,7 +183,7 @@ export class SimulatedDisk {
   }
 }
 
-/** To the page cache only: a crash may still take any sector of it. */
+/** It writes to the page cache only, so a crash may still lose any sector of it. */
 function writePrefix({ inode, offset, chunks }: PendingWrite, length: number): void {
   let left = length;
   let at = offset;

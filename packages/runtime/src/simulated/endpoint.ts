@@ -6,12 +6,12 @@ import { type CloseReason, MAX_FRAME_BYTES, type Session, type SessionHandlers, 
 import type { Link } from './links.js';
 import type { SimulatedProcess } from './process.js';
 
-/** What the end of a session asks of the network. */
+/** The part of the network that a session's end uses. */
 export interface Carrier {
   transmit(from: Endpoint, frame: Uint8Array): void;
   announceClose(from: Endpoint): void;
   unsentBytes(from: Endpoint): number;
-  /** It is closed and holds nothing any more. */
+  /** The endpoint is closed and holds nothing any more. */
   forget(endpoint: Endpoint): void;
 }
 
@@ -24,16 +24,16 @@ export class Endpoint implements Session {
   readonly carrier: Carrier;
   handlers: SessionHandlers | undefined;
   state: EndpointState;
-  /** Set together, when the two ends find each other. */
+  /** The other end. It is set on both ends when they connect. */
   peer: Endpoint | undefined;
   link: Link | undefined;
   /** In-order frames arrive no earlier than this. */
   arrivalFloor: Millis = 0;
   /** When the last byte that was sent has left. */
   busyUntil: Millis = 0;
-  /** The other end was told, or will be, that this one is closed. */
+  /** The other end has been told, or will be, that this one is closed. */
   announced: boolean = false;
-  /** A cut took a frame, and the time runs after which the connection counts as broken. */
+  /** A cut has lost a frame, and the timer after which the connection counts as broken is running. */
   breaking: boolean = false;
   #early: Uint8Array[] = [];
   #earlyBytes: number = 0;
@@ -71,7 +71,7 @@ export class Endpoint implements Session {
     this.carrier.announceClose(this);
   }
 
-  /** From an event of the process only. */
+  /** It may only be called from an event of the process. */
   receive(frame: Uint8Array): void {
     if (this.state !== 'open') return;
     if (frame.length <= this.frameBytesMax) return this.handlers?.onFrame(frame);
@@ -79,7 +79,7 @@ export class Endpoint implements Session {
     this.carrier.announceClose(this);
   }
 
-  /** The connection stands: what was sent meanwhile leaves. */
+  /** Opens the session and sends what was queued while it connected. */
   open(): void {
     if (this.state !== 'connecting') return;
     this.state = 'open';
@@ -89,7 +89,7 @@ export class Endpoint implements Session {
     this.#earlyBytes = 0;
   }
 
-  /** From an event of the process only. */
+  /** It may only be called from an event of the process. */
   closeFromAfar(reason: CloseReason): void {
     if (this.state === 'closed') return;
     this.shut();

@@ -1,5 +1,5 @@
-// What will happen, in order of (time, sequence): equal times keep the order of their scheduling. A binary heap of the
-// event objects themselves; an event that is no longer wanted stays in it and does nothing when its time comes.
+// The queue orders events by (time, sequence), so events at equal times run in the order of their scheduling. It is a binary
+// heap of the event objects. A cancelled event stays in it and does nothing when its time comes.
 
 export abstract class ScheduledEvent {
   time: number = 0;

@@ -1,23 +1,23 @@
-// What may go wrong by chance. Probabilities are in [0, 1] and 0 unless said otherwise; what goes wrong on purpose
-// (cuts, crashes, a failing sync) is called on the world and its machines.
+// The faults that happen by chance. Probabilities are in [0, 1], and 0 by default. Deliberate faults, such as cuts, crashes and
+// failing syncs, are methods of the world and its machines.
 import type { Millis } from '@reknit/base';
 
 export interface NetworkFaults {
-  /** One-way latency between machines: this plus a tail with mean `latencyTailMs` and five times that at most. */
+  /** The least one-way latency between machines. A tail is added, with mean `latencyTailMs` and at most five times that. */
   readonly latencyMinMs: Millis;
   readonly latencyTailMs: Millis;
   /** How fast a session's bytes leave; `bufferedBytes` are those that have not. */
   readonly bytesPerMs: number;
-  /** Per frame: it vanishes; the session lives on. */
+  /** The probability that a frame is lost while its session stays open. */
   readonly loss: number;
-  /** Per frame: it arrives twice. */
+  /** The probability that a frame arrives twice. */
   readonly duplication: number;
-  /** Per frame: later frames may overtake it, by up to `reorderMsMax`. */
+  /** The probability that later frames may overtake a frame, by up to `reorderMsMax`. */
   readonly reorder: number;
   readonly reorderMsMax: Millis;
-  /** Per frame: its bytes are damaged on the way, so that the receiver's checksum ends the session as 'malformed'. */
+  /** The probability that a frame is damaged, so that the receiver's checksum ends the session as 'malformed'. */
   readonly damage: number;
-  /** Per frame: the link carries nothing for a while, with mean `clogMs`; what was sent arrives afterwards. */
+  /** The probability that a frame clogs its link for a time with mean `clogMs`. What was sent arrives afterwards. */
   readonly clog: number;
   readonly clogMs: Millis;
   readonly connectMsMax: Millis;
@@ -46,18 +46,18 @@ export const DEFAULT_NETWORK: NetworkFaults = {
 };
 
 export interface DiskFaults {
-  /** Time of a `writeAndSync`: this, a tail with mean `syncTailMs`, and the bytes by `bytesPerMs`. */
+  /** The least time of a `writeAndSync`. A tail with mean `syncTailMs` and the time for the bytes (`bytesPerMs`) are added. */
   readonly syncMinMs: Millis;
   readonly syncTailMs: Millis;
   readonly bytesPerMs: number;
   readonly capacityBytes: number;
-  /** At a crash, per sector that was written and not synced: the new content is kept. Default 0.5. */
+  /** The probability that a crash keeps a sector that was written and not synced. The default is 0.5. */
   readonly keepSector: number;
-  /** At a crash, per kept sector: only a prefix of what was written there is. */
+  /** The probability that only a prefix of such a kept sector was written. */
   readonly tornSector: number;
-  /** At a crash, per torn sector: what was written there is noise instead. */
+  /** The probability that a torn sector holds noise instead of what was written. */
   readonly garbage: number;
-  /** At a crash, per creation, rename, removal and change of size that was not synced: it is kept. Default 0.5. */
+  /** The probability that a crash keeps an unsynced creation, rename, removal or change of size. The default is 0.5. */
   readonly keepEntry: number;
 }
 

@@ -1,6 +1,6 @@
-// Names to files, as the kernel shows them and as the disk holds them. A creation, rename or removal is one operation
-// that arrives at the disk whole or not at all, once its directories are synced or by chance at a crash. Operations on
-// the same name arrive in order; others in any. Directories themselves are durable as soon as they are made.
+// Maps names to files, both as the kernel shows them and as the disk holds them. A creation, rename or removal reaches the disk
+// whole or not at all, when its directories are synced or by chance at a crash. Operations on the same name arrive in order,
+// others in any order. Directories themselves are durable as soon as they are made.
 import { assert } from '@reknit/base';
 import { DiskError } from '../disk.js';
 import { Inode } from './inode.js';
@@ -26,7 +26,7 @@ interface Operation {
 
 export class FileTree {
   readonly #root: Directory = new Directory();
-  /** Not yet on the disk, oldest first. */
+  /** The operations that are not on the disk yet, oldest first. */
   #pending: Operation[] = [];
 
   find(path: string): TreeNode | undefined {
@@ -93,7 +93,7 @@ export class FileTree {
     }
   }
 
-  /** Decides by chance what of the pending operations had arrived, and shows that from now on. */
+  /** Decides by chance which pending operations had reached the disk, and keeps only those. */
   crash(prng: Prng, keep: number): void {
     const dropped: Operation[] = [];
     for (const operation of this.#pending) {
@@ -106,7 +106,7 @@ export class FileTree {
     });
   }
 
-  /** Every file, by path in a fixed order. */
+  /** Returns every file by its path, in a fixed order. */
   files(image: 'entries' | 'durable'): Map<string, Inode> {
     const files = new Map<string, Inode>();
     this.#visit(image, '', this.#root, (path, node) => {
@@ -133,7 +133,7 @@ export class FileTree {
     this.#pending.push({ changes, unsynced: new Set(changes.map(({ directory }) => directory)) });
   }
 
-  /** With everything before it that concerns the same names. */
+  /** Makes an operation durable, with all earlier ones that concern the same names. */
   #commit(operation: Operation): void {
     const at = this.#pending.indexOf(operation);
     if (at < 0) return;

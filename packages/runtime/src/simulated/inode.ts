@@ -1,7 +1,6 @@
-// A file's content as the page cache shows it and, sector by sector, as the disk holds it. Kept is the cache plus what
-// the disk still has of the sectors that differ. A sync forgets that; a crash puts it back where chance says that a
-// write had not arrived. After a failed sync the sectors count as clean though the disk has not got them, as on Linux:
-// a later sync does not bring them there, only writing them again does.
+// A file's content, both in the page cache and, sector by sector, on the disk. The class keeps the cache, and the disk's version
+// of the sectors that differ. A sync drops those versions; a crash restores a random choice of them. After a failed sync the
+// sectors count as clean although the disk lacks them, as on Linux: only writing them again brings them to the disk.
 import type { DiskFaults } from './faults.js';
 import type { Prng } from './prng.js';
 
@@ -14,9 +13,9 @@ export class Inode {
   #bytes: Uint8Array = new Uint8Array(0);
   #size: number = 0;
   #durableSize: number = 0;
-  /** Written since the last sync: what the disk holds there. */
+  /** The disk's version of each sector that was written since the last sync. */
   readonly #dirty: Map<number, Uint8Array> = new Map();
-  /** Dropped by a failed sync: what the disk holds there. */
+  /** The disk's version of each sector that a failed sync has dropped. */
   readonly #lost: Map<number, Uint8Array> = new Map();
 
   get size(): number {
@@ -35,7 +34,7 @@ export class Inode {
     this.#size = Math.max(this.#size, offset + data.length);
   }
 
-  /** Straight to the disk: these sectors and the size. */
+  /** Writes these sectors and the size straight to the disk. */
   writeDurably(offset: number, chunks: readonly Uint8Array[]): void {
     let at = offset;
     for (const chunk of chunks) {
@@ -74,7 +73,7 @@ export class Inode {
     this.#bytes[offset]! ^= mask;
   }
 
-  /** Zeroes where this sector's content was, in the cache and on the disk. */
+  /** Fills this sector with zeroes, in the cache and on the disk. */
   erase(offset: number): void {
     const sector = Math.floor(offset / SECTOR_BYTES);
     this.#dirty.delete(sector);
@@ -82,7 +81,7 @@ export class Inode {
     this.#bytes.fill(0, sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES);
   }
 
-  /** Everything from there on is gone, from the cache and from the disk. */
+  /** Cuts the file to this size, in the cache and on the disk. */
   cut(size: number): void {
     this.truncate(size);
     this.#durableSize = Math.min(this.#durableSize, size);
@@ -90,7 +89,7 @@ export class Inode {
       for (const sector of sectors.keys()) if ((sector + 1) * SECTOR_BYTES > size) sectors.delete(sector);
   }
 
-  /** Other bytes than were written, in the cache and on the disk. */
+  /** Replaces stored bytes, in the cache and on the disk. */
   overwrite(offset: number, data: Uint8Array): void {
     const part = data.subarray(0, Math.max(0, this.#size - offset));
     this.#bytes.set(part, offset);
@@ -140,7 +139,7 @@ export class Inode {
       this.#bytes.set(old.subarray(cut), at + cut);
       return;
     }
-    // Only what was being written: the neighbours in the sector were synced before and must survive.
+    // Only the bytes that were being written are damaged. The rest of the sector was synced before and must survive.
     for (let byte = 0; byte < SECTOR_BYTES; byte++) {
       if (this.#bytes[at + byte] !== old[byte]) this.#bytes[at + byte] = prng.below(256);
     }
@@ -173,7 +172,7 @@ export class Inode {
     return at >= this.#size ? ZERO_SECTOR.slice() : this.#bytes.slice(at, at + SECTOR_BYTES);
   }
 
-  /** Whole sectors, and zero beyond the size. */
+  /** The buffer grows by whole sectors, and holds zeroes beyond the size. */
   #grow(size: number): void {
     if (size <= this.#bytes.length) return;
     const wanted = Math.max(size, this.#bytes.length * 2, INITIAL_CAPACITY);

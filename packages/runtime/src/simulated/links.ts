@@ -4,7 +4,7 @@ import type { NetworkFaults } from './faults.js';
 import type { Prng } from './prng.js';
 import type { TracedMachine } from './trace.js';
 
-/** Between processes of one machine; no fault ever touches it. */
+/** The latency between processes of one machine. No fault affects it. */
 const LOCAL_LATENCY_MS = 0.02;
 
 export class Link {
@@ -36,7 +36,7 @@ export class Links {
     return this.#prng;
   }
 
-  /** The same object for as long as the world lives: sessions keep it. */
+  /** Returns the same object for as long as the world lives, so that sessions can keep it. */
   link(from: TracedMachine, to: TracedMachine): Link {
     const key = `${from.index}-${to.index}`;
     let link = this.#links.get(key);
@@ -47,7 +47,7 @@ export class Links {
     return link;
   }
 
-  /** When something that leaves now is there; what a clogged link holds comes after the clog. */
+  /** Returns when something that leaves at `departure` arrives. A clogged link delivers after the clog. */
   arrival(link: Link, departure: Millis): Millis {
     if (link.local) return departure + LOCAL_LATENCY_MS;
     const latency = this.faults.latencyMinMs + this.#prng.tail(this.faults.latencyTailMs);

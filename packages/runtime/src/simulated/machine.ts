@@ -13,21 +13,21 @@ import { ProcessDisk } from './process-disk.js';
 import { type ProcessHost, type Program, SimulatedProcesses } from './processes.js';
 import type { Timeline } from './timeline.js';
 
-/** 2026-01-01T00:00:00Z, where every world's wall clock begins. */
+/** Every world's wall clock begins at 2026-01-01T00:00:00Z. */
 const WALL_START_MS = 1_767_225_600_000;
 const FATAL_EXIT_CODE = 70;
-/** Starts of one machine in a run: so no two processes of a world share a pid, as if all were of one host. */
+/** Each machine gets this many pids, so that no two processes of a world share one. */
 const PIDS_OF_ONE = 100_000;
 const SILENT_LOG: Logger = { log: () => {} };
 
 export interface BootOptions {
   readonly log?: Logger;
   readonly onFatal?: (reason: string, cause: unknown) => void;
-  /** After the process's end, whatever ended it; from within the call that did. */
+  /** It is called synchronously when the process ends, whatever the cause. */
   readonly onEnd?: (exit: ProcessExit) => void;
 }
 
-/** What machines share. */
+/** The part of the world that all machines share. */
 export interface MachineWorld {
   readonly timeline: Timeline;
   readonly network: SimulatedNetwork;
@@ -39,9 +39,9 @@ export class Machine implements Host, ProcessHost {
   readonly name: string;
   readonly index: number;
   readonly disk: SimulatedDisk;
-  /** Added to the wall clock of every process here. */
+  /** This offset is added to the wall clock of every process on the machine. */
   wallOffsetMs: Millis = 0;
-  /** How fast the monotonic clock of a process goes that starts from now on: 1.01 gains ten milliseconds a second. */
+  /** The speed of the monotonic clock of processes that start from now on. 1.01 gains ten milliseconds a second. */
   clockRate: number = 1;
   readonly #world: MachineWorld;
   readonly #processes: Map<number, SimulatedProcess> = new Map();
@@ -84,7 +84,7 @@ export class Machine implements Host, ProcessHost {
     this.#world.timeline.trace.record(this.#world.timeline.now, this, 'disk-crash', 0);
   }
 
-  /** Stops every process here, for this long when told. */
+  /** Stops every process on the machine, for the given time if there is one. */
   pause(duration?: Millis): void {
     for (const process of this.#processes.values()) process.stop();
     const { timeline } = this.#world;
@@ -95,7 +95,10 @@ export class Machine implements Host, ProcessHost {
     for (const process of this.#processes.values()) process.resume();
   }
 
-  /** Something from outside of the simulated network, e.g. a client's request: the main process takes it as it takes frames. */
+  /**
+   * Delivers input from outside the simulated network, such as a client's request. The main process takes it as it takes
+   * frames.
+   */
   arrive(callback: () => void): void {
     this.#main?.after(0, 'callback', callback);
   }

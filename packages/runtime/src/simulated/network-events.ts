@@ -1,4 +1,4 @@
-// What travels: frames, and the news that the other end is closed.
+// The events that travel over a link: frames, and the notice that the other end is closed.
 import { crc32c, type Millis } from '@reknit/base';
 import type { CloseReason } from '../network.js';
 import type { Endpoint } from './endpoint.js';

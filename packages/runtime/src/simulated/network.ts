@@ -12,7 +12,7 @@ import type { Timeline } from './timeline.js';
 import type { TracedMachine } from './trace.js';
 
 const FRAME_HEADER_BYTES = 8;
-/** How often and how long the end of a session is told again over a cut link: 16 s in all, about TCP's patience. */
+/** The end of a session is announced again over a cut link for 16 s in all, which is about as long as TCP tries. */
 const CLOSE_RETRY_MS = 200;
 const CLOSE_ATTEMPTS_MAX = 80;
 /** Linux's longest interval between two retransmissions. */
@@ -20,14 +20,14 @@ const RETRANSMIT_MS_MAX = 120_000;
 /** How often the receiver of a frame that takes long sees that it is arriving. */
 const PROGRESS_EVERY_MS = 100;
 
-/** A frame that arrived: between which machines, when it was sent and when it was there. */
+/** Is told of each frame that arrives: its machines, when it was sent and when it arrived. */
 export type FrameListener = (from: string, to: string, sentAt: Millis, at: Millis, bytes: number) => void;
 
 type Accept = (session: Session) => SessionHandlers;
 
-/** What the network needs to know of machines. */
+/** The part of a machine that the network uses. */
 export interface Host extends TracedMachine {
-  /** False without power: nothing answers, not even with a refusal. */
+  /** A machine without power answers nothing, not even with a refusal. */
   readonly powered: boolean;
 }
 
@@ -43,7 +43,7 @@ export class SimulatedNetwork implements Carrier, Receiver {
   readonly #hostNamed: (name: string) => Host | undefined;
   readonly #bound: Map<string, Bound> = new Map();
   readonly #endpoints: Map<SimulatedProcess, Set<Endpoint>> = new Map();
-  /** What waits for a retransmission, in order, by its receiver. */
+  /** The events that wait for a retransmission, in order, for each receiver. */
   readonly #held: Map<Endpoint, (FrameEvent | CloseEvent)[]> = new Map();
 
   constructor(timeline: Timeline, links: Links, hostNamed: (name: string) => Host | undefined) {
@@ -52,7 +52,7 @@ export class SimulatedNetwork implements Carrier, Receiver {
     this.#hostNamed = hostNamed;
   }
 
-  /** The network as this process uses it; its sessions and listeners end with it. */
+  /** Returns the network for this process. Its sessions and listeners end with it. */
   attach(process: SimulatedProcess): Network {
     this.#endpoints.set(process, new Set());
     process.onEnd((_exit, peers) => this.#detach(process, peers));
@@ -174,7 +174,7 @@ export class SimulatedNetwork implements Carrier, Receiver {
     return endpoint;
   }
 
-  /** The way there, the listener's answer, and the way back; each may be cut. */
+  /** Simulates a connection attempt: the way there, the listener's answer and the way back. A cut may hit each of them. */
   #knock(endpoint: Endpoint, host: Host, key: string): void {
     const there = this.links.link(endpoint.process.machine, host);
     const back = this.links.link(host, endpoint.process.machine);
@@ -277,7 +277,10 @@ export class SimulatedNetwork implements Carrier, Receiver {
     this.#closeAs(target, 'malformed');
   }
 
-  /** From an event of the world. At this end, in an event of its process; the other end hears of it as far as the links allow. */
+  /**
+   * It is called from an event of the world. This end closes in an event of its process, and the other end is told if the
+   * links allow.
+   */
   #closeAs(endpoint: Endpoint, reason: CloseReason): void {
     const close = (): void => {
       if (endpoint.state === 'closed') return;

@@ -20,27 +20,27 @@ export class Prng {
     for (let round = 0; round < WARM_UP_ROUNDS; round++) this.#word();
   }
 
-  /** A generator that shares nothing with this one's later draws. */
+  /** Returns a generator that is independent of this one's later draws. */
   fork(purpose: string): Prng {
     return new Prng(`${this.#key}/${purpose}`);
   }
 
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed number in [0, 1). */
   next(): number {
     return (this.#word() >>> 0) / TWO_32;
   }
 
-  /** True with this probability. */
+  /** Returns true with this probability. */
   chance(probability: number): boolean {
     return probability > 0 && this.next() < probability;
   }
 
-  /** An integer in [0, limit). */
+  /** Returns an integer in [0, limit). */
   below(limit: number): number {
     return Math.floor(this.next() * limit);
   }
 
-  /** A non-negative number with this mean and a tail up to five times it. */
+  /** Returns a non-negative number with this mean and a tail of up to five times it. */
   tail(mean: number): number {
     const uniform = this.next();
     const square = uniform * uniform;
@@ -63,7 +63,7 @@ export class Prng {
   }
 }
 
-/** FNV-1a with a final mix. */
+/** The hash is FNV-1a with a final mix. */
 function hash(text: string, seed: number): number {
   let value = 0x811c9dc5 ^ seed;
   for (let at = 0; at < text.length; at++) value = Math.imul(value ^ text.charCodeAt(at), 0x01000193);

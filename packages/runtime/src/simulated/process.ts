@@ -1,7 +1,7 @@
-// One simulated process: a life between a start and an end. After the end nothing of it happens any more: its timers,
-// callbacks and sessions are dead with it, and code that still unwinds the stack meets ProcessEndedError at the next
-// disk call. While it is stopped its events wait, as with SIGSTOP, and come when it goes on as an event loop takes them: the
-// timers that are due before what the sockets hold. So it sees how late it is before it hears what the others did meanwhile.
+// One simulated process. Its timers, callbacks and sessions end with it, and code that is still on the stack meets
+// ProcessEndedError at the next disk call. While it is stopped its events wait, as with SIGSTOP. When it resumes they run as in
+// an event loop: first the timers that are due, then what the sockets hold. So it sees how late it is before it hears what the
+// others did meanwhile.
 import type { Millis } from '@reknit/base';
 import type { Timer } from '../clock.js';
 import type { ProcessExit, ProcessIdentity } from '../processes.js';
@@ -9,7 +9,7 @@ import { ScheduledEvent } from './event-queue.js';
 import type { Timeline } from './timeline.js';
 import type { TracedMachine, TraceKind } from './trace.js';
 
-/** Unwinds the stack of a simulated process that has ended. Not to be caught by what runs in it. */
+/** It unwinds the stack of a simulated process that has ended. Code in that process must not catch it. */
 export class ProcessEndedError extends Error {
   override readonly name: string = 'ProcessEndedError';
 }
@@ -103,7 +103,7 @@ export class SimulatedProcess {
     return event;
   }
 
-  /** In the order of registration, from within `end`. */
+  /** `end` calls the callbacks in the order of their registration. */
   onEnd(callback: (exit: ProcessExit, peers: PeersSee) => void): void {
     this.#onEnd.push(callback);
   }
@@ -119,7 +119,7 @@ export class SimulatedProcess {
     this.#state = { kind: 'stopped', held: [] };
   }
 
-  /** Its events come in an event of their own, before any later one, so that the order of each session holds. Timers first. */
+  /** The waiting events run in one event of their own, timers first, before any later one. So each session keeps its order. */
   resume(): void {
     const stopped = this.#state;
     if (stopped.kind !== 'stopped') return;

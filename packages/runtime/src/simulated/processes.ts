@@ -5,7 +5,7 @@ import type { ProcessExit, Processes, ProcessIdentity, ProcessState, SpawnOption
 import type { Runtime } from '../runtime.js';
 import type { SimulatedProcess } from './process.js';
 
-/** A program's start; what it leaves behind as timers, sessions and listeners is its life. */
+/** Starts a program. It lives on in the timers, sessions and listeners that it creates. */
 export type Program = (runtime: Runtime, args: readonly string[]) => void;
 
 /** The mean delay of a look at /proc every 20 ms. */

@@ -1,10 +1,10 @@
-// Virtual time and what hangs on it: the one queue of a world, its seed and its trace.
+// Virtual time, with a world's one event queue, its seed and its trace.
 import { assert, type Millis } from '@reknit/base';
 import { EventQueue, ScheduledEvent } from './event-queue.js';
 import { Prng } from './prng.js';
 import { Trace } from './trace.js';
 
-/** So many events at one instant are a loop that never lets time pass. */
+/** This many events at one instant mean a loop that never lets time pass. */
 const EVENTS_PER_INSTANT_MAX = 1_000_000;
 
 export class Timeline {
@@ -22,7 +22,7 @@ export class Timeline {
     return this.#now;
   }
 
-  /** Events that are scheduled, those that were cancelled included. */
+  /** The number of scheduled events, including cancelled ones. */
   get pending(): number {
     return this.#queue.length;
   }
@@ -35,7 +35,7 @@ export class Timeline {
     this.#queue.push(time < this.#now ? this.#now : time, event);
   }
 
-  /** For what is rare: one closure per event. */
+  /** It costs a closure per event, so it is meant for rare events. */
   callAt(time: Millis, action: () => void): void {
     this.at(time, new WorldEvent(action));
   }

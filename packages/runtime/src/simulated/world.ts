@@ -14,41 +14,41 @@ export interface WorldOptions {
   readonly seed: number | string;
   readonly network?: Partial<NetworkFaults>;
   readonly disk?: Partial<DiskFaults>;
-  /** Every event, as it happens; the digest does not need it. */
+  /** Is told of every event as it happens. The digest does not need it. */
   readonly trace?: TraceListener;
-  /** Every frame that arrives between machines. */
+  /** Is told of every frame that arrives between machines. */
   readonly frames?: FrameListener;
 }
 
-/** Of a cut or clog between `a` and `b`: which way nothing passes. */
+/** The direction in which a cut or clog between `a` and `b` lets nothing pass. */
 export type Direction = 'both' | 'a-to-b' | 'b-to-a';
 
 export interface World {
   readonly now: Millis;
-  /** Events that are scheduled, those that were cancelled included. */
+  /** The number of scheduled events, including cancelled ones. */
   readonly pending: number;
   trace: TraceListener | undefined;
-  /** By name, made when first asked for; the name is its host name. */
+  /** Returns the machine with this host name, and creates it on first use. */
   machine(name: string): Machine;
-  /** What `processes.spawn` finds under this command, on every machine. */
+  /** Registers a program that `processes.spawn` finds under this command on every machine. */
   program(name: string, start: Program): void;
-  /** False when nothing is left to happen. */
+  /** Runs the next event. Returns false if none is left. */
   step(): boolean;
-  /** Everything up to and including this instant. */
+  /** Runs all events up to and including this instant. */
   run(until: Millis): void;
-  /** For nemeses and workloads that stand outside of all machines. */
+  /** Sets a timer for fault injectors and workloads that run outside all machines. */
   after(delay: Millis, action: () => void): void;
-  /** Draws that shift nobody else's. */
+  /** Returns a generator whose draws do not affect any other. */
   prng(purpose: string): Prng;
   networkFaults(change: Partial<NetworkFaults>): void;
   cut(a: string, b: string, options?: { readonly direction?: Direction }): void;
-  /** Only members of the same group reach each other; machines in no group reach nobody that is in one. */
+  /** Only machines of the same group reach each other. Machines in no group reach no machine that is in one. */
   partition(groups: readonly (readonly string[])[]): void;
-  /** Nothing arrives for this long, then all of it. */
+  /** Holds back everything on the link for this long, and then delivers it. */
   clog(a: string, b: string, duration: Millis, options?: { readonly direction?: Direction }): void;
   /** Ends every cut and clog, or those between these two machines. */
   heal(a?: string, b?: string): void;
-  /** Equal for two runs exactly if the same happened in both. */
+  /** The digests of two runs are equal exactly if the same events happened in both. */
   traceDigest(): string;
   /** How often each kind of event has happened so far. */
   traceCounts(): Readonly<Record<TraceKind, number>>;

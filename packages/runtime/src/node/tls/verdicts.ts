@@ -1,0 +1,58 @@
+// Tells the other side why its connection is refused. Node cannot send a TLS alert for a certificate that it does not accept, so
+// the handshake is completed and the reason travels in the protocol above it.
+//
+// On a session each side begins with its verdict: two bytes of length and the reason, which is empty for an accepted certificate.
+import type { Socket } from 'node:net';
+
+/** How long a refused connection is kept, so that the other side can read the reason. */
+const LINGER_MS = 1000;
+const REASON_BYTES_MAX = 1024;
+const INADEQUATE_SECURITY = 0xc;
+const EMPTY_SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
+
+const bytesOf = (reason: string): Buffer => Buffer.from(reason).subarray(0, REASON_BYTES_MAX);
+
+export function sessionVerdict(reason: string): Buffer {
+  const text = bytesOf(reason);
+  return Buffer.concat([Buffer.from([text.length >> 8, text.length & 0xff]), text]);
+}
+
+/** Calls back with the other side's reason, or '' if it accepts. What follows the verdict stays in the socket. */
+export function readSessionVerdict(socket: Socket, done: (reason: string) => void): void {
+  let bytes: Buffer = Buffer.alloc(0);
+  const onData = (chunk: Buffer): void => {
+    bytes = Buffer.concat([bytes, chunk]);
+    if (bytes.length < 2) return;
+    const length = bytes.readUInt16BE(0);
+    if (length <= REASON_BYTES_MAX && bytes.length < 2 + length) return;
+    socket.off('data', onData).pause();
+    if (length > REASON_BYTES_MAX) return done('it speaks another protocol inside TLS; check the port');
+    if (bytes.length > 2 + length) socket.unshift(bytes.subarray(2 + length));
+    done(bytes.toString('utf8', 2, 2 + length));
+  };
+  socket.on('data', onData);
+}
+
+/** A server's preface and a GOAWAY frame whose debug data is the reason. */
+export function http2Refusal(reason: string): Buffer {
+  const text = bytesOf(reason);
+  const goaway = Buffer.alloc(17);
+  goaway.writeUIntBE(8 + text.length, 0, 3);
+  goaway.writeUInt8(7, 3);
+  goaway.writeUInt32BE(INADEQUATE_SECURITY, 13);
+  return Buffer.concat([EMPTY_SETTINGS, goaway, text]);
+}
+
+export function http1Refusal(status: '400 Bad Request' | '403 Forbidden', reason: string): Buffer {
+  const body = bytesOf(`${reason}\n`);
+  const head = `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${body.length}\r\nConnection: close`;
+  return Buffer.concat([Buffer.from(`${head}\r\n\r\n`), body]);
+}
+
+/** Input is discarded meanwhile, because closing a socket with unread input resets the connection and loses the reason. */
+export function endWith(socket: Socket, last: Buffer): void {
+  socket.end(last);
+  socket.resume();
+  const timer = setTimeout(() => socket.destroy(), LINGER_MS).unref();
+  socket.once('close', () => clearTimeout(timer));
+}
