@@ -2,6 +2,7 @@
 import { Command, CommanderError, Option } from 'commander';
 import { parseEndpoints } from './cluster/find-cluster.js';
 import { LAYOUT_DEFAULTS, PROTOCOLS } from './cluster/layout.js';
+import { addCerts } from './commands/declare-certs.js';
 import { addConfig, addRun } from './commands/declare-components.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
 import { addMember, addProtocol, addUpgrade } from './commands/declare-membership.js';
@@ -69,6 +70,7 @@ function createProgram(done: Done): Command {
   addMember(program, done);
   addProtocol(program, done);
   addUpgrade(program, done);
+  addCerts(program, done);
   addPause(program, done);
   addBundle(program, done);
   addDemo(program, done);

@@ -1,0 +1,210 @@
+// `reknit certs init|renew|show`. The directory holds one folder for each holder of a key, so that a folder can be copied whole:
+//
+//   authority/      ca.pem, ca-key.pem           stays with the operator
+//   member/         ca.pem, cert.pem, key.pem    for members and agents
+//   clients/NAME/   ca.pem, cert.pem, key.pem    for the client whose common name is NAME
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import {
+  type CertificateRequest,
+  type CertificateSummary,
+  type CertifiedKey,
+  DAY,
+  describeCertificates,
+  issueCertificate,
+  writePem,
+} from '@reknit/host/tls';
+import { TlsError } from '@reknit/runtime/node';
+import { CliError, systemReason } from '../cli-error.js';
+import { EXIT } from '../exit-codes.js';
+import { jsonDocument } from '../output/json.js';
+import { renderTable } from '../output/table.js';
+import { createTerminal } from '../output/terminal.js';
+
+interface CertsOptions {
+  readonly hosts?: readonly string[];
+  readonly clients?: readonly string[];
+  readonly days?: number;
+  readonly json?: boolean;
+}
+
+interface PairFiles {
+  readonly cert: string;
+  readonly key: string;
+}
+
+const DAYS_DEFAULT = 365;
+/** The authority outlasts the certificate that it signs by this much, because replacing it concerns every client. */
+const AUTHORITY_EXTRA = 9 * 365 * DAY;
+const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
+
+const authorityFiles = (dir: string): PairFiles => ({
+  cert: join(dir, 'authority/ca.pem'),
+  key: join(dir, 'authority/ca-key.pem'),
+});
+const filesIn = (folder: string): PairFiles => ({ cert: join(folder, 'cert.pem'), key: join(folder, 'key.pem') });
+const exists = ({ cert, key }: PairFiles): boolean => existsSync(cert) || existsSync(key);
+const withLoopback = (hosts: readonly string[] = []): readonly string[] => [...new Set([...hosts, ...LOOPBACK])];
+
+/** Returns the folders that hold a certificate or a key of this authority. */
+function holdersIn(dir: string): readonly string[] {
+  const clients = join(dir, 'clients');
+  const names = existsSync(clients) ? usingFiles(clients, () => readdirSync(clients)) : [];
+  return [join(dir, 'member'), ...names.map((name) => join(clients, name))].filter((folder) => exists(filesIn(folder)));
+}
+
+export async function certsInit(dir: string, options: CertsOptions): Promise<number> {
+  const notAfter = Date.now() + (options.days ?? DAYS_DEFAULT) * DAY;
+  const member = join(dir, 'member');
+  const existing = holdersIn(dir);
+  if (options.hosts !== undefined && existing.includes(member)) requireHosts(dir, options.hosts);
+  const written: string[] = [];
+  if (existing.length === 0 && !exists(authorityFiles(dir))) {
+    const commonName = `Reknit CA ${randomBytes(4).toString('hex')}`;
+    const made = await issueCertificate({ commonName, purpose: 'authority', notAfter: notAfter + AUTHORITY_EXTRA });
+    written.push(...writePair(authorityFiles(dir), made));
+  }
+  const authority = readAuthority(dir);
+  const requests = new Map<string, CertificateRequest>();
+  requests.set(member, { commonName: 'reknit-member', purpose: 'server', hosts: withLoopback(options.hosts), notAfter });
+  for (const commonName of options.clients ?? (existing.length === 0 ? ['client'] : []))
+    requests.set(join(dir, 'clients', commonName), { commonName, purpose: 'client', notAfter });
+  for (const [folder, request] of requests) {
+    if (existing.includes(folder)) continue;
+    written.push(...writePair(filesIn(folder), await issueCertificate(request, authority)));
+    written.push(write(join(folder, 'ca.pem'), authority.cert, 'certificate'));
+  }
+  const advice = [
+    `Copy ${member} to each host, and name it in reknit.yaml:  tls: ${member}`,
+    `Keep ${join(dir, 'authority')} off the members: its key signs certificates.`,
+  ];
+  const unchanged = ['Everything exists already, and nothing was changed. To extend the certificates:  reknit certs renew'];
+  return report(dir, written, written.length === 0 ? unchanged : advice, options);
+}
+
+function requireHosts(dir: string, hosts: readonly string[]): void {
+  const { cert } = filesIn(join(dir, 'member'));
+  const certificate = usingFiles(cert, () => new X509Certificate(readFileSync(cert)));
+  const named = describe(cert)[0]!.hosts;
+  const isNamed = (host: string): boolean =>
+    named.includes(host.toLowerCase()) || (host.includes(':') && !!certificate.checkIP(host));
+  const missing = hosts.filter((host) => !isNamed(host));
+  if (missing.length === 0) return;
+  throw new CliError(
+    `${cert} exists, and is not valid for ${missing.join(', ')}`,
+    `replace it with  reknit certs renew ${dir} --hosts ${hosts.join(',')}`,
+    EXIT.usage,
+  );
+}
+
+/** Each certificate keeps its key, so that one file changes and a member never sees a pair that does not fit. */
+export async function certsRenew(dir: string, options: CertsOptions): Promise<number> {
+  const notAfter = Date.now() + (options.days ?? DAYS_DEFAULT) * DAY;
+  const files = authorityFiles(dir);
+  const before = readAuthority(dir);
+  const { commonName, notAfter: authorityEnd } = describe(files.cert)[0]!;
+  // With the same name and key, the extended authority and the old one accept the same certificates.
+  const extension = { commonName, purpose: 'authority', key: before.key, notAfter: notAfter + AUTHORITY_EXTRA } as const;
+  const authority = authorityEnd < notAfter ? await issueCertificate(extension) : before;
+  // Nothing is written before every file has been read, so that a damaged one leaves the directory as it was.
+  const contents = new Map(authority === before ? [] : [[files.cert, authority.cert]]);
+  for (const folder of holdersIn(dir)) {
+    const own = filesIn(folder);
+    const { key } = readPair(own);
+    const old = describe(own.cert)[0]!;
+    const isMember = folder === join(dir, 'member');
+    const hosts = isMember && options.hosts !== undefined ? withLoopback(options.hosts) : old.hosts;
+    const request = { commonName: old.commonName, purpose: isMember ? 'server' : 'client', hosts, notAfter, key } as const;
+    contents.set(own.cert, (await issueCertificate(request, authority)).cert);
+    if (authority !== before) contents.set(join(folder, 'ca.pem'), authority.cert);
+  }
+  const written = [...contents].map(([file, text]) => write(file, text, 'certificate'));
+  return report(dir, written, ['Copy the folders to their hosts again. Members and agents need no restart.'], options);
+}
+
+export const certsShow = (path: string, options: CertsOptions): number => report(path, [], [], options);
+
+function report(path: string, written: readonly string[], advice: readonly string[], { json }: CertsOptions): number {
+  const now = Date.now();
+  const certificates = findCertificates(path).map(({ notAfter, ...rest }) => ({
+    ...rest,
+    notAfter: new Date(notAfter).toISOString(),
+    daysLeft: Math.floor((notAfter - now) / DAY),
+  }));
+  if (json === true) jsonDocument({ format: 1, certificates, written });
+  else {
+    const { line, paint } = createTerminal();
+    const rows = certificates.map(({ file, commonName, notAfter, daysLeft, hosts }) => [
+      file,
+      commonName,
+      `${notAfter.slice(0, 10)} ${daysLeft < 0 ? paint.red('(expired)') : `(${daysLeft} d)`}`,
+      hosts.join(', '),
+    ]);
+    for (const row of renderTable(['FILE', 'NAME', 'VALID UNTIL', 'HOSTS'], rows, '  ')) line(row);
+    if (advice.length > 0) line();
+    for (const sentence of advice) line(`  ${sentence}`);
+  }
+  return advice.length === 0 && certificates.some(({ daysLeft }) => daysLeft < 0) ? EXIT.failed : EXIT.ok;
+}
+
+/** The copies of one certificate are listed once. */
+function findCertificates(path: string): readonly CertificateSummary[] {
+  if (!existsSync(path)) throw new CliError(`${path} does not exist`, 'make certificates with  reknit certs init', EXIT.usage);
+  if (!statSync(path).isDirectory()) return describe(path);
+  const found = usingFiles(path, () => readdirSync(path, { recursive: true, encoding: 'utf8' }))
+    .filter((name) => /\.(pem|crt)$/.test(name) && !/key\.pem$/.test(name))
+    .sort()
+    .map((name) => join(path, name))
+    .filter((file) => usingFiles(file, () => readFileSync(file, 'latin1')).includes('BEGIN CERTIFICATE'))
+    .flatMap(describe);
+  if (found.length === 0) throw new CliError(`${path} holds no certificate`, 'make some with  reknit certs init', EXIT.usage);
+  return found.filter(
+    (one, at) => found.findIndex(({ serial, issuer }) => serial === one.serial && issuer === one.issuer) === at,
+  );
+}
+
+function readAuthority(dir: string): CertifiedKey {
+  const files = authorityFiles(dir);
+  if (!existsSync(files.key))
+    throw new CliError(
+      `the authority's key ${files.key} is not here`,
+      'run this where  reknit certs init  was run, or begin anew in another directory',
+      EXIT.usage,
+    );
+  const authority = readPair(files);
+  if (createPrivateKey(authority.key).asymmetricKeyDetails?.namedCurve === 'prime256v1') return authority;
+  throw new CliError(`${files.key} was not made by reknit`, 'issue certificates with the tool that made it', EXIT.usage);
+}
+
+function readPair(files: PairFiles): CertifiedKey {
+  const read = (file: string): string => usingFiles(file, () => readFileSync(file, 'utf8'));
+  const pair = { cert: read(files.cert), key: read(files.key) };
+  try {
+    if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair;
+  } catch {
+    // A file that cannot be parsed has the same cure.
+  }
+  throw new CliError(`${files.cert} and ${files.key} are damaged or do not belong together`, `restore ${dirname(files.key)}`);
+}
+
+const writePair = (files: PairFiles, { cert, key }: CertifiedKey): readonly string[] => [
+  write(files.key, key, 'key'),
+  write(files.cert, cert, 'certificate'),
+];
+
+function write(file: string, text: string, kind: 'certificate' | 'key'): string {
+  usingFiles(file, () => writePem(file, text, kind));
+  return file;
+}
+
+const describe = (file: string): readonly CertificateSummary[] => usingFiles(file, () => describeCertificates(file));
+
+function usingFiles<T>(path: string, action: () => T): T {
+  try {
+    return action();
+  } catch (error) {
+    if (error instanceof TlsError) throw new CliError(error.problem, error.hint);
+    throw new CliError(`cannot use ${path}: ${systemReason(error)}`, 'check the path and its permissions');
+  }
+}

@@ -1,0 +1,72 @@
+// Declares `reknit certs`. What it does is loaded when it runs.
+import { isIP } from 'node:net';
+import type { Command } from 'commander';
+import { CliError } from '../cli-error.js';
+import { EXIT } from '../exit-codes.js';
+import { whole } from '../flag-values.js';
+
+const HOST_NAME = /^(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*$/i;
+/** A client's name is also the name of its directory. 64 is the longest common name that X.509 allows. */
+const CLIENT_NAME = /^\w[\w.@-]{0,63}$/;
+const JSON_HELP = 'as JSON: schemas/certs.schema.json';
+
+const listOf =
+  (flag: string, isValid: (item: string) => boolean, cure: string) =>
+  (text: string): readonly string[] => {
+    const items = text.split(',').map((item) => item.trim());
+    const wrong = items.find((item) => !isValid(item));
+    if (wrong !== undefined) throw new CliError(`${flag} holds ${JSON.stringify(wrong)}`, cure, EXIT.usage);
+    return [...new Set(items)];
+  };
+
+const hosts = listOf(
+  '--hosts',
+  (host) => isIP(host) !== 0 || HOST_NAME.test(host),
+  'list host names and IP addresses, without ports',
+);
+const clients = listOf('--clients', (name) => CLIENT_NAME.test(name), 'use names of letters, digits and . _ @ -');
+
+const issuing = (command: Command): Command =>
+  command
+    .argument('[dir]', 'where the files are kept', 'certs')
+    .option('--days <n>', 'how long the certificates are valid (default: 365)', whole('--days', 1, 3650))
+    .option('--json', JSON_HELP);
+
+export function addCerts(program: Command, done: (code: number) => void): void {
+  const certs = program
+    .command('certs')
+    .summary('make, renew and show TLS certificates')
+    .description(
+      'Keeps a private certificate authority. Copy DIR/member to each host and DIR/clients/NAME to that client. DIR/authority holds the key that signs them: keep it off the members.',
+    )
+    .addHelpText('after', '\nExamples:\n  $ reknit certs init --hosts 10.0.0.1,10.0.0.2,10.0.0.3\n  $ reknit certs show');
+  issuing(certs.command('init'))
+    .summary('make an authority and certificates')
+    .description('Makes whatever is missing in the directory, and never replaces a file. Run it again to add a client.')
+    .option('--hosts <list>', 'the names and addresses of all members; loopback is always included', hosts)
+    .option('--clients <list>', 'the names of clients, which are their user names (default: client)', clients)
+    .addHelpText(
+      'after',
+      '\nExamples:\n  $ reknit certs init --hosts a.example,10.0.0.1\n  $ reknit certs init --clients root,app',
+    )
+    .action(async (dir, options) => done(await (await import('./certs.js')).certsInit(dir, options)));
+  issuing(certs.command('renew'))
+    .summary('issue the certificates again')
+    .description(
+      'Issues every certificate in the directory again, for the same key. Members and agents take the new files without a restart.',
+    )
+    .option('--hosts <list>', 'the names and addresses of all members (default: as before)', hosts)
+    .addHelpText(
+      'after',
+      '\nExamples:\n  $ reknit certs renew\n  $ reknit certs renew /etc/reknit/certs --days 90 --hosts a,b,c,d',
+    )
+    .action(async (dir, options) => done(await (await import('./certs.js')).certsRenew(dir, options)));
+  certs
+    .command('show')
+    .summary('names, hosts and ends of certificates')
+    .description('Shows the certificates in a PEM file, or in all files below a directory. Exit code 1: one has expired.')
+    .argument('[path]', 'a file or a directory', 'certs')
+    .option('--json', JSON_HELP)
+    .addHelpText('after', '\nExamples:\n  $ reknit certs show\n  $ reknit certs show /etc/kubernetes/pki/etcd --json')
+    .action(async (path, options) => done((await import('./certs.js')).certsShow(path, options)));
+}
