@@ -1,9 +1,9 @@
 // Maps the settings of `reknit node` to the options of the store.
 import { utf8Encode } from '@reknit/base';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
+import { addressOfUrl } from '@reknit/runtime';
 import type { MemberOptions } from '@reknit/store';
 import type { Bootstrap } from './bootstrap.js';
-import { splitUrl } from './flags/flag-values.js';
 import type { MemberSettings } from './flags/settings.js';
 
 export function memberOptions(settings: MemberSettings, { initialCluster, token }: Bootstrap): MemberOptions {
@@ -16,7 +16,7 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     initialClusterState: membership.initial.state,
     token,
     secret: membership.secret ?? utf8Encode(`reknit cluster secret of ${token}`),
-    listenPeers: membership.listenPeerUrls.map((url) => splitUrl(url).address),
+    listenPeers: membership.listenPeerUrls.map(addressOfUrl),
     advertiseClientUrls: settings.advertiseClientUrls,
     ...(membership.protocol === undefined ? {} : { protocol: membership.protocol }),
     ...(quota.bytes === undefined ? {} : { quotaBytes: quota.bytes }),

@@ -14,6 +14,7 @@ import {
   servicesOf,
 } from '@reknit/store';
 import { Registry } from 'prom-client';
+import { openMemberTls } from '../tls/member-tls.js';
 import { announceReady } from './announce-ready.js';
 import { chooseBootstrap } from './bootstrap.js';
 import { checkDirectory } from './check-directory.js';
@@ -21,7 +22,7 @@ import { checkPorts } from './check-ports.js';
 import { createClientServer } from './client-listeners.js';
 import { writeExitRecord } from './exit-journal.js';
 import { exitDueAtStart, faultyRuntime, withFaultSwitches } from './faults/fault-switches.js';
-import { FlagError, splitUrl } from './flags/flag-values.js';
+import { splitUrl } from './flags/flag-values.js';
 import type { FlagWarning } from './flags/given-flags.js';
 import type { MemberSettings } from './flags/settings.js';
 import { receiveBytesMax } from './limits.js';
@@ -45,11 +46,11 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
   for (const { message, ...fields } of warnings) log.log('warn', message, fields);
   checkDirectory(dataDirectory);
   await checkPorts(settings);
-  refuseUnservedUrls(settings);
+  const tls = await openMemberTls({ ...settings.tls, dataDirectory, log });
 
   let bootId = '';
   const recordExit = (reason: string): void => writeExitRecord(dataDirectory, { bootId, at: runtime.clock.wall(), reason });
-  const plain = createNodeRuntime({ log, onFatal: (reason) => recordExit(`fatal: ${reason}`) });
+  const plain = createNodeRuntime({ log, tls: tls.peer, onFatal: (reason) => recordExit(`fatal: ${reason}`) });
   const faults = faultyRuntime(plain);
   const runtime = settings.faultSwitches ? faults.runtime : plain;
 
@@ -76,6 +77,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     const switches = { enabled: settings.faultSwitches, clock: runtime.clock, secret: options.secret, dataDirectory };
     const server: GrpcServer = createClientServer({
       settings: settings.listeners,
+      secure: tls.client?.secure,
       services: servicesOf(member),
       http: withFaultSwitches({ ...switches, injectors: faults.injectors }, httpHandler(member, metrics)),
       receiveBytesMax: receiveBytesMax(options),
@@ -89,13 +91,6 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     log.log('info', 'closed etcd server');
     return 0;
   });
-}
-
-function refuseUnservedUrls({ tls }: MemberSettings): void {
-  const unserved =
-    tls.client.urls.find((url) => /^(https|unixs):/.test(url)) ?? tls.peer.urls.find((url) => !url.startsWith('http://'));
-  if (unserved !== undefined)
-    throw new FlagError(`${unserved} is not served by this version: use http:// in --listen-client-urls`);
 }
 
 /** Carries out an unsafe recovery that was ordered, and joins the cluster if the member is new in it. Rejects with StartError. */

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from '@reknit/runtime';
-import { createTls, type Tls, TlsError, type TlsSettings } from '@reknit/runtime/node';
+import { checkTlsSettings, createTls, type Tls, TlsError, type TlsSettings } from '@reknit/runtime/node';
 import { StartError } from '@reknit/store';
 import { describeCertificates, writePem } from './certificate-files.js';
 import { DAY, issueCertificate } from './issue.js';
@@ -48,6 +48,7 @@ export async function openMemberTls(options: MemberTlsOptions): Promise<MemberTl
 async function openSide(side: Side, options: MemberTlsOptions): Promise<Tls | undefined> {
   const { settings, auto, urls } = options[side];
   const { log } = options;
+  checkTlsSettings(settings);
   const flag = side === 'peer' ? '--peer-' : '--';
   const secure = urls.find(isSecure);
   const hasCertificate = settings.certFile !== undefined || settings.keyFile !== undefined;

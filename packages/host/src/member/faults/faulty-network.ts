@@ -2,7 +2,7 @@
 // buffer of a TCP connection that loses its packets, and leaves in order when the cut or the delay ends. Neither side sees a
 // closed connection. To cut a link in both directions, cut it on both members.
 import type { Millis } from '@reknit/base';
-import type { Clock, Network, Session, SessionHandlers } from '@reknit/runtime';
+import { type Clock, type Network, type Session, type SessionHandlers, withoutTls } from '@reknit/runtime';
 
 export interface FaultyNetwork {
   readonly network: Network;
@@ -55,7 +55,8 @@ interface Delay extends Cut {
   readonly delayMs: Millis;
 }
 
-const appliesTo = ({ addresses }: Cut, address: string): boolean => addresses.length === 0 || addresses.includes(address);
+const appliesTo = ({ addresses }: Cut, address: string): boolean =>
+  addresses.length === 0 || addresses.includes(withoutTls(address));
 
 interface LinkFaults {
   readonly isCut: () => boolean;
@@ -81,6 +82,7 @@ class FaultySession implements Session {
 
   over(network: Network, handlers: SessionHandlers, closed: () => void): this {
     this.#session = network.connect(this.address, {
+      onHandshake: () => handlers.onHandshake?.(),
       ...(handlers.onOpen === undefined ? {} : { onOpen: () => handlers.onOpen?.() }),
       onFrame: (frame) => handlers.onFrame(frame),
       onClose: (reason) => {

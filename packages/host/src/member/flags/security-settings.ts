@@ -1,9 +1,11 @@
 // Reads the flags for TLS and for users. The files that they name are opened later, by the parts that use them.
 import { parseDuration } from '@reknit/base';
+import type { TlsVersion } from '@reknit/runtime/node';
+import type { MemberTlsSettings } from '../../tls/member-tls.js';
 import { FlagError, splitList } from './flag-values.js';
 import { type Flags, type FlagWarning, ignoredSetting } from './given-flags.js';
 import type { NetworkSettings } from './network-settings.js';
-import type { AuthSettings, MemberTlsSettings, TlsVersion } from './settings.js';
+import type { AuthSettings } from './settings.js';
 
 /** These defaults and bounds are etcd's. */
 const TOKEN_TTL_MS = 300_000;

@@ -2,6 +2,7 @@
 // undefined means that the flag was not given.
 import type { Millis } from '@reknit/base';
 import type { InitialMember, MemberOptions, ProtocolName } from '@reknit/store';
+import type { MemberTlsSettings } from '../../tls/member-tls.js';
 
 export interface MemberSettings {
   readonly name: string;
@@ -60,36 +61,6 @@ export interface MembershipSettings {
   readonly learnersMax: number | undefined;
   readonly forceNewCluster: boolean;
 }
-
-export interface MemberTlsSettings {
-  readonly client: EndpointTlsSettings;
-  readonly peer: EndpointTlsSettings;
-  readonly selfSignedValidityYears: number;
-}
-
-export interface EndpointTlsSettings {
-  readonly settings: {
-    readonly certFile?: string;
-    readonly keyFile?: string;
-    readonly clientCertFile?: string;
-    readonly clientKeyFile?: string;
-    readonly trustedCaFile?: string;
-    readonly crlFile?: string;
-    readonly clientCertAuth: boolean;
-    readonly allowedCommonNames: readonly string[];
-    readonly allowedHostnames: readonly string[];
-    readonly checkClientAddress: boolean;
-    readonly minVersion?: TlsVersion;
-    readonly maxVersion?: TlsVersion;
-    readonly cipherSuites: readonly string[];
-  };
-  /** Whether to generate a self-signed certificate if none is given. */
-  readonly auto: boolean;
-  /** All URLs on which this side listens, with or without TLS. */
-  readonly urls: readonly string[];
-}
-
-export type TlsVersion = 'TLS1.2' | 'TLS1.3';
 
 export interface AuthSettings {
   readonly token:
