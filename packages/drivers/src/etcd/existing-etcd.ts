@@ -1,20 +1,21 @@
-// The engine's records in an etcd that is there already, instead of the keyspace `_system` of Reknit's own members. It has
-// one keyspace for everybody, so all keys begin with a prefix.
+// Keeps the engine's records in an existing etcd instead of the keyspace `_system` of Reknit's own members. Such an etcd
+// has one keyspace for everybody, so all keys begin with a prefix.
 //
-// Surprising: a call that names an endpoint is not about records. It asks a patient how it is, and goes to the patient.
+// A call that names an endpoint is not about records. It asks a supervised member for its state, so it goes to that
+// member.
 import { FIRST_RELEASED_LEVEL } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import { type CallOptions, type Condition, LEVEL_KEY, type StoreClient, type Write } from '@reknit/recovery';
 import { createEtcdStoreClient, type EtcdStoreClient, storeClientOver } from './store-client.js';
 
 export interface ExistingEtcd {
-  /** `http://host:port` each. */
+  /** The endpoints, each as `http://host:port`. */
   readonly endpoints: readonly string[];
-  /** Of every key, for example `reknit-of-shop/`: whoever shares it shares the controller. */
+  /** The prefix of every key, for example `reknit-of-shop/`. Agents that share it share one controller. */
   readonly prefix: string;
 }
 
-/** @param members where Reknit's own members serve, as far as there are any */
+/** @param members the client URLs of Reknit's own members, if there are any */
 export function createExistingEtcdClient(etcd: ExistingEtcd, members: readonly string[]): EtcdStoreClient {
   const client = createClient({ endpoints: etcd.endpoints });
   const existing = storeClientOver({ _system: client, default: client });
@@ -30,7 +31,7 @@ export function createExistingEtcdClient(etcd: ExistingEtcd, members: readonly s
   };
 }
 
-/** Nobody has written one before the first upgrade is finished. */
+/** Parses the stored compatibility level. No level is stored before the first upgrade is finished. */
 export const levelIn = (value: string | undefined): number =>
   value !== undefined && /^\d{1,9}$/.test(value) ? Number(value) : FIRST_RELEASED_LEVEL;
 

@@ -1,15 +1,16 @@
-// Locks and elections as all clients of etcd make them: each competitor has a key under one prefix that ends in the id of its lease, and
-// the oldest key holds. Of a holder the API shows only whether it renews its lease. Who did, and has ceased to for half of the
-// lease's time, is gone; who never did may have taken the lock for exactly that time, and nobody knows.
+// Finds leaked locks. All etcd clients build locks and elections alike: each competitor has a key under one prefix that
+// ends in the id of its lease, and the oldest key holds the lock. The API shows only whether a holder renews its lease. A
+// holder that used to renew and has not done so for half of the lease's time counts as gone. One that never renewed is
+// unknown, because it may have taken the lock for exactly that time.
 //
-// Surprising: most locks are never looked at twice. A short lease ends by itself before anybody could decide about it.
+// Most locks are never inspected twice: a short lease expires before anybody could decide about it.
 import { type Millis, utf8Decode } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import type { ContendedLock, Foresight } from '@reknit/recovery';
 
 export interface LockWatchOptions {
   readonly now: () => Millis;
-  /** With a client of the keyspace that is watched, for as long as that takes. */
+  /** Lends a client of the watched keyspace for the duration of `use`. */
   readonly withClient: <Result>(use: (client: LockClient) => Promise<Result>) => Promise<Result>;
 }
 
@@ -21,11 +22,11 @@ export interface LockClient {
 const LOOK_EVERY_MS: Millis = 15_000;
 const CALL_TIMEOUT_MS: Millis = 2000;
 const LONG_TTL_S = 60;
-/** Questions of one look; the rest waits for the next ones. */
+/** One poll asks at most this many questions. The rest waits for the next polls. */
 const ASKED_MAX = 64;
-/** Of one lock: more are as many. */
+/** The waiters of one lock are counted up to this number. */
 const WAITERS_MAX = 100;
-/** The API tells whole seconds. */
+/** The API reports whole seconds, so smaller differences are ignored. */
 const GRAIN_S = 1.5;
 
 interface LongLease {
@@ -33,21 +34,21 @@ interface LongLease {
   readonly seen: Millis;
   readonly grantedS: number;
   readonly leftS: number;
-  /** It was seen to begin anew. */
+  /** The time at which it was last seen to be renewed. */
   readonly renewed: Millis | undefined;
-  /** As its last segment names it, in the manner of a competitor. */
+  /** The keys whose last segment is the id of this lease, as a competitor's key is. */
   readonly places: readonly string[];
 }
 
 interface SeenLock {
   readonly lease: bigint;
-  /** Goes into records as it is. */
+  /** This value is copied into incident records unchanged. */
   readonly lock: ContendedLock;
 }
 
 export class LockWatch {
   readonly #options: LockWatchOptions;
-  /** Undefined: it is short, and of no interest. */
+  /** A lease maps to undefined if it is too short to be of interest. */
   readonly #leases: Map<bigint, LongLease | undefined> = new Map();
   #locks: readonly SeenLock[] = [];
   #lookAt: Millis = 0;
@@ -56,12 +57,12 @@ export class LockWatch {
     this.#options = options;
   }
 
-  /** Those that others wait for, as of the last look. */
+  /** The locks that had waiters at the last poll. */
   get contended(): readonly ContendedLock[] {
     return this.#locks.map(({ lock }) => lock);
   }
 
-  /** When it is time. A store that does not answer has other troubles. */
+  /** Polls if it is time. Errors are ignored, because other detectors report a store that does not answer. */
   lookIfDue(): void {
     const now = this.#options.now();
     if (now < this.#lookAt) return;
@@ -84,7 +85,7 @@ export class LockWatch {
     });
   }
 
-  /** What taking them would come to, by a look of this moment. */
+  /** Polls now and predicts the effect of revoking the leaked locks. */
   async foresee(): Promise<Foresight> {
     await this.look();
     const leaked = this.#locks.filter(isLeaked);
@@ -99,7 +100,11 @@ export class LockWatch {
     };
   }
 
-  /** Looks once more, and takes those locks whose holders are still gone. @param grounds as foreseen @returns which */
+  /**
+   * Polls once more and revokes the locks whose holders are still gone.
+   * @param grounds the grounds that `foresee` returned
+   * @returns the revoked locks
+   */
   async revoke(grounds: string): Promise<readonly string[]> {
     await this.look();
     const approved = new Set(grounds.split(','));
@@ -128,7 +133,7 @@ export class LockWatch {
     });
   }
 
-  /** Undefined where it is not the one that holds, or nobody waits. */
+  /** Returns undefined if this lease does not hold the lock, or if nobody waits for it. */
   async #lockOf(client: LockClient, lease: bigint, known: LongLease, key: string): Promise<SeenLock | undefined> {
     const prefix = key.slice(0, key.lastIndexOf('/') + 1);
     const query = { key: prefix, prefix: true, keysOnly: true, limit: WAITERS_MAX } as const;
@@ -152,7 +157,7 @@ export class LockWatch {
 }
 
 const isLeaked = ({ lock }: SeenLock): boolean => lock.holderState === 'gone';
-/** The same lock, held by the same. */
+/** The name stays the same as long as the same lease holds the same lock. */
 const nameOf = ({ lease, lock }: SeenLock): string => `${lease.toString(16)}@${lock.epoch}`;
 
 function stateOf({ renewed, grantedS }: LongLease, now: Millis): ContendedLock['holderState'] {

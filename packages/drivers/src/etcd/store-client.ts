@@ -1,5 +1,5 @@
-// The engine's narrow view of the store, over the etcd API. Works against any etcd; only the keyspace is ours, and a
-// plain etcd has one for both.
+// Implements the engine's `StoreClient` over the etcd API. It works against any etcd. Only the keyspaces are specific to
+// Reknit, and a plain etcd serves both from its single one.
 import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
 import {
   type Client,
@@ -25,7 +25,7 @@ import {
   type Write,
 } from '@reknit/recovery';
 
-/** `etcdserverpb.Compare.CompareTarget`; EQUAL is the result compared by default. */
+/** Values of `etcdserverpb.Compare.CompareTarget`. The default comparison is EQUAL. */
 const TARGET_MOD = 2;
 const TARGET_CREATE = 1;
 
@@ -34,8 +34,8 @@ export interface EtcdStoreClient extends StoreClient {
 }
 
 /**
- * Of Reknit's own members: both keyspaces.
- * @param over the way to them; default: HTTP/2
+ * Creates a client for both keyspaces of Reknit's own members.
+ * @param over the transport, by default HTTP/2
  */
 export const createEtcdStoreClient = (
   endpoints: readonly string[],
@@ -88,7 +88,7 @@ export function storeClientOver(clients: Readonly<Record<Keyspace, Client>>): Et
   };
 }
 
-/** An older member does not tell it, and a plain etcd has no such call. */
+/** An older member does not report its level, and a plain etcd has no such call. */
 async function levelOf(client: Client, options: CallOptions): Promise<number> {
   try {
     return (await client.configuration.show(options)).level ?? FIRST_RELEASED_LEVEL;

@@ -1,4 +1,5 @@
-// Data directories that are set aside instead of deleted: under the order that it was done for, so that it is done once.
+// Data directories are set aside instead of deleted. The new name contains the order, so a repeated order moves nothing
+// twice.
 import { basename, dirname } from 'node:path';
 import type { Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
@@ -8,7 +9,7 @@ const ASIDE = '.aside-';
 export const asideOf = (dataDir: string, { incident, step, attempt }: Order): string =>
   `${dataDir}${ASIDE}${incident}-${step}-${attempt}`;
 
-/** Whoever starts next in its place begins empty. */
+/** Renames the data directory, so that the next process starts with an empty one. */
 export function setAside(disk: Disk, dataDir: string, aside: string): void {
   const parent = dirname(dataDir);
   if (!disk.exists(parent)) disk.makeDirectory(parent);
@@ -17,7 +18,7 @@ export function setAside(disk: Disk, dataDir: string, aside: string): void {
   disk.syncDirectory(parent);
 }
 
-/** Whoever starts there joins a cluster that runs. */
+/** If a data directory was set aside, the member that starts there has to join a running cluster. */
 export function wasSetAside(disk: Disk, dataDir: string): boolean {
   const parent = dirname(dataDir);
   return disk.exists(parent) && disk.list(parent).some((name) => name.startsWith(`${basename(dataDir)}${ASIDE}`));

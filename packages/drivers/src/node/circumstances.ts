@@ -1,5 +1,5 @@
-// What is to be seen of members that answer well and complain of nothing: whom they reach, what they claim beside each other, how far
-// they are behind, and locks that nobody uses any more.
+// Collects the facts about members that answer well and report no problem: whom they reach, which of them claim to lead,
+// how far they lag, and which locks have leaked.
 import type { Millis } from '@reknit/base';
 import type { Surroundings } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
@@ -12,10 +12,10 @@ import type { Place } from './unsafe-recovery.js';
 
 export interface CircumstancesOptions {
   readonly clock: Pick<Clock, 'now'>;
-  /** Of the whole cluster, as far as this agent knows them. */
+  /** All members of the cluster that this agent knows. */
   readonly members: readonly Place[];
   readonly line: NodePlatform['line'];
-  /** Of the keyspace of clients. */
+  /** Lends a client of the keyspace `default`. */
   readonly withClient: <Result>(use: (client: LockClient) => Promise<Result>) => Promise<Result>;
 }
 
@@ -33,12 +33,12 @@ export class Circumstances {
     this.locks = new LockWatch({ now: (): Millis => clock.now(), withClient });
   }
 
-  /** A new life of it begins. */
+  /** Call this when a new process of the member starts. */
   forget(subject: string): void {
     this.#quorums.forget(subject);
   }
 
-  /** With each of its signs of life. */
+  /** Call this with each answer to a liveness probe. */
   note(subject: string, { voters }: NodeVitals): void {
     this.#quorums.note(subject, voters, this.#clock.now());
     this.#outlook.lookIfDue();
@@ -56,7 +56,7 @@ export class Circumstances {
     };
   }
 
-  /** What is wrong with the keys of clients is told of one member, and by one agent: of who leads them. */
+  /** Problems with clients' keys are reported for the leader of their keyspace only, so that one agent handles them. */
   #answersForClients(subject: string): boolean {
     return this.#members.length === 1 || this.#outlook.standings.leads(subject, 'default');
   }

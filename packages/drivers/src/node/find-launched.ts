@@ -1,6 +1,6 @@
-// Finds a process by the token in its environment, for an agent whose predecessor died between starting a process and
-// writing down its pid. Where /proc cannot tell (another platform, another user), the answer is "not found", and the
-// lock of the data directory is what keeps two lives of a node apart.
+// Finds a process by the token in its environment. An agent needs this if its predecessor died between starting a process
+// and recording its pid. Where /proc cannot tell (another platform, another user), the answer is "not found", and only
+// the lock of the data directory keeps two processes of a node apart.
 import { readdirSync, readFileSync } from 'node:fs';
 
 export const LAUNCH_VARIABLE = 'REKNIT_LAUNCH';

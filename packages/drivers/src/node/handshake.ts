@@ -1,9 +1,9 @@
-// Who serves on a port, proven: the answer to a fresh challenge, bound to name, pid, start time, incarnation and boot by
-// the cluster's secret. A recorded answer, another node's, or a stranger on the port proves nothing and counts as nobody.
+// Proves who serves on a port. The answer to a fresh challenge is bound to name, pid, start time, incarnation and boot by
+// the cluster's secret. A replayed answer, another node's answer or a foreign server counts as no answer.
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Boot } from '@reknit/recovery';
 
-/** Sixteen bytes cannot be guessed, nor met twice. */
+/** Sixteen random bytes can be neither guessed nor repeated. */
 export const CHALLENGE_BYTES = 16;
 
 interface Claim {
@@ -15,7 +15,7 @@ interface Claim {
   readonly proof: string;
 }
 
-/** Undefined for whatever is not a proof that this subject answers. */
+/** Returns undefined unless the body proves that this subject answered. */
 export function verifiedBoot(body: string, subject: string, challenge: string, secret: Uint8Array): Boot | undefined {
   const claim = parseClaim(body);
   if (claim === undefined || claim.name !== subject) return undefined;

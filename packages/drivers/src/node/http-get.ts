@@ -1,17 +1,17 @@
-// One GET, for what members tell of themselves: whole or not at all.
+// Sends one GET to a member's status route. The result is the whole answer or none.
 import type { Millis } from '@reknit/base';
 import { httpAsk } from '../probes/http-ask.js';
 
 export type HttpOutcome =
   | { readonly kind: 'answered'; readonly status: number; readonly body: string }
-  /** At once: the kernel knows of no listener. */
+  /** The kernel refused at once, because nobody listens. */
   | { readonly kind: 'refused' }
-  /** The connection itself was not completed in time. */
+  /** The connection was not established in time. */
   | { readonly kind: 'no-answer' }
-  /** Connected, then nothing in time, or the connection broke. */
+  /** The connection was established, but it broke or no answer came in time. */
   | { readonly kind: 'silent' };
 
-/** Health and identity are a few hundred bytes; more is not what was asked for. */
+/** Health and identity take a few hundred bytes. A much larger answer comes from something else. */
 const BODY_BYTES_MAX = 64 * 1024;
 
 export async function httpGet(url: string, timeoutMs: Millis): Promise<HttpOutcome> {

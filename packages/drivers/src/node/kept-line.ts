@@ -1,16 +1,16 @@
-// GETs of one member over a connection that is kept: asked four times a second, a fresh connection each time would cost both
-// sides more than the answer does. What a diagnosis must keep apart stays apart: a kept connection that has broken says only
-// that it is over, so the same question goes once more over a fresh one, which tells whether anybody listens.
+// Sends GETs to one member over a keep-alive connection. At four requests a second, a new connection each time would cost
+// both sides more than the answer does. A broken connection does not show whether anybody still listens, and the
+// diagnosis needs to know that, so the request is then repeated over a new connection.
 //
-// Surprising: it reads the answers itself. Request and response of `node:http`, with their streams, cost three times as much, and were the
-// greatest part of what an agent at rest did. Whatever is not as plain as a member's answer is left to `httpGet`.
+// This file parses the answers itself, because the streams of `node:http` cost three times as much and would be most of
+// an idle agent's work. Any answer that is not as simple as a member's is left to `httpGet`.
 import { connect, type Socket } from 'node:net';
 import { assert, type Millis } from '@reknit/base';
 import { answerTimeout } from '../answer-timeout.js';
 import { type HttpOutcome, httpGet } from './http-get.js';
 import { type PlainAnswer, readPlainAnswer } from './plain-answer.js';
 
-/** Over this very connection. */
+/** The result of a request over one particular connection. */
 type Answer = HttpOutcome | { readonly kind: 'broken' } | { readonly kind: 'not-plain' };
 
 export class KeptLine {
@@ -18,13 +18,13 @@ export class KeptLine {
   readonly #question: string;
   #kept: Connection | undefined;
 
-  /** @param url `http:` */
+  /** @param url an `http:` URL */
   constructor(url: string) {
     this.#url = new URL(url);
     this.#question = `GET ${this.#url.pathname}${this.#url.search} HTTP/1.1\r\nHost: ${this.#url.host}\r\n\r\n`;
   }
 
-  /** One at a time. */
+  /** Only one request may be in flight at a time. */
   async get(timeoutMs: Millis): Promise<HttpOutcome> {
     const deadline = performance.now() + timeoutMs;
     const kept = this.#kept?.isOpen === true ? this.#kept : undefined;
@@ -43,7 +43,7 @@ class Connection {
   #settle: ((answer: Answer) => void) | undefined;
 
   constructor({ hostname, port }: URL) {
-    // An address of IPv6 stands in brackets.
+    // An IPv6 address stands in brackets.
     this.#socket = connect({ host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? 80 : Number(port), noDelay: true });
     this.#socket.on('connect', () => {
       this.#connected = true;
@@ -64,7 +64,7 @@ class Connection {
       this.#settle = (answer) => {
         this.#settle = undefined;
         timer.cancel();
-        // While nothing is asked it keeps no process from its end.
+        // An idle connection must not keep the process alive.
         this.#socket.unref();
         resolve(answer);
       };

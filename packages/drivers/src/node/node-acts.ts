@@ -1,8 +1,8 @@
-// What can be done to a member of the store beside starting and ending it: through the store's own calls, and never by
-// deleting anything. Each act first looks how things stand, so that an order that comes twice is carried out once.
+// The repair actions for a store member, apart from starting and stopping it. They use the store's own calls and never
+// delete anything. Each action first checks the current state, so that a repeated order is carried out once.
 //
-// Surprising: a rebuilt member is another one. Its data directory is set aside and kept, the old member leaves the
-// configuration, and what starts with the empty directory joins as a learner under an identity of its own.
+// A rebuilt member is a new member. Its data directory is set aside and kept, the old member leaves the configuration,
+// and the process that starts with the empty directory joins as a learner with a new identity.
 import type { Millis } from '@reknit/base';
 import type { Client, ConfiguredMember } from '@reknit/client';
 import type { Action, ActOutcome, Foresight, Order } from '@reknit/recovery';
@@ -22,7 +22,7 @@ export interface ActingNode {
 export interface NodeActsOptions {
   readonly disk: Disk;
   readonly wall: () => number;
-  /** Of the whole cluster, as far as this agent knows them. */
+  /** All members of the cluster that this agent knows. */
   readonly members: readonly Place[];
   readonly isGone: (process: Order['process']) => boolean;
   readonly withClient: WithClient;
@@ -30,13 +30,13 @@ export interface NodeActsOptions {
   readonly unsafeRecovery: UnsafeRecovery | undefined;
 }
 
-/** Leads, compactions and lifted alarms are settled within a round trip or two. */
+/** A leadership transfer, a compaction or the clearing of an alarm takes a round trip or two. */
 const CALL_TIMEOUT_MS: Millis = 5000;
-/** A change of members is answered when it is in force: by two keyspaces, one after the other. */
+/** A membership change is answered once it is in force in both keyspaces, one after the other. */
 const CHANGE_TIMEOUT_MS: Millis = 30_000;
 
 const KEYSPACES = ['_system', 'default'] as const;
-/** Alone there is nobody to take a lead, or to have data from. */
+/** A single member has no peer that could take over the lead or supply data. */
 const ACTIONS_ALONE: ReadonlySet<Action> = new Set<Action>(['compact', 'alarm', 'revoke-lock']);
 const ACTIONS: ReadonlySet<Action> = new Set<Action>([...ACTIONS_ALONE, 'step-down', 'hand-over', 'rebuild', 'replace']);
 const ACTIONS_TO_THE_LAST: ReadonlySet<Action> = new Set<Action>([...ACTIONS, 'unsafe-recover']);
@@ -68,7 +68,7 @@ export class NodeActs {
           return await this.#options.withClient('default', (client) =>
             client.maintenance.disarmNoSpace({ timeoutMs: CALL_TIMEOUT_MS }).then(() => done('writes are taken again')),
           );
-        // A new replica takes its place at its address: without spares, that is what either means.
+        // Without spares both actions mean the same: a new replica starts at the old address.
         case 'rebuild':
         case 'replace':
           return await this.#rebuild(node, order);
@@ -85,7 +85,7 @@ export class NodeActs {
     }
   }
 
-  /** Flags for what starts after a rebuild: it joins a cluster that runs. */
+  /** Returns the flags that make a rebuilt member join the running cluster. */
   joining(dataDir: string): readonly string[] {
     return wasSetAside(this.#options.disk, dataDir) ? ['--initial-cluster-state=existing'] : [];
   }
@@ -121,7 +121,7 @@ export class NodeActs {
     return unsafeRecovery.carryOut(node, order, isGone(order.process));
   }
 
-  /** Who has applied the most, of those that answer. */
+  /** Returns the member that has applied the most, among those that answer. */
   async #heirOf(client: Client, from: string): Promise<{ readonly id: bigint; readonly name: string } | undefined> {
     const others = this.#options.members.filter(({ clientUrl }) => clientUrl !== from);
     const answers = await Promise.all(
@@ -136,7 +136,7 @@ export class NodeActs {
     return answers.filter((answer) => answer !== undefined).sort((a, b) => b.applied - a.applied)[0];
   }
 
-  /** The newest revision stays; what is asked for after it is told that it is compacted, as by any compaction. */
+  /** Compacts up to the newest revision. As after any compaction, reads of older revisions then fail. */
   async #compact(): Promise<ActOutcome> {
     return this.#options.withClient('default', async (client) => {
       const { header } = await client.kv.range({ key: 'reknit/canary' }, { timeoutMs: CALL_TIMEOUT_MS });
@@ -169,17 +169,17 @@ export class NodeActs {
 interface Announcement {
   readonly name: string;
   readonly peerUrl: string;
-  /** Of the order: the same change under the same key is one change. */
+  /** The idempotency key of the order. A change that is repeated with the same key is applied once. */
   readonly key: string;
 }
 
-/** The old member out, one of the same address in: each a change that is carried out once, whoever asks again. */
+/** Removes the old member and adds one with the same address. Each change is applied once, even if it is repeated. */
 async function announceAnew(client: Client, { name, peerUrl, key }: Announcement): Promise<void> {
   const isIt = (member: ConfiguredMember): boolean => member.peerUrls.includes(peerUrl);
   const now = (await client.configuration.show({ timeoutMs: CALL_TIMEOUT_MS })).members;
   const before = now.find(isIt);
   if (before !== undefined && !before.started) return;
-  // The answer to the change: whoever is asked next may not have heard of it yet.
+  // Use the answer to the change, because the member that is asked next may not have heard of it yet.
   const { members } =
     before === undefined
       ? { members: now }

@@ -1,8 +1,8 @@
-// The store's own members as subjects: processes of this machine that answer HTTP on their client port and prove who
-// they are. Children live in sessions of their own and outlive whoever started them.
+// The driver for the store's own members: local processes that answer HTTP on their client port and prove their identity.
+// They run in sessions of their own and outlive the agent that started them.
 //
-// Surprising: ready means that the process has proven itself, not that it can serve. Whether it can, with a leader and
-// a majority, is the cluster's business and is asked by the verification.
+// "Ready" means that the process has proven its identity, not that it can serve. The verification checks whether the
+// cluster has a leader and a majority.
 import { type Millis, toHex } from '@reknit/base';
 import {
   type Boot,
@@ -35,11 +35,11 @@ export interface NodeSpec {
   readonly command: string;
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** `http://host:port` */
+  /** The URL as `http://host:port`. */
   readonly clientUrl: string;
   readonly dataDir: string;
   readonly logFile: string;
-  /** It may run on one of these at a time, at first on the first; absent: on this machine only. */
+  /** It runs on one of these hosts at a time, initially the first. Without the list it runs on this machine only. */
   readonly hosts?: readonly string[];
   /** How long its host must be gone before another one takes its place. */
   readonly moveAfterMs?: Millis;
@@ -49,22 +49,22 @@ export interface NodeDriverOptions {
   readonly runtime: Runtime;
   readonly nodes: readonly NodeSpec[];
   readonly secret: Uint8Array;
-  /** Where members serve that are in the care of other agents. */
+  /** The client URLs of the members that other agents supervise. */
   readonly otherUrls?: readonly string[];
-  /** How the store goes on without a majority that is lost for good; absent: this driver cannot see to it. */
+  /** Lets the store continue after it has lost its majority for good. Without it the driver offers no unsafe recovery. */
   readonly lastResort?: LastResort;
-  /** Clocks of other machines, as their agents tell; a wrong one among few is found by comparing. */
+  /** The clocks of other machines, as their agents report them. Comparing them reveals a wrong one. */
   readonly otherClocks?: () => readonly ClockReading[];
-  /** Default: this machine. */
+  /** The default is the real machine. */
   readonly platform?: NodePlatform;
 }
 
-/** It declares no metrics and no verification of its own: its data are its verification. */
+/** A member declares no metrics and no verification of its own, because its data are checked instead. */
 const CHECKS: ReadonlySet<Check> = new Set<Check>(['identity', 'probe', 'canary', 'lag', 'redundancy', 'hash', 'soak']);
-/** From its own knowledge only: a healthy follower whose leader is silent must not be silent itself. */
+/** This route answers from local state only, so that a healthy follower still answers while its leader is silent. */
 const VITALS = '/reknit/vitals';
 const ROOM_ASK_MS: Millis = 500;
-/** A killed process that is still there after this is stuck in the kernel: that is for a human. */
+/** A killed process that still exists after this time is stuck in the kernel, which needs a human. */
 const KILL_GRACE_MS: Millis = 5000;
 
 export function createNodeDriver(options: NodeDriverOptions): Driver {

@@ -1,23 +1,23 @@
-// A member that may run on another host: there it is a new replica under the old name, at another address. Before its first start
-// the store is told that it takes the place of the one that is lost, in one step: it joins as a learner, votes once it has caught
-// up, and only then the old one is out.
+// Moves a member to another host, where it is a new replica with the old name and a new address. Before its first start
+// the store is told, in one change, that it replaces the lost member: it joins as a learner, votes once it has caught up,
+// and only then is the old member removed.
 //
-// Surprising: nothing here waits for the catching up. The change is a plan of the store's own, which finishes it whoever dies; the
-// verification sees whether it does.
+// Nothing here waits for it to catch up. The store finishes the change itself, whichever process dies, and the
+// verification checks the result.
 import type { Millis } from '@reknit/base';
 import { createClient, type Transport } from '@reknit/client';
 import type { ActOutcome, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
 import { asideOf, setAside } from './aside.js';
 
-/** It is answered when it is announced, by an entry in the log; an election may be under way. */
+/** The call returns once the change is in the log, but an election may have to finish first. */
 const ANNOUNCE_TIMEOUT_MS: Millis = 10_000;
 
 export interface NodePlacesOptions {
   readonly disk: Disk;
-  /** Where the members of the cluster serve, in whosever care. */
+  /** The client URLs of all members, whichever agent supervises them. */
   readonly endpoints: readonly string[];
-  /** Undefined: HTTP/2. */
+  /** Undefined selects HTTP/2. */
   readonly transport: Transport | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface Newcomer {
   readonly peerUrl: string | undefined;
 }
 
-/** The same order takes the place once. */
+/** A repeated order replaces the member only once. */
 export async function takePlace(
   { disk, endpoints, transport }: NodePlacesOptions,
   { name, dataDir, peerUrl }: Newcomer,

@@ -1,5 +1,5 @@
-// What the driver of members asks of the machine beyond `Runtime`: HTTP, /proc, the room on a disk, and how the store is called. The
-// simulator has one of its own, so that everything else of the driver is the same there.
+// The node driver needs more of the machine than `Runtime` offers: HTTP, /proc, free disk space and a transport to the
+// store. The simulator implements this interface too, so the rest of the driver runs there unchanged.
 import { randomBytes } from 'node:crypto';
 import type { Millis } from '@reknit/base';
 import type { Transport } from '@reknit/client';
@@ -11,7 +11,7 @@ import { type HttpOutcome, httpGet } from './http-get.js';
 import { KeptLine } from './kept-line.js';
 import { lookAt, readEffort } from './proc-look.js';
 
-/** To one address, for what is asked over and over, one question at a time. */
+/** A connection to one URL that is polled repeatedly, one request at a time. */
 export interface Line {
   get(timeoutMs: Millis): Promise<HttpOutcome>;
 }
@@ -19,16 +19,16 @@ export interface Line {
 export interface NodePlatform {
   get(url: string, timeoutMs: Millis): Promise<HttpOutcome>;
   line(url: string): Line;
-  /** What is no mere look, or whose silence must be told apart. */
+  /** Sends a request that changes something, or one whose ways to fail must be told apart. */
   ask(question: HttpQuestion): Promise<HttpAnswer>;
   readonly room: Instruments['room'];
-  /** Of the living process whose environment has this token. */
+  /** Returns the pid of the living process whose environment has this token. */
   findPidByLaunch(token: string): number | undefined;
   readEffort(pid: number): Omit<Effort, 'at'> | undefined;
   lookAt(pid: number): readonly Seen[];
-  /** That nobody can guess. */
+  /** Returns cryptographically secure random bytes. */
   randomBytes(length: number): Uint8Array;
-  /** Absent: HTTP/2. */
+  /** The default is HTTP/2. */
   readonly transport?: Transport;
 }
 

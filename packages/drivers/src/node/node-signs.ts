@@ -1,8 +1,8 @@
-// The signals of the store's own members, out of what they say with each sign of life: disk, event loop, clock, alarms. The room
-// on their disks is looked at from outside, since who has none may not be able to say so.
+// Derives the signals of store members from their answers to liveness probes: disk, event loop, clock and alarms. Free
+// disk space is measured from outside, because a member that has none may be unable to report it.
 //
-// Surprising: an alarm of the store is a signal for as long as a member says so, and that member alone can end it. It may be
-// about another one, whose signal it then is.
+// A store alarm remains a signal for as long as a member reports it, and only that member can clear it. If the alarm is
+// about another member, it becomes that member's signal.
 import {
   againstMedian,
   type ClockReading,
@@ -20,30 +20,30 @@ import type { NodeAlarm, NodeVitals } from './node-vitals.js';
 export interface NodeSignsOptions {
   readonly clock: Clock;
   readonly instruments: Pick<Instruments, 'room'>;
-  /** Clocks of other machines, read against this one's wall clock. */
+  /** The clocks of other machines, relative to this machine's wall clock. */
   readonly otherClocks?: () => readonly ClockReading[];
 }
 
-/** Far above a busy disk's bad moments; a sync that takes this long delays every client. */
+/** This is far above the worst moments of a busy disk. A sync that takes this long delays every client. */
 const SLOW_SYNC_MS = 500;
-/** It takes so many signs of life, a quarter of a second apart, to be slow, and as many to be well again. */
+/** A disk counts as slow after this many probes, a quarter of a second apart, and as well again after as many. */
 const SLOW_LOOKS = 4;
-/** Clients time out at about this. What a member tells halves every second, so a single stall of two seconds counts too. */
+/** Clients time out at about this delay. The reported value halves every second, so one stall of two seconds counts too. */
 const LATE_LOOP_MS = 500;
 const LATE_LOOKS = 8;
-/** Room for two segments of the log: the store itself raises its alarm below one. */
+/** This is room for two log segments. The store raises its own alarm below one. */
 const FREE_BYTES_MIN = 128 * 1024 * 1024;
 const ROOM_EVERY_MS = 2000;
-/** Others' clocks are compared only if all were read about now: they drift, and this one may have been set meanwhile. */
+/** Clocks are compared only if all readings are recent, because clocks drift and this one may have been set meanwhile. */
 const CLOCK_FRESH_MS = 2000;
 
 export class NodeSigns {
   readonly #options: NodeSignsOptions;
   readonly #stamp: () => number;
   readonly #members: Map<string, MemberSigns> = new Map();
-  /** What each life has found of the one before. */
+  /** Each member's report on how its previous process ended. */
   readonly #inherited: Map<string, Signal> = new Map();
-  /** By who says so. */
+  /** The alarms, keyed by the member that reports them. */
   readonly #alarms: Map<string, { readonly at: number; readonly alarms: readonly NodeAlarm[] }> = new Map();
 
   constructor(options: NodeSignsOptions) {
@@ -51,14 +51,14 @@ export class NodeSigns {
     this.#stamp = steadyStamp(options.clock);
   }
 
-  /** A new life of it begins. */
+  /** Call this when a new process of the member starts. */
   forget(subject: string): void {
     this.#members.delete(subject);
     this.#alarms.delete(subject);
     this.#inherited.delete(subject);
   }
 
-  /** @param askedAt of the monotonic clock, when the question was sent */
+  /** @param askedAt the monotonic time at which the probe was sent */
   note(subject: string, said: NodeVitals, askedAt: number): void {
     const { clock } = this.#options;
     const signs = this.#of(subject);
@@ -70,12 +70,12 @@ export class NodeSigns {
     this.#compareClocks(read.now);
   }
 
-  /** It has ended, or does not start, and this is why. */
+  /** Records why the member has ended or does not start. */
   ended(subject: string, alarm: NodeAlarm): void {
     this.#alarms.set(subject, { at: this.#stamp(), alarms: [alarm] });
   }
 
-  /** Looks at the disk when it is time. */
+  /** Measures the free disk space if it is time. */
   lookAtDisk(subject: string, path: string): void {
     const signs = this.#of(subject);
     if (!signs.wantsRoom(this.#options.clock.now())) return;
@@ -84,7 +84,7 @@ export class NodeSigns {
     });
   }
 
-  /** Nothing that is wrong with it now: it tells how the life before this one ended. */
+  /** These signals describe how the previous process ended, not a current problem. */
   inheritedBy(subject: string): readonly Signal[] {
     const signal = this.#inherited.get(subject);
     return signal === undefined ? [] : [signal];
@@ -162,7 +162,7 @@ class MemberSigns {
     this.set({ kind: 'disk-latency', at, p99Ms, slow: this.#slow.failing });
   }
 
-  /** It was read somewhere between question and answer: the middle is wrong by half of the time at most. */
+  /** The clock was read between request and answer, so the midpoint is wrong by at most half of the round trip. */
   #noteClock(wall: number, { now, wall: ownWall, tookMs, at }: Moment): void {
     const uncertaintyMs = tookMs / 2;
     this.clock = { offsetMs: wall - (ownWall - uncertaintyMs), uncertaintyMs, readAt: now };

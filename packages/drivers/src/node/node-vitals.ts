@@ -1,29 +1,30 @@
-// What a member says of itself in answer to `/reknit/vitals`. Members of other versions say less: what is missing is unknown.
+// Parses a member's answer to `/reknit/vitals`. Members of other versions may report less, and missing fields are
+// unknown.
 import type { StoreAlarm, Vitals } from '@reknit/recovery';
 
 export interface NodeVitals {
   readonly vitals: Vitals;
-  /** Of its syncs of the log, 99 in 100 took no longer. */
+  /** The 99th percentile of the duration of its log syncs. */
   readonly logSyncP99Ms: number | undefined;
-  /** How long its oldest sync under way has been under way. */
+  /** The age of its oldest unfinished sync. */
   readonly logPendingMs: number;
-  /** Its wall clock. */
+  /** The member's wall clock. */
   readonly wall: number | undefined;
   readonly alarms: readonly NodeAlarm[];
-  /** What it had to cut off the end of its log when it began. */
+  /** Describes the torn tail that it cut off its log at start-up. */
   readonly tornAtStart: string | undefined;
-  /** Of its cluster; undefined before that has begun. */
+  /** The voters of its cluster, or undefined before the cluster has formed. */
   readonly voters: { readonly all: number; readonly reached: number } | undefined;
 }
 
 export interface NodeAlarm {
   readonly alarm: StoreAlarm;
-  /** Whom it is about; undefined: the one who says it. */
+  /** The affected member. Undefined means the member that reports the alarm. */
   readonly member: string | undefined;
   readonly detail: string;
 }
 
-/** Undefined where the answer is not that of a member. */
+/** Returns undefined if the answer does not come from a member. */
 export function parseVitals(body: string): NodeVitals | undefined {
   const said = parseObject(body);
   if (said === undefined) return undefined;
@@ -47,7 +48,7 @@ function votersIn(said: unknown): NodeVitals['voters'] {
   return typeof all === 'number' && typeof reached === 'number' ? { all, reached } : undefined;
 }
 
-/** Of each the name is checked, so that a newer member's alarm is left out rather than taken for another. */
+/** Alarm names are checked, so that an unknown alarm of a newer member is ignored instead of mistaken for another. */
 const ALARMS: Readonly<Record<StoreAlarm, true>> = {
   nospace: true,
   corrupt: true,

@@ -1,5 +1,5 @@
-// Asks every member of the cluster now and then what its replicas are: seldom, since what is compared by it takes half a minute to
-// be a fault.
+// Polls every member of the cluster for the state of its replicas. It polls rarely, because the differences that it finds
+// must last half a minute to be a fault.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { Line, NodePlatform } from './node-platform.js';
@@ -20,10 +20,9 @@ export class Outlook {
     this.#lines = members.map(({ name, clientUrl }) => ({ name, line: lineTo(`${clientUrl}/reknit/replicas`) }));
   }
 
-  /** When it is time. */
   lookIfDue(): void {
     const now = this.#clock.now();
-    // Alone there is nobody to compare with.
+    // A single member has nobody to be compared with.
     if (now < this.#lookAt || this.#lines.length === 1) return;
     this.#lookAt = now + LOOK_EVERY_MS;
     for (const { name, line } of this.#lines)

@@ -1,21 +1,21 @@
-// An answer of HTTP/1.1 as members give it: a status, headers that tell the body's length, the body. Anything else is told from it, and
-// not read.
+// Parses an HTTP/1.1 answer of the form that members send: a status, headers with the body's length, and the body. Any
+// other form is recognised but not parsed.
 
 export type PlainAnswer =
   | { readonly kind: 'answered'; readonly status: number; readonly body: string }
   | { readonly kind: 'incomplete' }
-  /** Longer than what was asked for. */
+  /** The answer is longer than expected. */
   | { readonly kind: 'silent' }
-  /** Valid, perhaps: chunked, without a length, with more behind it. */
+  /** The answer may be valid, but it is chunked, has no length, or is followed by more data. */
   | { readonly kind: 'not-plain' };
 
 const HEAD_END = '\r\n\r\n';
-/** Members send some hundred bytes. */
+/** Members send a few hundred bytes of headers. */
 const HEAD_BYTES_MAX = 4096;
-/** Health is a few hundred bytes; more is not what was asked for. */
+/** A health report takes a few hundred bytes. A much larger answer comes from something else. */
 const BODY_BYTES_MAX = 64 * 1024;
 
-/** @param received all that has come since the question */
+/** @param received all bytes received since the request */
 export function readPlainAnswer(received: Buffer): PlainAnswer {
   const headEnd = received.indexOf(HEAD_END);
   if (headEnd < 0) return { kind: received.length > HEAD_BYTES_MAX ? 'not-plain' : 'incomplete' };

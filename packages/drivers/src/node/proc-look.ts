@@ -1,12 +1,12 @@
-// What /proc shows of a process without asking the process: how its main thread spends its time, and, for people, where
-// it stands. Everything is best effort: another platform, another user or a process that just ended yields nothing.
+// Inspects a process through /proc: how its main thread spends its time and, for human readers, what state it is in.
+// Everything is best effort: another platform, another user or a process that has just ended yields nothing.
 //
-// Surprising: of the main thread alone. Collectors of garbage and the thread pool may be busy in a process whose event
-// loop is stuck, and idle in one whose loop is not.
+// Only the main thread counts. The garbage collector and the thread pool may be busy while the event loop is stuck, and
+// idle while it works.
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import type { Effort, Seen } from '@reknit/recovery';
 
-/** Nanoseconds on a processor, nanoseconds in the run queue, slices: proc(5). */
+/** `schedstat` holds the nanoseconds on a processor, the nanoseconds in the run queue and the time slices; see proc(5). */
 export function readEffort(pid: number): Omit<Effort, 'at'> | undefined {
   const [ran, queued] = readLine(`/proc/${pid}/schedstat`).split(' ').map(Number);
   if (ran === undefined || queued === undefined || !Number.isFinite(ran) || !Number.isFinite(queued)) return undefined;
@@ -29,7 +29,7 @@ function readLine(path: string): string {
   }
 }
 
-/** Of each source as much as a person reads. */
+/** Each source is cut to the length that a person would read. */
 const TEXT_MAX = 1500;
 /** A node has about a dozen threads. */
 const THREADS_MAX = 32;

@@ -1,17 +1,17 @@
-// Whether each member reaches a majority, by its own word, and for how long it has not. A word after a pause begins anew: what
-// an agent did not hear of, while it stood still itself or its member did, has not lasted.
+// Tracks whether each member reports that it reaches a majority, and for how long it has not. The time starts again after
+// a gap in the reports, because nothing is known about the time in which the agent or the member stood still.
 import type { Millis } from '@reknit/base';
 import type { QuorumView } from '@reknit/recovery';
 import type { NodeVitals } from './node-vitals.js';
 
-/** Several looks may be late on a busy machine; more than that is a pause. */
+/** Several probes may be late on a busy machine. A longer silence is a gap. */
 const UNBROKEN_MS: Millis = 3000;
 
 interface Word {
   readonly voters: number;
   readonly reachable: number;
   readonly at: Millis;
-  /** Since when it has reached no majority. */
+  /** The time since which it has reached no majority. */
   readonly since: Millis;
 }
 
@@ -30,7 +30,7 @@ export class QuorumViews {
     this.#words.set(subject, { voters: all, reachable: reached, at, since: goesOn ? before.since : at });
   }
 
-  /** Undefined where it has said nothing of late. */
+  /** Returns undefined if the member has not reported recently. */
   of(subject: string, now: Millis): QuorumView | undefined {
     const word = this.#words.get(subject);
     if (word === undefined || now - word.at > UNBROKEN_MS) return undefined;

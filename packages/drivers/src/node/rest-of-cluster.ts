@@ -1,13 +1,13 @@
-// What would be left of a cluster without one of its members, where the others are in the care of other agents: asked of the
-// cluster itself.
+// Asks the cluster whether it would keep its majority without one member. This is needed when other agents supervise the
+// remaining members.
 import type { Millis } from '@reknit/base';
 import { createClient, type Transport } from '@reknit/client';
 
 const ASK_TIMEOUT_MS: Millis = 2000;
 
 /**
- * Why the others would be no majority; undefined: they would be one. Rejects when no quorum answers.
- * @param transport undefined: HTTP/2
+ * Returns why the others would be no majority, or undefined if they would be one. Rejects if no quorum answers.
+ * @param transport undefined selects HTTP/2
  */
 export async function lackWithout(
   name: string,

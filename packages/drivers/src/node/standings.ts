@@ -1,15 +1,16 @@
-// Where the members of a cluster stand to each other, by what each of them says of its replicas: who claims to lead, by which epoch,
-// and how far one is behind the others. All are asked every few seconds, also those in the care of other agents.
+// Compares the members of a cluster by what each reports about its replicas: who claims to lead, in which configuration
+// epoch and round, and how far each lags. All members are polled every few seconds, also those that other agents
+// supervise.
 //
-// Surprising: figures of different members are never of one moment. Under load a follower is always some entries behind what was
-// read a moment later; it lags only where it needs seconds for them, and has for a while.
+// The figures of different members never come from the same moment. Under load a follower is always some entries behind a
+// value that was read a moment later, so it counts as lagging only if it has been seconds behind for a while.
 import type { Millis } from '@reknit/base';
 import type { Claim, Lag } from '@reknit/recovery';
 
 /** One replica, as `GET /reknit/replicas` tells it. */
 export interface Replica {
   readonly keyspace: string;
-  /** Its epoch. */
+  /** The configuration epoch. */
   readonly configuration: number;
   readonly round: number;
   readonly role: string;
@@ -19,35 +20,35 @@ export interface Replica {
 
 interface Seen extends Replica {
   readonly at: Millis;
-  /** Since when it has had this role in this epoch and round. */
+  /** The time since which it has had this role in this configuration epoch and round. */
   readonly since: Millis;
   readonly appliesPerSecond: number;
-  /** Since when it has been behind; undefined while it is not. */
+  /** The time since which it has been behind, or undefined while it is not. */
   readonly behindSince: Millis | undefined;
 }
 
-/** Two rounds of questions may fail on a busy machine; an older word is none. */
+/** Two polls may fail on a busy machine. An older report is ignored. */
 const FRESH_MS: Millis = 15_000;
-/** What was not said for longer has not stood meanwhile: who wakes up says what it knew when it fell asleep. */
+/** After a longer gap a state does not count as having lasted, because a member that wakes up reports stale state. */
 const UNBROKEN_MS: Millis = 8000;
-/** A round is a number below this: together with the epoch it orders all claims there ever were, as clients are told by `raft_term`. */
+/** Rounds are below this number. With the configuration epoch a round orders all claims, as `raft_term` does for clients. */
 const ROUNDS = 2 ** 32;
-/** A few turns' worth, at any load. */
+/** This is a few batches of entries at any load. */
 const ENTRIES_MIN = 1000;
-/** What lies between two answers, and a collection of garbage, take less. */
+/** The time between two answers and a garbage collection are both shorter than this. */
 const BEHIND_MS: Millis = 5000;
 
 export class Standings {
-  /** By member, then keyspace. */
+  /** The reports, keyed by member and then by keyspace. */
   readonly #seen: Map<string, ReadonlyMap<string, Seen>> = new Map();
 
-  /** @param replicas of one member, all of them */
+  /** @param replicas all replicas of that member */
   note(member: string, replicas: readonly Replica[], at: Millis): void {
     const before = this.#seen.get(member);
     this.#seen.set(member, new Map(replicas.map((each) => [each.keyspace, this.#after(before?.get(each.keyspace), each, at)])));
   }
 
-  /** Everybody who says that it leads, of late. */
+  /** Returns the claims of all members that have recently reported that they lead. */
   claims(now: Millis): readonly Claim[] {
     return this.#fresh(now)
       .filter(([, { role }]) => role === 'leader')
@@ -60,7 +61,7 @@ export class Standings {
       }));
   }
 
-  /** Of the replica that is longest behind; undefined where none is. */
+  /** Returns the lag of the replica that has been behind longest, or undefined if none is behind. */
   lag(member: string, now: Millis): Lag | undefined {
     const [worst] = this.#fresh(now)
       .filter(([name, { behindSince }]) => name === member && behindSince !== undefined)
@@ -82,7 +83,7 @@ export class Standings {
     const applied = last === undefined ? 0 : replica.applied - last.applied;
     const appliesPerSecond = last === undefined || at <= last.at ? 0 : (Math.max(0, applied) * 1000) / (at - last.at);
     const entries = this.#furthest(replica, at) - replica.applied;
-    // Who learns is expected to be behind.
+    // A learner is expected to be behind.
     const isBehind =
       last !== undefined &&
       replica.role !== 'learner' &&
@@ -97,7 +98,7 @@ export class Standings {
     };
   }
 
-  /** What anybody knows to be decided, of those that spoke of late. */
+  /** Returns the highest commit index among the recent reports. */
   #furthest({ keyspace, commit }: Replica, now: Millis): number {
     const others = this.#fresh(now).filter(([, seen]) => seen.keyspace === keyspace);
     return Math.max(commit, ...others.map(([, seen]) => seen.commit));

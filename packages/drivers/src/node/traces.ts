@@ -1,4 +1,4 @@
-// What a node leaves on the disk of its machine: the exit journal, and the last line of its log.
+// Reads what a node leaves on disk when it exits: the exit journal and the last line of its log.
 import { ownValue, utf8Decode } from '@reknit/base';
 import type { ExitMark, StoreAlarm } from '@reknit/recovery';
 import { type Disk, DiskError } from '@reknit/runtime';
@@ -34,7 +34,7 @@ export function readLastWords(disk: Disk, logFile: string): string | undefined {
   return (msg ?? last).slice(0, LAST_WORDS_MAX);
 }
 
-/** As an alarm of the store, where its last line says that it cannot start, and why; undefined for any other end. */
+/** Turns a last log line that says why the member cannot start into a store alarm. Any other line yields undefined. */
 export function readRefusal(disk: Disk, logFile: string): NodeAlarm | undefined {
   const refusal = parseRefusal(readLastLine(disk, logFile) ?? '');
   const alarm = refusal === undefined ? undefined : ownValue(ALARM_BY_CODE, refusal.code);
@@ -42,8 +42,8 @@ export function readRefusal(disk: Disk, logFile: string): NodeAlarm | undefined 
 }
 
 /**
- * Codes of `StartError`. Left out are those that speak neither of its data nor of its configuration: somebody else holds the
- * directory, or it was removed.
+ * Maps the codes of `StartError`. Codes that concern neither data nor configuration are left out: another process holds
+ * the directory, or the member was removed.
  */
 const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
   usage: 'config',
@@ -51,7 +51,8 @@ const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
   'data-directory-foreign': 'wrong-directory',
   'data-directory-damaged': 'rot',
   'cluster-already-initialised': 'wrong-directory',
-  // It was told to join, as who had its data anew once, and has none: the cluster waits for who had them.
+  // It was told to join after an earlier rebuild and has lost its data since, while the cluster waits for the member with
+  // those data.
   'not-admitted': 'wrong-directory',
   'protocol-differs': 'config',
   'name-not-in-cluster': 'config',
@@ -77,7 +78,7 @@ function readLastLine(disk: Disk, logFile: string): string | undefined {
   return last === '' ? undefined : last;
 }
 
-/** The end of a file, as text; undefined where it cannot be read. */
+/** Returns the end of a file as text, or undefined if it cannot be read. */
 export function readEnd(disk: Disk, path: string, bytesMax: number): string | undefined {
   try {
     const file = disk.open(path, 'read');

@@ -1,9 +1,9 @@
-// The last resort of a cluster whose majority is lost for good: one survivor goes on alone. What it would come to is worked out
-// from what everybody who still answers says it holds; the order names exactly that state, and the member itself refuses it
-// once anything has changed.
+// The last resort of a cluster that has lost its majority for good: one survivor continues alone. The effect is predicted
+// from what the answering members report to hold. The order names exactly that state, and the member refuses it if
+// anything has changed.
 //
-// Surprising: a member takes the order and ends. It is carried out when it starts again, so the same order that comes once more
-// finds either the member's note on its disk, or a cluster of one.
+// The member accepts the order and exits, and carries it out at its next start. A repeated order therefore finds either
+// the member's note on its disk or a cluster of one.
 import type { Millis } from '@reknit/base';
 import type { ActOutcome, Foresight, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
@@ -11,7 +11,7 @@ import type { ActingNode } from './node-acts.js';
 import type { NodePlatform } from './node-platform.js';
 import { readEnd } from './traces.js';
 
-/** What a member says of itself, as far as a driver reads it. */
+/** The part of a member's report that the driver reads. */
 export interface Holdings {
   readonly name: string;
   readonly id: string;
@@ -22,9 +22,9 @@ export interface Holdings {
   readonly fingerprint: string;
 }
 
-/** What only the store itself can say and do. */
+/** The operations that the store itself has to supply. */
 export interface LastResort {
-  /** Whoever holds most, and what may be lost, keyspace by keyspace. */
+  /** Chooses the member that holds the most, and lists for each keyspace what may be lost. */
   choose(reports: readonly Holdings[]): { readonly survivor: Holdings; readonly losses: readonly string[] } | undefined;
   prove(order: { readonly fingerprint: string; readonly abandon: readonly string[]; readonly expiresAt: number }): string;
 }
@@ -33,7 +33,7 @@ export interface UnsafeRecoveryOptions {
   readonly disk: Disk;
   readonly ask: NodePlatform['ask'];
   readonly resort: LastResort;
-  /** All that this agent knows of; those in the care of others by their address. */
+  /** All members that this agent knows. Those that other agents supervise are named by their address. */
   readonly members: readonly Place[];
 }
 
@@ -46,7 +46,7 @@ export type Place = Pick<ActingNode, 'name' | 'clientUrl'>;
 
 interface Asked extends Place {
   readonly report: Holdings | undefined;
-  /** For people, where there is none. */
+  /** Explains to a human why there is no report. */
   readonly instead: string;
 }
 

@@ -1,4 +1,4 @@
-// `reknit agent --config FILE`: the process around an agent.
+// The process of `reknit agent --config FILE`.
 import { readFileSync } from 'node:fs';
 import { printable, printableJson } from '@reknit/base';
 import type { Logger } from '@reknit/runtime';
@@ -9,7 +9,7 @@ import { runAgent } from './run-agent.js';
 import { startWatchdog } from './watchdog.js';
 
 export interface AgentCommandOptions {
-  /** What is told on the standard streams as one JSON object a line; log lines are that anyway. */
+  /** Prints messages on the standard streams as one JSON object per line. Log lines always have that form. */
   readonly json?: boolean;
 }
 
@@ -57,7 +57,7 @@ function readConfig(path: string): string {
   }
 }
 
-/** JSON lines without a library: the agent stays small beside what it watches. */
+/** Writes JSON lines without a logging library, to keep the agent small. */
 function stderrLogger(): Logger {
   return {
     log: (level, message, fields) => {

@@ -1,8 +1,8 @@
-// The components in an agent's configuration. They were read from reknit.yaml, with every mistake told there; here it is only
-// made sure that they are such declarations, of this version.
+// Checks the components in an agent's configuration. Mistakes were already reported when reknit.yaml was read, so this
+// only makes sure that they are declarations of this version.
 import type { ProcessComponent } from '@reknit/drivers';
 
-/** Undefined when it is one; otherwise what is wrong with it. */
+/** Returns what is wrong with the value, or undefined if it is a component. */
 export function objectionTo(value: unknown): string | undefined {
   if (typeof value !== 'object' || value === null) return 'is not an object';
   const fields = value as Readonly<Record<string, unknown>>;
@@ -24,7 +24,7 @@ const optional =
   (value: unknown): boolean =>
     value === undefined || isRight(value);
 
-/** One for each part that the driver reads. */
+/** There is one check for each field that the driver reads. */
 const SHAPE: Readonly<Record<Exclude<keyof ProcessComponent, 'driver' | 'observe' | 'rollBack'>, (value: unknown) => boolean>> = {
   name: isText,
   instances: isCount,

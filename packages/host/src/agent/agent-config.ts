@@ -1,5 +1,5 @@
-// What an agent is told: one JSON file. Checked as a whole before anything starts; each error names the field, what it
-// holds, and what it should hold.
+// The agent's configuration is one JSON file, which is checked as a whole before anything starts. Each error names the
+// field, its value and what was expected.
 import type { ExistingEtcd, NodeSpec, ProcessComponent } from '@reknit/drivers';
 import { isLoopback } from '../member/loopback.js';
 import { isComponent, objectionTo } from './agent-components.js';
@@ -13,31 +13,31 @@ export interface AgentConfig {
   /** The agent keeps its lock, journal and control socket in `agent/` below it. */
   readonly dataDir: string;
   readonly nodes: readonly NodeSpec[];
-  /** What else it looks after. Without nodes and without a store it lives by reflexes and its journal alone. */
+  /** The other programs that it supervises. Without nodes and a store it relies on local restarts and its journal alone. */
   readonly components?: readonly ProcessComponent[];
   /** The bytes of this file are the cluster's secret. */
   readonly secretFile: string;
-  /** Where the engine keeps its records. Default: in the keyspace `_system` of the nodes. */
+  /** The etcd in which the engine keeps its records. The default is the keyspace `_system` of the nodes. */
   readonly store?: ExistingEtcd;
-  /** Default: the client URLs of the nodes. */
+  /** The default is the client URLs of the nodes. */
   readonly clientEndpoints: readonly string[];
-  /** Default 3000. */
+  /** The default is 3000. */
   readonly soakMs?: number;
-  /** Default 120,000. */
+  /** The default is 120,000. */
   readonly verifyTimeoutMs?: number;
-  /** Default 1000. */
+  /** The default is 1000. */
   readonly probeEveryMs?: number;
-  /** In incidents; default `agent of` and the host's name. */
+  /** The agent's name in incidents. The default is `agent of` and the host's name. */
   readonly observer?: string;
-  /** `host:port` of this machine for Prometheus. Default: the port that the last agent had, else any; so too if it is taken. */
+  /** The local `host:port` for Prometheus. If it is unset or taken, the last agent's port is used, or else any free one. */
   readonly metricsListen?: string;
-  /** How humans are told of what no ladder could mend. */
+  /** The channels that tell humans about faults that no ladder could repair. */
   readonly pages?: readonly PageSpec[];
-  /** Absent: this agent is the only one. */
+  /** This is absent if the agent is the only one. */
   readonly gossip?: GossipConfig;
-  /** Rises with each change of `components` or `pages`. Default 1. */
+  /** It rises with each change of `components` or `pages`. The default is 1. */
   readonly revision?: number;
-  /** What was declared before this revision. */
+  /** The declaration before this revision. */
   readonly previous?: Declaration & { readonly revision: number };
   /** The latest change, and how far it has come. */
   readonly rollout?: Rollout;
@@ -45,13 +45,13 @@ export interface AgentConfig {
 
 /** How agents of several machines find each other. */
 export interface GossipConfig {
-  /** `host:port`, by which the others reach this agent. */
+  /** The `host:port` at which the others reach this agent. */
   readonly listen: string;
-  /** The machine: agents of one have one vote together. Default: the host's name. */
+  /** The machine's name, by default the host name. Agents on one machine share one vote. */
   readonly host?: string;
-  /** Where other agents listen; all of them, so that it is known how many witnesses there should be. */
+  /** The addresses of all other agents. The list must be complete, because it gives the number of expected witnesses. */
   readonly seeds: readonly string[];
-  /** Beyond the loopback it must be there: what agents say is authenticated, and not encrypted. */
+  /** This is required beyond the loopback, because gossip is authenticated but not encrypted. */
   readonly insecure?: true;
 }
 

@@ -1,5 +1,5 @@
-// What an agent looks after, behind one driver: nodes of the store, declared components, or both; and how the agents of other
-// machines see them.
+// Combines the store's nodes and the declared components behind one driver, and adds how the agents of other machines see
+// them.
 import { hostname } from 'node:os';
 import { combineDrivers, createInstruments, createNodeDriver, ownerMark, ProcessDriver } from '@reknit/drivers';
 import { Detectors, type Driver, type Leash } from '@reknit/recovery';
@@ -17,22 +17,22 @@ export interface AgentDriver {
   readonly driver: Driver;
   /** The part of `driver` that runs components. */
   readonly processDriver: () => ProcessDriver;
-  /** Undefined: this agent is the only one. */
+  /** This is undefined if the agent is the only one. */
   readonly gossip: Gossip | undefined;
-  /** Ends what may run once only, should this agent be unable to. */
+  /** Ends the singletons if this agent is unable to. */
   readonly leash: Leash;
-  /** Lets go of what looks at the components; they live on. */
+  /** Stops watching the components. They keep running. */
   end(): void;
 }
 
 export interface AgentWorld {
   readonly runtime: Runtime;
   readonly secret: Uint8Array;
-  /** Of those that may run on several hosts, others speak for what is not here. */
+  /** Tells whether a subject that can move runs on this host. If it does not, another agent speaks for it. */
   readonly runsHere: (subject: string) => boolean;
 }
 
-/** @throws AgentError when the address for the other agents cannot be had */
+/** @throws AgentError if the gossip address cannot be bound */
 export async function createAgentDriver(config: AgentConfig, { runtime, secret, runsHere }: AgentWorld): Promise<AgentDriver> {
   const { nodes, components = [], dataDir } = config;
   const instruments = createInstruments();
@@ -45,7 +45,7 @@ export async function createAgentDriver(config: AgentConfig, { runtime, secret, 
   const directory = componentsDirectory(dataDir);
   const drivers: Driver[] = [...nodeDrivers];
   let programs: { readonly driver: ProcessDriver; readonly detectors: Detectors } | undefined;
-  // Made with the first component: without one nothing ticks.
+  // The driver is created with the first component, so that no timer runs without one.
   const processDriver = (): ProcessDriver => {
     if (programs === undefined) {
       const detectors = new Detectors({ runtime, instruments });
@@ -77,7 +77,7 @@ export async function createAgentDriver(config: AgentConfig, { runtime, secret, 
   };
 }
 
-/** Where members of the cluster serve that are in the care of other agents. */
+/** Returns the client URLs of the members that other agents supervise. */
 export const otherUrlsOf = ({ nodes, clientEndpoints }: AgentConfig): readonly string[] =>
   clientEndpoints.filter((url) => !nodes.some(({ clientUrl }) => clientUrl === url));
 
@@ -98,7 +98,7 @@ async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Pro
   }
 }
 
-/** What of them can be seen over the network, and how. */
+/** Lists the subjects that can be probed over the network, each with its probe. */
 function ownedBy(driver: Driver, { nodes }: AgentConfig): readonly Owned[] {
   const members = new Set(nodes.map(({ name }) => name));
   return driver.subjects.flatMap((subject): readonly Owned[] => {

@@ -7,7 +7,7 @@ export type AgentErrorCode =
   | 'outdated'
   | 'lost';
 
-/** An operational fault of the agent or of the way to it: what is wrong, and what to do. */
+/** An operational fault of the agent or of the connection to it. The message names the cause and the cure. */
 export class AgentError extends Error {
   override readonly name: string = 'AgentError';
   readonly code: AgentErrorCode;

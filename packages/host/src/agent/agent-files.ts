@@ -1,4 +1,4 @@
-// Where an agent keeps what is its own, and how others find it: `agent.json` names the living agent's control address.
+// The paths of an agent's files. `agent.json` names the control address of the running agent.
 import { createHash } from 'node:crypto';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,13 +10,13 @@ export interface AgentFile {
   readonly process: ProcessIdentity;
   readonly address: string;
   readonly secretFile: string;
-  /** Where its metrics were served. */
+  /** The URL at which it served its metrics. */
   readonly metricsUrl?: string;
 }
 
 /** The kernel's `sun_path`, with its closing zero. */
 const SOCKET_PATH_MAX = 107;
-/** As the members demand it. */
+/** The members require this length. */
 const SECRET_BYTES_MIN = 16;
 
 export const agentDirectory = (dataDir: string): string => join(resolve(dataDir), 'agent');
@@ -24,13 +24,13 @@ export const journalDirectory = (dataDir: string): string => join(agentDirectory
 export const agentLogPath = (dataDir: string): string => join(agentDirectory(dataDir), 'agent.log');
 export const lockPath = (dataDir: string): string => join(agentDirectory(dataDir), 'lock');
 
-/** Of the components that are no nodes: logs, and where instances were moved to. */
+/** The directory for components other than nodes. It holds their logs and records where instances were moved. */
 export const componentsDirectory = (dataDir: string): string => join(resolve(dataDir), 'components');
 
 /** While this file is there, the agent only observes. */
 export const killSwitchPath = (dataDir: string): string => join(agentDirectory(dataDir), 'kill-switch');
 
-/** A deep data directory would not fit: its socket moves to the directory for temporary files, under a name of its own. */
+/** If the data directory is too deep for a socket path, the socket gets a unique name in the directory for temporary files. */
 export function controlAddress(dataDir: string): string {
   const path = join(agentDirectory(dataDir), 'control.sock');
   if (Buffer.byteLength(path) <= SOCKET_PATH_MAX) return `unix:${path}`;
@@ -38,7 +38,7 @@ export function controlAddress(dataDir: string): string {
   return `unix:${join(tmpdir(), `reknit-agent-${digest}.sock`)}`;
 }
 
-/** Complete or not there at all. */
+/** Writes the file atomically. */
 export function writeAgentFile(dataDir: string, file: AgentFile): void {
   const path = join(agentDirectory(dataDir), 'agent.json');
   writeFileSync(`${path}.new`, `${JSON.stringify(file)}\n`, { mode: 0o600 });
@@ -47,7 +47,7 @@ export function writeAgentFile(dataDir: string, file: AgentFile): void {
 
 export function readAgentFile(dataDir: string): AgentFile | undefined {
   try {
-    // Written by `writeAgentFile` alone, whole.
+    // Only `writeAgentFile` writes this file, and it does so atomically.
     return JSON.parse(readFileSync(join(agentDirectory(dataDir), 'agent.json'), 'utf8')) as AgentFile;
   } catch {
     return undefined;

@@ -1,13 +1,13 @@
-// One agent for each data directory. The lock goes with the process that holds it, however that ends.
+// Ensures one agent per data directory. The lock is released when its process ends, however it ends.
 //
-// Surprising: an agent that ends serves nobody any more while it still holds the lock, until the store knows that it is gone. So
-// whoever finds the lock taken and nobody to talk to waits for the end: a restart in one breath must not leave no agent at all.
+// An agent that shuts down stops serving but holds the lock until the store knows that it is gone. A new agent that finds
+// the lock taken and nobody answering therefore waits for it. Otherwise a quick restart would leave no agent at all.
 import type { Millis } from '@reknit/base';
 import { type Clock, type Disk, type Network, sleep } from '@reknit/runtime';
 import { AgentError } from './agent-error.js';
 import { agentDirectory, controlAddress, lockPath, readAgentFile } from './agent-files.js';
 
-/** Far above the second that the last calls to a dead store may take. */
+/** This is far above the one second that the last calls to a dead store may take. */
 const ENDS_WITHIN_MS: Millis = 10_000;
 const POLL_MS: Millis = 50;
 

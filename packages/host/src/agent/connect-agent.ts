@@ -1,5 +1,5 @@
-// The way to a living agent for the command line: finds it by its data directory, proves the secret both ways, then one
-// promise per command.
+// The command line's client of a running agent. It finds the agent by its data directory, both sides prove the secret,
+// and then each command is one promise.
 import { unreachable } from '@reknit/base';
 import type { EngineEvent, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import { type CloseReason, MAX_FRAME_BYTES, type Network, type Session, type SessionHandlers } from '@reknit/runtime';
@@ -23,31 +23,31 @@ import type { RolloutReport } from './desired/specification.js';
 
 export interface AgentConnection {
   status(): Promise<AgentStatus>;
-  /** Oldest first. */
+  /** Lists the incidents, oldest first. */
   incidents(): Promise<readonly Incident[]>;
-  /** @param id or the beginning of exactly one */
+  /** @param id an incident's id, or a prefix that matches exactly one */
   incident(id: string): Promise<Incident>;
   why(subject?: string): Promise<Why>;
-  /** Stops the node in order and keeps it down for so long; then the agent starts it again. */
+  /** Stops the node gracefully and keeps it down for `forMs`. Then the agent starts it again. */
   plannedStop(subject: string, forMs: number, by?: string): Promise<StopOutcome>;
   /**
-   * Stops the node in order, starts and verifies it; the result is the incident as it begins.
-   * @param request.force though it costs the majority
+   * Stops the node gracefully, starts it and verifies it. Returns the incident as it begins.
+   * @param request.force restart even if that costs the majority
    */
   restart(subject: string, request?: { readonly by?: string; readonly force?: boolean }): Promise<Incident>;
-  /** `repair`: its data are had anew from its peers; `replace`: a spare takes its place. */
+  /** `repair` fetches its data again from its peers. `replace` lets a spare take its place. */
   mend(
     subject: string,
     request: { readonly action: 'repair' | 'replace'; readonly by?: string; readonly force?: boolean },
   ): Promise<Incident>;
-  /** @param answer.fingerprint of the plan that was seen; without it the agent refuses, and says which one stands */
+  /** @param answer.fingerprint the fingerprint of the reviewed plan; without it the agent refuses and names the current one */
   approve(id: string, answer?: { readonly by?: string; readonly fingerprint?: string }): Promise<Incident>;
   reject(id: string, answer: { readonly by?: string; readonly reason: string }): Promise<Incident>;
-  /** Nobody is paged for it any more. */
+  /** Stops the pages for this incident. */
   acknowledge(id: string, by?: string): Promise<Incident>;
-  /** Of one subject, or of everything. */
+  /** Sets the mode of one subject or of all. */
   setMode(request: ModeSetting): Promise<AgentStatus['modes']>;
-  /** The agent only observes for so long: everything, or one subject. The result is every pause that holds then. */
+  /** Makes the agent only observe one subject, or all, for `forMs`. Returns all pauses that are then in force. */
   pause(forMs: number, scope?: PauseScope): Promise<readonly Pause[]>;
   /** Without a subject every pause ends. */
   resume(scope?: PauseScope): Promise<readonly Pause[]>;
@@ -55,11 +55,11 @@ export interface AgentConnection {
   reload(subject: string, by?: string): Promise<Incident>;
   /** Answers once the declaration is durable; the agent then works towards it. @throws AgentError 'refused' or 'outdated' */
   apply(request: ApplyRequest): Promise<ApplyAnswer>;
-  /** @param after resolves as soon as the report has another sequence than this one; 0: at once */
+  /** @param after resolves as soon as the report's sequence differs from this one; 0 resolves at once */
   rollout(after: number): Promise<RolloutReport>;
   /** Stops all nodes in order; then the agent ends. */
   stopAll(by?: string): Promise<Readonly<Record<string, StopOutcome>>>;
-  /** @param after only events after this sequence; 0: all that the agent still remembers */
+  /** @param after only events after this sequence are sent; 0 sends all that the agent still remembers */
   subscribe(onEvent: (event: EngineEvent) => void, after?: number): Promise<void>;
   /** Resolves once the connection has ended, whoever ended it. */
   readonly closed: Promise<void>;
@@ -67,9 +67,9 @@ export interface AgentConnection {
 }
 
 export interface ModeSetting extends PauseScope {
-  /** `declared`: as the component's file says. */
+  /** `declared` returns to the mode in the component's file. */
   readonly mode: Extract<Command, { readonly kind: 'mode' }>['mode'];
-  /** Wall-clock milliseconds, for a maintenance. */
+  /** The end of a maintenance, in wall-clock milliseconds. */
   readonly until?: number;
 }
 

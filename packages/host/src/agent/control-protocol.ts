@@ -1,8 +1,8 @@
-// What passes over an agent's control socket: one JSON text per frame. Both ends prove that they know the cluster's
+// The protocol of an agent's control socket has one JSON text per frame. Both ends prove that they know the cluster's
 // secret, each over the other's fresh challenge, before the first command.
 //
-//   agent → {challenge}    client → {challenge, proof}    agent → {proof} or {error}, and closes
-//   client → {id, command}    agent → {id, result} or {id, error}    agent → {event}, once subscribed
+// agent → {challenge} client → {challenge, proof} agent → {proof} or {error}, and closes client → {id, command} agent →
+// {id, result} or {id, error} agent → {event}, once subscribed
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Standing } from '@reknit/failure-detector';
@@ -18,9 +18,9 @@ export type Command =
   | { readonly kind: 'incident'; readonly id: string }
   | { readonly kind: 'why'; readonly subject?: string }
   | { readonly kind: 'planned-stop'; readonly subject: string; readonly forMs: number; readonly by: string }
-  /** Stop in order, start, verify; `force`: though it costs the majority. */
+  /** Stops gracefully, starts and verifies. `force` does so even if that costs the majority. */
   | { readonly kind: 'restart'; readonly subject: string; readonly by: string; readonly force: boolean }
-  /** `repair`: its data are had anew from its peers; `replace`: a spare takes its place. */
+  /** `repair` fetches its data again from its peers. `replace` lets a spare take its place. */
   | {
       readonly kind: 'mend';
       readonly action: 'repair' | 'replace';
@@ -28,11 +28,11 @@ export type Command =
       readonly by: string;
       readonly force: boolean;
     }
-  /** The fingerprint of the plan that was seen; without it the command is refused, and told which one stands. */
+  /** The fingerprint is that of the reviewed plan. Without it the command is refused with the current one. */
   | { readonly kind: 'approve'; readonly id: string; readonly by: string; readonly fingerprint?: string }
   | { readonly kind: 'reject'; readonly id: string; readonly by: string; readonly reason: string }
   | { readonly kind: 'acknowledge'; readonly id: string; readonly by: string }
-  /** Of one subject, or of everything. `until`: wall-clock milliseconds, for a maintenance. */
+  /** Sets the mode of one subject or of all. `until` ends a maintenance, in wall-clock milliseconds. */
   | {
       readonly kind: 'mode';
       readonly subject?: string;
@@ -40,17 +40,17 @@ export type Command =
       readonly until?: number;
       readonly by: string;
     }
-  /** The agent only observes, everything or one subject, for so long. */
+  /** Makes the agent only observe one subject, or all, for `forMs`. */
   | { readonly kind: 'pause'; readonly subject?: string; readonly forMs: number; readonly by: string }
-  /** Without a subject: ends every pause. */
+  /** Without a subject this ends every pause. */
   | { readonly kind: 'resume'; readonly subject?: string; readonly by: string }
-  /** It reads its configuration again, and is verified. */
+  /** The subject reads its configuration again and is verified. */
   | { readonly kind: 'reload'; readonly subject: string; readonly by: string }
   | ({ readonly kind: 'apply' } & ApplyRequest)
-  /** Answered as soon as the report has another sequence than this one. */
+  /** The answer comes as soon as the report's sequence differs from `after`. */
   | { readonly kind: 'rollout'; readonly after: number }
   | { readonly kind: 'stop-all'; readonly by: string }
-  /** Events after this sequence, as far back as the agent remembers; then each as it happens. */
+  /** Sends the remembered events after this sequence, and then each new one. */
   | { readonly kind: 'subscribe'; readonly after: number };
 
 export interface OtherAgent {
@@ -61,30 +61,30 @@ export interface OtherAgent {
 
 export interface AgentStatus extends EngineStatus {
   readonly process: ProcessIdentity;
-  /** Of other machines, as this one sees them; absent when it knows of none. */
+  /** The agents of other machines as this one sees them. It is absent if none is known. */
   readonly otherAgents?: readonly OtherAgent[];
-  /** Where Prometheus finds its metrics; absent when no port could be had. */
+  /** The URL of its Prometheus metrics. It is absent if no port could be bound. */
   readonly metricsUrl?: string;
-  /** The etcd that holds its records; absent: the nodes' own keyspace `_system` does. */
+  /** The etcd that holds its records. If it is absent, the nodes' keyspace `_system` holds them. */
   readonly store?: readonly string[];
   /** Its revision and its latest rollout. Agents of version 0.1 do not send it. */
   readonly declaration?: RolloutReport;
 }
 
-/** What each command answers. */
+/** The answer to each command. */
 export interface Results {
   readonly status: AgentStatus;
   readonly incidents: readonly Incident[];
   readonly incident: Incident;
   readonly why: Why;
   readonly 'planned-stop': { readonly outcome: StopOutcome };
-  /** The record as it begins; follow it by its events, or ask for it again. */
+  /** The incident as it begins. Follow its events or ask for it again to see its progress. */
   readonly restart: { readonly incident: Incident };
   readonly mend: { readonly incident: Incident };
   readonly approve: { readonly incident: Incident };
   readonly reject: { readonly incident: Incident };
   readonly acknowledge: { readonly incident: Incident };
-  /** Those that operators have set. */
+  /** The modes that operators have set. */
   readonly mode: { readonly modes: EngineStatus['modes'] };
   /** The pauses that hold now. */
   readonly pause: { readonly pauses: readonly Pause[] };
@@ -131,7 +131,7 @@ export function proves(secret: Uint8Array, role: Role, challenge: string, proof:
 
 export const encodeFrame = (message: ToAgent | FromAgent): Uint8Array => utf8Encode(JSON.stringify(message));
 
-/** Undefined for what is not a JSON object; its fields are checked where they are used. */
+/** Returns undefined unless the frame is a JSON object. Its fields are checked where they are used. */
 export function decodeFrame(frame: Uint8Array): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(utf8Decode(frame));
@@ -188,7 +188,7 @@ const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>
   subscribe: { after: isNumber },
 };
 
-/** Undefined for an unknown command or one with wrong parts. */
+/** Returns undefined for an unknown command or one with wrong arguments. */
 export function asCommand(value: unknown): Command | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const given = value as Readonly<Record<string, unknown>>;
@@ -196,6 +196,6 @@ export function asCommand(value: unknown): Command | undefined {
   const parts = Object.entries(PARTS[given.kind as Command['kind']]);
   if (!parts.every(([name, isRight]) => isRight(given[name]))) return undefined;
   const present = parts.filter(([name]) => given[name] !== undefined).map(([name]) => [name, given[name]]);
-  // The table vouches for every part.
+  // Every field has passed its check in the table.
   return { kind: given.kind, ...Object.fromEntries(present) } as unknown as Command;
 }

@@ -1,5 +1,5 @@
-// The agent's control socket. Only who proves the cluster's secret is heard; a follower that does not read is dropped
-// rather than kept in memory.
+// The agent's control socket. Only clients that prove the cluster's secret are served. A subscriber that does not read is
+// dropped, so that its events do not pile up in memory.
 
 import { unreachable } from '@reknit/base';
 import {
@@ -25,10 +25,10 @@ import {
 } from './control-protocol.js';
 import type { EventLog } from './event-log.js';
 
-/** People and scripts of one machine. */
+/** This is enough for the people and scripts of one machine. */
 const SESSIONS_MAX = 64;
 const AUTHENTICATE_WITHIN_MS = 3000;
-/** Hundreds of events: a follower that far behind has stopped reading. */
+/** This holds hundreds of events. A subscriber that far behind has stopped reading. */
 const BUFFERED_BYTES_MAX = 8 * 1024 * 1024;
 
 export interface ControlServerOptions {

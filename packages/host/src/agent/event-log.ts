@@ -1,7 +1,7 @@
-// The last events of this agent's life, for whoever begins to follow a little late, and everybody who follows.
+// Passes events to their subscribers, and keeps the latest ones for subscribers that come a little late.
 import type { EngineEvent } from '@reknit/recovery';
 
-/** A whole recovery is about twenty events; more than a start-up's worth of several at once. */
+/** A whole recovery is about twenty events, so this holds several that happen at once during start-up. */
 const KEPT_MAX = 256;
 
 export class EventLog {
@@ -14,7 +14,7 @@ export class EventLog {
     for (const follower of this.#followers) follower(event);
   }
 
-  /** The kept events after this sequence, now, then each as it happens. The result ends it. */
+  /** Delivers the kept events after this sequence at once, and then each new one. The returned function unsubscribes. */
   follow(after: number, follower: (event: EngineEvent) => void): () => void {
     for (const event of this.#kept) if (event.sequence > after) follower(event);
     this.#followers.add(follower);

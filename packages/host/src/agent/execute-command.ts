@@ -1,4 +1,4 @@
-// What each command over the control socket does. What it refuses is told with the reason.
+// Executes the commands of the control socket. A refusal is reported with its reason.
 import { unreachable } from '@reknit/base';
 import type { Engine, Incident, Mode } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
@@ -66,7 +66,7 @@ export async function executeCommand(
     case 'stop-all': {
       desired.interrupt();
       const outcomes = await engine.stopAll(command.by);
-      // The answer leaves first.
+      // The answer must be sent before the agent stops.
       runtime.clock.after(STOP_AFTER_ANSWER_MS, stop);
       return { outcomes: Object.fromEntries(outcomes) };
     }

@@ -1,5 +1,5 @@
-// The kill switch as a file: `touch DIR/agent/kill-switch` throws it, removing it releases it. Whatever is there throws
-// it, a directory or a dangling link too; that it is absent must be certain.
+// The kill switch is a file: `touch DIR/agent/kill-switch` sets it, and removing the file releases it. Any entry of that
+// name sets it, even a directory or a dangling link. It counts as released only if its absence is certain.
 import { lstatSync } from 'node:fs';
 import type { KillSwitchReader } from '@reknit/recovery';
 

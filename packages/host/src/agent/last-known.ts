@@ -1,14 +1,14 @@
-// What the last agent of a directory wrote down, for when none runs: incidents and reasons can be told even then.
+// Reads the journal of a directory's last agent, so that incidents and reasons can be shown while no agent runs.
 import { type Decision, type Incident, Journal } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { journalDirectory } from './agent-files.js';
 
 export interface LastKnown {
-  /** Oldest first. */
+  /** The incidents, oldest first. */
   readonly incidents: readonly Incident[];
   readonly decisions: readonly Decision[];
-  /** That it looked after, unless it knew of their end. */
+  /** The processes that it supervised and did not know to have ended. */
   readonly processes: readonly ProcessIdentity[];
   /** The latest start of each subject. */
   readonly subjects: readonly {
@@ -18,7 +18,7 @@ export interface LastKnown {
   }[];
 }
 
-/** Undefined when no agent has ever run there. Changes nothing. */
+/** Returns undefined if no agent has ever run there. It changes nothing on disk. */
 export function readLastKnown(dataDir: string): LastKnown | undefined {
   const memory = Journal.peek({ disk: createNodeDisk() }, journalDirectory(dataDir));
   if (memory === undefined) return undefined;

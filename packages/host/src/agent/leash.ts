@@ -1,9 +1,8 @@
-// Ends instances that may run once only when their agent cannot: it is dead, or hangs, and another host may soon begin them. A
-// shell that does nothing but wait, so that what fells an agent leaves it standing; it knows its deadline and its instances from a
-// file that the agent writes anew each second.
+// The fencing watchdog ends singletons when their agent is dead or hung and another host may soon start them. It is a
+// shell that only waits, so it survives whatever brings down an agent. It reads its deadline and its instances from a
+// file that the agent rewrites every second.
 //
-// Surprising: the deadline is counted in the time since the machine's start, sleep included, and rounded down: it comes too early
-// rather than too late.
+// The deadline is counted in time since boot, including suspend, and is rounded down, so it comes early rather than late.
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -13,9 +12,10 @@ import type { Leash } from '@reknit/recovery';
 import { MARKER_DESCRIPTOR, type ProcessIdentity, type Runtime } from '@reknit/runtime';
 
 /**
- * $1: the file: the deadline, then two lines for each instance: the mark in the environment of its processes, and the tag in the name of
- * their cgroup or marker file, for programs that overwrite their environment. Whoever has the
- * file `$1.holder` for its own is the leash; an older one ends. It ends too when nothing is left to end.
+ * $1 is the file. It holds the deadline and then two lines for each instance: the mark in the environment of its
+ * processes, and the tag in the name of their cgroup or marker file, for programs that overwrite their environment. The
+ * shell that is named in `$1.holder` is the current watchdog, and an older one exits. It also exits when nothing is left
+ * to end.
  */
 const SCRIPT = `
 file=$1
@@ -48,7 +48,7 @@ done`;
 export interface LeashOptions {
   readonly runtime: Runtime;
   readonly directory: string;
-  /** `NAME=value` in the environment of all processes of a subject. */
+  /** Returns the `NAME=value` that is in the environment of all processes of a subject. */
   readonly markOf: (subject: string) => string;
 }
 
@@ -77,7 +77,7 @@ export function createLeash({ runtime, directory, markOf }: LeashOptions): Leash
 
 const deadlineOf = (leftMs: Millis): number => Math.floor(uptime() + leftMs / 1000);
 
-/** Complete or as it was. */
+/** Replaces the file atomically. */
 function write(file: string, lines: readonly string[]): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   writeFileSync(`${file}.new`, `${lines.join('\n')}\n`, { mode: 0o600 });

@@ -1,4 +1,4 @@
-// How a human is told: a webhook or a command. Both get the same JSON, and a key by which they can drop what comes twice.
+// Pages a human through a webhook or a command. Both get the same JSON and a key for dropping duplicates.
 import { spawn } from 'node:child_process';
 import type { Millis } from '@reknit/base';
 import type { HumanPage, PageChannel } from '@reknit/recovery';
@@ -40,7 +40,7 @@ function run(command: string, args: readonly string[], page: HumanPage): Promise
     child.on('exit', (code, signal) =>
       code === 0 ? resolve() : reject(new Error(`it ended with ${signal ?? `exit code ${code}`}`)),
     );
-    // It may end without having read.
+    // The command may exit without reading its input.
     child.stdin.on('error', () => undefined);
     child.stdin.end(asText(page));
   });

@@ -1,5 +1,5 @@
-// The agent of one machine: lock, journal, driver, engine, control socket. It owns its nodes' processes but not their
-// lives: when it ends, by a signal or by force, they go on, and the next agent adopts them. Only `stop-all` ends them.
+// The agent of one machine: lock, journal, driver, engine and control socket. Its nodes outlive it: when it ends, by a
+// signal or by force, they keep running and the next agent adopts them. Only `stop-all` stops them.
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '@reknit/drivers';
@@ -39,7 +39,7 @@ import { takeGroupStop } from './watchdog.js';
 
 export interface RunningAgent {
   readonly engine: Engine;
-  /** Ends the agent; its nodes live on. Idempotent. */
+  /** Ends the agent and leaves its nodes running. It may be called more than once. */
   stop(): void;
   /** Resolves once the agent has ended: by `stop`, or after a stop of all. */
   readonly ended: Promise<void>;
@@ -165,7 +165,7 @@ export async function runAgent(
   return agent;
 }
 
-/** Undefined for a file that somebody else has written: the agent does not overwrite that. */
+/** Returns undefined for a file that somebody else has written, because the agent must not overwrite that. */
 function ownFile({ dataDir }: AgentConfig, file: string | undefined): string | undefined {
   const own = agentConfigPath(dataDir);
   return file !== undefined && existsSync(own) && realpathSync(file) === realpathSync(own) ? own : undefined;
@@ -176,7 +176,7 @@ function othersOf(gossip: Gossip | undefined): Partial<Pick<AgentStatus, 'otherA
   return { otherAgents: gossip.members.map(({ name, host, standing }) => ({ name, host, standing })) };
 }
 
-/** Undefined when there is none, neither nodes nor another one. */
+/** Returns undefined if there are neither nodes nor an existing etcd. */
 function openStore({ store, clientEndpoints }: AgentConfig): EtcdStoreClient | undefined {
   if (store !== undefined) return createExistingEtcdClient(store, clientEndpoints);
   return clientEndpoints.length === 0 ? undefined : createEtcdStoreClient(clientEndpoints);

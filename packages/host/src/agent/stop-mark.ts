@@ -15,7 +15,7 @@ const pathOf = (dataDir: string): string => join(agentDirectory(dataDir), 'stopp
 export const isStopping = (dataDir: string): boolean => existsSync(pathOf(dataDir));
 export const unmarkStopping = (dataDir: string): void => rmSync(pathOf(dataDir), { force: true });
 
-/** @param request absent: nobody waits for an agent to finish the stop */
+/** @param request is absent if nobody waits for an agent to finish the stop */
 export function markStopping(dataDir: string, request?: StopRequest): void {
   try {
     writeFileSync(pathOf(dataDir), request === undefined ? '' : JSON.stringify(request));
@@ -24,7 +24,7 @@ export function markStopping(dataDir: string, request?: StopRequest): void {
   }
 }
 
-/** Undefined unless the command that asked is still alive. */
+/** Returns the request only while the command that made it is still alive. */
 export function pendingStop(dataDir: string, processes: Processes): StopRequest | undefined {
   try {
     const request: StopRequest = JSON.parse(readFileSync(pathOf(dataDir), 'utf8'));

@@ -13,14 +13,17 @@ import { agentDirectory, agentLogPath } from './agent-files.js';
 const HEARTBEAT_MS: Millis = 500;
 /** The agent's longest piece of work takes well under a second. */
 const SILENCE_SECONDS = 10;
-/** Each replacement in a row doubles the silence that is borne. After so many, another one will not help either. */
+/** Each consecutive replacement doubles the tolerated silence. After this many, another one will not help either. */
 const REPLACEMENTS_MAX = 6;
-/** An agent that lasts for so many rounds of a second ends the row. */
+/** An agent that lasts for this many rounds of one second resets the count of replacements. */
 const STEADY_ROUNDS = 600;
 /** A watchdog that has ended is started again after this pause, which doubles. */
 const RESTART_MS = { first: 5000, max: 300_000 };
 
-/** Written by a watchdog that got SIGTERM. It has a session of its own, so that signal went to every process of the service. */
+/**
+ * A watchdog writes this file when it gets SIGTERM. It has a session of its own, so that signal went to every process of
+ * the service.
+ */
 const GROUP_STOP = 'group-stop';
 /** The pid and start time of the watchdog that has last replaced an agent. */
 const SUCCESSOR = 'successor';
@@ -69,7 +72,10 @@ export interface WatchdogOptions {
   readonly dataDir: string;
   /** The program and arguments that start the next agent. */
   readonly command: readonly string[];
-  /** REKNIT_WATCHDOG is the seconds of silence; `off` or unset means none. The settings are removed, so that no program inherits them. */
+  /**
+   * REKNIT_WATCHDOG holds the tolerated seconds of silence, and `off` or no value disables the watchdog. The settings are
+   * removed, so that no program inherits them.
+   */
   readonly environment: NodeJS.ProcessEnv;
 }
 
@@ -78,7 +84,10 @@ export const watchdogEnvironment = (environment: NodeJS.ProcessEnv): Readonly<Re
   REKNIT_WATCHDOG: environment.REKNIT_WATCHDOG || `${SILENCE_SECONDS}`,
 });
 
-/** @returns what ends it; it also ends by itself after this process. @throws AgentError if its setting is wrong */
+/**
+ * @returns a function that ends the watchdog, which also ends by itself after this process
+ * @throws AgentError if its setting is wrong
+ */
 export function startWatchdog(options: WatchdogOptions): () => void {
   const { runtime, dataDir, environment } = options;
   const { clock, processes, log } = runtime;

@@ -7,7 +7,7 @@ import { agentDirectory } from '../agent-files.js';
 
 export const agentConfigPath = (dataDir: string): string => join(agentDirectory(dataDir), 'config.json');
 
-/** Atomic, and durable when it returns. Only this user can read it: it holds the environment of the programs. */
+/** Writes the file atomically and durably. Only this user can read it: it holds the environment of the programs. */
 export function writeConfigFile(path: string, config: AgentConfig): void {
   const draft = `${path}.new`;
   try {

@@ -18,7 +18,7 @@ import { type StepContext, StepRunner } from './step-runner.js';
 export interface ApplyRequest {
   readonly declaration: Declaration;
   readonly by: string;
-  /** `instances`: instances are added and removed, and those that stay are left as they are. */
+  /** With `instances`, instances are only added and removed, and the remaining ones are left as they are. */
   readonly scope: 'everything' | 'instances';
   readonly dryRun: boolean;
   /** The revision that the declaration was derived from. It is refused if another one is in force. */
@@ -29,9 +29,9 @@ export interface ApplyAnswer {
   readonly changes: readonly Change[];
   /** The ports that it needs and that no instance has now. */
   readonly newPorts: readonly { readonly subject: string; readonly port: number }[];
-  /** Of the declaration that is in force. */
+  /** The revision of the declaration that is in force. */
   readonly revision: number;
-  /** Absent: a dry run, or there is nothing to do. */
+  /** This is absent for a dry run, or if there is nothing to do. */
   readonly rollout?: Rollout;
 }
 
@@ -115,7 +115,7 @@ export class DesiredState {
     this.#runner = undefined;
   }
 
-  /** Whoever asks for the change that is under way may follow it. */
+  /** A caller that asks for the change that is already under way may follow it. */
   #join(rollout: Rollout, declaration: Declaration): ApplyAnswer {
     const { specification } = this.#options;
     if (rollout.phase === 'applying' && isSame(specification.declaration, declaration))
@@ -129,7 +129,7 @@ export class DesiredState {
   #plan(before: Declaration, after: Declaration, scope: ApplyRequest['scope'] | 'declaration'): Plan {
     const { driver, engine } = this.#options;
     const isUnchanged = isSame(before, after);
-    // What an instance last ran here is no work to be done once it has moved to another host.
+    // An instance that has moved to another host needs no update, whatever it last ran here.
     const isLeftAlone = ({ subject }: InstanceDrift): boolean =>
       scope === 'instances' || (isUnchanged && !engine.runsHere(subject));
     const drift = driver()

@@ -1,11 +1,12 @@
-// What it takes to get from what runs to a declaration. Pure. Which field costs a restart is stated once, beside `ProcessComponent`.
+// Computes, without side effects, the changes that lead from what runs to a declaration. Pure. Which field costs a
+// restart is stated once, beside `ProcessComponent`.
 //
-// Surprising: restarts follow from what each instance really runs, not from the last declaration. So the same file can be applied again
-// to finish a change that was left half done.
+// Surprising: restarts follow from what each instance really runs, not from the last declaration. So the same file can be
+// applied again to finish a change that was left half done.
 import { changedFields, type InstanceDrift, type ProcessComponent } from '@reknit/drivers';
 import type { Change, Declaration } from './rollout.js';
 
-/** @param drift how every instance stands to `after` */
+/** @param drift how each instance differs from `after` */
 export function difference(before: Declaration, after: Declaration, drift: readonly InstanceDrift[]): readonly Change[] {
   const names = new Set([...after.components.map(({ name }) => name), ...drift.map(({ component }) => component)]);
   const changes = [...names].flatMap((name) => {
@@ -43,7 +44,10 @@ function changesOf(
   ];
 }
 
-/** What has changed and is not reported as a restart or a scaling. Where there is neither, any change must show here, or it is lost. */
+/**
+ * Lists the changed fields that are not reported as a restart or a scaling. If there is neither, every change must show
+ * here or it is lost.
+ */
 function refreshedFields(old: ProcessComponent | undefined, next: ProcessComponent, reported: Reported): readonly string[] {
   const { restartCauses, isScaled } = reported;
   const fields = (old === undefined ? [] : changedFields(old, next))

@@ -1,5 +1,5 @@
-// The order in which a change is carried out. Pure. Dependencies come before their dependants, new instances before restarts, and
-// removals last: so a failure finds everything that was to be removed still running.
+// Orders the steps of a change, without side effects. Dependencies come before their dependants, new instances before
+// restarts, and removals last, so that after a failure everything that was to be removed still runs.
 import { type InstanceDrift, type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { Change, Step } from './rollout.js';
 
@@ -58,7 +58,7 @@ export function findPortConflict(drift: readonly InstanceDrift[]): string | unde
 const stepsOf = (action: Step['action'], subjects: readonly string[]): readonly Step[] =>
   subjects.map((subject) => ({ action, subject }));
 
-/** Otherwise in the order of the file. */
+/** Sorts dependencies first and otherwise keeps the order of the file. */
 function dependenciesFirst(components: readonly ProcessComponent[]): readonly ProcessComponent[] {
   const visited = new Set<ProcessComponent>();
   const visit = (component: ProcessComponent): readonly ProcessComponent[] => {

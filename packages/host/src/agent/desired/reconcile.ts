@@ -1,7 +1,7 @@
-// What to do next about the current step of a rollout. Pure: it compares the step with a view of its instance.
+// Decides the next action for the current step of a rollout. Pure: it compares the step with a view of its instance.
 //
-// Surprising: nothing here depends on what an earlier agent has done about the step. An instance that is outdated is restarted, and one
-// that is not is verified, so a new agent simply begins the step again.
+// Surprising: nothing here depends on what an earlier agent has done about the step. An instance that is outdated is
+// restarted, and one that is not is verified, so a new agent simply begins the step again.
 import type { Millis } from '@reknit/base';
 import type { SubjectStatus } from '@reknit/recovery';
 import { isRemoval, type Step } from './rollout.js';
@@ -10,7 +10,7 @@ export interface StepView {
   readonly state: SubjectStatus['state'];
   /** Why it is down or not ready, as `status` says it. */
   readonly reason?: string | undefined;
-  /** A pause or the kill switch. */
+  /** Describes the pause or the kill switch that holds it back. */
   readonly restraint?: string | undefined;
   readonly hasOpenIncident: boolean;
   /** It runs to its end instead of serving. */
@@ -19,15 +19,15 @@ export interface StepView {
   readonly isOutdated: boolean;
   /** This agent has ordered the restart or the reload. */
   readonly isOrdered: boolean;
-  /** What has gone wrong with the new declaration since the step began. */
+  /** The failure of the new declaration since the step began, if any. */
   readonly failure?: string | undefined;
   /** Its present process has lived through the soak. */
   readonly hasSoaked: boolean;
-  /** Of its probes, asked by the rollout itself. */
+  /** The result of its probes, which the rollout runs itself. */
   readonly probes:
     | { readonly kind: 'unasked' | 'good' }
     | { readonly kind: 'bad'; readonly times: number; readonly detail: string };
-  /** Since the step began, or since the last restraint ended. */
+  /** The time since the step began or the last restraint ended. */
   readonly ageMs: Millis;
   readonly limitMs: Millis;
 }
@@ -41,7 +41,10 @@ export type Decision =
 
 /** The engine starts an instance within seconds once its dependencies are up. After this time something else holds it back. */
 export const HELD_FOR_MS: Millis = 10_000;
-/** With their back-off: a few seconds for a process that served a moment ago, and two minutes for one that may still be warming up. */
+/**
+ * With the back-off, these counts give a few seconds to a process that served a moment ago, and two minutes to one that
+ * may still be warming up.
+ */
 const BAD_ANSWERS_MAX = { serving: 4, started: 20 };
 
 const WAIT: Decision = { kind: 'wait' };
@@ -59,7 +62,7 @@ export function reconcile(step: Step, view: StepView): Decision {
   return failed(`it was not verified within ${Math.round(view.limitMs / 1000)} s (${view.reason ?? view.state})`);
 }
 
-/** Undefined: there is nothing to order. */
+/** Returns undefined if there is nothing to order. */
 function order(step: Step, view: StepView): Decision | undefined {
   const { state, reason, isOutdated, hasOpenIncident, ageMs } = view;
   if (state === 'held' || state === 'parked')

@@ -1,7 +1,8 @@
-// Whether an operator has told the agent to keep its hands off an instance. A change is not begun then, and one that is under way waits.
+// Checks whether an operator has told the agent to leave an instance alone. A change is not begun then, and one that is
+// under way waits.
 import type { EngineStatus } from '@reknit/recovery';
 
-/** A sentence with its cure; undefined if nothing restrains any of these subjects. */
+/** Returns a sentence with the cure, or undefined if nothing restrains any of these subjects. */
 export function restraintOn({ killSwitch, pauses, modes }: EngineStatus, subjects: readonly string[]): string | undefined {
   if (killSwitch !== undefined && killSwitch.state !== 'absent')
     return `the kill switch is ${killSwitch.state}; remove it with  rm ${killSwitch.path}`;

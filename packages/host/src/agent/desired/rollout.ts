@@ -11,13 +11,13 @@ export interface Declaration {
 
 export interface Change {
   readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
-  /** Absent: the change is about `pages`. */
+  /** This is absent if the change is about `pages`. */
   readonly component?: string;
   /** The instances that it starts, stops or touches. */
   readonly subjects: readonly string[];
   /** Fields as reknit.yaml names them, and paths of `config` files. */
   readonly causes: readonly string[];
-  /** Of `scaled`. */
+  /** The instance counts of a `scaled` change. */
   readonly instances?: { readonly from: number; readonly to: number };
 }
 
@@ -27,11 +27,11 @@ export interface Step {
   readonly subject: string;
   /** It leads back to the previous declaration. */
   readonly isRestoring?: true;
-  /** Absent: it is under way, or still to come. */
+  /** This is absent while the step is under way or still to come. */
   readonly outcome?: 'done' | 'skipped' | 'failed';
   /** Why it was skipped, or how it failed. */
   readonly detail?: string;
-  /** Of a failed step: what the program wrote last, without secrets. */
+  /** The program's last output, without secrets, if the step failed. */
   readonly lastWords?: readonly string[];
 }
 
@@ -51,10 +51,10 @@ export interface Rollout {
   readonly revision: number;
   readonly by: string;
   readonly phase: RolloutPhase;
-  /** What a failed step leads to. `reknit up` runs the file that it is given, so it never goes back to another. */
+  /** The reaction to a failed step. `reknit up` runs the file that it is given, so it never goes back to another. */
   readonly onFailure: 'restore' | 'stop';
   readonly changes: readonly Change[];
-  /** In order. Absent: `reknit up` has asked for it, and the agent has not planned it yet. */
+  /** The steps in order. They are absent if `reknit up` has asked for the rollout and the agent has not planned it yet. */
   readonly steps?: readonly Step[];
 }
 

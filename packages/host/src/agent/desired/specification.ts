@@ -1,16 +1,16 @@
-// What the agent works towards: the declaration with its revision, the one before it, and the rollout between them. Every change is
-// written to the configuration file first, and then told to whoever follows the rollout.
+// Holds the agent's goal: the declaration with its revision, the previous one, and the rollout between them. Every change
+// is written to the configuration file first, and then told to whoever follows the rollout.
 import type { Logger } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { updateConfigFile } from './config-file.js';
 import type { Declaration, Rollout } from './rollout.js';
 
 export interface RolloutReport {
-  /** Rises with each change of this report, within one agent's life. */
+  /** It rises with each change of this report and starts again with each agent process. */
   readonly sequence: number;
-  /** Of the declaration that is in force. */
+  /** The revision of the declaration that is in force. */
   readonly revision: number;
-  /** The latest one. */
+  /** The latest rollout. */
   readonly rollout?: Rollout;
   /** Why the rollout waits: a pause, or the kill switch. */
   readonly restraint?: string;
@@ -26,7 +26,7 @@ export class Specification {
   #restraint: string | undefined;
   #sequence = 1;
 
-  /** @param file undefined: the configuration is not the agent's to change */
+  /** @param file undefined if the agent may not change its configuration */
   constructor(
     { components = [], pages = [], revision = 1, previous, rollout }: AgentConfig,
     file: string | undefined,

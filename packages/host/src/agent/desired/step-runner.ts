@@ -14,11 +14,14 @@ export interface StepContext {
   readonly driver: ProcessDriver;
   readonly clock: Clock;
   readonly by: string;
-  /** Of components that declare none. */
+  /** The soak time for components that declare none. */
   readonly soakMs: Millis;
-  /** When each process was first seen ready, by boot id. Shared by all steps, so that instances that start together soak together. */
+  /**
+   * The time at which each process was first seen ready, by boot id. All steps share it, so that instances that start
+   * together soak together.
+   */
   readonly readyAt: Map<string, Millis>;
-  /** Undefined for an instance that is declared no more. */
+  /** Returns undefined for an instance that is no longer declared. */
   readonly driftOf: (subject: string) => InstanceDrift | undefined;
   /** Whether the engine has undone the command that this rollout has declared. */
   readonly isUndone: (drift: InstanceDrift) => boolean;
@@ -38,7 +41,7 @@ export class StepRunner {
   readonly #step: Step;
   readonly #context: StepContext;
   #since: Millis;
-  /** Undefined until this agent has ordered the restart or the reload. Its incident is as it stood then. */
+  /** This is undefined until this agent has ordered the restart or the reload. Its incident is as it stood then. */
   #order: { readonly incident?: Incident } | undefined;
   #failure: Failure | undefined;
   #probes: StepView['probes'] = { kind: 'unasked' };

@@ -1,9 +1,9 @@
-// What passes between agents: one JSON text a frame. Everything is checked field by field before it is believed: the sender has
-// the cluster's secret, but may be of another version.
+// The messages between agents, one JSON text per frame. Every field is checked, because the sender has the cluster's
+// secret but may run another version.
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Ballot, Peer, Rumor, SwimBody, SwimMessage } from '@reknit/failure-detector';
 
-/** How others can see a subject. A command is never run for somebody else. */
+/** How other agents can probe a subject. They never run a command on its behalf. */
 export type OutsideProbe = { readonly kind: 'http'; readonly url: string } | { readonly kind: 'tcp'; readonly address: string };
 
 export interface Owned {
@@ -11,17 +11,17 @@ export interface Owned {
   readonly probe: OutsideProbe;
 }
 
-/** What one agent says of the subjects that it sees, and of its clocks. */
+/** One agent's report on the subjects that it sees and on its clocks. */
 export interface Views {
   readonly from: string;
   readonly host: string;
-  /** Its monotonic clock, when it was sent. */
+  /** The sender's monotonic clock at the time of sending. */
   readonly sentMs: number;
-  /** Its wall clock, when it was sent. */
+  /** The sender's wall clock at the time of sending. */
   readonly wall: number;
-  /** The receiver's last `sentMs` that it has got, and how long ago: so the receiver knows the round trip. */
+  /** The last `sentMs` that came from the receiver, and how long ago it came. The receiver computes the round trip from it. */
   readonly echo: { readonly sentMs: number; readonly heldMs: number } | undefined;
-  /** The subjects in its own care. */
+  /** The subjects that the sender supervises. */
   readonly owns: readonly Owned[];
   readonly reports: readonly { readonly subject: string; readonly vote: Ballot; readonly ageMs: number }[];
 }
@@ -33,14 +33,14 @@ export type GossipMessage =
 /** A message as it travels. `sender` is the address of an agent that takes receipts; older versions neither write nor read it. */
 type SentMessage = GossipMessage & { readonly sender?: unknown };
 
-/** Members times about 200 bytes, with room. */
+/** A message takes about 200 bytes per agent, so this leaves room. */
 const MESSAGE_BYTES_MAX = 1024 * 1024;
-/** In the care of one agent. */
+/** The most subjects that one agent may supervise. */
 export const SUBJECTS_MAX = 256;
 
 export const encodeMessage = (message: SentMessage): Uint8Array => utf8Encode(JSON.stringify(message));
 
-/** Undefined for whatever is no message of this version. */
+/** Returns undefined unless the payload is a message of this version. */
 export function decodeMessage(payload: Uint8Array): SentMessage | undefined {
   if (payload.length > MESSAGE_BYTES_MAX) return undefined;
   try {
@@ -71,7 +71,7 @@ const has =
   (value) =>
     isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
 
-/** As many as a group can have members. */
+/** This is the largest size of a SWIM group. */
 const RUMORS_MAX = 1024;
 
 const PEER: Readonly<Record<keyof Peer, Check>> = { name: isText, address: isText, host: isText, incarnation: isCount };

@@ -1,9 +1,9 @@
-// Agents of several machines: who of them lives (SWIM with Lifeguard), and what each sees of every subject. Votes are counted as
-// `witness-votes.ts` of the failure detector has it: a strict majority of all hosts that should speak, one vote a host, closed
-// where too few speak.
+// Tracks which agents of other machines are alive (SWIM with Lifeguard) and what each sees of every subject. Votes are
+// counted by the failure detector's `witness-votes.ts`: each host has one vote, a verdict needs a strict majority of all
+// expected hosts, and too few votes give no verdict.
 //
-// Surprising: an agent that finds all others dead suspects itself. It says nothing about anybody until it hears somebody again,
-// and its own votes count as stale, to itself too.
+// An agent that finds all others dead suspects itself. It reports on nobody until it hears another agent again, and until
+// then it treats its own votes as stale too.
 import { type Millis, unreachable } from '@reknit/base';
 import {
   type CountedVote,
@@ -27,24 +27,24 @@ export interface GossipOptions {
   readonly runtime: Runtime;
   readonly instruments: Instruments;
   readonly secret: Uint8Array;
-  /** This agent's, unique in the cluster. */
+  /** This agent's name, which is unique in the cluster. */
   readonly name: string;
-  /** The machine that it runs on: agents of one host have one vote together. */
+  /** The machine that it runs on. Agents on one host share one vote. */
   readonly host: string;
-  /** `host:port`, by which the others reach it too. */
+  /** The `host:port` on which it listens and at which the others reach it. */
   readonly address: string;
-  /** Addresses of agents that are to be met; they count as expected witnesses even before that. */
+  /** The addresses of the other agents. They count as expected witnesses even before they have been met. */
   readonly seeds: readonly string[];
-  /** The subjects in its care, and how others can see them. */
+  /** The subjects that it supervises, and how others can probe them. */
   readonly owns: () => readonly Owned[];
-  /** Default 1 s: SWIM's period. */
+  /** SWIM's protocol period, by default 1 s. */
   readonly period?: Millis;
 }
 
-/** A quarter of SWIM's time-out, so that no answer waits long to be missed. */
+/** This is a quarter of SWIM's time-out, so that a missing answer is noticed soon. */
 const TICK_MS = 50;
 const VIEWS_EVERY_MS = 1000;
-/** Of the last look, told with the next message: three looks may be missed. */
+/** A vote is the last probe's result, sent with the next message. This age allows for three missed probes. */
 const VOTE_FRESH_MS = 4000;
 const SEEDS_EVERY_MS = 5000;
 
@@ -56,7 +56,7 @@ export class Gossip {
   readonly #clocks: RemoteClocks;
   readonly #votes = new VoteBox(VOTE_FRESH_MS);
   readonly #stamp: () => number;
-  /** What each other agent looks after. */
+  /** The subjects that each other agent supervises. */
   readonly #owned: Map<string, readonly Owned[]> = new Map();
   readonly #timers: Set<Timer> = new Set();
   #hasNamesake = false;
@@ -112,7 +112,7 @@ export class Gossip {
     return this.#swim.members;
   }
 
-  /** Hears none of the others, though there are some: the fault is more likely here. */
+  /** True if there are other agents but none is heard. The fault is then more likely here. */
   get isAlone(): boolean {
     return this.#swim.isAlone;
   }
@@ -123,8 +123,9 @@ export class Gossip {
   }
 
   /**
-   * Who is expected to speak on any subject: whoever lives, and whoever died or was never met at a configured address. Who died elsewhere
-   * was replaced under another name, and would otherwise be missed for ever.
+   * Lists the agents that are expected to vote: the living ones, and those at a configured address that died or were
+   * never met. An agent that died at another address was replaced under another name, and would otherwise be missed for
+   * ever.
    */
   get witnesses(): readonly Witness[] {
     const { name, host, address, seeds } = this.#options;
@@ -146,8 +147,8 @@ export class Gossip {
   }
 
   /**
-   * What other machines say, for incidents: this one's own view is in the facts already. Nothing where they never spoke, and no "up" that
-   * would be one of a process that hangs, too.
+   * Returns the votes of other machines for incidents, since the facts already hold this machine's view. It leaves out
+   * agents that never voted, and any "up" that a hung process would get too.
    */
   signals(subject: string): readonly VoteSignal[] {
     const now = this.#stamp();
@@ -156,13 +157,13 @@ export class Gossip {
     );
   }
 
-  /** Of those on other machines that have ever spoken of it. */
+  /** Returns the votes of the agents on other machines that have ever voted on this subject. */
   votesElsewhere(subject: string): readonly CountedVote[] {
     const { host: here } = this.#options;
     return this.votesOn(subject).votes.filter(({ host, ageMs }) => host !== here && ageMs !== undefined);
   }
 
-  /** One agent has one address, whatever it was called in an earlier life: who lives there, or was met last. */
+  /** An address has one agent, even if its name changed with a restart: the living one, or else the one met last. */
   #byAddress(): ReadonlyMap<string, MemberView> {
     const found = new Map<string, MemberView>();
     for (const member of this.members) {
@@ -205,7 +206,7 @@ export class Gossip {
     }
   }
 
-  /** Two of one name would each take what is said of the other for its own. */
+  /** Two agents with one name would each take rumours about the other as their own. */
   #checkName({ name, address }: Peer): void {
     if (name !== this.#options.name || address === this.#options.address || this.#hasNamesake) return;
     this.#hasNamesake = true;
@@ -215,7 +216,7 @@ export class Gossip {
 
   #hearViews(views: Views): void {
     const { from, host, owns, reports } = views;
-    // Of a stranger nothing is kept: it says who it is by SWIM first, which also bounds how many there are.
+    // Reports of unknown agents are dropped. An agent must join through SWIM first, which also bounds their number.
     if (!this.members.some((member) => member.name === from && member.host === host)) return;
     const travelMs = this.#clocks.note(views);
     this.#owned.set(from, owns);
@@ -226,7 +227,7 @@ export class Gossip {
   }
 
   #tellViews(): void {
-    // What was seen while it was cut off is no evidence afterwards either: it looks anew.
+    // Observations made while this agent was cut off are no evidence later either, so it starts afresh.
     this.#view.watch(this.isAlone ? [] : this.#subjects());
     const { name, host, owns, runtime } = this.#options;
     const { clock } = runtime;
@@ -246,7 +247,10 @@ export class Gossip {
     }
   }
 
-  /** Of several agents that claim a subject, its own or else the first living one is asked for it: whoever died may have lost it since. */
+  /**
+   * If several agents claim a subject, this agent's claim counts, or else the first living agent's. A dead agent may have
+   * lost the subject since.
+   */
   #subjects(): readonly Owned[] {
     const living = new Set(this.members.filter(({ standing }) => standing === 'alive').map(({ name }) => name));
     const claims = [...this.#owned].sort(([a], [b]) => Number(living.has(b)) - Number(living.has(a)));

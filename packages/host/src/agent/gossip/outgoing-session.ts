@@ -6,13 +6,13 @@ import { NONCE_BYTES, Sealer } from './seal.js';
 export interface OutgoingOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'network' | 'random'>;
   readonly secret: Uint8Array;
-  /** A session stands again after messages to this address may have been lost. */
+  /** Called when a session is up again after messages to this address may have been lost. */
   readonly onReconnected?: (address: string) => void;
 }
 
-/** Some seconds' worth of messages: whoever does not take them is not served better by more. */
+/** This holds some seconds of messages. A larger buffer would not help a receiver that does not read. */
 const BUFFERED_BYTES_MAX = 256 * 1024;
-/** While no session stands, so many of the newest messages wait, each for so long. */
+/** While there is no session, this many of the newest messages wait, each for at most `WAITING_MS_MAX`. */
 const WAITING_MAX = 16;
 const WAITING_MS_MAX = 2000;
 /** An address that refuses is not asked again at once. */
@@ -25,9 +25,9 @@ const UNUSED_AFTER_MS = 60_000;
 interface Established {
   readonly session: Session;
   readonly sealer: Sealer;
-  /** False until the first one: an older version sends none. */
+  /** This is false until the first receipt arrives, because an older version sends none. */
   sendsReceipts: boolean;
-  /** Runs while a receipt is awaited. */
+  /** This timer runs while a receipt is awaited. */
   silence: Timer | undefined;
 }
 
@@ -54,7 +54,7 @@ export class OutgoingSession {
     this.dial();
   }
 
-  /** Dials beside the session, if one stands. */
+  /** Dials a new session and keeps the current one meanwhile. */
   dial(): void {
     if (!this.#dialer.dialling) this.#dialer.dial();
   }

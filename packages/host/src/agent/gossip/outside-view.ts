@@ -1,7 +1,7 @@
-// What this agent sees of subjects from outside, its own and those of other agents, as anybody on the network would. An answer
-// of any kind says "up": whether the subject is well is its own agent's business.
+// Probes subjects from outside, as any client on the network would, both this agent's and those of other agents. Any
+// answer counts as "up", because the subject's own agent judges its health.
 //
-// Surprising: an address on the loopback of another machine is not looked at. It would lead to somebody else here.
+// A loopback address of another machine is not probed, because here it would lead to a different process.
 import { Detectors, type Instruments, type ProbeSpec } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { isLoopback } from '../../member/loopback.js';
@@ -9,26 +9,26 @@ import type { OutsideProbe, Owned, Views } from './gossip-message.js';
 
 const LOOK_EVERY_MS = 1000;
 const LOOK_TIMEOUT_MS = 500;
-/** One lost packet is no death. */
+/** One lost packet must not count as a death. */
 const FAILURES = 2;
-/** An answer is an answer, whatever its status. */
+/** Every status counts as an answer. */
 const ANY_STATUS = [{ from: 100, to: 599 }];
 
 export class OutsideView {
   readonly #detectors: Detectors;
   readonly #stamp: () => number;
   readonly #onOneMachine: boolean;
-  /** By subject: what its present detector asks. */
+  /** The probe that currently runs for each subject. */
   readonly #watched: Map<string, OutsideProbe> = new Map();
 
-  /** @param address this agent's own: on the loopback all agents are on this machine */
+  /** @param address this agent's own address; if it is on the loopback, all agents are on this machine */
   constructor(runtime: Runtime, instruments: Instruments, stamp: () => number, address: string) {
     this.#detectors = new Detectors({ runtime, instruments });
     this.#stamp = stamp;
     this.#onOneMachine = isLoopback(address);
   }
 
-  /** All that there are: what is new is looked at from now on, what is gone no more. */
+  /** Sets the complete list of subjects. New ones are probed from now on, and missing ones no longer. */
   watch(all: readonly Owned[]): void {
     const visible = all.filter(({ probe }) => this.#onOneMachine || !isLoopback(addressOf(probe)));
     const wanted = new Map(visible.map(({ subject, probe }) => [subject, probe]));
@@ -41,14 +41,14 @@ export class OutsideView {
     return [...this.#watched.keys()].flatMap((subject) =>
       this.#detectors.signals(subject).flatMap((signal) => {
         if (signal.kind !== 'probe') return [];
-        // Between the first failure and the last that it takes, nothing is said that would contradict what is coming.
+        // Between the first failure and the threshold there is no vote, since "up" could contradict the coming "down".
         if (signal.failuresInARow > 0 && !signal.failing) return [];
         return [{ subject, vote: signal.failing ? ('down' as const) : ('up' as const), ageMs: Math.max(0, now - signal.at) }];
       }),
     );
   }
 
-  /** Whether "up" is a word of the application itself: connections the kernel accepts for one that hangs, too. */
+  /** Tells whether "up" comes from the application itself. The kernel accepts connections even for a hung process. */
   hears(subject: string): boolean {
     return this.#watched.get(subject)?.kind === 'http';
   }

@@ -1,6 +1,7 @@
-// Carries messages between agents over sessions that each end has authenticated. Like datagrams: what cannot leave soon is
-// dropped, since the next message says it again and better. One session in each direction: an agent sends on those that it has
-// dialled, and listens on those that were dialled to it. Of one sender only the newest session is heard, so its messages keep their order.
+// Carries messages between agents over mutually authenticated sessions. As with datagrams, a message that cannot leave
+// soon is dropped, because the next one has newer information. There is one session in each direction: an agent sends on
+// those that it has dialled and listens on those that it has accepted. Only a sender's newest session is read, so its
+// messages keep their order.
 import { unreachable } from '@reknit/base';
 import { type Listener, MAX_FRAME_BYTES, type Runtime, type Session, type SessionHandlers, type Timer } from '@reknit/runtime';
 import { decodeMessage, encodeMessage, type GossipMessage } from './gossip-message.js';
@@ -9,12 +10,12 @@ import { NONCE_BYTES, Sealer } from './seal.js';
 
 export interface PeerSessionsOptions extends OutgoingOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'network' | 'log' | 'random'>;
-  /** `host:port` */
+  /** The address to listen on, as `host:port`. */
   readonly address: string;
   readonly onMessage: (message: GossipMessage) => void;
 }
 
-/** Agents of a cluster, and as many again that come back before their old session has ended. */
+/** This allows for all agents of a cluster, and as many again that reconnect before their old session has ended. */
 const SESSIONS_MAX = 256;
 const AUTHENTICATE_WITHIN_MS = 3000;
 
@@ -46,12 +47,12 @@ export class PeerSessions {
     this.#dialled.get(address)?.send(encodeMessage({ ...message, sender: this.#options.address }));
   }
 
-  /** Its session may hang in a cut connection. Of an older version, which sends no receipts, nothing else tells that. */
+  /** The session may hang in a cut connection. Nothing else reveals that for an older version, which sends no receipts. */
   redial(address: string): void {
     this.#dialled.get(address)?.dial();
   }
 
-  /** It was heard: who refused a moment ago is asked again without delay. */
+  /** The agent was heard, so it is dialled again at once even if it refused a moment ago. */
   heard(address: string): void {
     this.#dialled.get(address)?.hasten();
   }
@@ -93,7 +94,7 @@ type AcceptedState =
   | { readonly kind: 'ended' };
 
 class Accepted implements SessionHandlers {
-  /** Its address, once a message has named it. */
+  /** The sender's address, once a message has named it. */
   sender: string | undefined;
   readonly #session: Session;
   readonly #options: PeerSessionsOptions;

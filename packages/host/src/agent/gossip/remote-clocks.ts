@@ -1,11 +1,11 @@
-// The wall clocks of other agents' machines, read against this one's. A message tells the sender's wall clock; that it also
-// returns our own last time stamp tells the round trip, and so how far off the reading may be.
+// Measures the wall clocks of other machines against this one's. A message carries the sender's wall clock and echoes our
+// last time stamp, which gives the round trip and thus the uncertainty of the reading.
 import type { Millis } from '@reknit/base';
 import type { ClockReading } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import type { Views } from './gossip-message.js';
 
-/** A few times the pace of messages: an older reading says nothing about now, where a clock may have been set since. */
+/** This spans a few messages. An older reading is useless, because a clock may have been set since. */
 const FRESH_MS = 5000;
 
 interface Heard {
@@ -16,14 +16,14 @@ interface Heard {
 
 export class RemoteClocks {
   readonly #clock: Clock;
-  /** By agent; as many as there are. */
+  /** The last reading of each agent. */
   readonly #heard: Map<string, Heard> = new Map();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** @returns how long the message was on its way at the most; undefined where nobody can tell */
+  /** @returns the longest time that the message can have travelled, or undefined if that is unknown */
   note({ from, sentMs, wall, echo }: Views): Millis | undefined {
     const now = this.#clock.now();
     const roundTripMs = echo === undefined ? undefined : now - echo.sentMs - echo.heldMs;
@@ -35,7 +35,7 @@ export class RemoteClocks {
     return isPlausible ? roundTripMs : undefined;
   }
 
-  /** For the next message to it. */
+  /** Returns the echo for the next message to that agent. */
   echoTo(name: string): Views['echo'] {
     const heard = this.#heard.get(name);
     return heard === undefined ? undefined : { sentMs: heard.sentMs, heldMs: this.#clock.now() - heard.arrivedAt };

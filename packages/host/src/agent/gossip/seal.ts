@@ -1,9 +1,9 @@
-// Authentication of what agents tell each other, by the cluster's secret. Each session has a key of its own, made of a fresh
-// nonce of either end; each frame carries a code over its direction, its number in the session and its bytes. So a frame that was
-// recorded, altered, reordered or reflected is no frame at all.
+// Authenticates the frames between agents with the cluster's secret. Each session has its own key, derived from a fresh
+// nonce of each end. Each frame carries a MAC over its direction, its sequence number and its bytes, so a replayed,
+// altered, reordered or reflected frame is rejected.
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
-/** Cannot be met twice. */
+/** A nonce of this size never repeats. */
 export const NONCE_BYTES = 16;
 const CODE_BYTES = 32;
 
@@ -32,7 +32,10 @@ export class Sealer {
     return [code(this.#key, this.#from, this.#number++, payload), payload];
   }
 
-  /** The payload, if `from` has sealed this frame and nothing was left out before it; once undefined, nothing more is believed. */
+  /**
+   * Returns the payload if `from` sealed this frame and none was skipped. After one undefined result the session must not
+   * be trusted.
+   */
   open(frame: Uint8Array): Uint8Array | undefined {
     if (frame.length < CODE_BYTES) return undefined;
     const payload = frame.subarray(CODE_BYTES);

@@ -3,7 +3,7 @@ import type { VoteCount } from '@reknit/failure-detector';
 import type { Why } from '@reknit/recovery';
 import type { Gossip } from './gossip.js';
 
-/** Of one subject its votes, whatever they are; of all only those that are not well. */
+/** A question about one subject gets its votes in any case. A question about all gets those of the unhealthy subjects only. */
 export function withVotes(why: Why, gossip: Gossip, subjects: readonly string[]): Why {
   const { subject } = why;
   const concerned = subject === undefined ? subjects.filter((each) => gossip.votesOn(each).verdict !== 'up') : [subject];
@@ -11,7 +11,10 @@ export function withVotes(why: Why, gossip: Gossip, subjects: readonly string[])
   return { ...why, now: [...spokenSolitude(gossip), ...why.now, ...told] };
 }
 
-/** Undefined where nobody elsewhere has ever seen it, because there is nobody, or it can be seen on its own machine only. */
+/**
+ * Returns undefined if no other machine has ever seen the subject, because there is none or the subject is only visible
+ * locally.
+ */
 export function spokenVotes(gossip: Gossip, subject: string): string | undefined {
   if (gossip.votesElsewhere(subject).length === 0) return undefined;
   const { verdict, up, down, stale, needed, votes } = gossip.votesOn(subject);
@@ -28,7 +31,7 @@ const each = (votes: VoteCount['votes']): string =>
     })
     .join('; ');
 
-/** Worth a word only while it is so. */
+/** Returns a sentence only while this agent hears no other. */
 export const spokenSolitude = (gossip: Gossip): readonly string[] =>
   gossip.isAlone
     ? [

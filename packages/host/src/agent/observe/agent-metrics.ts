@@ -1,4 +1,4 @@
-// The agent's metrics as one text. Loaded after the agent has begun its work: the library is not needed for that.
+// Renders the agent's metrics. This module is loaded after the agent has begun its work, which does not need the library.
 import type { EngineStatus } from '@reknit/recovery';
 import { Registry } from 'prom-client';
 import type { EventLog } from '../event-log.js';
@@ -22,7 +22,7 @@ export function createAgentMetrics(source: MetricsSource): () => Promise<Metrics
   const meters = new IncidentMeters(registry, status().since);
   addStateGauges(registry, status);
   addSignalGauges(registry, source);
-  // With what it has told before.
+  // Starting at 0 also counts the events from before this module was loaded.
   events.follow(0, (event) => meters.note(event));
   return async () => ({ contentType: registry.contentType, text: await registry.metrics() });
 }

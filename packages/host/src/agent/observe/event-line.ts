@@ -1,8 +1,8 @@
-// What stands beside an event's text in the agent's log, for tools that filter by it.
+// The level and fields of an event in the agent's log, for tools that filter by them.
 import type { EngineEvent, PhaseKind } from '@reknit/recovery';
 import type { LogLevel } from '@reknit/runtime';
 
-/** What an operator wants to be woken by, and what is worth a look in the morning. */
+/** An error should wake an operator, and a warning can wait until the morning. */
 const LEVELS: Partial<Readonly<Record<PhaseKind, LogLevel>>> = { escalated: 'error', suspected: 'warn', detected: 'warn' };
 
 export const levelOf = ({ about }: EngineEvent): LogLevel => (about.kind === 'phase' ? (LEVELS[about.phase] ?? 'info') : 'info');

@@ -1,13 +1,13 @@
 // Counters and histograms of what the engine does, fed by its events while they happen.
 //
-// Surprising: an incident that was handed to a human and then mended counts under both outcomes: both happened.
+// Surprising: an incident that was escalated to a human and then resolved counts under both outcomes.
 import { type EngineEvent, type Incident, isClosed, isFinal, type PhaseKind, type Times } from '@reknit/recovery';
 import { Counter, exponentialBuckets, Histogram, type Registry } from 'prom-client';
 
-/** 5 ms, below which nothing is detected from afar, to 11 minutes. */
+/** The buckets range from 5 ms, below which nothing is detected remotely, to 11 minutes. */
 const BUCKETS = exponentialBuckets(0.005, 2, 18);
 const MS_PER_SECOND = 1000;
-/** Incidents whose steps are still being counted: one a component, and those that the controller finishes for others. */
+/** Bounds the incidents whose steps are still counted: one per component, plus those that the controller finishes for others. */
 const FOLLOWED_MAX = 1000;
 
 const TIMES: readonly (readonly [keyof Times, string])[] = [
@@ -24,11 +24,11 @@ export class IncidentMeters {
   readonly #steps: Counter;
   readonly #readings: Counter;
   readonly #times: readonly (readonly [keyof Times, Histogram])[];
-  /** Up to when the steps and readings of each incident are counted. */
+  /** The time up to which the steps and readings of each incident have been counted. */
   readonly #counted: Map<string, number> = new Map();
   readonly #since: number;
 
-  /** @param since what an earlier agent did before is not counted again */
+  /** @param since earlier events belong to a previous agent and are not counted again */
   constructor(registry: Registry, since: number) {
     const counter = (name: string, help: string, labelNames: string[]): Counter =>
       new Counter({ name, help, labelNames, registers: [registry] });

@@ -1,22 +1,22 @@
-// `/metrics` of an agent on a port of its own, on this machine only. Metrics are worth less than healing: a port that is
-// taken never keeps the agent from its work, it takes another.
+// Serves the agent's `/metrics` on a local port of its own. Healing matters more than metrics, so if the port is taken
+// the agent uses another one.
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { MetricsText } from './agent-metrics.js';
 
 export interface MetricsServer {
-  /** `http://127.0.0.1:PORT/metrics`; undefined when no port could be had. */
+  /** The URL as `http://127.0.0.1:PORT/metrics`, or undefined if no port could be bound. */
   readonly url: string | undefined;
   close(): void;
 }
 
 export interface MetricsServerOptions {
-  /** `host:port` each, the dearest first; after them any free port is taken. */
+  /** The `host:port` addresses in order of preference. If all are taken, any free port is used. */
   readonly wanted: readonly string[];
   readonly render: () => Promise<MetricsText>;
 }
 
-/** Scrapers of one machine. */
+/** This is enough for the scrapers of one machine. */
 const CONNECTIONS_MAX = 16;
 const ANY_PORT = '127.0.0.1:0';
 

@@ -1,5 +1,5 @@
-// How an agent is seen from outside: metrics on a port of its own, traces where the environment asks for them. What is needed
-// for that is loaded once the agent has begun its work, and after that has had a moment for itself.
+// Starts the agent's metrics server and, if the environment asks for them, its traces. Their libraries are loaded shortly
+// after the agent has begun its work.
 import type { Clock } from '@reknit/runtime';
 import type { MetricsSource, MetricsText } from './agent-metrics.js';
 import { startMetricsServer } from './metrics-server.js';
@@ -14,14 +14,14 @@ export interface Observation {
 export interface ObservationOptions extends MetricsSource {
   readonly clock: Clock;
   readonly observer: string;
-  /** `host:port`, the dearest first. */
+  /** The `host:port` addresses in order of preference. */
   readonly wanted: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
-/** After the start's own work; the events until then are kept. */
+/** Loading waits until the start-up work is done. Earlier events are kept. */
 const LOAD_AFTER_MS = 2000;
-/** An agent that is told to end ends, collector or not. */
+/** An agent that is told to stop does so even if no collector answers. */
 const LAST_SPANS_WITHIN_MS = 1000;
 
 export async function startObservation(options: ObservationOptions): Promise<Observation> {

@@ -14,7 +14,7 @@ export function gauge(registry: Registry, name: string, help: string, read: () =
 
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
-/** Labels that no longer hold are gone at the next read. */
+/** Label sets that no longer apply disappear at the next read. */
 export function gauges(
   registry: Registry,
   name: string,

@@ -1,4 +1,4 @@
-// What the detectors of the components say, read when somebody asks.
+// Gauges for the signals of the components' detectors, computed on each scrape.
 import { isBadSignal, type Signal, signalKey } from '@reknit/recovery';
 import type { Registry } from 'prom-client';
 import { gauges } from './read-gauges.js';

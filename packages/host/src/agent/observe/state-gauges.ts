@@ -1,4 +1,5 @@
-// How the agent stands, read when somebody asks: who controls, what is held back, how each component is.
+// Gauges for the agent's state, computed on each scrape: who is controller, what is held back, and each component's
+// state.
 import type { EngineStatus } from '@reknit/recovery';
 import type { Registry } from 'prom-client';
 import { gauge, gauges } from './read-gauges.js';
@@ -6,7 +7,7 @@ import { gauge, gauges } from './read-gauges.js';
 const MS_PER_SECOND = 1000;
 const US_PER_SECOND = 1_000_000;
 
-/** prom-client's own process metrics come with a timer of ten milliseconds; an agent at rest should rest. */
+/** prom-client's own process metrics run a timer every ten milliseconds, which would keep an idle agent busy. */
 function addProcessGauges(registry: Registry): void {
   gauge(registry, 'process_cpu_seconds_total', 'CPU time of the agent.', () => {
     const { user, system } = process.cpuUsage();

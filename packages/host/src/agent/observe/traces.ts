@@ -1,8 +1,8 @@
-// One trace per incident, by OTLP over HTTP (JSON): the root is the incident, below it a span for each phase and each step,
-// with the times that the record holds. Told when the incident is closed, as a whole.
+// Exports one trace per incident by OTLP over HTTP (JSON). The root span is the incident, with a child for each phase and
+// each step, at the times in the record. The whole trace is sent when the incident closes.
 //
-// Surprising: ids are computed from the incident's. So what follows a hand-over to a human, perhaps told by the next agent,
-// joins the same trace.
+// The ids are computed from the incident's id. What follows an escalation therefore joins the same trace, even if the
+// next agent sends it.
 import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Attributes, type Context, ROOT_CONTEXT, SpanStatusCode, TraceFlags, type Tracer, trace } from '@opentelemetry/api';
@@ -14,18 +14,18 @@ import type { Clock } from '@reknit/runtime';
 import type { EventLog } from '../event-log.js';
 
 export interface Traces {
-  /** Sends what has not been sent; waits no longer than so. */
+  /** Sends the remaining spans and waits at most `withinMs`. */
   end(withinMs: number): Promise<void>;
 }
 
 const PREFIX = 'reknit.';
 /** A trace is a dozen spans; what does not fit while no collector answers is dropped. */
 const QUEUE_MAX = 2048;
-/** Closed incidents are rare: there is nothing to wait for. */
+/** Closed incidents are rare, so waiting for a larger batch is pointless. */
 const SEND_AFTER_MS = 200;
 const SEND_TIMEOUT_MS = 5000;
 
-/** Where to, and with which headers, stands in the environment: `OTEL_EXPORTER_OTLP_ENDPOINT` and its siblings. */
+/** The endpoint and headers come from the environment: `OTEL_EXPORTER_OTLP_ENDPOINT` and its siblings. */
 export function startTraces(events: EventLog, observer: string, clock: Clock): Traces {
   const ids = new ComputedIds();
   const provider = new BasicTracerProvider({
@@ -62,12 +62,12 @@ export function startTraces(events: EventLog, observer: string, clock: Clock): T
   };
 }
 
-/** Of the spans of one trace, which are made one after the other. */
+/** Generates the ids for the spans of one trace, which are created one after the other. */
 class ComputedIds {
   #incident = '';
   #path = '';
 
-  /** @param path of the next span in its trace */
+  /** @param path the position of the next span in its trace */
   next(incident: string, path: string): void {
     this.#incident = incident;
     this.#path = path;
