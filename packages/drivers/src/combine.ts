@@ -1,9 +1,9 @@
-// Several drivers as one: each subject is in the care of the driver that names it. What is asked of a process without
-// saying whose it is, is asked of all until one knows.
+// Combines several drivers into one. Each subject belongs to the driver that names it. A question about a process that
+// names no subject goes to each driver until one knows the answer.
 import { assert } from '@reknit/base';
 import type { Answer, Check, Driver, Signal } from '@reknit/recovery';
 
-/** What a driver means that does not say which checks make sense for its subjects. A table, so that none is forgotten. */
+/** A driver that does not list its checks gets all of them. The type of this table ensures that none is forgotten. */
 const CHECKS: Readonly<Record<Check, true>> = {
   identity: true,
   canary: true,
@@ -19,16 +19,16 @@ const CHECKS: Readonly<Record<Check, true>> = {
 const ALL_CHECKS: ReadonlySet<Check> = new Set(Object.keys(CHECKS) as Check[]);
 const NOTHING_DECLARED: Answer = { kind: 'good', detail: 'it declares no verification of its own' };
 
-/** Who sees subjects from elsewhere: their votes stand beside what the drivers' own detectors say. */
+/** The agents that see subjects from other machines. Their votes are added to the signals of the drivers' own detectors. */
 export interface Witnesses {
   signals(subject: string): readonly Signal[];
-  /** None of them is heard. */
+  /** True if none of them is heard. */
   readonly isAlone: boolean;
 }
 
 /**
- * It follows changes of their subjects. A subject that two of them claim is a mistake of whoever configured them: asserted.
- * @param given a function where drivers are added later
+ * The result follows changes of the drivers' subjects. It asserts that no two drivers claim the same subject.
+ * @param given a function if drivers are added later
  */
 export function combineDrivers(given: readonly Driver[] | (() => readonly Driver[]), witnesses?: Witnesses): Driver {
   const drivers = typeof given === 'function' ? given : () => given;

@@ -1,10 +1,10 @@
-// Waits for the end of what was told to end: no system tells whoever is not its parent.
+// Polls for the end of a process, because the system notifies only its parent.
 import type { Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
 
 const POLL_MS: Millis = 10;
 
-/** False when it still lives after so long. */
+/** Returns false if it is still alive after `timeoutMs`. */
 export async function goneWithin(clock: Clock, timeoutMs: Millis, isGone: () => boolean): Promise<boolean> {
   const deadline = clock.now() + timeoutMs;
   while (!isGone()) {

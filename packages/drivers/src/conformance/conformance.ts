@@ -1,28 +1,28 @@
-// What the engine relies on in any driver, as checks that a third party can run on its own: hand them a way to make a
-// subject crash, hang and heal, and the `test` of your test runner. Every check works on a bench of its own.
+// The conformance suite checks what the engine relies on in any driver. To run it on your own driver, supply a way to
+// make a subject crash, hang and heal, and the `test` function of your test runner. Every check gets a fresh bench.
 //
-// Surprising: nothing is asserted about how long anything takes, beyond the bench's own patience.
+// No check asserts how long something takes, beyond the bench's `patienceMs`.
 import { deepStrictEqual, ok } from 'node:assert/strict';
 import type { Millis } from '@reknit/base';
 import type { Boot, Driver, Order, ProcessEnd } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 
-/** One driver over subjects that do not run yet, and hands that can hurt them. */
+/** A driver whose subjects do not run yet, with methods that inject faults into them. */
 export interface ConformanceBench {
   readonly driver: Driver;
-  /** The one that is tried. */
+  /** The subject under test. */
   readonly subject: string;
-  /** Another driver over the same subjects, as the next agent would have it: it shares nothing with the first. */
+  /** Creates another driver for the same subjects, as the next agent would. It shares nothing with the first. */
   successor(): Driver;
   /** Ends the process without its driver's help, as a fault would. */
   crash(process: ProcessIdentity): void | Promise<void>;
-  /** From now on it answers nobody, and lives. */
+  /** Makes the process stop answering while it stays alive. */
   hang(process: ProcessIdentity): void | Promise<void>;
   /** Undoes a hang. */
   heal(process: ProcessIdentity): void | Promise<void>;
   /** Ends whatever is left. */
   close(): void | Promise<void>;
-  /** How long something may take that has to happen. Default 20 s. */
+  /** The longest wait for something that has to happen. The default is 20 s. */
   readonly patienceMs?: Millis;
 }
 
@@ -35,7 +35,10 @@ const SHORT_CALL_MS: Millis = 100;
 const POLL_MS: Millis = 20;
 const NOBODY = 'a subject that nobody has named';
 
-/** Defines the checks. @param bench a new one for each check */
+/**
+ * Defines the checks.
+ * @param bench creates a new bench for each check
+ */
 export function driverConformance(bench: () => Promise<ConformanceBench>, define: DefineCheck): void {
   for (const [name, body] of Object.entries(CHECKS)) {
     define(name, async () => {
@@ -51,11 +54,11 @@ export function driverConformance(bench: () => Promise<ConformanceBench>, define
 
 interface Started {
   readonly process: ProcessIdentity;
-  /** Each time that its end was told. */
+  /** One entry for each time that its end was reported. */
   readonly ends: readonly ProcessEnd[];
 }
 
-/** The words that the checks are written in. */
+/** The helpers that the checks are written with. */
 class Trial {
   readonly bench: ConformanceBench;
   readonly driver: Driver;
@@ -92,7 +95,7 @@ class Trial {
     return this.until('its end is told', () => ends[0]);
   }
 
-  /** The first thing that is not undefined. */
+  /** Polls until `look` returns a value other than undefined. */
   async until<Value>(what: string, look: () => Value | undefined | Promise<Value | undefined>): Promise<Value> {
     const deadline = performance.now() + (this.bench.patienceMs ?? PATIENCE_MS);
     for (;;) {

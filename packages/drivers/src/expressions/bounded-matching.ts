@@ -1,6 +1,6 @@
-// Tries a regular expression on texts in bounded time, whatever the expression and the texts are. V8 goes on with an engine that needs
-// linear time once an expression has backtracked too often. That engine knows neither look-around, nor back-references, nor large
-// counts: these are interrupted, and the text that was too much for them is passed over.
+// Matches a regular expression against texts in bounded time, whatever they are. V8 switches to a linear-time engine once
+// an expression has backtracked too often. That engine supports neither look-around, nor back-references, nor large
+// counts. Such expressions are interrupted, and the text that took too long is skipped.
 import { setFlagsFromString } from 'node:v8';
 import { createContext, Script } from 'node:vm';
 import type { Millis } from '@reknit/base';
@@ -8,19 +8,19 @@ import { isLinear } from './is-linear.js';
 
 /** Ordinary expressions need microseconds for a line. */
 const RUN_MS: Millis = 200;
-/** One call lasts a second at the most: others wait meanwhile. */
+/** This limits one call to a second, because other calls wait meanwhile. */
 const RUNS_MAX = 5;
 
 export interface Matching {
   /** How many texts match. */
   readonly matched: number;
-  /** The last one that does. */
+  /** The last text that matches. */
   readonly last?: string;
   /** Texts that were not judged, because the expression needs too long for them. */
   readonly passedOver: number;
 }
 
-// For expressions that are compiled from now on, in all threads of the process.
+// The flag applies to all expressions that are compiled from now on, in all threads of the process.
 setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
 
 const context: { run: () => void } = { run: () => undefined };
@@ -41,7 +41,7 @@ export function matchAll(pattern: string, texts: readonly string[]): Matching {
     }
   };
   if (isLinear(pattern)) judge();
-  // Interrupted twice at the same text: at least the second time it had a whole run for itself.
+  // A text that is interrupted twice is skipped, because at least the second time it had a whole run for itself.
   let interruptedAt: number | undefined;
   for (let runs = 0; runs < RUNS_MAX && at < texts.length && !endsInTime(judge); runs++) {
     if (interruptedAt === at) {
@@ -63,6 +63,6 @@ function endsInTime(run: () => void): boolean {
   }
 }
 
-/** The error comes from the other context, whose classes are not these. */
+/** The error comes from another V8 context, so `instanceof` does not work. */
 const isTimeout = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && 'code' in error && error.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT';

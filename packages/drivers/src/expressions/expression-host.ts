@@ -1,7 +1,7 @@
-// Has regular expressions tried on a thread of its own: whatever a log or a page holds, the caller's event loop goes on. The thread
-// starts with the first task, and does not keep the process alive while it has none.
+// Runs regular expressions on a worker thread, so that no log or page can block the caller's event loop. The thread
+// starts with the first task and does not keep the process alive while it is idle.
 //
-// Surprising: a thread that dies or says nothing for too long costs one task only, the one that it was at. The others go to the next thread.
+// A thread that dies or stays silent for too long costs only its current task. The others go to the next thread.
 import { statSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import type { Millis } from '@reknit/base';
@@ -11,10 +11,10 @@ import { answerTimeout } from '../answer-timeout.js';
 import type { Matching } from './bounded-matching.js';
 import type { Answer, LogMatching, LogTask, Task, TextTask } from './tasks.js';
 
-/** A task ends by itself within a second or so. Longer takes a file system that does not answer, or a machine that stands still. */
+/** A task ends by itself within about a second, unless the file system does not answer or the machine stands still. */
 const SILENT_MS_MAX: Millis = 30_000;
 
-/** The thread came to its end over the task. */
+/** The thread died while it worked on the task. */
 interface Lost {
   readonly lost: string;
 }
@@ -27,7 +27,7 @@ interface Pending {
 }
 
 class ExpressionHost {
-  /** In the order in which they are answered. */
+  /** The tasks in the order in which they are answered. */
   readonly #pending: Pending[] = [];
   #thread: Worker | undefined;
   /** Keeps the process alive while a task is under way. */
@@ -86,8 +86,8 @@ const host = new ExpressionHost();
 let logs = 0;
 
 /**
- * How the text relates to the expression, in words that the expression may follow.
- * @throws SyntaxError for what is no expression
+ * Describes how the text relates to the expression, in words that the expression can follow in a message.
+ * @throws SyntaxError if the pattern is invalid
  */
 export async function tryOn(pattern: string, text: string): Promise<string> {
   new RegExp(pattern);
@@ -104,7 +104,7 @@ export function createLogReader(question: LogQuestion): LogReader {
     read: async (): Promise<LogMatches> => {
       const answer = await host.ask({ ...question, kind: 'log', log, from });
       const isLost = 'lost' in answer;
-      // What was too much for the thread is not read again.
+      // The lines that killed the thread are not read again.
       from = isLost ? 'end' : (answer.position ?? BEGINNING);
       return isLost ? { matched: 0, passedOver: 0, failed: answer.lost } : answer;
     },
@@ -112,7 +112,7 @@ export function createLogReader(question: LogQuestion): LogReader {
   };
 }
 
-/** Of a file that is not there yet. */
+/** The position in a file that does not exist yet. */
 const BEGINNING: TailPosition = { file: -1, offset: 0 };
 
 function endOf(path: string): TailPosition {

@@ -1,9 +1,9 @@
-// Whether a regular expression needs linear time for every text. V8 has an engine that promises it, for expressions without look-around,
-// back-references and large counts such as `{20}`.
+// Checks whether a regular expression needs linear time for every text. V8 has an engine that promises it, for
+// expressions without look-around, back-references and large counts such as `{20}`.
 import { setFlagsFromString } from 'node:v8';
 
 export function isLinear(pattern: string): boolean {
-  // Lets an expression ask for that engine with the flag `l`, which refuses what it cannot do.
+  // With this option the flag `l` selects that engine, which refuses what it cannot handle.
   setFlagsFromString('--enable-experimental-regexp-engine');
   try {
     new RegExp(pattern, 'l');

@@ -1,4 +1,4 @@
-// What the thread for regular expressions is asked, and what it answers.
+// The messages to and from the worker thread for regular expressions.
 import type { LogQuestion, TailPosition } from '@reknit/recovery';
 import type { Matching } from './bounded-matching.js';
 
@@ -10,14 +10,14 @@ export interface TextTask {
 
 export interface LogTask extends LogQuestion {
   readonly kind: 'log';
-  /** Names the reader, which the thread keeps between two tasks. `from` counts where it has none. */
+  /** Identifies the reader, which the thread keeps between tasks. `from` is used only if the thread has no such reader. */
   readonly log: number;
 }
 
 export type Task = TextTask | LogTask | { readonly kind: 'close'; readonly log: number };
 
 export interface LogMatching extends Matching {
-  /** Undefined while there is no file. */
+  /** This is undefined while there is no file. */
   readonly position: TailPosition | undefined;
 }
 

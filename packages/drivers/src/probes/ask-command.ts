@@ -1,5 +1,5 @@
-// A program as a probe: well when it exits with 0. It leads a process group of its own, which is ended with it: what a check
-// left behind would gather over the days.
+// A probe that runs a program and passes if it exits with 0. The program leads its own process group, which is ended with
+// it, so that leftover children do not pile up.
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
@@ -7,10 +7,10 @@ import { resolveAccount } from '../process/accounts.js';
 
 type CommandProbe = Extract<ProbeSpec, { readonly kind: 'command' }>;
 
-/** Of what it says, as much as makes one line for people. */
+/** Only the beginning of its output is kept, since one line of it is shown. */
 const SAID_BYTES_MAX = 4096;
 const SHOWN_CHARACTERS_MAX = 200;
-/** A pipe of this machine is read within that. */
+/** A local pipe is drained within this time. */
 const LAST_WORDS_MS: Millis = 50;
 
 export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
@@ -37,7 +37,7 @@ export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe
     child.stderr?.on('data', (chunk: Buffer) => said.add(chunk));
     child.on('error', (error) => settle({ outcome: 'refused', detail: `cannot be started: ${error.message}` }));
     child.once('exit', (code, signal) => {
-      // It was in time, however long its last words take.
+      // It exited in time, however long its last output takes to arrive.
       clearTimeout(timer);
       const ended = (): void => {
         clearTimeout(rest);
@@ -61,7 +61,7 @@ function endGroup({ pid }: ChildProcess): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // Nobody is left in it.
+    // The group is already empty.
   }
 }
 

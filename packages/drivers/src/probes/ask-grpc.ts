@@ -1,17 +1,17 @@
-// The standard health protocol of gRPC servers: grpc.health.v1.Health/Check, one call over a connection of its own.
+// A probe that calls the standard grpc.health.v1.Health/Check, each time over a new connection.
 import { type Millis, unreachable, utf8Encode } from '@reknit/base';
 import { type CallOutcome, createNodeTransport } from '@reknit/client';
 import type { ProbeAnswer } from '@reknit/recovery';
 
 const PATH = '/grpc.health.v1.Health/Check';
-/** `HealthCheckResponse.ServingStatus` */
+/** The values of `HealthCheckResponse.ServingStatus`. */
 const STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 const SERVING = 1;
 
 export interface GrpcQuestion {
-  /** `host:port` */
+  /** The address as `host:port`. */
   readonly address: string;
-  /** Empty: the server as a whole. */
+  /** An empty name asks about the server as a whole. */
   readonly service: string;
 }
 
@@ -49,13 +49,13 @@ function answerOf(outcome: CallOutcome): ProbeAnswer {
   }
 }
 
-/** `HealthCheckRequest { string service = 1 }` */
+/** Encodes `HealthCheckRequest { string service = 1 }`. */
 function encodeRequest(service: string): Uint8Array {
   const name = utf8Encode(service);
   if (name.length === 0) return name;
-  // The length as a varint of two bytes, which is long enough for any name.
+  // The length is a varint of two bytes, which is enough for any name.
   return Uint8Array.of(0x0a, 0x80 | (name.length & 0x7f), name.length >> 7, ...name);
 }
 
-/** `HealthCheckResponse { ServingStatus status = 1 }`; 0 is not written. */
+/** Decodes `HealthCheckResponse { ServingStatus status = 1 }`. Protobuf omits the value 0. */
 const decodeStatus = (message: Uint8Array): number => (message[0] === 0x08 ? (message[1] ?? 0) : 0);

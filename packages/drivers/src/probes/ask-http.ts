@@ -1,4 +1,4 @@
-// An HTTP endpoint as a probe: the status, and where declared the body, say whether it is well.
+// A probe that requests an HTTP endpoint and judges its status and, if declared, its body.
 import { type Millis, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { tryOn } from '../expressions/expression-host.js';
@@ -7,7 +7,7 @@ import { tlsOptions } from './tls.js';
 
 type HttpProbe = Extract<ProbeSpec, { readonly kind: 'http' }>;
 
-/** A health page says what it has to say at its beginning. */
+/** The relevant part of a health page is at its beginning. */
 const BODY_BYTES_MAX = 64 * 1024;
 
 export async function askHttp(probe: HttpProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
@@ -25,7 +25,7 @@ async function judge(answer: HttpAnswer, probe: HttpProbe, timeoutMs: Millis): P
     case 'no-answer':
       return { outcome: 'silent', detail: answer.cause };
     case 'silent':
-      // A page that is pushed on and on, such as a stream of events, has said how it is.
+      // A response that never ends, such as an event stream, is judged by its beginning.
       if (answer.begun !== undefined) return judgePage(answer.begun, probe);
       return { outcome: 'silent', detail: `connected, and no answer within ${timeoutMs} ms` };
     case 'broken':

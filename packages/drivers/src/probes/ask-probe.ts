@@ -1,4 +1,5 @@
-// Any declared question, asked once. It always answers, within the timeout and the grain of a timer, and leaves nothing behind.
+// Runs any declared probe once. It always answers within the timeout, give or take a timer's resolution, and leaves
+// nothing behind.
 import { type Millis, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { askCommand } from './ask-command.js';
@@ -10,7 +11,7 @@ export async function askProbe(probe: ProbeSpec, timeoutMs: Millis): Promise<Pro
   try {
     return await ask(probe, timeoutMs);
   } catch (error) {
-    // An address or URL that cannot be one: there is nobody to be asked.
+    // An invalid address or URL counts as one where nobody listens.
     return { outcome: 'refused', detail: error instanceof Error ? error.message : String(error) };
   }
 }

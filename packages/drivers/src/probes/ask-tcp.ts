@@ -1,4 +1,5 @@
-// Whether a connection is accepted. The kernel accepts for an application that is stuck, too: good means little, refused much.
+// A probe that checks whether a TCP connection is accepted. The kernel also accepts for a stuck application, so success
+// proves little, while a refusal proves much.
 import net from 'node:net';
 import type { Millis } from '@reknit/base';
 import type { ProbeAnswer } from '@reknit/recovery';
@@ -28,6 +29,6 @@ function endpointOf(address: string): { readonly host: string; readonly port: nu
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) };
 }
 
-/** A free port of the range for outgoing connections may be chosen as the connection's own: then nobody else is there. */
+/** The kernel may choose the probed port as the connection's source port if it is free. The socket then connects to itself. */
 const isConnectedToItself = ({ localPort, remotePort, localAddress, remoteAddress }: net.Socket): boolean =>
   localPort === remotePort && localAddress === remoteAddress;

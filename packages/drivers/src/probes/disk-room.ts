@@ -1,13 +1,13 @@
-// How much room a file system has. A call that hangs, as on a dead network file system, holds one of libuv's four threads: it
-// is never repeated while it lasts.
+// Measures the free space of a file system. A call that hangs, as on a dead network file system, holds one of libuv's
+// four threads, so it is never repeated while it lasts.
 import { statfs } from 'node:fs/promises';
 import type { Room } from '@reknit/recovery';
 
 export class DiskRoom {
-  /** One for each path that is asked for. */
+  /** The paths with a call in flight. */
   readonly #asking: Set<string> = new Set();
 
-  /** Undefined where it cannot be told, and while an earlier question still hangs. */
+  /** Returns undefined if the space cannot be measured, or while an earlier call still hangs. */
   async of(path: string): Promise<Room | undefined> {
     if (this.#asking.has(path)) return undefined;
     this.#asking.add(path);

@@ -1,19 +1,19 @@
-// One request over one fresh connection, and an answer that keeps apart what a diagnosis must: nobody listens, nobody answers
-// the connection, the connection is made but the application is silent, or breaks off.
+// Sends one request over a new connection. The result separates the cases that a diagnosis must tell apart: nobody
+// listens, the connection is not answered, the application is silent, or it breaks off.
 import http from 'node:http';
 import https from 'node:https';
 import type { Millis } from '@reknit/base';
 import { type TlsOptions, tlsFailure } from './tls.js';
 
 export interface HttpQuestion {
-  /** `http:` or `https:` */
+  /** An `http:` or `https:` URL. */
   readonly url: string;
   readonly method?: 'GET' | 'HEAD' | 'POST';
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly tls?: TlsOptions;
   readonly timeoutMs: Millis;
-  /** What comes beyond is not read. */
+  /** Bytes beyond this limit are not read. */
   readonly bodyBytesMax: number;
 }
 
@@ -25,13 +25,13 @@ export interface HttpPage {
 
 export type HttpAnswer =
   | ({ readonly kind: 'answered'; readonly cut: boolean } & HttpPage)
-  /** At once: the kernel knows of no listener. */
+  /** The kernel refused at once, because nobody listens. */
   | { readonly kind: 'refused' }
-  /** The connection itself was not completed in time, or there is no way to it. */
+  /** The connection was not established in time, or there is no route. */
   | { readonly kind: 'no-answer'; readonly cause: string }
-  /** Connected, then nothing in time, or no end of it: `begun` is what had come. */
+  /** The connection was established, but the answer did not come or end in time. `begun` is the part that arrived. */
   | { readonly kind: 'silent'; readonly begun?: HttpPage }
-  /** Connected, then ended or talked something that is no HTTP. */
+  /** The connection was established, but it ended early or did not speak HTTP. */
   | { readonly kind: 'broken'; readonly cause: string };
 
 export function httpAsk({ url, method = 'GET', headers, body, tls, timeoutMs, bodyBytesMax }: HttpQuestion): Promise<HttpAnswer> {
@@ -59,7 +59,7 @@ export function httpAsk({ url, method = 'GET', headers, body, tls, timeoutMs, bo
   });
 }
 
-/** @returns what has come until then */
+/** @returns a function that gives the part received so far */
 function collect(response: http.IncomingMessage, bytesMax: number, settle: (answer: HttpAnswer) => void): () => HttpPage {
   const chunks: Buffer[] = [];
   let length = 0;

@@ -1,4 +1,4 @@
-// What detectors ask of this machine, on Node.
+// Implements the detectors' `Instruments` on Node.js.
 import type { Instruments } from '@reknit/recovery';
 import { createLogReader } from '../expressions/expression-host.js';
 import { askProbe } from './ask-probe.js';

@@ -1,14 +1,15 @@
-// Reads what is appended to a log, whole line by whole line, through rotation: by rename (the old file is read to its end, then
-// the new one from its beginning) and by truncation in place (a file that shrank begins anew).
+// Reads the lines that are appended to a log, and follows rotation. After a rename it reads the old file to its end and
+// then the new one from its beginning. A file that has shrunk is read from its beginning.
 //
-// Surprising: a writer that outruns the reader is not caught up with. At most a megabyte is read at a time, the newest; what was
-// passed over is told. Reads are synchronous: logs lie on local disks. A file that is truncated and has grown beyond the old place before the next look is not noticed.
+// It does not catch up with a faster writer: each read takes at most the newest megabyte and reports what it skipped.
+// Reads are synchronous, because logs lie on local disks. A truncation goes unnoticed if the file has grown beyond the
+// old position before the next read.
 import { closeSync, constants, fstatSync, openSync, readSync, type Stats, statSync } from 'node:fs';
 import type { LogTail, TailChunk, TailPosition } from '@reknit/recovery';
 
-/** Some ten thousand lines: judged in a few milliseconds. */
+/** This is about ten thousand lines, which are judged in a few milliseconds. */
 const READ_BYTES_MAX = 1024 * 1024;
-/** A longer line is handed on in its beginning only. */
+/** A longer line is cut to this length. */
 const LINE_BYTES_MAX = 64 * 1024;
 const NEWLINE = 0x0a;
 
@@ -16,9 +17,9 @@ interface Open {
   readonly descriptor: number;
   readonly file: number;
   offset: number;
-  /** Of the last line, while it has no end. */
+  /** The bytes of the last line, while it has no newline yet. */
   partial: Buffer;
-  /** Its beginning was passed over, or handed on already. */
+  /** True if the beginning of the current line was skipped or has already been delivered. */
   isMidLine: boolean;
 }
 
@@ -41,7 +42,7 @@ class FileTail implements LogTail {
   read(): TailChunk {
     this.#open ??= openLog(this.#path);
     if (this.#open === undefined) return { lines: [], skippedBytes: 0, position: undefined };
-    // Before the old one is read: whoever writes to the new one has written all that belongs there.
+    // This is checked before the old file is read: a program that writes to the new file has finished with the old one.
     const wasReplaced = this.#wasReplaced(this.#open);
     const first = readNew(this.#open);
     if (!wasReplaced) return { ...first, position: positionOf(this.#open) };
@@ -61,7 +62,10 @@ class FileTail implements LogTail {
     this.#open = undefined;
   }
 
-  /** By another file of this name that is written to: until it is told to, a program goes on writing to the one that was renamed. */
+  /**
+   * The file counts as replaced only once the new one is written to, because a program keeps writing to the renamed file
+   * until it is told to reopen.
+   */
   #wasReplaced({ file }: Open): boolean {
     const now = look(this.#path);
     return now?.isFile() === true && now.ino !== file && now.size > 0;
@@ -77,7 +81,7 @@ const NOTHING: NewLines = { lines: [], skippedBytes: 0 };
 
 const positionOf = ({ file, offset, partial }: Open): TailPosition => ({ file, offset: offset - partial.length });
 
-/** Where to begin in a file that is there already. */
+/** Returns the offset at which to begin in an existing file. */
 function placeIn(file: number, size: number, from: TailPosition | 'end'): number {
   if (from === 'end') return size;
   return from.file === file && from.offset <= size ? from.offset : 0;
@@ -91,7 +95,7 @@ function look(path: string): Stats | undefined {
   }
 }
 
-/** Plain files only: a pipe would take its lines away from others, and a directory has none. */
+/** Opens only regular files, because reading a pipe would take its lines away from others. */
 function openLog(path: string): Open | undefined {
   try {
     const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -99,12 +103,12 @@ function openLog(path: string): Open | undefined {
     if (stats.isFile()) return { descriptor, file: stats.ino, offset: 0, partial: Buffer.alloc(0), isMidLine: false };
     closeSync(descriptor);
   } catch {
-    // Not there yet, or not to be read: looked for again.
+    // The file does not exist yet or is unreadable, so the next read tries again.
   }
   return undefined;
 }
 
-/** What a disk does not give now is tried again at the next look. */
+/** After a read error the same bytes are tried again next time. */
 function readNew(open: Open): NewLines {
   try {
     const size = fstatSync(open.descriptor).size;

@@ -1,10 +1,10 @@
-// A page of metrics, as Prometheus would fetch it.
+// Fetches a page of metrics as Prometheus would.
 import type { Millis } from '@reknit/base';
 import type { Page, TlsSpec } from '@reknit/recovery';
 import { httpAsk } from './http-ask.js';
 import { tlsOptions } from './tls.js';
 
-/** The largest exporters show a few megabytes. Beyond it nothing is believed: the wanted sample could be in the rest. */
+/** The largest exporters send a few megabytes. A larger page is rejected, because the wanted sample could be in the rest. */
 const PAGE_BYTES_MAX = 8 * 1024 * 1024;
 const ACCEPT = 'text/plain;version=0.0.4;q=1,*/*;q=0.1';
 

@@ -7,7 +7,7 @@ export type TlsOptions = Pick<RequestOptions, 'rejectUnauthorized' | 'ca' | 'ser
 
 const LOOPBACK = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
 
-/** By declared path. A file that is being replaced must not make a healthy program look ill. */
+/** The last content of each CA file, by declared path. A file that is being replaced must not make a healthy program look ill. */
 const lastRead = new Map<string, string>();
 
 /** @throws when the file of `ca` has never been readable */
@@ -22,7 +22,7 @@ export function tlsOptions(url: string, { insecure, ca, serverName }: TlsSpec = 
   };
 }
 
-/** Read at each question, so that a renewed file counts at once. */
+/** The file is read for each probe, so that a renewed one counts at once. */
 function readAuthorities(path: string): string {
   try {
     const text = readFileSync(path, 'utf8');
@@ -36,7 +36,7 @@ function readAuthorities(path: string): string {
   }
 }
 
-/** Cause and cure in one line; undefined for an error that is not about TLS. */
+/** Returns cause and cure in one line, or undefined if the error is not about TLS. */
 export function tlsFailure(error: Error): string | undefined {
   const code = 'code' in error ? String(error.code) : '';
   const refused = `its certificate is not accepted (${error.message.trim()})`;

@@ -10,7 +10,7 @@ export interface AccountNames {
 }
 
 export interface Account {
-  /** Undefined: the process keeps the ids of this one. */
+  /** If this is undefined, the process keeps the agent's ids. */
   readonly ids: SpawnOptions['ids'];
   readonly env: Readonly<Record<string, string>>;
 }
@@ -51,7 +51,7 @@ function idOf(kind: 'user' | 'group', key: string, entry: readonly string[] | un
   return Number(entry[2]);
 }
 
-/** The fields of its line, as in passwd(5) and group(5). */
+/** Returns the fields of the entry, as in passwd(5) and group(5). */
 function entryOf(database: Database, key: string): readonly string[] | undefined {
   return findEntry(readText(`/etc/${database}`), key) ?? askNameService(database, key);
 }
@@ -62,7 +62,7 @@ const findEntry = (lines: string, key: string): readonly string[] | undefined =>
     .map((line) => line.split(':'))
     .find(([name, , id = '']) => isId(id) && (isId(key) ? Number(id) === Number(key) : name === key));
 
-/** For accounts of LDAP and the like. If the service fails, its last answer stands. */
+/** Looks up accounts of LDAP and the like. If the service fails, its last answer is used. */
 function askNameService(database: Database, key: string): readonly string[] | undefined {
   const known = lookedUp.get(`${database}:${key}`);
   if (known !== undefined && performance.now() - known.at < LOOKUP_VALID_MS) return known.entry;

@@ -1,4 +1,5 @@
-// Limits on memory and processor time, as files of a cgroup: in version 2, or in version 1 where a controller is bound to that.
+// Sets memory and CPU limits through the files of a cgroup. It uses version 2, or version 1 if a controller is bound to
+// that.
 import { accessSync, constants, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AGENT_LEAF, CONTROLLERS, type Controller, homeCgroup } from './cgroups.js';
@@ -15,7 +16,7 @@ const MOVE_ROUNDS_MAX = 5;
 export const controllersOf = ({ memoryBytes, cpu }: Limits): readonly Controller[] =>
   CONTROLLERS.filter((controller) => (controller === 'memory' ? memoryBytes : cpu) !== undefined);
 
-/** The version in which this process can use the controller, or why it cannot. Changes nothing. */
+/** Returns the version in which this process can use the controller, or why it cannot. It changes nothing. */
 export function findController(controller: Controller): { readonly version: CgroupVersion } | { readonly obstacle: string } {
   if (process.env.REKNIT_CGROUPS === 'off') return { obstacle: 'REKNIT_CGROUPS is off; unset it' };
   const unified = homeCgroup();
@@ -60,7 +61,8 @@ export function writeLimit(
   else if (controller === 'cpu') write('cpu.cfs_quota_us', quotaUs);
   else if (version === 2) {
     write('memory.max', memoryBytes);
-    // Where the kernel has these: the instance does not swap instead, and ends as a whole rather than lose one worker.
+    // If the kernel has these files, the instance does not swap, and it is killed as a whole instead of losing one
+    // worker.
     attempt(() => write('memory.swap.max', 0));
     attempt(() => write('memory.oom.group', 1));
   } else {

@@ -1,12 +1,13 @@
-// One cgroup (version 2) for each life of an instance, below the agent's own. It records membership, and carries its limits.
+// Each incarnation of an instance gets one cgroup (version 2) below the agent's own. It records membership, and carries
+// its limits.
 //
-// Surprising: the agent enters the cgroup itself while it starts the program. Node.js cannot start a child in another cgroup, and a
-// child that is moved afterwards may have forked already.
+// Surprising: the agent enters the cgroup itself while it starts the program. Node.js cannot start a child in another
+// cgroup, and a child that is moved afterwards may have forked already.
 import { mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { attempt, entryOf, listDirectory, readText } from './proc-table.js';
 
-/** Where the agent waits once controllers are enabled: a cgroup of version 2 has either processes or controlled children. */
+/** The agent moves here once controllers are enabled, because a version 2 cgroup has either processes or controlled children. */
 export const AGENT_LEAF = 'reknit-agent';
 
 /** The controllers that limits need. In version 1 each has a hierarchy of its own. */
@@ -55,7 +56,10 @@ export function enterCgroup(name: string, controller?: Controller): EnteredCgrou
   return entered;
 }
 
-/** Empty if this process could not leave it: what it has started since then is in there too, and belongs to others. */
+/**
+ * Returns nothing if this process could not leave the cgroup, because the programs that it has started since then are in
+ * there too.
+ */
 export function pidsIn(cgroup: string): readonly number[] {
   const pids = readText(join(cgroup, 'cgroup.procs')).split('\n').filter(Boolean).map(Number);
   return pids.includes(process.pid) ? [] : [...pids, ...childrenOf(cgroup).flatMap(pidsIn)];

@@ -1,11 +1,11 @@
-// Which fields of a component differ between two declarations, and what each of them costs a running instance. Pure.
+// Computes which fields of a component differ between two declarations, and what each change costs a running instance.
 import type { ProcessComponent } from './component.js';
 
-/** `restart`: the process got it at its start. `refresh`: only the agent reads it. */
+/** A field costs a `restart` if the process got it at its start, and a `refresh` if only the agent reads it. */
 export type Cost = 'restart' | 'refresh';
 
 export interface ChangedField {
-  /** As in reknit.yaml, for example `command` or `env.NODE_ENV`. Never a value: values may be secrets. */
+  /** The name as in reknit.yaml, for example `command` or `env.NODE_ENV`. It never holds a value, since values may be secrets. */
   readonly name: string;
   readonly cost: Cost;
 }
@@ -51,14 +51,14 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
     Object.keys({ ...before.env, ...after.env }).flatMap((name) =>
       differs(`env.${name}`, 'restart', before.env[name], after.env[name]),
     ),
-  // An instance is restarted only if its own port changes, which its place tells.
+  // An instance is restarted only if its own port changes, which its slot shows.
   ports: whole('ports', 'refresh'),
   stop: whole('stop', 'refresh'),
   log: ({ log: { file: oldFile, ...oldLimits } }, { log: { file, ...limits } }) => [
     ...differs('log.file', 'restart', oldFile, file),
     ...differs('log', 'refresh', oldLimits, limits),
   ],
-  // The list. What the files contain is compared by their digests.
+  // This compares only the list. The contents of the files are compared by their digests.
   config: whole('config', 'refresh'),
   detect: whole('detect', 'refresh'),
   verify: whole('verify', 'refresh'),
@@ -68,7 +68,7 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   ],
   user: whole('user', 'restart'),
   group: whole('group', 'restart'),
-  // The list. What the files contain is compared by their digests.
+  // This compares only the list. The contents of the files are compared by their digests.
   envFiles: whole('envFiles', 'restart', 'envFile'),
   limits: whole('limits', 'restart'),
   hooks: ({ hooks: { check: oldCheck, ...oldHooks } = {} }, { hooks: { check, ...hooks } = {} }) => [

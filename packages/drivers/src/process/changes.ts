@@ -1,8 +1,8 @@
-// Since when a component runs as it does, and how it ran before: what a configuration error is known by, and what a roll-back
-// goes back to. Kept over the agent's life.
+// Remembers when a component last changed and how it ran before, across restarts of the agent. The diagnosis recognises a
+// configuration error by this, and a roll-back returns to it.
 //
-// Surprising: only what has once been ready is worth going back to. A declaration that never ran well is forgotten by the
-// next one, so that two mistakes in a row still end at what worked.
+// Only settings that have once been ready are kept as a target. A declaration that never ran well is forgotten at the
+// next one, so that a roll-back after two mistakes in a row still ends at what worked.
 import { createHash } from 'node:crypto';
 import { steadyStamp, wallSkew } from '@reknit/recovery';
 import type { Clock, Disk } from '@reknit/runtime';
@@ -10,17 +10,17 @@ import type { ProcessComponent } from './component.js';
 import { keep, readKept } from './kept-file.js';
 import type { ProcessPlatform } from './process-platform.js';
 
-/** What decides how the program runs. Ports, probes and policies are left out: a roll-back must not undo them. */
+/** The settings that decide how the program runs. Ports, probes and policies are left out: a roll-back must not undo them. */
 type Way = Pick<ProcessComponent, 'command' | 'cwd' | 'env'>;
 
 interface Kept {
-  /** Of the declaration that is in force. */
+  /** The digest of the declaration that is in force. */
   readonly declared: string;
-  /** Wall-clock milliseconds; absent: it was never seen to change. */
+  /** The time of the last change in wall-clock milliseconds. It is absent if no change was ever seen. */
   readonly changedAt?: number;
-  /** When its files were last written, as first seen: older writes are no changes. */
+  /** The modification time of each file when it was first seen. Older writes do not count as changes. */
   readonly files: Readonly<Record<string, number>>;
-  /** The newest way that has been ready. */
+  /** The newest settings with which an instance has been ready. */
   readonly sound?: Way;
   /** The declaration was undone: `sound` runs in its place until it changes again. */
   readonly isRolledBack?: true;
@@ -28,7 +28,7 @@ interface Kept {
 
 export interface ChangesOptions {
   readonly disk: Disk;
-  /** Remembers them. */
+  /** The file in which the history is kept. */
   readonly file: string;
   readonly modifiedAt: ProcessPlatform['modifiedAt'];
   readonly clock: Clock;
@@ -37,7 +37,7 @@ export interface ChangesOptions {
 export class Changes {
   readonly #component: ProcessComponent;
   readonly #options: ChangesOptions;
-  /** By path: its last write by the wall clock, and as a stamp, which is what the engine compares it with. */
+  /** The last write of each path, by the wall clock and as the stamp that the engine compares with. */
   readonly #writes: Map<string, { readonly wall: number; readonly stamp: number }> = new Map();
   #kept: Kept;
 
@@ -57,12 +57,12 @@ export class Changes {
     keep(disk, file, this.#kept);
   }
 
-  /** As its file says. */
+  /** The component as its file declares it. */
   get declared(): ProcessComponent {
     return this.#component;
   }
 
-  /** As it is to be run now. */
+  /** The component as it is to be run now, which differs after a roll-back. */
   get component(): ProcessComponent {
     return this.inForce(this.#component);
   }
@@ -75,7 +75,7 @@ export class Changes {
       : component;
   }
 
-  /** The last change of how it runs, or of a file that it was declared to read. */
+  /** The time of the last change of its settings or of a file that it was declared to read. */
   get changedAt(): number | undefined {
     const { modifiedAt } = this.#options;
     const { changedAt, files } = this.#kept;
@@ -86,7 +86,7 @@ export class Changes {
     return moments.length === 0 ? undefined : Math.max(...moments);
   }
 
-  /** Converted when it is first seen: the wall clock may be set again later. */
+  /** The time is converted when it is first seen, because the wall clock may be set later. */
   #writtenAt(path: string): number {
     const { modifiedAt, clock } = this.#options;
     const wall = modifiedAt(path);
@@ -101,19 +101,19 @@ export class Changes {
     return this.#component.rollBack !== false && isRolledBack !== true && sound !== undefined && digestOf(sound) !== declared;
   }
 
-  /** Names the way in which it is to be run now. */
+  /** The digest of the settings with which it is to be run now. */
   get wayDigest(): string {
     return digestOf(this.component);
   }
 
-  /** An instance that was started in this way is ready: that is how it can run. Throws DiskError. */
+  /** Records that an instance with these settings has become ready. Throws DiskError. */
   ready(wayDigest: string | undefined): void {
     const { sound } = this.#kept;
     if (wayDigest !== this.wayDigest || (sound !== undefined && digestOf(sound) === wayDigest)) return;
     this.#write({ ...this.#kept, sound: wayOf(this.component) });
   }
 
-  /** Idempotent. */
+  /** Calling this again has no further effect. */
   rollBack(): void {
     this.#write({ ...this.#kept, isRolledBack: true });
   }
@@ -132,6 +132,6 @@ export const digestOf = (way: Way): string =>
     .update(JSON.stringify(wayOf(way)))
     .digest('hex');
 
-/** Written by `Changes` alone, whole. */
+/** Only this file writes the record, and it does so atomically. */
 const keptIn = (value: unknown): Kept | undefined =>
   typeof value === 'object' && value !== null && 'declared' in value ? (value as Kept) : undefined;

@@ -14,7 +14,7 @@ export class CommandOutput {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #redact: (text: string) => string;
-  /** What the file held before it was emptied. */
+  /** The size and the end of what the file held before it was emptied. */
   #dropped: { readonly bytes: number; readonly end: string } = { bytes: 0, end: '' };
 
   constructor(disk: Disk, path: string, redact: (text: string) => string) {
@@ -31,7 +31,7 @@ export class CommandOutput {
     return this.#path;
   }
 
-  /** What is written between reading the end and emptying the file is lost. */
+  /** Output that is written between reading the end and emptying the file is lost. */
   trim(): void {
     const size = this.#size();
     if (size <= BYTES_MAX) return;
@@ -39,7 +39,7 @@ export class CommandOutput {
     attempt(() => truncateSync(this.#path));
   }
 
-  /** Without secrets. */
+  /** Returns the last lines with secrets redacted. */
   lastLines(): readonly string[] {
     const size = this.#size();
     const before = size < LAST_BYTES_MAX ? this.#dropped.end : '';

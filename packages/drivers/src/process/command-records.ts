@@ -1,4 +1,5 @@
-// What is remembered of an instance's commands over the agent's end: which one is running, and which orders have been carried out.
+// Records an instance's commands across restarts of the agent: which one is running, and which orders have been carried
+// out.
 import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import type { HookOutcome } from '@reknit/recovery';
@@ -13,13 +14,13 @@ const ORDERS_MAX = 16;
 export interface RunningCommand {
   readonly process: ProcessIdentity;
   readonly token: string;
-  /** Counted from the start of the machine. */
+  /** The deadline in time since the machine booted. */
   readonly deadline: Millis;
 }
 
 export interface CommandOrder {
   readonly key: string;
-  /** Absent: it was begun, and no agent saw it end. */
+  /** This is absent if the command was begun and no agent saw it end. */
   readonly outcome?: HookOutcome;
 }
 
@@ -39,7 +40,7 @@ export class CommandRecords {
     this.#directory = directory;
   }
 
-  /** By slot. After a reboot there are none: their pids belong to somebody else. */
+  /** Lists the running commands by slot. After a reboot there are none, because their pids belong to other processes. */
   running(): readonly (readonly [string, RunningCommand])[] {
     const slots = listDirectory(this.#directory).flatMap((name) =>
       name.endsWith(SUFFIX) ? [name.slice(0, -SUFFIX.length)] : [],
@@ -68,7 +69,7 @@ export class CommandRecords {
     return Object(readKept(this.#disk, join(this.#directory, slot + SUFFIX)));
   }
 
-  /** Orders must survive a power failure, as the engine's journal does that would repeat them. */
+  /** Orders must survive a power failure, because the engine's journal does and would repeat them. */
   #write(slot: string, record: CommandRecord): void {
     keep(this.#disk, join(this.#directory, slot + SUFFIX), record, record.orders === undefined ? 'cached' : 'synced');
   }

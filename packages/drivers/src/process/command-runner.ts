@@ -24,10 +24,10 @@ import type { Group, ProcessGroups } from './process-group.js';
 const POLL_MS: Millis = 25;
 
 export interface CommandRequest extends DeclaredCommand {
-  /** `SUBJECT.PURPOSE`; names its files. */
+  /** The slot is `SUBJECT.PURPOSE` and names the command's files. */
   readonly slot: string;
   readonly input: string;
-  /** Called when the slot is free. What it throws is the command's failure. */
+  /** This is called when the slot is free. If it throws, the command has failed. */
   readonly prepare: () => Launch['options'];
   readonly redact: (text: string) => string;
 }
@@ -41,7 +41,7 @@ export interface CommandRunnerOptions {
 export class CommandRunner {
   readonly #options: CommandRunnerOptions;
   readonly #records: CommandRecords;
-  /** By slot: settles when the last command that was asked for has ended. */
+  /** Each slot's promise settles when its last queued command has ended. */
   readonly #queues: Map<string, Promise<unknown>> = new Map();
   readonly #running: Set<RunningCommand> = new Set();
   #hasEnded = false;
@@ -65,7 +65,7 @@ export class CommandRunner {
     return this.#records.order(slot, key) !== undefined;
   }
 
-  /** An order that comes again waits for the first, and gets its outcome. Undefined: it was begun, and nobody saw how it ended. */
+  /** A repeated order waits for the first and gets its outcome. Undefined means that it was begun and nobody saw it end. */
   runOnce(key: string, request: CommandRequest): Promise<HookOutcome | undefined> {
     const { slot } = request;
     return this.#inTurn(slot, async () => {
@@ -147,7 +147,7 @@ export class CommandRunner {
     return isInTime;
   }
 
-  /** False when nobody is left, or when the group has become another user's, as by sudo. */
+  /** Returns false if no process is left, or if the group now belongs to another user, as after sudo. */
   #kill(running: RunningCommand): boolean {
     return attempt(() => this.#options.groups.signal(groupOf(running), 'SIGKILL')) === true;
   }
@@ -157,7 +157,7 @@ export class CommandRunner {
   }
 }
 
-/** Monotonic, and the same for all agents of this machine. */
+/** This clock is monotonic and the same for all agents of this machine. */
 const sinceBoot = (): Millis => uptime() * 1000;
 
 const groupOf = ({ process, token }: RunningCommand): Group => ({ leader: process, mark: `${COMMAND_VARIABLE}=${token}` });

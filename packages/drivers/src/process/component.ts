@@ -1,6 +1,6 @@
-// What is declared of a component that is run as processes, as plain data: it goes to the agent as JSON. Texts are
-// templates: `${port}`, `${instance}`, `${subject}` and `${component}` are filled in for each instance when it starts,
-// so that an instance that moves to another port takes everything with it.
+// The declaration of a component that runs as processes, as plain data that goes to the agent as JSON. Texts are
+// templates: `${port}`, `${instance}`, `${subject}` and `${component}` are filled in for each instance when it starts, so
+// that an instance that moves to another port takes everything with it.
 import type { Millis } from '@reknit/base';
 import type { DetectSpec, Hook, Policy, VerifySpec } from '@reknit/recovery';
 
@@ -12,27 +12,27 @@ export type ReloadSignal = StopSignal | 'SIGWINCH';
 export interface DeclaredCommand {
   /** The program and its arguments. */
   readonly command: readonly string[];
-  /** Then its process group is killed. */
+  /** After this time its process group is killed. */
   readonly timeoutMs: Millis;
 }
 
 export interface Limits {
   readonly memoryBytes?: number;
-  /** Processors: 0.5 is half of one. */
+  /** The number of processors, where 0.5 is half of one. */
   readonly cpu?: number;
-  /** Open files of each process. */
+  /** The limit on open files for each process. */
   readonly files?: number;
 }
 
 /** Each of these is absent unless it is declared, so that a declaration without them equals that of an older version. */
 export interface ProcessOptions {
-  /** A name or a number. Absent: the agent's. */
+  /** A name or a number. The default is the agent's user. */
   readonly user?: string;
-  /** A name or a number. Absent: the primary group of `user`. */
+  /** A name or a number. The default is the primary group of `user`. */
   readonly group?: string;
-  /** Absolute; read at each start. A later file wins over an earlier one, and `env` over all of them. */
+  /** Absolute paths, which are read at each start. A later file wins over an earlier one, and `env` over all of them. */
   readonly envFiles?: readonly string[];
-  /** Of each instance. */
+  /** The limits apply to each instance separately. */
   readonly limits?: Limits;
   readonly hooks?: Readonly<Partial<Record<Hook, DeclaredCommand>>>;
   readonly reload?: { readonly signal: ReloadSignal } | DeclaredCommand;
@@ -47,36 +47,39 @@ export interface ProcessComponent extends ProcessOptions {
   readonly instances: number;
   /** The program and its arguments: no shell looks at them. It must stay in the foreground. */
   readonly command: readonly string[];
-  /** Absolute. */
+  /** An absolute path. */
   readonly cwd: string;
-  /** Beside the agent's own environment and `PORT`. */
+  /** These variables are added to the agent's own environment and `PORT`. */
   readonly env: Readonly<Record<string, string>>;
-  /** Instance i begins on the i-th; what is left over is where instances can move to. Empty: it serves on none. */
+  /**
+   * Instance i starts on the i-th port, and the remaining ports are spares to move to. The list is empty if it serves on
+   * none.
+   */
   readonly ports: readonly number[];
   readonly stop: {
     readonly signal: StopSignal;
-    /** From the signal to SIGKILL; absent: the agent's own default. */
+    /** The time from the signal to SIGKILL. Without it the agent's default applies. */
     readonly graceMs?: Millis;
   };
   readonly log: OutputLog;
-  /** Files that it reads at its start, absolute: a change of one is a change of the component. */
+  /** The absolute paths of files that it reads at its start. A change of one is a change of the component. */
   readonly config: readonly string[];
   readonly detect: readonly DetectSpec[];
   readonly verify: VerifySpec;
   readonly policy: Policy;
-  /** A process that somebody else started: it is looked at, and never touched. */
+  /** A process that somebody else started. It is observed and never signalled. */
   readonly observe?: { readonly pid: number };
-  /** Somebody has typed what to run: no earlier program of this name runs in its place. Absent: it may go back to what ran well. */
+  /** False forbids a roll-back to an earlier program of this name, because somebody has typed what to run. */
   readonly rollBack?: false;
 }
 
 /** Where an instance's output goes. */
 export interface OutputLog {
-  /** Absolute; absent: in the agent's directory. */
+  /** An absolute path. By default the log lies in the agent's directory. */
   readonly file?: string;
-  /** A file that is larger is set aside. */
+  /** A larger file is rotated. */
   readonly bytesMax: number;
-  /** How many of those set aside are kept: `FILE.1` is the youngest. */
+  /** The number of rotated files that are kept. `FILE.1` is the newest. */
   readonly keep: number;
 }
 

@@ -7,7 +7,7 @@ import type { StopSignal } from './component.js';
 import type { Group, ProcessGroups } from './process-group.js';
 import type { ProcessTrees } from './process-trees.js';
 
-/** A killed process that is still there after this is stuck in the kernel: that is for a human. */
+/** A killed process that still exists after this time is stuck in the kernel, which needs a human. */
 export const KILL_GRACE_MS: Millis = 5000;
 
 export interface GroupHost {
@@ -54,6 +54,6 @@ const groupGoneWithin = ({ clock, groups }: GroupHost, group: Group, timeoutMs: 
 /** As a shell or npm reports a child that got SIGKILL. */
 const KILLED_CHILD_CODE = 128 + 9;
 
-/** Whether SIGKILL may have caused this exit. That of an adopted process is unknown. */
+/** Whether SIGKILL may have caused this exit. The exit status of an adopted process is unknown. */
 export const mayBeKill = (exit: ExitStatus | undefined): boolean =>
   exit === undefined || exit.signal === 'SIGKILL' || exit.code === KILLED_CHILD_CODE;

@@ -46,7 +46,7 @@ function decode(bytes: Buffer): string {
     );
     if (!text.includes('\0')) return text.replace(/\r\n?/g, '\n');
   } catch {
-    // Reported below.
+    // The error is reported below.
   }
   throw new Error('is not UTF-8 text: save it as UTF-8');
 }

@@ -2,14 +2,14 @@
 import { existsSync } from 'node:fs';
 import { readText } from './proc-table.js';
 
-/** Preferred to a shell, which drops variables with names such as `discovery.type`. */
+/** This is preferred to a shell, which drops variables with names such as `discovery.type`. */
 const PRLIMIT = '/usr/bin/prlimit';
 
 /** A child cannot get more than the hard limit of this process. */
 const filesMax = (): number =>
   Number(/^Max open files +\S+ +(\d+)/m.exec(readText('/proc/self/limits'))?.[1] ?? Number.POSITIVE_INFINITY);
 
-/** Undefined when the limit can be set as declared. */
+/** Returns undefined if the limit can be set as declared. */
 export function fileLimitWarning(files: number | undefined): string | undefined {
   if (files === undefined || files <= filesMax()) return undefined;
   return `limits.files is lowered to the agent's own limit of ${filesMax()}: raise that with  ulimit -n  or LimitNOFILE=`;

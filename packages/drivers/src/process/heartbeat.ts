@@ -1,9 +1,9 @@
-// A component's sign of life: one of its declared probes, asked no more often than was declared while all is well, and at
-// once when it is not. It has as long to answer as was declared, whoever asks: so neither the pace nor the haste of the engine
-// becomes load, or an illness.
+// A component's heartbeat is one of its declared probes. While all is well it runs no more often than declared, and
+// otherwise at once. It always gets its declared timeout, so the engine's pace causes neither load nor false failures.
 //
-// Surprising: a good answer stands until the next one is due, as long as the process lives and is not stopped: the engine expects a
-// pulse about once a second, however seldom a component is asked. Without a probe the kernel's word is all there is.
+// The engine expects a heartbeat about once a second, however seldom a component is probed. A good answer therefore stays
+// valid until the next one is due, as long as the process lives and is not stopped. Without a probe only the kernel's
+// process state is known.
 import type { Millis } from '@reknit/base';
 import type { DetectSpec, Instruments, Probe, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { type Clock, type ProcessState, sleep } from '@reknit/runtime';
@@ -11,8 +11,8 @@ import { type Clock, type ProcessState, sleep } from '@reknit/runtime';
 export type PacedProbe = Extract<DetectSpec, { readonly kind: 'probe' }>;
 
 /**
- * The application's answer where one is declared: a port accepts for a process that hangs, by the kernel's hand. A command costs a
- * process, and comes last.
+ * Chooses the probe for the heartbeat. It prefers an answer of the application, because the kernel accepts connections
+ * even for a hung process. A command costs a process, so it comes last.
  */
 export function signOfLife(detect: readonly DetectSpec[]): PacedProbe | undefined {
   const probes = detect.filter((spec): spec is PacedProbe => spec.kind === 'probe');
@@ -20,7 +20,7 @@ export function signOfLife(detect: readonly DetectSpec[]): PacedProbe | undefine
   return first('http', 'grpc') ?? first('tcp') ?? probes[0];
 }
 
-/** A silence is as many failures as would have fitted into it. */
+/** Returns the tolerated silence. A silence counts as the number of failed probes that would have fitted into it. */
 export function silenceBorne(detect: readonly DetectSpec[]): Millis {
   const sign = signOfLife(detect);
   if (sign === undefined) return 0;
@@ -28,10 +28,10 @@ export function silenceBorne(detect: readonly DetectSpec[]): Millis {
   return Math.max(failures * Math.max(everyMs, timeoutMs), window === undefined ? 0 : window.share * window.overMs);
 }
 
-/** Long enough for a process that was stopped only for a moment, by a profiler for example, to go on and answer. */
+/** This is long enough for a process that was stopped for a moment, by a profiler for example, to continue and answer. */
 const STOPPED_TIMEOUT_MS: Millis = 500;
 
-/** A little below the silence from which the engine becomes suspicious. */
+/** This is a little below the silence at which the engine becomes suspicious. */
 const PULSE_MS: Millis = 1000;
 /** How long after its due time the detector's answer is waited for. */
 const DETECTOR_LATE_MS: Millis = 30;
@@ -40,7 +40,7 @@ const STILL_WELL: Probe = { connect: 'not-tried', health: 'good' };
 export class Heartbeat {
   readonly #clock: Clock;
   readonly #instruments: Pick<Instruments, 'ask'>;
-  /** By subject: when it last answered well. */
+  /** The time of each subject's last good answer. */
   readonly #goodAt: Map<string, Millis> = new Map();
 
   constructor(clock: Clock, instruments: Pick<Instruments, 'ask'>) {
@@ -48,7 +48,7 @@ export class Heartbeat {
     this.#instruments = instruments;
   }
 
-  /** Another life begins, or something is known of this one: it is asked at once. */
+  /** Drops the last answer, so that the subject is probed at once. Call this after a new start or a sign of trouble. */
   forget(subject: string): void {
     this.#goodAt.delete(subject);
   }
@@ -72,13 +72,13 @@ export class Heartbeat {
     return { connect: await this.#connectOf(probe, answer, timeoutMs), health: healthOf(answer) };
   }
 
-  /** The kernel says that it is stopped: no earlier answer stands, and its time-out is not waited out. */
+  /** Probes a process that the kernel reports as stopped. No earlier answer counts, and the timeout is short. */
   askStopped(subject: string, paced: PacedProbe): Promise<Probe> {
     this.forget(subject);
     return this.ask(subject, { ...paced, timeoutMs: Math.min(paced.timeoutMs, STOPPED_TIMEOUT_MS) });
   }
 
-  /** Of a silence: does at least the kernel accept for it? That tells a hang from a host that is gone. */
+  /** After a silence, checks whether at least the kernel accepts a connection. That tells a hang from a host that is gone. */
   async #connectOf(probe: ProbeSpec, { outcome }: ProbeAnswer, withinMs: Millis): Promise<Probe['connect']> {
     if (probe.kind === 'command') return 'not-tried';
     if (outcome === 'refused') return 'refused';
@@ -91,7 +91,7 @@ export class Heartbeat {
   }
 }
 
-/** The port that the sign of life asks. */
+/** Returns the port of the heartbeat's probe. */
 export function probedPort(detect: readonly DetectSpec[]): number | undefined {
   const sign = signOfLife(detect);
   const address = sign === undefined ? undefined : addressOf(sign.probe);
@@ -106,7 +106,7 @@ function addressOf(probe: ProbeSpec): string | undefined {
 
 const healthOf = ({ outcome }: ProbeAnswer): Probe['health'] => (outcome === 'good' || outcome === 'bad' ? outcome : 'silent');
 
-/** Alive is all that can be said. */
+/** Without a probe it is only known whether the process is alive. */
 export const withoutProbe = (state: ProcessState): Probe => ({
   connect: 'not-tried',
   health: state === 'running' || state === 'blocked' ? 'good' : 'silent',

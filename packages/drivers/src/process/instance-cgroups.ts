@@ -16,7 +16,7 @@ export class InstanceCgroups {
   readonly #targets: { readonly controller: Controller; readonly version: CgroupVersion; readonly path: string }[] = [];
   readonly #warnings: string[] = [];
 
-  /** Creates and enters them. Either `confine` or `abandon` must follow in the same turn. */
+  /** Creates and enters the cgroups. Either `confine` or `abandon` must follow in the same turn. */
   constructor(name: string, limits: Limits) {
     this.#limits = limits;
     const usable = controllersOf(limits).flatMap((controller) => this.#prepare(controller) ?? []);
@@ -28,7 +28,7 @@ export class InstanceCgroups {
     }
   }
 
-  /** Those of version 1. */
+  /** The paths of the version 1 cgroups. */
   get legacy(): readonly string[] {
     return this.#entered.map(({ path }) => path).filter((path) => path !== this.unified);
   }
@@ -44,7 +44,7 @@ export class InstanceCgroups {
     return this.#warnings;
   }
 
-  /** Nothing was started. */
+  /** Leaves and removes the cgroups when no program was started. */
   abandon(): void {
     for (const each of this.#entered.toReversed()) {
       each.leave();

@@ -1,11 +1,11 @@
-// From what is declared of a component to what holds for one instance at one place: every variable filled in. Pure.
+// Turns a component's declaration into that of one instance by filling in every variable.
 //
-// Surprising: a variable that is not known stays as it stands. Whoever reads a declaration refuses it before.
+// An unknown variable is left as it stands, because the reader of reknit.yaml has already refused it.
 import { ownValue } from '@reknit/base';
 import type { DetectSpec, ProbeSpec, VerifySpec } from '@reknit/recovery';
 import { type OutputLog, type ProcessComponent, type ProcessOptions, subjectsOf } from './component.js';
 
-/** All that one instance needs to be run, watched and verified. */
+/** Everything that is needed to run, watch and verify one instance. */
 export interface ProcessInstance extends ProcessOptions {
   readonly subject: string;
   readonly command: string;
@@ -19,7 +19,7 @@ export interface ProcessInstance extends ProcessOptions {
 }
 
 export interface Place {
-  /** From 1. */
+  /** The instance's number, counted from 1. */
   readonly instance: number;
   readonly port: number | undefined;
 }
@@ -64,7 +64,7 @@ function asUser<Spec extends { readonly probe: ProbeSpec }>(spec: Spec, { user, 
   return { ...spec, probe: { ...spec.probe, runAs: { user, group } } };
 }
 
-/** Every text in it, however deep. */
+/** Fills in the variables of every string in the value, however deeply nested. */
 export function fillIn<Value>(value: Value, values: Readonly<Record<string, string>>): Value {
   // The shape stays: texts become texts, lists lists of the same length, records keep their keys.
   return filled(value, values) as Value;
@@ -82,7 +82,7 @@ function filled(value: unknown, values: Readonly<Record<string, string>>): unkno
 export const variablesIn = (text: string): readonly string[] =>
   [...closedPart(text).matchAll(VARIABLE)].flatMap(([, name]) => (name === undefined ? [] : [name]));
 
-/** Behind the last brace nothing is a variable, and each that opens there would be followed to the end of the text. */
+/** No variable can end after the last brace. Cutting there keeps each later `${` from being scanned to the end of the text. */
 const closedPart = (text: string): string => text.slice(0, text.lastIndexOf('}') + 1);
 
 function replaceVariables(text: string, replace: (whole: string, name?: string) => string): string {

@@ -1,6 +1,6 @@
-// What the driver remembers of a component over the agent's life: small JSON files, each replaced as a whole.
+// The driver keeps its state across restarts of the agent in small JSON files, each replaced atomically.
 //
-// Surprising: one that cannot be read is as good as none. What it says is found out again, or is a subject at home.
+// An unreadable file counts as missing. Its content is then found out again, or the instance returns to its default port.
 import { dirname } from 'node:path';
 import { utf8Encode } from '@reknit/base';
 import type { Disk } from '@reknit/runtime';
@@ -14,7 +14,10 @@ export function readKept(disk: Disk, path: string): unknown {
   }
 }
 
-/** `cached` survives the agent, `synced` a power failure too. Readable by this user only, for it may hold secrets. */
+/**
+ * A `cached` file survives the agent, and a `synced` one a power failure too. Only this user can read it, as it may hold
+ * secrets.
+ */
 export function keep(disk: Disk, path: string, value: object, durability: 'cached' | 'synced' = 'cached'): void {
   const draft = `${path}.new`;
   disk.makeDirectory(dirname(path));

@@ -1,5 +1,5 @@
-// What a program said last, for people and for the diagnosis of its end: the end of its output, without secrets, because it goes
-// into the incident and with that into the store.
+// Extracts the end of a program's output for people and for the diagnosis of its exit. Secrets are redacted, because the
+// text goes into the incident and thus into the store.
 import { stripVTControlCharacters } from 'node:util';
 import type { Disk } from '@reknit/runtime';
 import { readEnd } from '../node/traces.js';
@@ -9,17 +9,17 @@ export const LAST_BYTES_MAX = 8192;
 const LINES_MAX = 12;
 const LINE_CHARACTERS_MAX = 240;
 const STACK_FRAME = /^\s+at /;
-/** How runtimes begin the line that says what went wrong; what follows it is about where. */
+/** Matches the line in which a runtime says what went wrong. The lines after it only say where. */
 const TELLS_WHY = /^\s*(?:[\w.]*(?:Error|Exception)\b|error\b|fatal\b|panic\b)/i;
 
-/** @param bytes how much of it is about the life in question */
+/** @param bytes how much of the log was written by the incarnation in question */
 export function lastLines(disk: Disk, path: string, bytes: number, redact: (text: string) => string): readonly string[] {
   return linesOf(readEnd(disk, path, Math.min(bytes, LAST_BYTES_MAX)) ?? '', bytes, redact);
 }
 
-/** @param bytes of the whole output, of which this is the end */
+/** @param bytes the size of the whole output, of which `end` is the end */
 export function linesOf(end: string, bytes: number, redact: (text: string) => string): readonly string[] {
-  // Where it begins in the middle of a word, that may be half a secret.
+  // A text that begins in the middle of a word may begin with half a secret.
   const text = bytes > LAST_BYTES_MAX ? end.slice(end.search(/\s/) + 1) : end;
   return redact(stripVTControlCharacters(text))
     .split(/[\r\n]+/)
@@ -28,11 +28,14 @@ export function linesOf(end: string, bytes: number, redact: (text: string) => st
     .map((line) => line.trimEnd().slice(0, LINE_CHARACTERS_MAX));
 }
 
-/** The one that says why it ended; else the last. */
+/** Returns the line that says why the program ended, or else the last line. */
 export const tellingLine = (lines: readonly string[]): string | undefined =>
   lines.findLast((line) => TELLS_WHY.test(line))?.trim() ?? lines.at(-1);
 
-/** Of a command. Two lines, because checks such as `nginx -t` name the mistake first and then only say that they failed. */
+/**
+ * Returns two lines of a command's output, because checks such as `nginx -t` name the mistake first and then only say
+ * that they failed.
+ */
 export function tellingLines(lines: readonly string[]): string | undefined {
   if (lines.length === 0) return undefined;
   return lines.findLast((line) => TELLS_WHY.test(line))?.trim() ?? lines.slice(-2).join(' | ');

@@ -1,4 +1,4 @@
-// What an instance and its commands are started with: directory, user and environment, as they are on this machine at this moment.
+// Resolves the directory, user and environment for an instance and its commands, as they are on this machine right now.
 import { existsSync } from 'node:fs';
 import type { ProcessExit, Processes, ProcessIdentity, SpawnOptions } from '@reknit/runtime';
 import { resolveAccount } from './accounts.js';
@@ -11,7 +11,7 @@ import { attempt } from './proc-table.js';
 
 export interface Launch {
   readonly options: Required<Pick<SpawnOptions, 'cwd' | 'env'>> & Pick<SpawnOptions, 'ids'>;
-  /** What the env files say. */
+  /** The variables from the env files. */
   readonly fromFiles: Variables;
 }
 
@@ -39,7 +39,7 @@ export function launchObstacle(instance: ProcessInstance): string | undefined {
   }
 }
 
-/** As `Processes.spawn`; an error says which user it is about. */
+/** Works like `Processes.spawn`, but an error names the user. */
 export function spawnAs(processes: Processes, options: SpawnOptions, onExit: (exit: ProcessExit) => void): ProcessIdentity {
   try {
     return processes.spawn(options, onExit);

@@ -1,8 +1,8 @@
-// Which process is a subject's life now. What an earlier agent started is found by that agent's record, or else by the mark in its
-// environment, the first time that anybody asks.
+// Tracks the current incarnation of each instance, that is, its process from one start to its exit. A process that an
+// earlier agent started is found on first use, by that agent's record or else by the mark in its environment.
 //
-// Surprising: a mark is inherited, so a daemon of a dead life carries it too. The record tells the two apart; without one, the oldest
-// group leader is the life. What a dead life left behind is ended before the next one begins.
+// The mark is inherited, so a daemon of a dead incarnation carries it too. The record tells the two apart. Without a
+// record the oldest group leader is taken. The leftovers of a dead incarnation are killed before the next one begins.
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { type InstanceGroup, KILL_GRACE_MS } from './end-process.js';
@@ -15,17 +15,17 @@ export interface Life {
   readonly process: ProcessIdentity;
   /** The token that it was launched with. */
   readonly bootId: string;
-  /** In which it was started, as `Changes` names it; undefined: nobody can tell. */
+  /** The digest of the settings that it was started with (see `ChangeHistory`), or undefined if they are unknown. */
   readonly way: string | undefined;
 }
 
 export interface LivesOptions {
-  /** Unique to the agent on this machine: its directory. */
+  /** The agent's directory, which is unique on this machine. */
   readonly scope: string;
   /** Whether the driver looks after this subject. */
   readonly isHeld: (subject: string) => boolean;
   readonly trees: ProcessTrees | undefined;
-  /** Something runs that an earlier agent started, and that is declared no more. */
+  /** Called for a process that an earlier agent started and that is no longer declared. */
   readonly onStray: (subject: string, pid: number) => void;
 }
 
@@ -49,7 +49,7 @@ export class Lives {
     this.#onStray = onStray;
   }
 
-  /** Its value of OWNER_VARIABLE. */
+  /** Returns the subject's value of OWNER_VARIABLE. */
   ownerOf(subject: string): string {
     return `${subject}@${this.#scope}`;
   }
@@ -58,7 +58,7 @@ export class Lives {
     return { subject, leader, mark: ownerMark(subject, this.#scope) };
   }
 
-  /** Of a subject that was added after the first look: an earlier agent may have left it running. */
+  /** Adopts a subject that was added after the first scan, because an earlier agent may have left it running. */
   adoptRecorded(subject: string): void {
     const leader = this.#trees?.known.get(subject)?.leader;
     if (leader !== undefined && this.#processes.state(leader) !== 'gone') this.adopt(subject, leader);
@@ -68,7 +68,7 @@ export class Lives {
     this.#known.set(subject, life);
   }
 
-  /** Somebody who knows says that this is it. */
+  /** Takes this process as the subject's incarnation, on the caller's word. */
   adopt(subject: string, process: ProcessIdentity): Life {
     const known = this.#known.get(subject);
     if (known?.process.pid === process.pid && known.process.startTime === process.startTime) return known;
@@ -82,19 +82,22 @@ export class Lives {
     return life;
   }
 
-  /** The newest one, whether it is alive or not. */
+  /** Returns the newest incarnation, whether it is alive or not. */
   last(subject: string): Life | undefined {
     this.#look();
     return this.#known.get(subject);
   }
 
-  /** Undefined when it is not alive. */
+  /** Returns the newest incarnation only while it is alive. */
   current(subject: string): Life | undefined {
     const life = this.last(subject);
     return life === undefined || this.#processes.state(life.process) === 'gone' ? undefined : life;
   }
 
-  /** Kills what an ended life has left behind: it may hold the port, or do the work twice. @returns the pids that were found */
+  /**
+   * Kills what an ended incarnation has left behind, because it may hold the port or do the work twice.
+   * @returns the pids that were found
+   */
   endRest(subject: string, { process, bootId }: Pick<Life, 'process' | 'bootId'>): readonly number[] {
     if (this.#trees === undefined) {
       const members = this.#groups.marked(LAUNCH_VARIABLE).get(bootId) ?? [];
@@ -114,7 +117,7 @@ export class Lives {
     return this.#clearing.get(subject);
   }
 
-  /** The living process that was launched with this token: what it started inherited the token. */
+  /** Finds the living process that was launched with this token. Its children have inherited the token too. */
   launched(subject: string, token: string): ProcessIdentity | undefined {
     const tree = this.#trees?.known.get(subject);
     if (tree?.token === token) return this.#processes.state(tree.leader) === 'gone' ? undefined : tree.leader;
@@ -163,7 +166,7 @@ export class Lives {
   }
 }
 
-/** By subject: the processes whose environment names this agent. */
+/** Lists, by subject, the processes whose environment names this agent. */
 export const markedIn = (groups: ProcessGroups, scope: string): readonly (readonly [string, readonly MarkedProcess[]])[] =>
   [...groups.marked(OWNER_VARIABLE)].flatMap(([owner, members]) => {
     const [subject, ...rest] = owner.split('@');

@@ -16,14 +16,14 @@ export interface RotatedLog extends Omit<RotationOptions, 'signal'> {
 export interface LogRotatorOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'log'>;
   readonly logs: () => readonly RotatedLog[];
-  /** Default: that of this machine. */
+  /** The default rotates files on the real machine. */
   readonly rotate?: ProcessPlatform['rotate'];
 }
 
 export class LogRotator {
   readonly #options: LogRotatorOptions;
   readonly #ending: AbortController = new AbortController();
-  /** By subject, so that a lasting failure is reported once. */
+  /** The last failure of each subject, so that a lasting failure is reported once. */
   readonly #failures: Map<string, string> = new Map();
   #removed: ReadonlySet<string> = new Set();
   #timer: Timer | undefined;

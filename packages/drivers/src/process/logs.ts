@@ -1,4 +1,5 @@
-// The output files of all instances: where they are, where the present life began in them, and that they do not grow for ever.
+// Manages the output files of all instances: their paths, where the current incarnation's output begins, and their
+// rotation.
 import { dirname, join } from 'node:path';
 import type { Runtime } from '@reknit/runtime';
 import type { ProcessInstance } from './instantiate.js';
@@ -8,10 +9,10 @@ import type { ProcessPlatform } from './process-platform.js';
 export interface LogsOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log'>;
   readonly rotate: ProcessPlatform['rotate'];
-  /** Of logs without a path of their own. */
+  /** The directory for logs without a path of their own. */
   readonly directory: string;
   readonly instances: () => readonly ProcessInstance[];
-  /** Undefined while the instance does not run. */
+  /** Returns undefined while the instance does not run. */
   readonly pidOf: (subject: string) => number | undefined;
 }
 
@@ -30,11 +31,11 @@ export class Logs {
     });
   }
 
-  /** With its directory made. */
+  /** Returns the log's path and creates its directory. */
   fileOf(instance: ProcessInstance): string {
     const { runtime } = this.#options;
     const file = this.#pathOf(instance);
-    // Once it is there it is left as it is: it may be another's, and not even readable.
+    // An existing directory is left as it is, because it may belong to another user and not even be readable.
     if (!runtime.disk.exists(dirname(file))) runtime.disk.makeDirectory(dirname(file));
     return file;
   }

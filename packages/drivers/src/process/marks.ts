@@ -3,10 +3,10 @@
 /** Names agent and subject, so that two agents of one machine never take each other's processes. */
 export const OWNER_VARIABLE = 'REKNIT_INSTANCE';
 
-/** What the process was started as, which is not what is declared by now. Programs that rename themselves lose it. */
+/** Holds the digest of the settings that the process was started with. Programs that rename themselves lose it. */
 export const WAY_VARIABLE = 'REKNIT_WAY';
 
-/** As it stands in the environment of all processes of a subject. */
+/** Returns the `NAME=value` that is in the environment of all processes of a subject. */
 export const ownerMark = (subject: string, scope: string): string => `${OWNER_VARIABLE}=${subject}@${scope}`;
 
 /** Marks the processes of one run of a declared command. They carry no OWNER_VARIABLE, so they are never adopted as the instance. */

@@ -1,5 +1,6 @@
-// What can be done to an instance beside starting and ending it: it moves to another port, or goes back to how its component
-// last ran well. Neither starts it: whoever keeps its life does that, and finds it changed.
+// The repair actions for an instance, apart from starting and stopping it: moving it to another port, and rolling its
+// component back to the settings that last ran well. Neither starts the instance. The change takes effect when its
+// supervisor does that.
 import type { Millis } from '@reknit/base';
 import type { Action, ActOutcome, FenceOutcome, Instruments, Order } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -58,7 +59,10 @@ export class MemberActs {
     return { kind: 'done', detail: `${subject} moves from port ${before} to ${port}` };
   }
 
-  /** For all of its instances, from their next start on: those that live with the change are well. */
+  /**
+   * The roll-back applies to all instances of the component, but only from their next start, since those that still run
+   * are well.
+   */
   #rollBack(subject: string): ActOutcome {
     const { changes } = this.#member(subject);
     if (!changes.canRollBack && changes.component === changes.declared)

@@ -1,5 +1,5 @@
-// The hooks of an instance, the `run` rungs of its ladder and its reload: which command is meant, what it is given, and what the
-// engine is told of it.
+// Runs an instance's hooks, the `run` rungs of its ladder and its reload. It selects the command, prepares its input and
+// reports the outcome to the engine.
 import { existsSync } from 'node:fs';
 import type { Action, ActOutcome, Hook, HookOutcome, Incident, Order } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
@@ -20,7 +20,7 @@ const UNSEEN = 'was begun by an agent that has ended since, and is not run again
 
 export interface MemberCommandsOptions extends CommandRunnerOptions {
   readonly secrets: Secrets;
-  /** Undefined while the instance does not run. */
+  /** Returns undefined while the instance does not run. */
   readonly processOf: (subject: string) => ProcessIdentity | undefined;
 }
 
@@ -68,7 +68,7 @@ export class MemberCommands {
     if ('command' in reload) return await this.#once(instance, order, this.#request(instance, 'reload', reload, order.input));
     const refusal = this.#refusal(subject, order);
     if (refusal !== undefined) return refusal;
-    // Only the main process: to its workers the same signal may mean something else.
+    // Only the main process is signalled, because the same signal may mean something else to its workers.
     if (!this.#runtime.processes.signal(process, reload.signal)) return failure(`${subject} ended before it could reload`);
     return { kind: 'done', detail: `sent ${reload.signal} to pid ${process.pid}` };
   }
@@ -119,8 +119,8 @@ const HOOKS: readonly Hook[] = ['before-start', 'after-stop', 'on-incident', 'ch
 const newest = (member: Member): Member['component'] => (member.isSurplus ? member.component : member.changes.component);
 
 /**
- * What prepares or checks a start belongs to the declaration that will be started, and what cleans up to the one that ran. The others
- * are the newest commands, in the directory and environment of the running process.
+ * A command that prepares or checks a start comes from the declaration that will be started, and one that cleans up from
+ * the one that ran. The others are the newest commands, in the directory and environment of the running process.
  */
 function instanceFor(member: Member, purpose: Purpose): ProcessInstance {
   if (purpose === 'before-start' || purpose === 'check') return nextDeclaration(member).instance;

@@ -1,4 +1,5 @@
-// One instance as the driver holds it: what is declared, what it was started with, and how far its present life has come.
+// The driver's state for one instance: what is declared, what it was started with, and how far its current incarnation
+// has come.
 import type { TailPosition } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Changes } from './changes.js';
@@ -7,13 +8,13 @@ import { instantiate, type Place, type ProcessInstance } from './instantiate.js'
 import type { Places } from './places.js';
 
 export interface Member {
-  /** The newest declaration. Shared by all instances of a component, as the places are. */
+  /** The newest declaration. Like the port assignments, it is shared by all instances of a component. */
   changes: Changes;
   places: Places;
-  /** The declaration of its present or last life. It may be older than that of `changes`, until the next start. */
+  /** The declaration of its current or last incarnation. It may be older than that of `changes`, until the next start. */
   component: ProcessComponent;
   place: Place;
-  /** `component` at `place`. */
+  /** The result of instantiating `component` for `place`. */
   instance: ProcessInstance;
   /** It is declared no more, and keeps its last declaration until it is forgotten. */
   isSurplus: boolean;
@@ -21,18 +22,18 @@ export interface Member {
   started?: {
     readonly process: ProcessIdentity;
     readonly files: Readonly<Record<string, string>>;
-    /** Likewise of its env files, which a reload does not read again. */
+    /** The digests of its env files, which a reload does not read again. */
     readonly envFiles?: Readonly<Record<string, string>> | undefined;
   };
-  /** Whose boot the detectors look after. */
+  /** The boot id that the detectors are watching. */
   watched: string | undefined;
-  /** Where the present life's output begins. */
+  /** The position at which the current incarnation's output begins. */
   outputFrom: TailPosition | undefined;
-  /** Why the present life was last found not ready. */
+  /** Why the current incarnation was last found not ready. */
   notReady?: string | undefined;
-  /** The sockets that listened on its port before the present life began. */
+  /** The sockets that listened on its port before the current incarnation began. */
   earlierListeners?: readonly string[];
-  /** The last life exited with code 0 and left processes behind, as a program does that turns itself into a daemon. */
+  /** The last incarnation exited with code 0 and left processes behind, as a program does that turns itself into a daemon. */
   hasDaemonised?: boolean;
 }
 
@@ -44,7 +45,7 @@ export const declarationAt = (component: ProcessComponent, place: Place): Declar
   instance: instantiate(component, place),
 });
 
-/** What its next start will run. */
+/** Returns the declaration that its next start will run. */
 export function nextDeclaration(member: Member): Declaration {
   const { component, place, instance, changes, places } = member;
   return member.isSurplus ? { component, place, instance } : declarationAt(changes.component, places.of(instance.subject));

@@ -13,7 +13,7 @@ import { type Declaration, declarationAt, type Member, nextDeclaration } from '.
 import { Places } from './places.js';
 import type { ProcessPlatform } from './process-platform.js';
 
-/** How one instance stands to a declaration. */
+/** The difference between one instance and a declaration. */
 export interface InstanceDrift {
   readonly subject: string;
   readonly component: string;
@@ -25,9 +25,9 @@ export interface InstanceDrift {
   readonly outdatedFiles: readonly string[];
   /** The env files that have changed since its start. No reload takes them up. */
   readonly outdatedEnvFiles: readonly string[];
-  /** Of its present or last life. */
+  /** The port of its current or last incarnation. */
   readonly port: number | undefined;
-  /** Of its next start. */
+  /** The port of its next start. */
   readonly nextPort: number | undefined;
   /** The engine has undone the declared command, and an earlier one runs in its place. */
   readonly isRolledBack: boolean;
@@ -36,7 +36,7 @@ export interface InstanceDrift {
 export interface MembersOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log' | 'processes'>;
   readonly platform: Pick<ProcessPlatform, 'modifiedAt' | 'digestOf'>;
-  /** Where places, changes and starts are remembered. */
+  /** The directory for port assignments, change histories and start records. */
   readonly directory: string;
 }
 
@@ -59,7 +59,7 @@ export class Members {
     return this.#members;
   }
 
-  /** Another array after each change. */
+  /** Each change creates a new array. */
   get subjects(): readonly string[] {
     return this.#subjects;
   }
@@ -90,7 +90,7 @@ export class Members {
     this.#subjects = [...this.#members.keys()];
   }
 
-  /** Of every instance that is held or that these components declare. Changes nothing. */
+  /** Returns the drift of every instance that the driver holds or that these components declare. It changes nothing. */
   drift(components: readonly ProcessComponent[]): readonly InstanceDrift[] {
     const declared = components.flatMap((component) => this.#driftOf(component));
     const surplus = [...this.#members]
@@ -107,7 +107,7 @@ export class Members {
     return Object.fromEntries(config.map((path) => [path, digestOf?.(path) ?? `${modifiedAt(path)}`]));
   }
 
-  /** This process runs the member's declaration, and has read these files. */
+  /** Records that this process runs the instance's declaration and has read these files. */
   noteStarted(member: Member, process: ProcessIdentity, files: StartRecord['files'] = this.filesOf(member.component)): void {
     const { started, instance } = member;
     const isSame = started?.process.pid === process.pid && started.process.startTime === process.startTime;
@@ -222,6 +222,6 @@ function outdatedFields(member: Member, next: Pick<Declaration, 'component'> & {
   return member.place.port === next.place.port ? fields : [...fields, 'ports'];
 }
 
-/** Written by `Members` alone, whole. */
+/** Only this file writes the record, and it does so atomically. */
 const isStartRecord = (value: unknown): value is StartRecord =>
   typeof value === 'object' && value !== null && ['component', 'place', 'process', 'files'].every((key) => key in value);

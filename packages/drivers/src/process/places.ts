@@ -1,7 +1,5 @@
-// Where each instance of one component runs: its port. Home is the port of its number; who is moved takes one that nobody
-// has, and keeps it over the agent's end.
-//
-// A component whose instances may run under several agents would choose among (agent, port) here, and nowhere else.
+// Assigns a port to each instance of one component. By default instance i has the i-th port. An instance that is moved
+// takes a free one and keeps it across restarts of the agent.
 import type { Disk } from '@reknit/runtime';
 import { type ProcessComponent, subjectsOf } from './component.js';
 import type { Place } from './instantiate.js';
@@ -9,7 +7,7 @@ import { keep, readKept } from './kept-file.js';
 
 interface Move {
   readonly port: number;
-  /** What it was made for: the same order never moves twice. */
+  /** The order that caused the move, so that a repeated order does not move it twice. */
   readonly order: string;
 }
 
@@ -33,7 +31,7 @@ export class Places {
     return { instance: subjectsOf(this.#component).indexOf(subject) + 1, port: this.#ports.get(subject) };
   }
 
-  /** That nobody of this component has. */
+  /** The ports that no instance of this component has. */
   get free(): readonly number[] {
     const taken = new Set(this.#ports.values());
     return this.#component.ports.filter((port) => !taken.has(port));
@@ -43,14 +41,14 @@ export class Places {
     return this.#moves.get(subject)?.order === order;
   }
 
-  /** Durable enough when it returns: a lost move is a subject at home. */
+  /** The move is not synced to disk. If it is lost, the instance returns to its default port. */
   move(subject: string, move: Move): void {
     this.#ports.set(subject, move.port);
     this.#moves.set(subject, move);
     keep(this.#disk, this.#file, Object.fromEntries(this.#moves));
   }
 
-  /** What the file says, as far as the declaration still allows it; everybody else at home, or where there is room. */
+  /** Applies the recorded moves that the declaration still allows. Other instances get their default port, or else a free one. */
   #settle(): void {
     const subjects = subjectsOf(this.#component);
     for (const subject of subjects) this.#take(subject, this.#moves.get(subject)?.port);
@@ -65,7 +63,7 @@ export class Places {
   }
 }
 
-/** Empty where nobody was ever moved, or the file is not one of these. */
+/** The result is empty if no instance was ever moved or the file has another format. */
 const movesIn = (kept: unknown): Map<string, Move> =>
   new Map(Object.entries(kept ?? {}).filter((entry): entry is [string, Move] => isMove(entry[1])));
 

@@ -8,7 +8,7 @@ export interface ProcessEntry extends ProcessIdentity {
   readonly session: number;
 }
 
-/** Undefined for a zombie too, unless one of its threads still runs and keeps its files open. See proc_pid_stat(5). */
+/** Returns undefined for a zombie too, unless one of its threads still runs and keeps its files open. See proc_pid_stat(5). */
 export function entryOf(pid: number): ProcessEntry | undefined {
   const text = readText(`/proc/${pid}/stat`);
   // The name may contain anything, so fields are counted from its closing parenthesis.
@@ -24,7 +24,7 @@ export const listPids = (): number[] => listDirectory('/proc').map(Number).filte
 
 export const environmentOf = (pid: number): readonly string[] => readText(`/proc/${pid}/environ`).split('\0');
 
-/** Another after each reboot. */
+/** Returns an id that changes with each reboot. */
 export const machineBoot = (): string => readText('/proc/sys/kernel/random/boot_id').trim();
 
 export const listDirectory = (path: string): readonly string[] => attempt(() => readdirSync(path)) ?? [];
@@ -33,7 +33,7 @@ export const readText = (path: string): string => attempt(() => readFileSync(pat
 
 export const readLink = (path: string): string => attempt(() => readlinkSync(path)) ?? '';
 
-/** Undefined if the system call fails. */
+/** Returns undefined if the system call fails. */
 export function attempt<Result>(call: () => Result): Result | undefined {
   try {
     return call();

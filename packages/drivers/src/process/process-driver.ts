@@ -1,8 +1,8 @@
-// Declared components as subjects: N instances of any program, on this machine. Each is a process group of its own that
-// outlives whoever started it, and is known by pid, start time and the token in its environment.
+// The driver for declared components: N instances of any program on this machine. Each instance is a process group that
+// outlives the agent, and is identified by pid, start time and the token in its environment.
 //
-// Surprising: nothing is asked of the program. One without a probe counts as ready as soon as it lives, and one that a
-// new agent finds is adopted without a word from it: the kernel vouches for who it is, a probe only for how it is.
+// The program need not cooperate. Without a probe it counts as ready as soon as it runs, and a new agent adopts it
+// without asking it: the kernel proves its identity, and a probe only its health.
 import type { Millis } from '@reknit/base';
 import type {
   Action,
@@ -56,12 +56,12 @@ export interface ProcessDriverOptions {
   readonly components: readonly ProcessComponent[];
   /** Subjects that are declared no more. Those that still run are looked after until `forget`. */
   readonly surplus?: readonly string[];
-  /** Absolute, this agent's own: logs without a path of their own, and where instances were moved to. */
+  /** The absolute path of this agent's own directory, for the default logs and the port assignments. */
   readonly directory: string;
   readonly instruments: Instruments;
-  /** Absent: what the components declare to be detected is not looked at. */
+  /** Without detectors the `detect` entries of the components are ignored. */
   readonly detectors?: Detectors;
-  /** Default: this machine. */
+  /** The default is the real machine. */
   readonly platform?: ProcessPlatform;
 }
 
@@ -82,7 +82,7 @@ export class ProcessDriver implements Driver {
   readonly #commands: MemberCommands;
   readonly #secrets: Secrets = new Secrets();
   readonly #logs: Logs;
-  /** By the pid of a life that has been ready. */
+  /** The listening processes, keyed by the pid of an incarnation that has been ready. */
   readonly #servers: Map<number, Servers> = new Map();
   /** Subjects that were asked to end, and have not all ended yet. */
   readonly #stopping: Map<string, Promise<StopOutcome>> = new Map();
@@ -145,7 +145,7 @@ export class ProcessDriver implements Driver {
     }
   }
 
-  /** How each instance stands to these components, whether they were declared or not. Changes nothing. */
+  /** Returns how each instance differs from these components, whether they were declared or not. It changes nothing. */
   drift(components: readonly ProcessComponent[]): readonly InstanceDrift[] {
     return this.#members.drift(components);
   }
@@ -233,9 +233,9 @@ export class ProcessDriver implements Driver {
     return isObserved ? this.#lives.current(subject)?.process : undefined;
   }
 
-  /** It has as long to answer as was declared: who is slow by nature would never be ready otherwise. */
+  /** The probe gets its declared timeout, because a program that is slow by nature would otherwise never become ready. */
   async identify(subject: string, _timeoutMs: Millis): Promise<Boot | undefined> {
-    // The engine asks before each start, so no life begins beside the remains of the last one.
+    // The engine asks before each start, so no incarnation begins beside the leftovers of the last one.
     const clearing = this.#lives.clearing(subject);
     if (clearing !== undefined) await clearing;
     const life = this.#lives.current(subject);
@@ -366,7 +366,7 @@ export class ProcessDriver implements Driver {
     const { hosts = [], ...declared } = (isSurplus ? component : changes.component).policy;
     const hooks = this.#commands.hooks(this.#member(subject));
     const policy = { ...declared, silenceMs: silenceBorne(instance.detect), ...(hooks.length === 0 ? {} : { hooks }) };
-    // Instances begin one after the other on the hosts of their component.
+    // The instances are spread over the component's hosts in turn.
     const first = (place.instance - 1) % Math.max(1, hosts.length);
     return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
   }
@@ -375,12 +375,12 @@ export class ProcessDriver implements Driver {
     return { changedAt: this.#member(subject).changes.changedAt };
   }
 
-  /** What the detectors see of it now, the newest of each. */
+  /** Returns the newest signal of each of its detectors. */
   signals(subject: string): readonly Signal[] {
     return this.#detectors?.signals(subject) ?? [];
   }
 
-  /** Lets go of everything; the processes live on. */
+  /** Releases everything and leaves the processes running. */
   end(): void {
     this.#logs.end();
     this.#commands.end();
@@ -403,7 +403,7 @@ export class ProcessDriver implements Driver {
     return port === undefined ? [] : (this.#platform.listenersOn?.(port) ?? []);
   }
 
-  /** Empty when the started process listens itself: then its own state says it all. */
+  /** The result is empty if the started process listens itself, since its own state is then sufficient. */
   #serversOf(subject: string, leader: ProcessIdentity): readonly ProcessIdentity[] {
     const { instance } = this.#member(subject);
     const port = probedPort(instance.detect) ?? instance.port;
@@ -412,14 +412,14 @@ export class ProcessDriver implements Driver {
     return sockets.length === 0 || listens(leader) ? [] : (this.#host.trees?.members(subject, leader).filter(listens) ?? []);
   }
 
-  /** Every socket on its port was there before it started, so an answer says nothing about this life. */
+  /** If every socket on its port existed before it started, an answer says nothing about this incarnation. */
   #isAnsweredByAnother(subject: string): boolean {
     const member = this.#member(subject);
     const { earlierListeners = [] } = member;
     return earlierListeners.length > 0 && this.#listenersOf(member).every((socket) => earlierListeners.includes(socket));
   }
 
-  /** Commands and URLs stand in it as they are declared, with their passwords. */
+  /** Redacts the detail, which may quote declared commands and URLs with their passwords. */
   #tellable<Said extends { readonly detail: string }>(subject: string, said: Said): Said {
     return { ...said, detail: this.#secrets.redactorOf(this.#member(subject).instance)(said.detail) };
   }
@@ -429,12 +429,12 @@ export class ProcessDriver implements Driver {
     if (identity !== undefined) this.#lives.adopt(subject, identity);
   }
 
-  /** The last guard of a promise: whatever is decided, what is only observed is not signalled. */
+  /** This is the last guard for the promise that an observed process is never signalled, whatever the engine decides. */
   #untouchable(subject: string): Promise<'still-there'> | undefined {
     return this.#member(subject).changes.component.observe === undefined ? undefined : Promise.resolve('still-there');
   }
 
-  /** From its first good answer on: while it starts, it is excused. */
+  /** Detectors start with its first good answer, so that failures during start-up do not count. */
   #detect(subject: string, { bootId }: Life, from?: 'end'): void {
     const member = this.#member(subject);
     if (member.watched === bootId || this.#detectors === undefined) return;
@@ -447,7 +447,7 @@ export class ProcessDriver implements Driver {
     member.watched = bootId;
   }
 
-  /** With its new detectors. They read its log from here on: older lines were judged already. */
+  /** Restarts detection with the new detectors. They read the log from here on, because older lines were judged already. */
   #detectAnew(subject: string, member: Member): void {
     const life = member.watched === undefined ? undefined : this.#lives.current(subject);
     this.#heartbeat.forget(subject);
@@ -456,7 +456,7 @@ export class ProcessDriver implements Driver {
     this.#detect(subject, life, 'end');
   }
 
-  /** A full disk must not make a component seem ill: the way back to what works is written down once there is room. */
+  /** A full disk must not make a component seem ill, so the roll-back target is recorded once there is room. */
   #noteSound(subject: string, { way }: Life): void {
     try {
       const { changes, isSurplus } = this.#member(subject);
@@ -468,8 +468,9 @@ export class ProcessDriver implements Driver {
   }
 
   /**
-   * What it had started ends with it, before anything else begins: it may hold the port. Where all were asked to end, the others have
-   * the rest of the grace: a shell is gone at once, and the server that it started is still writing down what it has.
+   * Ends the children of an ended process before anything else starts, because they may hold the port. During a graceful
+   * stop they get the rest of the grace period: a shell exits at once, while the server that it started is still saving
+   * its data.
    */
   #ended(subject: string, life: Ended, tell: () => void): void {
     this.#servers.delete(life.process.pid);

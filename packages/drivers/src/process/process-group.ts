@@ -1,14 +1,14 @@
-// A component's process and whatever it started: one group, signalled and waited for as a whole, because a worker that is
-// left behind keeps its port. The group's number is the pid of the process that leads it.
+// A component's process and its children form one group, which is signalled and waited for as a whole, because a leftover
+// worker keeps its port. The group's id is the pid of its leader.
 //
-// Surprising: zombies are members to the kernel for as long as nobody reaps them, and hold nothing: they do not count.
+// The kernel counts zombies as part of the group until they are reaped. They hold nothing, so this file ignores them.
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { entryOf, environmentOf, listPids } from './proc-table.js';
 
-/** The mark in its environment tells a member from a stranger that was given the number later. */
+/** The mark in the environment tells the group's processes from unrelated ones that were given the same id later. */
 export interface Group {
   readonly leader: ProcessIdentity;
-  /** `NAME=value` */
+  /** The mark as `NAME=value`. */
   readonly mark: string;
 }
 
@@ -18,12 +18,12 @@ export interface MarkedProcess {
 }
 
 export interface ProcessGroups {
-  /** False when nobody is left. */
+  /** Returns false if no process is left. */
   signal(group: Group, signal: NodeJS.Signals): boolean;
   isAlive(group: Group): boolean;
-  /** Whose environment holds the mark, by one look at all processes; the mark's value is everything behind the name. */
+  /** Scans all processes once and groups those that have this environment variable by its value. */
   marked(name: string): ReadonlyMap<string, readonly MarkedProcess[]>;
-  /** Of its environment. */
+  /** Reads a variable from the environment of a process. */
   variableOf(pid: number, name: string): string | undefined;
 }
 
@@ -52,7 +52,7 @@ function isGroupAlive(processes: Processes, { leader, mark }: Group): boolean {
   return groupExists(leader.pid) && livingMembers(leader.pid).some((pid) => isOurs(pid, mark));
 }
 
-/** Cheap, and counts zombies. */
+/** This check is cheap, but it counts zombies. */
 function groupExists(pgid: number): boolean {
   try {
     return process.kill(-pgid, 0);
@@ -81,7 +81,10 @@ export const variableOf = (pid: number, name: string): string | undefined =>
 
 const livingMembers = (pgid: number): number[] => listPids().filter((pid) => entryOf(pid)?.group === pgid);
 
-/** Programs that show a title of their own (nginx, PostgreSQL) write it over their environment: a stranger's names something. */
+/**
+ * Programs that set their own title (nginx, PostgreSQL) overwrite their environment. Only an unrelated process still has
+ * variables and lacks the mark.
+ */
 function isOurs(pid: number, mark: string): boolean {
   const environment = environmentOf(pid);
   if (environment.includes(mark)) return true;

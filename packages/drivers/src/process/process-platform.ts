@@ -1,5 +1,5 @@
-// What the driver of components asks of the machine beyond `Runtime`: process groups and their marks, /proc, and files that others
-// write. The simulator has one of its own, so that everything else of the driver is the same there.
+// The process driver needs more of the machine than `Runtime` offers: process groups and their marks, /proc, and files
+// that others write. The simulator implements this interface too, so the rest of the driver runs there unchanged.
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import type { Effort, Seen, TailPosition } from '@reknit/recovery';
@@ -14,17 +14,17 @@ import { type Rotation, type RotationOptions, rotate } from './rotate.js';
 
 export interface ProcessPlatform {
   readonly groups: ProcessGroups;
-  /** Absent: processes are found by their group and their environment only. */
+  /** Without this method, processes are found by their group and their environment only. */
   trees?(runtime: TreesRuntime, directory: string): ProcessTrees;
-  /** An id for each socket that listens on this port. Absent: every answer is taken to come from the present life. */
+  /** Returns an id for each socket that listens on this port. Without it, every answer counts as the current incarnation's. */
   listenersOn?(port: number): readonly string[];
-  /** Whether the process has one of these sockets open. Absent: only the state of the started process counts. */
+  /** Tells whether the process has one of these sockets open. Without it, only the state of the started process counts. */
   holdsSocket?(pid: number, sockets: readonly string[]): boolean;
-  /** When a file was last written, wall-clock milliseconds; 0 while there is none. */
+  /** Returns the time of the file's last write in wall-clock milliseconds, or 0 if there is no file. */
   modifiedAt(path: string): number;
-  /** Of a file's content. Absent or undefined: the time of its last write stands in for it. */
+  /** Returns a digest of the file's content. If there is none, the time of its last write is used instead. */
   digestOf?(path: string): string | undefined;
-  /** Where what is written from now on will begin; undefined while there is no file. */
+  /** Returns the position at which new output will begin, or undefined if there is no file. */
   endOf(path: string): TailPosition | undefined;
   /** Sets the output aside if it is too large, and brings it back if it was removed. */
   // biome-ignore lint/suspicious/noConfusingVoidType: a platform may rotate at once and return nothing

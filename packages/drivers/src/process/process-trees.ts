@@ -16,7 +16,7 @@ import { attempt, entryOf, isLiving, listPids, type ProcessEntry } from './proc-
 import { findMembers, ownerTag, type Tree, treeName, withDescendants } from './tree-members.js';
 import { readTrees, writeTree } from './tree-records.js';
 
-/** One listing of /proc, and one read for each member and each new process. */
+/** A census costs one listing of /proc, and one read for each tracked process and each new one. */
 const CENSUS_EVERY_MS: Millis = 1000;
 /** A pid is not given out again, made a session leader and ended within this time. */
 const JUST_SEEN_MS: Millis = 3000;
@@ -28,10 +28,10 @@ export type TreesRuntime = Pick<Runtime, 'clock' | 'disk' | 'log'>;
 export class ProcessTrees {
   readonly #runtime: TreesRuntime;
   readonly #directory: string;
-  /** The latest life of each subject, until all of its processes have ended. */
+  /** The tree of each subject's latest incarnation, until all of its processes have ended. */
   readonly #trees: Map<string, Tree>;
   readonly #leaderSeenAt: Map<string, Millis> = new Map();
-  /** The last life that had an OOM kill, kept when its cgroups are removed. */
+  /** The last incarnation that had an OOM kill. It is kept when its cgroups are removed. */
   readonly #oomKilled: Map<string, ProcessIdentity> = new Map();
   #counted: ReadonlySet<number> = new Set();
   #timer: Timer | undefined;
@@ -43,7 +43,7 @@ export class ProcessTrees {
     removeAbandonedCgroups();
   }
 
-  /** By subject, including those that an earlier agent recorded. */
+  /** The trees by subject, including those that an earlier agent recorded. */
   get known(): ReadonlyMap<string, Tree> {
     return this.#trees;
   }
@@ -70,7 +70,7 @@ export class ProcessTrees {
     }
   }
 
-  /** Whether the kernel has killed a process of this life for lack of memory. */
+  /** Whether the kernel has killed a process of this incarnation for lack of memory. */
   hadOomKill(subject: string, leader: ProcessIdentity): boolean {
     const tree = this.#treeOf(subject, leader);
     if (tree !== undefined) return cgroupsOf(tree).some(hadOomKill);
@@ -78,7 +78,7 @@ export class ProcessTrees {
     return killed?.pid === leader.pid && killed.startTime === leader.startTime;
   }
 
-  /** Tracks a life that an earlier agent started. */
+  /** Tracks an incarnation that an earlier agent started. */
   adopt(subject: string, leader: ProcessIdentity, token: string): void {
     if (!isLiving(leader)) return;
     const mark = ownerMark(subject, this.#directory);
@@ -88,7 +88,7 @@ export class ProcessTrees {
     this.#counted = new Set();
   }
 
-  /** The living processes of this life. They are remembered, so that they are still found after their parent has ended. */
+  /** The living processes of this incarnation. They are remembered, so that they are still found after their parent has ended. */
   members(subject: string, leader: ProcessIdentity): readonly ProcessEntry[] {
     const tree = this.#treeOf(subject, leader);
     if (tree === undefined) return [];

@@ -11,9 +11,9 @@ import type { OutputLog } from './component.js';
 const SLICE_BYTES = 1024 * 1024;
 /** One rotation copies this much at the most, the newest part. A program that writes faster than the copy cannot prolong it. */
 const COPY_BYTES_MAX = 2 * 1024 ** 3;
-/** Of what is written during the copy. */
+/** The limit for copying the output that arrives during the copy. */
 const CATCH_UP_BYTES_MAX = 64 * SLICE_BYTES;
-/** Without room for a copy, so much of the log's end waits in memory while the log is emptied. */
+/** If there is no room for a copy, this much of the log's end is held in memory while the log is emptied. */
 const HELD_BYTES_MAX = 8 * SLICE_BYTES;
 /** Freeing the blocks of a larger file takes too long for the event loop. */
 const TRUNCATE_AT_ONCE_BYTES_MAX = 32 * SLICE_BYTES;
@@ -30,7 +30,7 @@ export interface Rotation {
   readonly wasRemoved: boolean;
   /** The size at which the log was emptied; 0 if it was not. */
   readonly rotatedBytes: number;
-  /** What should have been kept, but there was no room or time for it. */
+  /** The bytes that should have been kept but were dropped for lack of room or time. */
   readonly droppedBytes: number;
 }
 
@@ -63,7 +63,7 @@ interface Copied {
   readonly to: number;
 }
 
-/** Undefined when there is no room. A copy takes half of the free space at the most: others need the disk, too. */
+/** Returns undefined if there is no room. A copy takes half of the free space at the most: others need the disk, too. */
 async function copyIfRoom(source: FileHandle, draft: string, signal: AbortSignal | undefined): Promise<Copied | undefined> {
   await rm(draft, { force: true });
   const { size, mode } = await source.stat();

@@ -10,14 +10,15 @@ import { ProcessTrees } from './process-trees.js';
 
 export interface RunningInstance {
   readonly subject: string;
-  /** All of its processes; never empty. */
+  /** All of its processes. The list is never empty. */
   readonly pids: readonly number[];
   stop(how?: ProcessComponent['stop']): Promise<StopOutcome>;
 }
 
 /**
- * @param directory as it was given to the process driver; no agent may be running there
- * @param journalled by subject; the only trace of a program that version 0.1 started and that has overwritten its environment
+ * @param directory the directory that was given to the process driver; no agent may be running there
+ * @param journalled the journal's process of each subject, which is the only trace of a program that version 0.1 started
+ * and that has overwritten its environment
  */
 export function findRunningInstances(
   runtime: Runtime,

@@ -3,7 +3,10 @@ import { createRedactor, type Redactor } from '@reknit/base';
 import type { ProcessInstance } from './instantiate.js';
 import { envFileEntries } from './launch.js';
 
-/** Of one instance. Only files whose values keep changing reach this; then the values that were read longest ago are forgotten. */
+/**
+ * The limit applies to each instance. Only files whose values keep changing reach this; then the values that were read
+ * longest ago are forgotten.
+ */
 const VALUES_MAX = 10_000;
 
 export class Secrets {
@@ -15,7 +18,10 @@ export class Secrets {
     this.#fromFiles.set(subject, [...fresh, ...older].slice(0, Math.max(fresh.size, VALUES_MAX)));
   }
 
-  /** Of a process that an earlier agent started. Its files may have changed since, so its own values count too. */
+  /**
+   * Adds the secrets of a process that an earlier agent started. Its files may have changed since, so its own values
+   * count too.
+   */
   addAdopted(instance: ProcessInstance, variableOf: (name: string) => string | undefined): void {
     this.add(
       instance.subject,

@@ -18,7 +18,10 @@ export class Servers {
     this.#known = search();
   }
 
-  /** One that runs is enough to serve. False where none was found: the port may be a container's, or another user's. */
+  /**
+   * One running process is enough to serve. Returns false if none was found, as the port may be a container's or another
+   * user's.
+   */
   areStopped(): boolean {
     const { clock, processes } = this.#runtime;
     const states = this.#known.map((server) => processes.state(server));

@@ -1,5 +1,6 @@
-// Decides which processes belong to one life of an instance. Each rule rests on something that is inherited by fork: the cgroup, the
-// marker descriptor, the environment, the parent or the session. A name, a port or a bare pid is never taken as evidence.
+// Decides which processes belong to one incarnation of an instance. Each rule rests on something that is inherited by
+// fork: the cgroup, the marker descriptor, the environment, the parent or the session. A name, a port or a bare pid is
+// never taken as evidence.
 import { createHash } from 'node:crypto';
 import { MARKER_DESCRIPTOR, type ProcessIdentity } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
@@ -14,13 +15,13 @@ export interface Tree {
   readonly cgroup: string | undefined;
   /** Cgroups of version 1 that carry its limits. */
   readonly legacyCgroups?: readonly string[];
-  /** The members that were seen last. They stay members when their parent ends. */
+  /** The processes that were seen last. They stay in the tree when their parent ends. */
   readonly seen: readonly ProcessIdentity[];
 }
 
 const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
 
-/** How the names of all cgroups and marker files of an instance begin. */
+/** Returns the common prefix of all cgroups and marker files of an instance. */
 export const ownerTag = (mark: string): string => `reknit-${digest(mark)}`;
 
 export const treeName = ({ mark, token }: Pick<Tree, 'mark' | 'token'>): string => `${ownerTag(mark)}-${digest(token)}`;
@@ -31,7 +32,7 @@ export function findMembers(tree: Tree, leader: 'just seen' | 'unknown'): readon
   for (let looks = 1; ; looks++) {
     const members = membersAmong(pids, tree, leader);
     if (members.length > 0 || looks === LOOKS_MAX) return members;
-    // The last member may have forked and exited while the list was being read.
+    // The last process may have forked and exited while the list was being read.
     const before = new Set(pids);
     pids = listPids();
     if (pids.every((pid) => before.has(pid))) return [];
@@ -61,7 +62,7 @@ function membersAmong(pids: readonly number[], tree: Tree, leader: 'just seen' |
   return withDescendants([...proven, ...(ownsSession ? candidates.filter(isInSession) : [])], candidates);
 }
 
-/** Adds the candidates whose parent or session leader is a member. */
+/** Adds the candidates whose parent or session leader is in the tree. */
 export function withDescendants<Member extends ProcessIdentity>(
   members: readonly Member[],
   candidates: readonly ProcessEntry[],

@@ -10,7 +10,7 @@ import { ownerTag, type Tree } from './tree-members.js';
 
 const SUFFIX = '.processes.json';
 
-/** By subject. */
+/** Reads the recorded trees, by subject. */
 export function readTrees(disk: Disk, directory: string): Map<string, Tree> {
   const trees = new Map<string, Tree>();
   for (const name of listDirectory(directory).filter((each) => each.endsWith(SUFFIX))) {
@@ -21,7 +21,7 @@ export function readTrees(disk: Disk, directory: string): Map<string, Tree> {
   return trees;
 }
 
-/** Best effort: a full disk must not prevent a start. */
+/** Errors are ignored, because a full disk must not prevent a start. */
 export function writeTree(disk: Disk, directory: string, subject: string, tree: Tree | undefined): void {
   const path = join(directory, `${subject}${SUFFIX}`);
   attempt(() => (tree === undefined ? disk.remove(path) : keep(disk, path, { ...tree, boot: machineBoot() })));

@@ -1,5 +1,4 @@
-// What a component itself declares as proof that it is well: every question of its `verify:` list, answered well, one
-// after the other.
+// Runs the probes of a component's `verify:` list one after the other. All of them must pass.
 import type { Millis } from '@reknit/base';
 import type { Answer, Instruments, VerifySpec } from '@reknit/recovery';
 

@@ -1,8 +1,8 @@
 // The protocol of an agent's control socket has one JSON text per frame. Both ends prove that they know the cluster's
 // secret, each over the other's fresh challenge, before the first command.
 //
-// agent → {challenge} client → {challenge, proof} agent → {proof} or {error}, and closes client → {id, command} agent →
-// {id, result} or {id, error} agent → {event}, once subscribed
+//   agent → {challenge}    client → {challenge, proof}    agent → {proof} or {error}, and closes
+//   client → {id, command}    agent → {id, result} or {id, error}    agent → {event}, once subscribed
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Standing } from '@reknit/failure-detector';

@@ -1,4 +1,4 @@
-// `every`, `timeout`, `failures` and `slow` of a probe in `detect:`.
+// Reads `every`, `timeout`, `failures` and `slow` of a probe in `detect:`.
 import { type Millis, parseLenientDuration } from '@reknit/base';
 import type { Cadence } from '@reknit/recovery';
 import type { ProbeKind } from './probes.js';
@@ -13,7 +13,10 @@ const SLOW_MS: Millis = 500;
 const COMMAND_EVERY_MS: Millis = 10_000;
 const COMMAND_SLOW_MS: Millis = 2000;
 
-/** Eight of ten: a program that fails one answer in ten at random, asked once a second, gets there about once a month. */
+/**
+ * The default is eight of ten. Probed once a second, a program that fails one answer in ten at random reaches that about
+ * once a month.
+ */
 const SHARE = 0.8;
 const WINDOW_ANSWERS = 10;
 /** A probe that is asked seldom must not take minutes to fail. */

@@ -1,18 +1,17 @@
-// `cluster:`, the store's own nodes. A file without components may have its settings at the top instead: so it was written
-// before there were components.
+// Reads `cluster:`, the store's own nodes. A file without components may have these settings at the top level instead.
 import type { Field, Fields } from './sheet.js';
 import { PORT_MAX } from './units.js';
 
 const PROTOCOLS = ['raft', 'paxos', 'zab'] as const;
 
-/** Only what was said. */
+/** Holds only the settings that the file states. */
 export interface ClusterSettings {
   readonly nodes?: number;
   readonly protocol?: (typeof PROTOCOLS)[number];
   readonly clientPort?: number;
   readonly portStep?: number;
   readonly dashboardPort?: number;
-  /** Of a fleet with more hosts than nodes: how long a host is gone before another one takes the place of its node. */
+  /** How long a host must be gone before another takes over its node. It applies to a fleet with more hosts than nodes. */
   readonly replaceAfterMs?: number;
 }
 
@@ -24,7 +23,7 @@ const KEYS: readonly Exclude<keyof ClusterSettings, 'replaceAfterMs'>[] = [
   'dashboardPort',
 ];
 
-/** @param wanted 'when asked for': undefined unless the file says something of it */
+/** @param wanted with 'when asked for', the result is undefined unless the file mentions the cluster */
 export function readCluster(root: Fields, wanted: 'always' | 'when asked for'): ClusterSettings | undefined {
   const atTop = KEYS.filter((key) => root.has(key));
   const field = root.get('cluster');
@@ -41,7 +40,7 @@ export function readCluster(root: Fields, wanted: 'always' | 'when asked for'): 
   return replaceAfterMs === undefined ? settings : { ...settings, replaceAfterMs };
 }
 
-/** `cluster:` alone asks for the usual one. */
+/** An empty `cluster:` asks for the defaults. */
 const clusterFields = (field: Field): Fields | undefined => field.fields('a map such as { nodes: 3, protocol: raft }');
 
 function readSettings(fields: Fields): ClusterSettings {

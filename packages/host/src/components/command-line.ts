@@ -1,5 +1,5 @@
-// A command as people write it, taken apart into a program and its arguments. No shell ever sees it: what only a shell could
-// do is refused, with the way to ask for a shell.
+// Splits a command line into a program and its arguments. No shell ever sees it, so shell syntax is refused with a hint
+// on how to ask for a shell.
 
 export type CommandLine =
   | { readonly ok: true; readonly words: readonly string[]; readonly warning?: string }

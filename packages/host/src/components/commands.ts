@@ -6,7 +6,7 @@ import { readWords } from './probes.js';
 import type { Field, Fields } from './sheet.js';
 import type { Scope } from './templates.js';
 
-/** Enough for a check or a clean-up. A repair waits for the command, so one that hangs must not hold it up for long. */
+/** This is enough for a check or a clean-up. A repair waits for the command, so one that hangs must not hold it up for long. */
 const TIMEOUT_DEFAULT_MS: Millis = 30_000;
 const RELOAD_SIGNALS: readonly ReloadSignal[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH', 'SIGINT', 'SIGQUIT', 'SIGTERM'];
 

@@ -1,4 +1,4 @@
-// One entry of `components:`.
+// Reads one entry of `components:`.
 import { resolve } from 'node:path';
 import { LOG_DEFAULTS, type OutputLog, type ProcessComponent, type StopSignal } from '@reknit/drivers';
 import { readCommands } from './commands.js';
@@ -13,9 +13,9 @@ import type { Field, Fields } from './sheet.js';
 import { type Scope, template } from './templates.js';
 import { parseBytes } from './units.js';
 
-/** Those that this version knows. */
+/** The drivers that this version knows. */
 const DRIVERS = ['process'] as const;
-/** More processes of one kind than one machine is given. */
+/** One machine is not expected to run more instances of one program. */
 const INSTANCES_MAX = 100;
 const SIGNALS: readonly StopSignal[] = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'];
 const LOG_BYTES_MAX = 256 * 1024 * 1024;
@@ -27,9 +27,9 @@ export interface DeclaredComponent {
 }
 
 export interface Surroundings {
-  /** What relative paths in the file are relative to. */
+  /** The directory against which the file's relative paths are resolved. */
   readonly directory: string;
-  /** Absent: there is this machine only. */
+  /** This is undefined if there is only this machine. */
   readonly fleet: Fleet | undefined;
 }
 
@@ -44,7 +44,7 @@ export function readComponent(name: string, field: Field, around: Surroundings):
   if (fields === undefined) return undefined;
   const driver = fields.get('driver').oneOf(DRIVERS);
   if (!fields.has('driver')) fields.get('driver').wrong(DRIVERS.join(', '));
-  // What else stands there belongs to a driver that is not known.
+  // The other fields belong to an unknown driver and cannot be checked.
   if (driver === undefined) return undefined;
   const declared = readProcess(name, fields, around);
   fields.close();
@@ -128,7 +128,7 @@ function readWhenCutOff(field: Field, hosts: readonly string[]): 'stop' | 'run' 
   return field.oneOf(['stop', 'run']) ?? 'stop';
 }
 
-/** Relative paths are meant from where the file is. */
+/** Relative paths are resolved against the file's directory. */
 function withPath(spec: ProcessComponent['detect'][number], directory: string): ProcessComponent['detect'][number] {
   if (spec.kind === 'disk') return { ...spec, path: resolve(directory, spec.path) };
   if (spec.kind === 'log' && spec.source.kind === 'file')

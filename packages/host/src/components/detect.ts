@@ -1,4 +1,4 @@
-// `detect:` and `verify:`: each entry is of the kind whose field it has.
+// Reads `detect:` and `verify:`. The kind of an entry is given by the field that it has, such as `http` or `log`.
 import { type DetectSpec, parseThreshold, type VerifySpec } from '@reknit/recovery';
 import { EVERY_MS, readCadence, TIMEOUT_MS } from './cadence.js';
 import { PROBE_KINDS, readPattern, readProbe, readUrl } from './probes.js';
@@ -13,7 +13,7 @@ const VERIFY_KINDS = [...PROBE_KINDS, 'soak'] as const;
 const DISK_EVERY_MS = 10_000;
 const DISK_SHARE = 0.05;
 const LOG_WITHIN_MS = 60_000;
-/** More are a mistake, and each costs a question at its pace. */
+/** More entries are probably a mistake, and each one costs a periodic probe. */
 const ENTRIES_MAX = 32;
 
 export function readDetect(field: Field, scope: Scope): readonly DetectSpec[] {

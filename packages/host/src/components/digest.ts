@@ -6,7 +6,7 @@ import { scryptSync } from 'node:crypto';
 import type { Fields } from './sheet.js';
 
 const DIGEST_BYTES = 8;
-/** 16 MiB and about 50 ms for each component, and for each guess. */
+/** These parameters cost 16 MiB and about 50 ms for each component, and so for each guess. */
 const COST = { N: 2 ** 14, r: 8, p: 1 };
 
 /** The number of instances does not count, so a component that is scaled keeps its digest. */

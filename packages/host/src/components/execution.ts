@@ -1,4 +1,4 @@
-// How the processes of a component are executed: `user:`, `group:`, `envFile:` and `limits:`.
+// Reads how the processes of a component are executed: `user:`, `group:`, `envFile:` and `limits:`.
 import { resolve } from 'node:path';
 import type { Limits, ProcessOptions } from '@reknit/drivers';
 import type { Field, Fields } from './sheet.js';
@@ -62,7 +62,7 @@ function readMemory(field: Field): number | undefined {
   return bytes >= MEMORY_BYTES_MIN && Number.isSafeInteger(bytes) ? bytes : field.wrong('a size of 4MB or more, such as 512MB');
 }
 
-/** As Docker (0.5), systemd (50%) and Kubernetes (500m) write it. */
+/** Accepts the spellings of Docker (0.5), systemd (50%) and Kubernetes (500m). */
 function readCpu(field: Field): number | undefined {
   if (!field.isPresent) return undefined;
   const [, amount, unit] = /^(\d{1,9}(?:\.\d{1,9})?|\.\d{1,9})\s*(%|m)?$/.exec(field.source ?? '') ?? [];

@@ -1,31 +1,31 @@
-// `fleet:`, several machines with the same file: what they are called, where their agents find each other, and the store that they
-// share. Which of them this one is, the command says.
+// Reads `fleet:`, which describes several machines with the same file: their names, the addresses of their agents and
+// their shared store. The command line says which of them this machine is.
 import { resolve } from 'node:path';
 import { isLoopback } from '../member/loopback.js';
 import type { Field } from './sheet.js';
 import { isAddress } from './units.js';
 
 export interface Fleet {
-  /** Keeps its records apart from those of others in the same store. */
+  /** The name keeps its records apart from those of other fleets in the same store. */
   readonly name: string;
-  /** Where the agent of each host listens for the others, by the host's name, in the order of the file. */
+  /** The gossip address of each host's agent, by host name, in the order of the file. */
   readonly hosts: Readonly<Record<string, string>>;
-  /** Absolute; of the same content on every host. */
+  /** An absolute path. The file has the same content on every host. */
   readonly secretFile: string;
-  /** `http://host:port` each; absent: it has nodes of its own. */
+  /** The endpoints of an existing etcd as `http://host:port`. They are absent if the fleet has nodes of its own. */
   readonly store?: readonly string[];
-  /** What agents say to each other beyond the loopback is authenticated, and not encrypted: somebody has accepted that. */
+  /** True if the user accepts that gossip beyond the loopback is authenticated but not encrypted. */
   readonly insecure: boolean;
 }
 
 const NAME = /^[a-z0-9]([a-z0-9.-]{0,62}[a-z0-9])?$/;
 const ADDRESS = 'host:port, by which the other agents reach this one';
-/** Nobody can be reached there from elsewhere. */
+/** Other machines cannot reach an agent at a wildcard address. */
 const EVERYWHERE = /^(0\.0\.0\.0|\[::\]):/;
 /** Every agent talks to every other one now and then. */
 const HOSTS_MAX = 100;
 
-/** @param directory what relative paths in the file are relative to */
+/** @param directory the directory against which relative paths are resolved */
 export function readFleet(field: Field, directory: string): Fleet | undefined {
   const fields = field.fields('a map with hosts, secret, and perhaps a store');
   if (fields === undefined) return undefined;
@@ -86,7 +86,7 @@ function readStore(field: Field): readonly string[] {
   });
 }
 
-/** `hosts:` of a component: on which of them its instances may run; all, unless it says so. */
+/** Reads `hosts:` of a component, the hosts on which its instances may run. The default is all of them. */
 export function readComponentHosts(field: Field, fleet: Fleet | undefined): readonly string[] {
   const known = Object.keys(fleet?.hosts ?? {});
   if (!field.isPresent) return known;

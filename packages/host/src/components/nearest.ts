@@ -1,9 +1,9 @@
-// The word that was probably meant.
+// Finds the word that was probably meant, for "did you mean" hints.
 
 /** Comparing takes quadratic time, and no valid name is longer. */
 const WORD_MAX = 64;
 
-/** Undefined when nothing is near: no more than two slips of the hand, and not a whole short word. */
+/** Returns undefined unless a word is at most two typos away, and those do not make up a whole short word. */
 export function nearest(word: string, known: readonly string[]): string | undefined {
   const lower = word.toLowerCase();
   const [best] = known

@@ -1,11 +1,11 @@
-// `pages:`, how humans are told of what no ladder could mend.
+// Reads `pages:`, the channels that tell humans about faults that no ladder could repair.
 import type { PageSpec } from '../agent/agent-config.js';
 import type { Field } from './sheet.js';
 
 const WEBHOOK = 'a URL, http:// or https://';
 const WORDS = 'a program and its arguments, such as [/usr/local/bin/page, on-call]';
 
-/** Undefined where it is wrong: told. */
+/** Reports a mistake and returns undefined if the entry is wrong. */
 export function readPage(field: Field): PageSpec | undefined {
   const fields = field.fields('{ webhook: URL } or { command: [program, arguments] }');
   if (fields === undefined) return undefined;

@@ -1,5 +1,5 @@
-// `ports:`, in one of three forms: the first one (8001), a range ({ from: 8001, step: 1, spare: 1 }), or each one by itself
-// ([8001, 8002, 8010]). Instance i begins on the i-th; what is left over is where an instance can move to.
+// Reads `ports:` in one of three forms: the first port (8001), a range ({ from: 8001, step: 1, spare: 1 }), or a list
+// ([8001, 8002, 8010]). Instance i starts on the i-th port, and the remaining ones are spares to move to.
 import type { Field } from './sheet.js';
 import { PORT_MAX } from './units.js';
 

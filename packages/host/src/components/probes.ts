@@ -1,4 +1,4 @@
-// One question to a component, as it stands in `detect` or `verify`: its kind is the field that it has.
+// Reads one probe of `detect` or `verify`. Its kind is given by the field that it has.
 import type { ProbeSpec } from '@reknit/recovery';
 import { parseCommandLine, shellOnlyProgram } from './command-line.js';
 import type { Field, Fields } from './sheet.js';

@@ -1,5 +1,5 @@
-// `recover:`, what may be done about a component: how far (mode), in which order (ladder), how often (budget, cooldown), and
-// after whom (dependsOn).
+// Reads `recover:`, which says what may be done about a component: how much (mode), in which order (ladder), how often
+// (budget, cooldown), and after which other components (dependsOn).
 import { parseLenientDuration } from '@reknit/base';
 import type { DeclaredCommand } from '@reknit/drivers';
 import { ACTIONS, type Action, type Ladder, type Policy, type Rung } from '@reknit/recovery';
@@ -9,7 +9,7 @@ import type { Field, Fields } from './sheet.js';
 import type { Scope } from './templates.js';
 
 const MODES = ['observe', 'passive', 'active'] as const;
-/** What can be done to processes that are declared; the others are about a store. */
+/** The actions that apply to declared processes. The others are for a store. */
 const CAN: ReadonlySet<Action> = new Set<Action>([
   'wait',
   'stop',
@@ -27,12 +27,12 @@ export interface PolicyScope extends Scope {
   readonly canReload: boolean;
   readonly component: string;
   readonly instances: number;
-  /** Ports and hosts beside those that are taken from the start. */
+  /** The number of spare ports and hosts. */
   readonly placesToMoveTo: number;
 }
 
 export type DeclaredPolicy = Policy & {
-  /** Where it stands in the file, to be held against the other components. */
+  /** Each dependency has its position in the file, so that it can be checked against the other components. */
   readonly dependencies: readonly { readonly name: string; readonly field: Field }[];
   /** The command of each `run` in the ladder. */
   readonly runs: readonly DeclaredCommand[];

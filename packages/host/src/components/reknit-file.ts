@@ -1,5 +1,6 @@
-// reknit.yaml: what runs under one agent. `cluster:` is about the store's own nodes, `components:` about everything else. It is
-// read as a whole: either everything is right, or every mistake is told with its place, and nothing of it is used.
+// Reads reknit.yaml, which declares what runs under one agent. `cluster:` is about the store's own nodes, and
+// `components:` about everything else. The file is used only if all of it is right. Otherwise every mistake is reported
+// with its position.
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
@@ -11,14 +12,14 @@ import { readPage } from './pages.js';
 import { type Field, type Fields, type Problem, Sheet } from './sheet.js';
 
 export interface ReknitFile {
-  /** Where the agent and the nodes keep what is theirs; as it stands, relative to wherever the command runs. */
+  /** The data directory of the agent and the nodes, as written. It is relative to the command's working directory. */
   readonly data?: string;
-  /** Absent: there are components, and no nodes. */
+  /** This is absent if there are components but no nodes. */
   readonly cluster?: ClusterSettings;
   readonly components: readonly ProcessComponent[];
-  /** Absent: this machine is the only one. */
+  /** This is absent if this machine is the only one. */
   readonly fleet?: Fleet;
-  /** How humans are told of what no ladder could mend. */
+  /** The channels that tell humans about faults that no ladder could repair. */
   readonly pages?: readonly PageSpec[];
 }
 
@@ -40,7 +41,7 @@ function decode(bytes: Buffer): string {
   return new TextDecoder(mark === 'feff' ? 'utf-16be' : 'utf-8').decode(bytes);
 }
 
-/** @param directory absolute: what relative paths in it are relative to */
+/** @param directory the absolute path against which relative paths are resolved */
 export function parseReknitFile(text: string, directory: string): ReadFile {
   const sheet = new Sheet(text);
   const file = sheet.problems.length > 0 ? undefined : readRoot(sheet.root, directory);
@@ -87,7 +88,7 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
   };
 }
 
-/** A fleet has one store that all of it reaches: somebody else's, or its own nodes, each on a host of its own. */
+/** A fleet has one store that all hosts reach: an existing etcd, or its own nodes, each on a different host. */
 function refuseStrayNodes(fields: Fields, fleet: Fleet | undefined, cluster: ClusterSettings | undefined): void {
   const addresses = Object.values(fleet?.hosts ?? {}).map((address) => address.slice(0, address.lastIndexOf(':')));
   const hosts = addresses.length;
@@ -146,7 +147,7 @@ function refuseUnknownDependencies(declared: readonly DeclaredComponent[]): void
   }
 }
 
-/** Two that wait for each other would never be mended. */
+/** Components that wait for each other would never be repaired. */
 function refuseCircles(declared: readonly DeclaredComponent[]): void {
   const byName = new Map(declared.map((each) => [each.component.name, each]));
   const done = new Set<string>();

@@ -1,33 +1,33 @@
-// A YAML document as it is read: values with the place where they stand, and every mistake that was found, so that all of
-// them can be told at once. A value that is missing or wrong reads as undefined; whether anything was wrong is asked at the end.
+// Reads values from a YAML document together with their positions, and collects every mistake, so that all can be
+// reported at once. A missing or wrong value reads as undefined, and the caller checks `problems` at the end.
 //
-// Surprising: a reader that met a mistake goes on. What is built from a sheet with mistakes must not be used.
+// Reading continues after a mistake, so anything that was built from a document with mistakes must not be used.
 import { formatDuration, parseLenientDuration } from '@reknit/base';
 import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, type Pair, type YAMLMap } from 'yaml';
 import { nearest } from './nearest.js';
 import { parseYaml, type YamlDocument } from './yaml-document.js';
 
 export interface Problem {
-  /** From 1. */
+  /** Lines and columns are counted from 1. */
   readonly line: number;
   readonly column: number;
-  /** `components.web.detect[0].every`; empty: the file as a whole. */
+  /** The path, such as `components.web.detect[0].every`. It is empty for the file as a whole. */
   readonly path: string;
-  /** What stands there and what was expected, as one sentence. */
+  /** One sentence that says what was found and what was expected. */
   readonly text: string;
 }
 
 /** A longer file is no declaration of components. */
 const TEXT_MAX = 1024 * 1024;
-/** Of all that aliases stand for, each time that they are used. Without a limit a short file could stand for gigabytes. */
+/** Limits the total size of all alias expansions. Without a limit a short file could expand to gigabytes. */
 const EXPANDED_MAX = 4 * TEXT_MAX;
-/** A person mends a few at a time, and a hundred have one cause. */
+/** A person fixes a few mistakes at a time, and a hundred usually have one cause. */
 const PROBLEMS_MAX = 100;
 
-/** What takes longer than a week is nobody's pace, and no patience. */
+/** No sensible interval or timeout is longer than a week. */
 const DURATION_MAX_MS = 7 * 24 * 3_600_000;
 
-/** Of a wrong value that is repeated in a message. */
+/** A wrong value is cut to this length when a message quotes it. */
 const SHOWN_MAX = 200;
 const MERGE_KEY = '<<';
 
@@ -47,12 +47,12 @@ export class Sheet {
     for (const mistake of this.#document.mistakes) this.fail(mistake.offset, '', mistake.text);
   }
 
-  /** In the order of the file. */
+  /** The mistakes in the order of the file. */
   get problems(): readonly Problem[] {
     return this.#problems.toSorted(byPlace);
   }
 
-  /** What is accepted, but probably does not mean what its author thinks. */
+  /** The values that are accepted but probably do not mean what their author thinks. */
   get warnings(): readonly Problem[] {
     return this.#warnings.toSorted(byPlace);
   }
@@ -74,7 +74,7 @@ export class Sheet {
     this.#note(this.#warnings, { offset, path }, text);
   }
 
-  /** What an alias stands for. */
+  /** Returns the node that an alias stands for. */
   resolve(node: Node | null | undefined): Node | undefined {
     if (!isAlias(node)) return node ?? undefined;
     if (this.#expanded > EXPANDED_MAX) return undefined;
@@ -131,7 +131,7 @@ const byPlace = (a: Problem, b: Problem): number => a.line - b.line || a.column 
 
 interface Place {
   readonly path: string;
-  /** Of what names it, for when it is missing. */
+  /** The offset of its key, which is used if the value is missing. */
   readonly offset: number;
 }
 
@@ -149,7 +149,7 @@ export class Field {
     this.#offset = node?.range?.[0] ?? offset;
   }
 
-  /** `key:` with nothing behind it is nothing. */
+  /** A `key:` without a value counts as absent. */
   get isPresent(): boolean {
     return this.#node !== undefined && !(isScalar(this.#node) && this.#node.value === null);
   }
@@ -167,7 +167,10 @@ export class Field {
     return this.#sheet.problems.length > 0;
   }
 
-  /** A mistake here. @param behind characters into the value, where they are known */
+  /**
+   * Reports a mistake in this value.
+   * @param behind the offset within the value, if it is known
+   */
   fail(text: string, behind = 0): undefined {
     this.#sheet.fail(this.#offset + behind, this.path, text);
     return undefined;
@@ -197,7 +200,7 @@ export class Field {
     return this.wrong(expected);
   }
 
-  /** As it stands in the file, without quotes. */
+  /** The value as it stands in the file, without quotes. */
   get source(): string | undefined {
     if (!isScalar(this.#node)) return undefined;
     return this.#node.source ?? String(this.#node.value);
@@ -210,7 +213,7 @@ export class Field {
     return this.wrong(`a whole number from ${min} to ${max}`);
   }
 
-  /** Capitals do not matter. */
+  /** The comparison ignores case. */
   oneOf<Choice extends string>(choices: readonly Choice[]): Choice | undefined {
     if (!this.isPresent) return undefined;
     const found = choices.find((choice) => choice.toLowerCase() === this.source?.toLowerCase());
@@ -225,7 +228,7 @@ export class Field {
     return /^(?:false|no|off)$/i.test(this.source ?? '') ? false : this.wrong('true or false');
   }
 
-  /** In milliseconds. */
+  /** Returns the duration in milliseconds. */
   duration({ minMs = 1 }: { readonly minMs?: number } = {}): number | undefined {
     if (!this.isPresent) return undefined;
     const ms = parseLenientDuration(this.source ?? '');
@@ -254,7 +257,10 @@ export class Field {
     return this.wrong(expected);
   }
 
-  /** As texts, lists and sorted entries: without comments, quotes, aliases and the order of keys. Only for what was read without a mistake. */
+  /**
+   * Returns the value as strings, lists and sorted entries, without comments, quotes, aliases and the order of keys. Use
+   * it only for a value that was read without a mistake.
+   */
   plain(): unknown {
     if (this.isList) return this.list('a list').map((item) => item.plain());
     const fields = this.isMap ? this.fields('a map') : undefined;
@@ -274,7 +280,7 @@ export class Field {
   }
 }
 
-/** A map, field by field; what nobody asked for is a mistake. */
+/** Reads a map field by field. A field that nobody asked for is a mistake. */
 export class Fields {
   readonly path: string;
   readonly #sheet: Sheet;
@@ -312,20 +318,20 @@ export class Fields {
     this.#pairs.delete(name);
   }
 
-  /** A mistake of the map as a whole. */
+  /** Reports a mistake of the map as a whole. */
   fail(text: string): undefined {
     this.#sheet.fail(this.#offset, this.path, text);
     return undefined;
   }
 
-  /** A mistake in a name. */
+  /** Reports a mistake in a key. */
   failAt(name: string, text: string): undefined {
     const pair = this.#pairs.get(name);
     this.#sheet.fail(pair === undefined ? this.#offset : offsetOf(pair), this.#below(name), text);
     return undefined;
   }
 
-  /** Ends the reading. */
+  /** Ends the reading and reports the unknown fields. */
   close(): void {
     const known = [...this.#asked];
     for (const name of this.names) {

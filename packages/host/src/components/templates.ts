@@ -1,5 +1,5 @@
-// Texts with variables, held against what there is to fill in: an unknown name or a port that the component does not have is a
-// mistake of the file, not of the day on which the text is used.
+// Checks the variables in templates. An unknown name, or a port that the component does not have, is reported when the
+// file is read instead of when the text is used.
 import { fillIn, VARIABLES, variablesIn } from '@reknit/drivers';
 import { nearest } from './nearest.js';
 import type { Field } from './sheet.js';
@@ -9,13 +9,13 @@ export const PORT = '${port}';
 
 export interface Scope {
   readonly hasPorts: boolean;
-  /** What relative paths are relative to. */
+  /** The directory against which relative paths are resolved. */
   readonly directory: string;
 }
 
 const SAMPLE: Readonly<Record<string, string>> = { port: '8001', instance: '1', subject: 'name-1', component: 'name' };
 
-/** What the text becomes for some instance; undefined when it cannot become anything. */
+/** Fills in sample values. Returns undefined if the text has a wrong variable. */
 export function sampleOf(field: Field, text: string, { hasPorts }: Scope): string | undefined {
   let right = true;
   for (const name of new Set(variablesIn(text))) {
@@ -36,13 +36,13 @@ function problemOf(name: string, hasPorts: boolean): string | undefined {
   return `uses \${${name}}, which is no variable: ${hint} (write $\${ for the characters themselves)`;
 }
 
-/** A text in which variables may stand; undefined when it is missing or wrong. */
+/** Reads a text that may contain variables. Returns undefined if it is missing or wrong. */
 export function template(field: Field, expected: string, scope: Scope): string | undefined {
   const text = field.text(expected);
   return text === undefined || sampleOf(field, text, scope) === undefined ? undefined : text;
 }
 
-/** Checks what it becomes, too. */
+/** Reads a template and also checks the filled-in text. */
 export function templateOf(
   field: Field,
   { expected, isRight }: { readonly expected: string; readonly isRight: (sample: string) => boolean },

@@ -1,4 +1,4 @@
-// `tls:` beside an https URL.
+// Reads `tls:` beside an https URL.
 import { resolve } from 'node:path';
 import type { TlsSpec } from '@reknit/recovery';
 import type { Field } from './sheet.js';

@@ -1,5 +1,6 @@
-// Text as a YAML document, in linear time. The parser's library composes nested collections by recursion, compares each key of a map with
-// all others, and looks through the whole document for every alias: what is nested too deep is refused before, the rest is done here.
+// Parses a YAML document in linear time. The library composes nested collections by recursion, compares each key of a map
+// with all others, and searches the whole document for every alias. So deep nesting is refused beforehand, and keys and
+// aliases are handled here.
 import { isMap, isScalar, Lexer, type LineCounter, type Node, Parser, parseDocument, visit } from 'yaml';
 
 export interface YamlMistake {
@@ -10,7 +11,7 @@ export interface YamlMistake {
 export interface YamlDocument {
   readonly mistakes: readonly YamlMistake[];
   readonly contents: Node | undefined;
-  /** What each alias stands for. */
+  /** The node that each alias stands for. */
   readonly aliased: ReadonlyMap<Node, Node>;
 }
 
