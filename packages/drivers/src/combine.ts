@@ -20,7 +20,7 @@ const ALL_CHECKS: ReadonlySet<Check> = new Set(Object.keys(CHECKS) as Check[]);
 const NOTHING_DECLARED: Answer = { kind: 'good', detail: 'it declares no verification of its own' };
 
 /** The agents that see subjects from other machines. Their votes are added to the signals of the drivers' own detectors. */
-export interface Witnesses {
+export interface RemoteObservers {
   signals(subject: string): readonly Signal[];
   /** True if none of them is heard. */
   readonly isAlone: boolean;
@@ -30,7 +30,7 @@ export interface Witnesses {
  * The result follows changes of the drivers' subjects. It asserts that no two drivers claim the same subject.
  * @param given a function if drivers are added later
  */
-export function combineDrivers(given: readonly Driver[] | (() => readonly Driver[]), witnesses?: Witnesses): Driver {
+export function combineDrivers(given: readonly Driver[] | (() => readonly Driver[]), observers?: RemoteObservers): Driver {
   const drivers = typeof given === 'function' ? given : () => given;
   const current = followOwners(drivers);
   const of = (subject: string): Driver => {
@@ -39,7 +39,7 @@ export function combineDrivers(given: readonly Driver[] | (() => readonly Driver
     return owner;
   };
   const [only, second] = drivers();
-  if (typeof given !== 'function' && only !== undefined && second === undefined && witnesses === undefined) return only;
+  if (typeof given !== 'function' && only !== undefined && second === undefined && observers === undefined) return only;
   return {
     get subjects() {
       return current().subjects;
@@ -78,11 +78,11 @@ export function combineDrivers(given: readonly Driver[] | (() => readonly Driver
     checks: (subject) => of(subject).checks?.(subject) ?? ALL_CHECKS,
     verify: async (subject, timeoutMs) => (await of(subject).verify?.(subject, timeoutMs)) ?? NOTHING_DECLARED,
     policy: (subject) => of(subject).policy?.(subject),
-    signals: (subject) => [...(of(subject).signals?.(subject) ?? []), ...(witnesses?.signals(subject) ?? [])],
+    signals: (subject) => [...(of(subject).signals?.(subject) ?? []), ...(observers?.signals(subject) ?? [])],
     inherited: (subject) => of(subject).inherited?.(subject) ?? [],
     surroundings: (subject) => ({
       ...of(subject).surroundings?.(subject),
-      ...(witnesses === undefined ? {} : { isAlone: witnesses.isAlone }),
+      ...(observers === undefined ? {} : { isAlone: observers.isAlone }),
     }),
   };
 }

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Candidacy, CONTROLLER_KEY } from '@reknit/recovery';
+import { ControllerElection, CONTROLLER_KEY } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createEtcdStoreClient, type EtcdStoreClient } from '../src/index.js';
@@ -63,8 +63,8 @@ describe.runIf(etcdIsInstalled)('the engine’s view of the store, on etcd itsel
   it('elects one controller, whose epoch is the create revision of its key, and the next one when it ends', async () => {
     const runtime = createNodeRuntime({ log: { log: () => undefined } });
     const elected: { agentId: string; epoch: number }[] = [];
-    const candidate = (agentId: string): Candidacy =>
-      new Candidacy(
+    const candidate = (agentId: string): ControllerElection =>
+      new ControllerElection(
         { clock: runtime.clock, store, agentId, observer: agentId, subjects: [] },
         { onElected: (epoch) => void elected.push({ agentId, epoch }), onDeposed: () => undefined },
       );

@@ -2,19 +2,19 @@
 // decides. One driver instance serves all its subjects on one machine.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
-import type { ConnectOutcome, Effort, ExitMark, ExitStatus, HealthOutcome, Surroundings, Vitals } from './detect/facts.js';
+import type { ConnectOutcome, Effort, ExitMark, ExitStatus, HealthOutcome, ContextFacts, Vitals } from './detect/facts.js';
 import type { Signal } from './detect/signal.js';
 import type { Boot, Incident } from './incidents/incident.js';
 import type { Action, ActOutcome, Foresight, Hook, Order, Policy } from './recover/actions.js';
 import type { Check } from './verify/check.js';
-import type { Answer } from './verify/checks.js';
+import type { Answer } from './verify/check.js';
 
 export interface Probe {
   readonly connect: ConnectOutcome;
   readonly health: HealthOutcome;
-  /** Where the subject tells. */
+  /** This is present if the subject reports its vitals. */
   readonly vitals?: Vitals;
-  /** Nothing was asked of the subject: this only says how the kernel sees its process. */
+  /** True if the subject was not asked, and this is only the kernel's view of its process. */
   readonly isKernelState?: true;
 }
 
@@ -25,13 +25,13 @@ export interface Seen {
 }
 
 export interface ProcessEnd {
-  /** Undefined when this process was not the parent. */
+  /** This is undefined if this process was not the parent. */
   readonly exit: ExitStatus | undefined;
-  /** What told it first. */
+  /** The source that reported the exit first. */
   readonly source: 'kernel exit notice';
 }
 
-/** 'still-there': the kernel has the signal, and has not ended the process in time. */
+/** 'still-there' means that the kernel got the signal but has not ended the process in time. */
 export type FenceOutcome = 'gone' | 'still-there';
 
 export type StopOutcome = 'terminated' | 'killed' | 'already-gone' | 'still-there';
@@ -46,29 +46,32 @@ export interface HookOutcome {
 export interface ProcessControl {
   /** The engine reads it when it starts, and again at `Engine.refreshSubjects`. */
   readonly subjects: readonly string[];
-  /** The kernel's word, at once. */
+  /** Returns the kernel's view of the process without waiting. */
   state(process: ProcessIdentity): ProcessState;
   /**
-   * @param token marks the process, so that whoever lost the answer can find it again by `findLaunched`
-   * @param onEnd once, when the process is gone
-   * @throws when it cannot be started at all
+   * @param token marks the process, so that a caller that lost the result can find it again with `findLaunched`
+   * @param onEnd is called once, when the process is gone
+   * @throws if it cannot be started at all
    */
   start(subject: string, token: string, onEnd: (end: ProcessEnd) => void): ProcessIdentity;
-  /** Watches a process that someone else started. The result ends the watch. */
+  /** Watches a process that someone else started. The returned function ends the watch. */
   watch(subject: string, process: ProcessIdentity, onEnd: (end: ProcessEnd) => void): () => void;
   /** The living process that was started with this token, where the platform can tell. */
   findLaunched(subject: string, token: string): ProcessIdentity | undefined;
-  /** Somebody else's living process that this subject is, by its declaration: whether it answers or not. */
+  /** Returns the living process that the subject is declared to observe, whether it answers or not. Somebody else started it. */
   observed?(subject: string): ProcessIdentity | undefined;
   /** Ends it by force. Resolves once the kernel confirms the end, or the time is up. */
   fence(subject: string, process: ProcessIdentity, withinMs: Millis): Promise<FenceOutcome>;
-  /** Asks it to end, and ends it after the grace. */
+  /** Asks it to exit, and kills it after the grace period. */
   stop(subject: string, process: ProcessIdentity, graceMs: Millis): Promise<StopOutcome>;
-  /** Why it must never run again from what it has, e.g. because it was taken out of its cluster; undefined when it may. */
+  /**
+   * Returns why it must never run again with its current data, e.g. after its removal from the cluster, or undefined if
+   * it may.
+   */
   retired(subject: string): string | undefined;
-  /** Why it cannot be run on this machine now, though it could on others; undefined: there is room. */
+  /** Returns why it cannot run on this machine now, though it could on others, or undefined if there is room. */
   roomFor?(subject: string): Promise<string | undefined>;
-  /** What is declared for it; absent: the defaults. */
+  /** Returns the subject's declared policy. Without one the defaults apply. */
   policy?(subject: string): Policy | undefined;
 }
 
@@ -76,46 +79,52 @@ export interface ProcessControl {
 export interface Observation {
   /** The member's address for the store client. */
   endpoint(subject: string): string;
-  /** Authenticated: who serves on the subject's port now. Undefined when nobody answers, or not as this subject. */
+  /** Returns the authenticated boot that serves on the subject's port, or undefined if nobody answers as this subject. */
   identify(subject: string, timeoutMs: Millis): Promise<Boot | undefined>;
-  /** Why `identify` last found its present life not ready, without secrets. */
+  /** Returns why `identify` last found its current process not ready, without secrets. */
   whyNotReady?(subject: string): string | undefined;
-  /** As `identify`, of a subject that others own, at its address. */
+  /** Works like `identify` for a subject that another agent owns, at the given address. */
   identifyAt(subject: string, endpoint: string, timeoutMs: Millis): Promise<Boot | undefined>;
   probe(subject: string, timeoutMs: Millis): Promise<Probe>;
-  /** What the last boot left behind when it ended by itself. */
+  /** Returns the mark that the last boot left if it exited by itself. */
   exitMark(subject: string): ExitMark | undefined;
-  /** Of what it logged last the line that says most, shortened. */
+  /** Returns the most informative of its last log lines, shortened. */
   lastWords(subject: string): string | undefined;
-  /** What it logged last, for people, without secrets; absent: its log is found elsewhere. */
+  /** Returns its last log lines for people, without secrets. A driver whose logs are found elsewhere leaves this out. */
   lastLines?(subject: string): readonly string[];
-  /** Undefined where the platform cannot tell. `at` is left to the caller. */
+  /** Returns undefined if the platform cannot tell. The caller fills in `at`. */
   effort(process: ProcessIdentity): Omit<Effort, 'at'> | undefined;
-  /** What can be seen of a living process from outside, for people: it is lost with the process. Never waits for it. */
+  /**
+   * Captures the outside view of a living process for people, before it is lost with the process. It never waits for the
+   * process.
+   */
   look(process: ProcessIdentity): readonly Seen[];
-  /** Which checks make sense for this subject; absent: all. */
+  /** Returns the checks that make sense for this subject. Without this method all of them do. */
   checks?(subject: string): ReadonlySet<Check>;
   /** The component's own verification. */
   verify?(subject: string, timeoutMs: Millis): Promise<Answer>;
-  /** Why its group would lack a majority without it, by the word of those in the care of other agents; undefined: it would not. */
+  /**
+   * Returns why its group would lack a majority without it, or undefined if it would not. It asks the members of other
+   * agents.
+   */
   lackWithout?(subject: string): Promise<string | undefined>;
-  /** What its detectors say now, the newest of each. */
+  /** Returns the newest signal of each of its detectors. */
   signals?(subject: string): readonly Signal[];
-  /** What its present life found, when it began, of how the one before had ended. Nothing is wrong with it for that. */
+  /** Returns what its current process found out at start-up about how the previous one ended. That is no current fault. */
   inherited?(subject: string): readonly Signal[];
-  /** What beside them only the driver can know. */
-  surroundings?(subject: string): Partial<Surroundings>;
+  /** Returns further facts that only the driver can know. */
+  surroundings?(subject: string): Partial<ContextFacts>;
 }
 
 /** Repairs beyond starting and ending a process. All are optional. */
 export interface Actions {
-  /** What it can do for this subject beside start, stop and fence; absent: nothing. */
+  /** Returns the actions that it offers for this subject apart from start, stop and fence. Without this method there are none. */
   actions?(subject: string): ReadonlySet<Action>;
-  /** Carries out one action. Idempotent: called again after an unknown outcome it finds out first. */
+  /** Carries out one action. It must be idempotent: when called again after an unknown outcome, it first checks what was done. */
   act?(subject: string, action: Action, order: Order): Promise<ActOutcome>;
-  /** Of an act that cannot be undone; undefined where it has nothing to say beyond the plan. */
+  /** Predicts the effect of an irreversible action, or returns undefined if it has nothing to add to the plan. */
   foresee?(subject: string, action: Action): Promise<Foresight | undefined>;
-  /** It ran on another machine: what has to be done before its first start on this one. Idempotent, as `act`; absent: nothing. */
+  /** Prepares the first start on this machine of a subject that ran on another one. Like `act`, it must be idempotent. */
   settle?(subject: string, order: Order): Promise<ActOutcome>;
   /** Runs one of the commands that `Policy.hooks` lists, within a time limit of the driver's. It may be asked twice for one event. */
   hook?(subject: string, hook: Hook, incident: Incident | undefined): Promise<HookOutcome>;

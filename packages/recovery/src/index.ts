@@ -1,10 +1,10 @@
 export {
-  Candidacy,
-  type CandidacyCallbacks,
-  type CandidacyOptions,
+  ControllerElection,
+  type ControllerElectionCallbacks,
+  type ControllerElectionOptions,
   type ControllerRecord,
   type KnownController,
-} from './controller/candidacy.js';
+} from './controller/election.js';
 export { agentKey, CONTROLLER_KEY, LEVEL_KEY } from './controller/keys.js';
 export { againstMedian, CLOCK_OFF_MS, type ClockReading, WallStep } from './detect/clock-offset.js';
 export { Detectors, type DetectorsOptions, type Watch } from './detect/detectors.js';
@@ -29,10 +29,10 @@ export type {
   QuorumView,
   Reach,
   Silence,
-  Surroundings,
+  ContextFacts,
   Vitals,
 } from './detect/facts.js';
-export { bareFacts, describeExit, endedInOrder, NO_SURROUNDINGS } from './detect/facts.js';
+export { bareFacts, describeExit, endedInOrder, NO_CONTEXT_FACTS } from './detect/facts.js';
 export { Hysteresis, type HysteresisOptions } from './detect/hysteresis.js';
 export type {
   Instruments,
@@ -63,11 +63,12 @@ export type {
   VoteSignal,
 } from './detect/signal.js';
 export { badAmong, describeSignal, isBadSignal, signalKey } from './detect/signal.js';
-export type { Cadence, Comparison, DetectSpec, FailureShare, ProbeSpec, TlsSpec, VerifySpec } from './detect/spec.js';
+export type { ProbeTiming, Comparison, DetectSpec, FailureShare, ProbeSpec, TlsSpec, VerifySpec } from './detect/spec.js';
 export { steadyStamp, wallSkew } from './detect/stamp.js';
 export { describeThreshold, MetricJudge, type ParsedThreshold, parseThreshold, type Threshold } from './detect/threshold.js';
 export type { Cause } from './diagnose/cause.js';
-export type { Diagnosis, Finding, Hypothesis } from './diagnose/diagnose.js';
+export type { Diagnosis } from './diagnose/diagnose.js';
+export type { Finding, Hypothesis } from './diagnose/hypothesis.js';
 export { diagnose } from './diagnose/diagnose.js';
 export { explain } from './diagnose/explain.js';
 export type { Missing } from './diagnose/missing.js';
@@ -93,8 +94,9 @@ export { type Stoppable, stopDependantsFirst } from './engine/stop-order.js';
 export type { Answering } from './engine/supervisor/contract.js';
 export type { Why } from './engine/why.js';
 export { CATALOGUE, classOf } from './faults/catalogue.js';
-export type { EvidenceRule, Experiment, FaultClass, FaultName, Relation, Scope, Source, Verdict } from './faults/fault-class.js';
-export { FAULT_NAMES } from './faults/fault-class.js';
+export type { EvidenceRule, Experiment, FaultClass, Relation, Scope, Source } from './faults/fault-class.js';
+export type { FaultName, Verdict } from './faults/fault-names.js';
+export { FAULT_NAMES } from './faults/fault-names.js';
 export { lastWordsOf, nextCommand } from './incidents/advice.js';
 export * from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';
@@ -104,7 +106,7 @@ export type { Decision, Halt, JournalEntry, Memory, PauseMark, PlannedStopMark, 
 export { Journal } from './journal/journal.js';
 export { NO_STORE } from './no-store.js';
 export { HOLD_MS, HostHold, type HostHoldOptions } from './placement/host-hold.js';
-export type { Leash } from './placement/leash.js';
+export type { FencingWatchdog } from './placement/fencing-watchdog.js';
 export type { MoveOrder, Place, Whereabouts } from './placement/place.js';
 export { type MovesQuestion, type PlannedMove, planMoves } from './placement/plan-moves.js';
 export * from './recover/actions.js';
@@ -122,8 +124,9 @@ export { fingerprintOf } from './recover/fingerprint.js';
 export type { KillSwitchReader, SwitchState } from './recover/kill-switch.js';
 export { afterFutile, afterSuccess, type Futility, firstMove, type Move } from './recover/ladder.js';
 export { type EffectiveMode, effectiveMode, type ModeMark, type ModeQuestion } from './recover/modes.js';
-export type { Page as HumanPage, PageChannel } from './recover/page.js';
-export { type PlanRequest, planFor, spokenPlan } from './recover/plan.js';
+export type { PageChannel } from './recover/pager.js';
+export type { Page as HumanPage } from './journal/entries.js';
+export { type PlanRequest, planFor, describePlan } from './recover/plan.js';
 export type { Pause, Restraint } from './recover/restraint.js';
 export {
   type Asker,
@@ -153,6 +156,7 @@ export {
   type Write,
 } from './store-client.js';
 export type { Check } from './verify/check.js';
-export type { Answer } from './verify/checks.js';
+export type { Answer } from './verify/check.js';
 export { type ComparisonRequest, compareReplicas, type ReplicaComparison, type ReplicaHash } from './verify/compare.js';
 export { VERIFICATION_DEFAULTS, type VerificationOptions } from './verify/verification.js';
+export * from './deprecated.js';

@@ -1,10 +1,10 @@
-// An agent without a store: for components on a machine that has none. It lives by reflexes and its journal alone; nobody is
-// elected, nothing is published, and whatever would need a quorum is refused by the same words as when it cannot be reached.
+// The store client of an agent that has no store. Such an agent relies on reflexes and its journal alone. No controller
+// is elected, nothing is published, and actions that need a quorum are refused as if the store were unreachable.
 import { type StoreClient, StoreError } from './store-client.js';
 
 const refuse = (): Promise<never> => Promise.reject(new StoreError('unavailable', 'this agent has no store'));
 
-/** Known by its identity: who gets it does not even ask. */
+/** Callers recognise this object by its identity and skip their calls. */
 export const NO_STORE: StoreClient = {
   get: refuse,
   put: refuse,

@@ -1,11 +1,11 @@
-// The way to the records that agents share: nothing goes into `_system` that an agent of an older version could not read, until the
-// cluster's level has risen (levels.ts of `@reknit/base`). What kind of record it is the beginning of its key tells, and its format
-// the field `format`.
+// Guards the records that agents share. Nothing that an older agent could not read goes into `_system` until the
+// cluster's level has risen (levels.ts of `@reknit/base`). The key's prefix gives the kind of a record, and its field
+// `format` the format.
 import { assert, FORMATS, type Format, mayWrite } from '@reknit/base';
 import { NO_STORE } from './no-store.js';
 import type { Keyspace, StoreClient } from './store-client.js';
 
-/** @param level that the agents use now */
+/** @param level returns the level that the agents use now */
 export function sharedRecords(store: StoreClient, level: () => number): StoreClient {
   if (store === NO_STORE) return store;
   const check = (keyspace: Keyspace, key: string, value: string): void => {

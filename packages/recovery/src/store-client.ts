@@ -1,11 +1,11 @@
-// What the engine asks of the store, and no more: so that it can stand on any etcd, and on a fake in tests and in the
-// simulator. Every call has a deadline of its own and never repeats a write by itself.
+// The small interface that the engine needs of the store, so that it works on any etcd and on a fake in tests and in the
+// simulator. Every call has its own deadline and never repeats a write by itself.
 import type { Millis } from '@reknit/base';
 
 export type Keyspace = '_system' | 'default';
 
 export interface CallOptions {
-  /** Through this member only; absent: any. */
+  /** Sends the call through this member only. By default any member is used. */
   readonly endpoint?: string;
   readonly timeoutMs: Millis;
 }
@@ -13,7 +13,7 @@ export interface CallOptions {
 export interface KeyValue {
   readonly value: string;
   readonly modRevision: number;
-  /** Of this life of the key: another one after it was deleted and written again. */
+  /** The revision changes when the key is deleted and written again. */
   readonly createRevision: number;
 }
 
@@ -22,7 +22,7 @@ export interface KeyMark {
   readonly modRevision: number;
 }
 
-/** Holds if every revision that is given is the key's; 0: there is no such key. */
+/** The condition holds if every given revision is the key's. A revision of 0 means that there is no such key. */
 export interface Condition {
   readonly key: string;
   readonly createRevision?: number;
@@ -33,7 +33,7 @@ export type Write =
   | { readonly kind: 'put'; readonly key: string; readonly value: string; readonly lease?: LeaseId }
   | { readonly kind: 'delete'; readonly key: string };
 
-/** All of the writes if all of the conditions hold, otherwise none. */
+/** All writes are applied if all conditions hold, and otherwise none. */
 export interface Transaction {
   readonly when: readonly Condition[];
   readonly writes: readonly Write[];
@@ -46,13 +46,13 @@ export type LeaseId = string;
 
 export interface GrantedLease {
   readonly id: LeaseId;
-  /** What the store made of the wish. */
+  /** The time to live that the store has granted, which may differ from the requested one. */
   readonly ttlMs: Millis;
 }
 
 export interface MemberStatus {
   readonly memberId: string;
-  /** '0' while there is none. */
+  /** The id is '0' while there is no leader. */
   readonly leaderId: string;
   readonly raftAppliedIndex: number;
   readonly revision: number;
@@ -69,9 +69,9 @@ export type PutIf =
   | { readonly written: false; readonly current: KeyValue | undefined };
 
 export type StoreErrorKind =
-  /** Certainly not done. */
+  /** The call certainly had no effect. */
   | 'unavailable'
-  /** May have been done. */
+  /** The call may have had its effect. */
   | 'unknown-outcome'
   /** The revision asked for is compacted or not there yet. */
   | 'out-of-range'
@@ -89,20 +89,20 @@ export class StoreError extends Error {
 
 /** All rejections are StoreErrors. */
 export interface StoreClient {
-  /** Linearizable. */
+  /** The read is linearizable. */
   get(keyspace: Keyspace, key: string, options: CallOptions): Promise<KeyValue | undefined>;
   put(keyspace: Keyspace, key: string, value: string, options: CallOptions): Promise<void>;
-  /** Writes only if the key's modification revision is this; 0: if there is no such key. */
+  /** Writes only if the key has this modification revision. With 0 it writes only if there is no such key. */
   putIf(keyspace: Keyspace, key: string, value: string, modRevision: number, options: CallOptions): Promise<PutIf>;
-  /** Linearizable; in the order of the keys. */
+  /** The read is linearizable, and the result is in the order of the keys. */
   listKeys(keyspace: Keyspace, prefix: string, options: CallOptions): Promise<readonly KeyMark[]>;
   transact(keyspace: Keyspace, transaction: Transaction, options: CallOptions): Promise<Committed>;
   grantLease(keyspace: Keyspace, ttlMs: Millis, options: CallOptions): Promise<GrantedLease>;
-  /** The time that it has from the store's receipt of this call; undefined once it has expired. */
+  /** Renews the lease. Returns its time to live from the store's receipt of this call, or undefined if it has expired. */
   keepLease(keyspace: Keyspace, id: LeaseId, options: CallOptions): Promise<Millis | undefined>;
   revokeLease(keyspace: Keyspace, id: LeaseId, options: CallOptions): Promise<void>;
   status(keyspace: Keyspace, endpoint: string, options: CallOptions): Promise<MemberStatus>;
   hashKV(keyspace: Keyspace, endpoint: string, revision: number, options: CallOptions): Promise<StateHash>;
-  /** Of the formats in which agents may share records; absent: that of the first release. */
+  /** Returns the level of the formats in which agents may share records. Without this method it is that of the first release. */
   level?(options: CallOptions): Promise<number>;
 }

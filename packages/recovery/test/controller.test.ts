@@ -93,11 +93,11 @@ describe('the election of the controller', () => {
     await world.clock.until(() => stored(world).length === 1);
     a.kill();
     await world.clock.advance(60_000);
-    const office = world.transactions.filter(({ transaction }) =>
+    const term = world.transactions.filter(({ transaction }) =>
       transaction.writes.some(({ key }) => key.startsWith(INCIDENT_PREFIX)),
     );
-    expect(office.length).toBeGreaterThan(0);
-    for (const { transaction } of office) {
+    expect(term.length).toBeGreaterThan(0);
+    for (const { transaction } of term) {
       expect(transaction.when[0]).toEqual({ key: CONTROLLER_KEY, createRevision: expect.any(Number) });
       expect(
         transaction.when

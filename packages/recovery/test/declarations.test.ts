@@ -34,7 +34,7 @@ describe('an instance that is added while the agents run', () => {
       all.on(host).declare([web]);
       await all.world.clock.advance(10_000);
     }
-    expect([all.hostsOf('web-1'), all.on('c').leashed]).toEqual([['c'], ['web-1']]);
+    expect([all.hostsOf('web-1'), all.on('c').fenced]).toEqual([['c'], ['web-1']]);
   });
 
   it('begins on a host that declares it when its first host never gets the file', async () => {
@@ -78,7 +78,7 @@ describe('an instance that is removed while the agents run', () => {
       ['b', []],
     ] as const) {
       all.on(host).declare([]);
-      expect(all.on(host).leashed).toEqual([]);
+      expect(all.on(host).fenced).toEqual([]);
       await all.world.clock.advance(5000);
       expect(all.hostsOf('web-1')).toEqual(next);
     }

@@ -61,7 +61,7 @@ describe('an instance that may run on several hosts', () => {
     expect(world.collisions).toBe(0);
   });
 
-  it('is ended by the leash when its agent is dead and it lives on', async () => {
+  it('is ended by the fencing watchdog when its agent is dead and it lives on', async () => {
     const { world, agents } = await fleet();
     agents.get('a')!.kill();
     await world.clock.advance(5000);

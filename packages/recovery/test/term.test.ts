@@ -12,37 +12,37 @@ interface Office {
   readonly clock: ManualClock;
   readonly term: Term;
   /** What the agent holds for its epoch. */
-  readonly candidacy: { now: number | undefined };
+  readonly election: { now: number | undefined };
   readonly rounds: number[];
   readonly resigned: number[];
 }
 
 function office(work: () => Promise<void> = () => Promise.resolve()): Office {
   const clock = new ManualClock();
-  const candidacy: Office['candidacy'] = { now: 7 };
+  const election: Office['election'] = { now: 7 };
   const rounds: number[] = [];
   const resigned: number[] = [];
   const term = new Term({
     clock,
-    candidacy: { epoch: () => candidacy.now, resign: (epoch) => void resigned.push(epoch) },
+    election: { epoch: () => election.now, resign: (epoch) => void resigned.push(epoch) },
     everyMs: 1000,
     work: (epoch) => {
       rounds.push(epoch);
       return work();
     },
   });
-  return { clock, term, candidacy, rounds, resigned };
+  return { clock, term, election, rounds, resigned };
 }
 
 describe('the work of a term', () => {
   it('goes on when the agent was unsure of its office for a moment', async () => {
-    const { clock, term, candidacy, rounds, resigned } = office();
+    const { clock, term, election, rounds, resigned } = office();
     term.begin(7);
     await clock.advance(2500);
-    candidacy.now = undefined;
+    election.now = undefined;
     await clock.advance(2000);
     const before = rounds.length;
-    candidacy.now = 7;
+    election.now = 7;
     await clock.advance(5000);
     expect(rounds.length).toBeGreaterThanOrEqual(before + 4);
     expect(resigned).toEqual([]);

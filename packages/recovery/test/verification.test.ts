@@ -1,7 +1,7 @@
 // Which checks a repair has to pass, and what each kind of subject is asked.
 import { describe, expect, it } from 'vitest';
 import type { Check, Incident, Signal } from '../src/index.js';
-import { checksFor } from '../src/verify/checks-for.js';
+import { checksFor } from '../src/verify/verification.js';
 import { components } from './support/components.js';
 
 const only = (incidents: readonly Incident[]): Incident => {

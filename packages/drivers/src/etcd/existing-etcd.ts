@@ -20,13 +20,13 @@ export function createExistingEtcdClient(etcd: ExistingEtcd, members: readonly s
   const client = createClient({ endpoints: etcd.endpoints });
   const existing = storeClientOver({ _system: client, default: client });
   const records = withPrefix(existing, etcd.prefix);
-  const patients = members.length === 0 ? undefined : createEtcdStoreClient(members);
+  const memberClient = members.length === 0 ? undefined : createEtcdStoreClient(members);
   return {
-    ...splitByEndpoint(records, patients ?? records),
+    ...splitByEndpoint(records, memberClient ?? records),
     level: async (options) => levelIn((await records.get('_system', LEVEL_KEY, options))?.value),
     close: () => {
       existing.close();
-      patients?.close();
+      memberClient?.close();
     },
   };
 }
@@ -35,15 +35,15 @@ export function createExistingEtcdClient(etcd: ExistingEtcd, members: readonly s
 export const levelIn = (value: string | undefined): number =>
   value !== undefined && /^\d{1,9}$/.test(value) ? Number(value) : FIRST_RELEASED_LEVEL;
 
-function splitByEndpoint(records: StoreClient, patients: StoreClient): StoreClient {
-  const of = ({ endpoint }: CallOptions): StoreClient => (endpoint === undefined ? records : patients);
+function splitByEndpoint(records: StoreClient, members: StoreClient): StoreClient {
+  const of = ({ endpoint }: CallOptions): StoreClient => (endpoint === undefined ? records : members);
   return {
     ...records,
     get: (keyspace, key, options) => of(options).get(keyspace, key, options),
     put: (keyspace, key, value, options) => of(options).put(keyspace, key, value, options),
     putIf: (keyspace, key, value, modRevision, options) => of(options).putIf(keyspace, key, value, modRevision, options),
-    status: (...call) => patients.status(...call),
-    hashKV: (...call) => patients.hashKV(...call),
+    status: (...call) => members.status(...call),
+    hashKV: (...call) => members.hashKV(...call),
   };
 }
 

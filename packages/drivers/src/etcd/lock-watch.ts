@@ -27,7 +27,7 @@ const ASKED_MAX = 64;
 /** The waiters of one lock are counted up to this number. */
 const WAITERS_MAX = 100;
 /** The API reports whole seconds, so smaller differences are ignored. */
-const GRAIN_S = 1.5;
+const RESOLUTION_S = 1.5;
 
 interface LongLease {
   readonly firstSeen: Millis;
@@ -37,7 +37,7 @@ interface LongLease {
   /** The time at which it was last seen to be renewed. */
   readonly renewed: Millis | undefined;
   /** The keys whose last segment is the id of this lease, as a competitor's key is. */
-  readonly places: readonly string[];
+  readonly competitorKeys: readonly string[];
 }
 
 interface SeenLock {
@@ -78,7 +78,7 @@ export class LockWatch {
       const asked = [...ids].filter((id) => !this.#leases.has(id) || this.#leases.get(id) !== undefined).slice(0, ASKED_MAX);
       for (const id of asked) await this.#ask(client, id);
       const held = [...this.#leases].flatMap(([id, lease]) =>
-        lease === undefined ? [] : lease.places.map((key) => ({ id, lease, key })),
+        lease === undefined ? [] : lease.competitorKeys.map((key) => ({ id, lease, key })),
       );
       const locks = await Promise.all(held.map(({ id, lease, key }) => this.#lockOf(client, id, lease, key)));
       this.#locks = locks.filter((lock) => lock !== undefined);
@@ -128,8 +128,8 @@ export class LockWatch {
       seen: now,
       grantedS: grantedTTL,
       leftS: TTL,
-      renewed: TTL > expectedS + GRAIN_S ? now - (grantedTTL - TTL) * 1000 : before?.renewed,
-      places: keys.map((key) => utf8Decode(key)).filter((key) => key.endsWith(suffix)),
+      renewed: TTL > expectedS + RESOLUTION_S ? now - (grantedTTL - TTL) * 1000 : before?.renewed,
+      competitorKeys: keys.map((key) => utf8Decode(key)).filter((key) => key.endsWith(suffix)),
     });
   }
 

@@ -16,18 +16,18 @@ import {
 } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
-import { Circumstances } from './circumstances.js';
+import { ClusterFacts } from './cluster-facts.js';
 import { clientsOf } from './clients.js';
 import { LAUNCH_VARIABLE } from './find-launched.js';
 import { CHALLENGE_BYTES, verifiedBoot } from './handshake.js';
 import type { HttpOutcome } from './http-get.js';
-import { flagOf, NodeActs } from './node-acts.js';
-import { takePlace } from './node-places.js';
+import { flagOf, NodeActions } from './node-actions.js';
+import { replaceLostMember } from './node-move.js';
 import { createNodePlatform, type NodePlatform } from './node-platform.js';
-import { NodeSigns } from './node-signs.js';
+import { NodeSignals } from './node-signals.js';
 import { type NodeVitals, parseVitals } from './node-vitals.js';
-import { lackWithout } from './rest-of-cluster.js';
-import { readExitMark, readLastWords, readRefusal, readRemoval } from './traces.js';
+import { lackWithout } from './remaining-majority.js';
+import { readExitMark, readLastWords, readRefusal, readRemoval } from './exit-files.js';
 import { type LastResort, UnsafeRecovery } from './unsafe-recovery.js';
 
 export interface NodeSpec {
@@ -78,7 +78,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
     return spec;
   };
   const lines = new Map(nodes.map(({ name, clientUrl }) => [name, platform.line(`${clientUrl}${VITALS}`)]));
-  const signs = new NodeSigns({
+  const signs = new NodeSignals({
     clock: runtime.clock,
     instruments: platform,
     ...(otherClocks === undefined ? {} : { otherClocks }),
@@ -94,14 +94,14 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
   const isGone = (process: ProcessIdentity | undefined): boolean =>
     process === undefined || runtime.processes.state(process) === 'gone';
   const withClient = clientsOf(members, transport);
-  const circumstances = new Circumstances({
+  const clusterFacts = new ClusterFacts({
     clock: runtime.clock,
     members,
     line: (url) => platform.line(url),
     withClient: (use) => withClient('default', use),
   });
-  const { locks } = circumstances;
-  const acts = new NodeActs({ disk, wall: () => runtime.clock.wall(), members, isGone, withClient, locks, unsafeRecovery });
+  const { locks } = clusterFacts;
+  const acts = new NodeActions({ disk, wall: () => runtime.clock.wall(), members, isGone, withClient, locks, unsafeRecovery });
   return {
     subjects: [...specs.keys()],
     endpoint: (subject) => specOf(subject).clientUrl,
@@ -109,7 +109,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
     start: (subject, token, onEnd) => {
       const { command, args, env, logFile, dataDir } = specOf(subject);
       signs.forget(subject);
-      circumstances.forget(subject);
+      clusterFacts.forget(subject);
       return runtime.processes.spawn(
         { command, args: [...args, ...acts.joining(dataDir)], env: { ...env, [LAUNCH_VARIABLE]: token }, logFile },
         ({ code, signal }) => {
@@ -137,7 +137,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
       const outcome = await lines.get(subject)!.get(timeoutMs);
       const said = outcome.kind === 'answered' ? parseVitals(outcome.body) : undefined;
       if (said !== undefined) signs.note(subject, said, askedAt);
-      if (said !== undefined) circumstances.note(subject, said);
+      if (said !== undefined) clusterFacts.note(subject, said);
       return probeOf(outcome, said);
     },
     actions: () => acts.actions(),
@@ -146,7 +146,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
       const node = specOf(subject);
       const peerUrl = flagOf(node, 'initial-advertise-peer-urls');
       const endpoints = members.map(({ clientUrl }) => clientUrl);
-      return takePlace({ disk, endpoints, transport }, { ...node, peerUrl }, order);
+      return replaceLostMember({ disk, endpoints, transport }, { ...node, peerUrl }, order);
     },
     lackWithout: async (subject) =>
       otherUrls.length === 0
@@ -172,7 +172,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
     checks: () => CHECKS,
     signals: (subject) => signs.of(subject),
     inherited: (subject) => signs.inheritedBy(subject),
-    surroundings: (subject) => circumstances.of(subject),
+    surroundings: (subject) => clusterFacts.of(subject),
     exitMark: (subject) => readExitMark(runtime.disk, specOf(subject).dataDir),
     retired: (subject) => readRemoval(runtime.disk, specOf(subject).dataDir),
     lastWords: (subject) => readLastWords(runtime.disk, specOf(subject).logFile),

@@ -8,17 +8,17 @@ import { type HttpAnswer, type HttpQuestion, httpAsk } from '../probes/http-ask.
 import { createInstruments } from '../probes/instruments.js';
 import { findPidByLaunch } from './find-launched.js';
 import { type HttpOutcome, httpGet } from './http-get.js';
-import { KeptLine } from './kept-line.js';
-import { lookAt, readEffort } from './proc-look.js';
+import { KeepAliveGetter } from './keep-alive-getter.js';
+import { lookAt, readEffort } from './proc-inspect.js';
 
 /** A connection to one URL that is polled repeatedly, one request at a time. */
-export interface Line {
+export interface PolledConnection {
   get(timeoutMs: Millis): Promise<HttpOutcome>;
 }
 
 export interface NodePlatform {
   get(url: string, timeoutMs: Millis): Promise<HttpOutcome>;
-  line(url: string): Line;
+  line(url: string): PolledConnection;
   /** Sends a request that changes something, or one whose ways to fail must be told apart. */
   ask(question: HttpQuestion): Promise<HttpAnswer>;
   readonly room: Instruments['room'];
@@ -34,7 +34,7 @@ export interface NodePlatform {
 
 export const createNodePlatform = (): NodePlatform => ({
   get: httpGet,
-  line: (url) => new KeptLine(url),
+  line: (url) => new KeepAliveGetter(url),
   ask: httpAsk,
   room: createInstruments().room,
   findPidByLaunch,

@@ -7,7 +7,7 @@ import type { NodeVitals } from './node-vitals.js';
 /** Several probes may be late on a busy machine. A longer silence is a gap. */
 const UNBROKEN_MS: Millis = 3000;
 
-interface Word {
+interface Report {
   readonly voters: number;
   readonly reachable: number;
   readonly at: Millis;
@@ -16,23 +16,23 @@ interface Word {
 }
 
 export class QuorumViews {
-  readonly #words: Map<string, Word> = new Map();
+  readonly #reports: Map<string, Report> = new Map();
 
   forget(subject: string): void {
-    this.#words.delete(subject);
+    this.#reports.delete(subject);
   }
 
   note(subject: string, voters: NodeVitals['voters'], at: Millis): void {
     if (voters === undefined) return this.forget(subject);
     const { all, reached } = voters;
-    const before = this.#words.get(subject);
+    const before = this.#reports.get(subject);
     const goesOn = before !== undefined && isShort(before) && at - before.at <= UNBROKEN_MS;
-    this.#words.set(subject, { voters: all, reachable: reached, at, since: goesOn ? before.since : at });
+    this.#reports.set(subject, { voters: all, reachable: reached, at, since: goesOn ? before.since : at });
   }
 
   /** Returns undefined if the member has not reported recently. */
   of(subject: string, now: Millis): QuorumView | undefined {
-    const word = this.#words.get(subject);
+    const word = this.#reports.get(subject);
     if (word === undefined || now - word.at > UNBROKEN_MS) return undefined;
     const { voters, reachable, since } = word;
     return { voters, reachable, forMs: isShort(word) ? now - since : 0 };

@@ -7,9 +7,9 @@
 import type { Millis } from '@reknit/base';
 import type { ActOutcome, Foresight, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
-import type { ActingNode } from './node-acts.js';
+import type { MemberAddress } from './clients.js';
 import type { NodePlatform } from './node-platform.js';
-import { readEnd } from './traces.js';
+import { readEnd } from './exit-files.js';
 
 /** The part of a member's report that the driver reads. */
 export interface Holdings {
@@ -34,7 +34,7 @@ export interface UnsafeRecoveryOptions {
   readonly ask: NodePlatform['ask'];
   readonly resort: LastResort;
   /** All members that this agent knows. Those that other agents supervise are named by their address. */
-  readonly members: readonly Place[];
+  readonly members: readonly MemberAddress[];
 }
 
 const PATH = '/reknit/unsafe-recovery';
@@ -42,9 +42,8 @@ const TIMEOUT_MS: Millis = 2000;
 const BODY_BYTES_MAX = 256 * 1024;
 const NOTE_BYTES_MAX = 64 * 1024;
 
-export type Place = Pick<ActingNode, 'name' | 'clientUrl'>;
 
-interface Asked extends Place {
+interface Asked extends MemberAddress {
   readonly report: Holdings | undefined;
   /** Explains to a human why there is no report. */
   readonly instead: string;
@@ -57,7 +56,7 @@ export class UnsafeRecovery {
     this.#options = options;
   }
 
-  async foresee({ name, clientUrl }: ActingNode): Promise<Foresight> {
+  async foresee({ name, clientUrl }: MemberAddress): Promise<Foresight> {
     const asked = await Promise.all(this.#options.members.map((member) => this.#ask(member)));
     const own = asked.find((each) => each.clientUrl === clientUrl)?.report;
     const refuse = (reason: string): Foresight => ({ kind: 'refused', reason });
@@ -82,7 +81,7 @@ export class UnsafeRecovery {
     };
   }
 
-  async carryOut(node: ActingNode, { grounds, expiresAt }: Order, isGone: boolean): Promise<ActOutcome> {
+  async carryOut(node: MemberAddress & { readonly dataDir: string }, { grounds, expiresAt }: Order, isGone: boolean): Promise<ActOutcome> {
     const { name, clientUrl, dataDir } = node;
     if (grounds === undefined) return { kind: 'nowhere', detail: 'nobody has seen what it would cost' };
     // The member's own note quotes what the order rests on.
@@ -115,7 +114,7 @@ export class UnsafeRecovery {
     return { kind: 'not-here', detail: `it refuses the order: ${answer.body}` };
   }
 
-  async #ask({ name, clientUrl }: Place): Promise<Asked> {
+  async #ask({ name, clientUrl }: MemberAddress): Promise<Asked> {
     const answer = await this.#options.ask({ url: `${clientUrl}${PATH}`, timeoutMs: TIMEOUT_MS, bodyBytesMax: BODY_BYTES_MAX });
     const none = (instead: string): Asked => ({ name, clientUrl, report: undefined, instead });
     switch (answer.kind) {

@@ -4,7 +4,7 @@
 import { closeSync, openSync, statSync, truncateSync } from 'node:fs';
 import { devNull } from 'node:os';
 import type { Disk } from '@reknit/runtime';
-import { readEnd } from '../node/traces.js';
+import { readEnd } from '../node/exit-files.js';
 import { LAST_BYTES_MAX, linesOf } from './last-output.js';
 import { attempt } from './proc-table.js';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import type { HookOutcome } from '@reknit/recovery';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
-import { keep, readKept } from './kept-file.js';
+import { keep, readStateFile } from './state-file.js';
 import { listDirectory, machineBoot } from './proc-table.js';
 
 const SUFFIX = '.command.json';
@@ -66,7 +66,7 @@ export class CommandRecords {
   }
 
   #read(slot: string): CommandRecord {
-    return Object(readKept(this.#disk, join(this.#directory, slot + SUFFIX)));
+    return Object(readStateFile(this.#disk, join(this.#directory, slot + SUFFIX)));
   }
 
   /** Orders must survive a power failure, because the engine's journal does and would repeat them. */

@@ -16,7 +16,7 @@ import type { DeclaredCommand } from './component.js';
 import { KILL_GRACE_MS } from './end-process.js';
 import { tellingLines } from './last-output.js';
 import { type Launch, spawnAs } from './launch.js';
-import { COMMAND_VARIABLE } from './marks.js';
+import { COMMAND_VARIABLE } from './owner-variables.js';
 import { attempt } from './proc-table.js';
 import type { Group, ProcessGroups } from './process-group.js';
 

@@ -36,9 +36,9 @@ export async function endInOrder(
 ): Promise<StopOutcome> {
   const { clock, groups, trees } = host;
   const { subject, leader } = group;
-  const members = trees?.members(subject, leader) ?? [];
+  const processes = trees?.processesOf(subject, leader) ?? [];
   const deadline = clock.now() + stop.graceMs;
-  if (!groups.signal(group, stop.signal) && members.length === 0) return 'already-gone';
+  if (!groups.signal(group, stop.signal) && processes.length === 0) return 'already-gone';
   // A stopped process does not handle the signal until it continues.
   groups.signal(group, 'SIGCONT');
   const isGone =

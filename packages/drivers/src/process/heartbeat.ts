@@ -14,15 +14,15 @@ export type PacedProbe = Extract<DetectSpec, { readonly kind: 'probe' }>;
  * Chooses the probe for the heartbeat. It prefers an answer of the application, because the kernel accepts connections
  * even for a hung process. A command costs a process, so it comes last.
  */
-export function signOfLife(detect: readonly DetectSpec[]): PacedProbe | undefined {
+export function heartbeatProbe(detect: readonly DetectSpec[]): PacedProbe | undefined {
   const probes = detect.filter((spec): spec is PacedProbe => spec.kind === 'probe');
   const first = (...kinds: readonly ProbeSpec['kind'][]) => probes.find(({ probe }) => kinds.includes(probe.kind));
   return first('http', 'grpc') ?? first('tcp') ?? probes[0];
 }
 
 /** Returns the tolerated silence. A silence counts as the number of failed probes that would have fitted into it. */
-export function silenceBorne(detect: readonly DetectSpec[]): Millis {
-  const sign = signOfLife(detect);
+export function toleratedSilence(detect: readonly DetectSpec[]): Millis {
+  const sign = heartbeatProbe(detect);
   if (sign === undefined) return 0;
   const { failures, everyMs, timeoutMs, window } = sign;
   return Math.max(failures * Math.max(everyMs, timeoutMs), window === undefined ? 0 : window.share * window.overMs);
@@ -93,7 +93,7 @@ export class Heartbeat {
 
 /** Returns the port of the heartbeat's probe. */
 export function probedPort(detect: readonly DetectSpec[]): number | undefined {
-  const sign = signOfLife(detect);
+  const sign = heartbeatProbe(detect);
   const address = sign === undefined ? undefined : addressOf(sign.probe);
   return address === undefined ? undefined : Number(address.split(':').at(-1));
 }

@@ -18,7 +18,7 @@ export interface ProcessInstance extends ProcessOptions {
   readonly verify: VerifySpec;
 }
 
-export interface Place {
+export interface InstanceSlot {
   /** The instance's number, counted from 1. */
   readonly instance: number;
   readonly port: number | undefined;
@@ -27,7 +27,7 @@ export interface Place {
 /** `$${` stands for `${` itself. */
 const VARIABLE = /\$\$\{|\$\{([^}]*)\}/g;
 
-export function instantiate(component: ProcessComponent, { instance, port }: Place): ProcessInstance {
+export function instantiate(component: ProcessComponent, { instance, port }: InstanceSlot): ProcessInstance {
   const subject = subjectsOf(component)[instance - 1]!;
   const values = {
     instance: `${instance}`,

@@ -2,7 +2,7 @@
 // text goes into the incident and thus into the store.
 import { stripVTControlCharacters } from 'node:util';
 import type { Disk } from '@reknit/runtime';
-import { readEnd } from '../node/traces.js';
+import { readEnd } from '../node/exit-files.js';
 
 export const LAST_BYTES_MAX = 8192;
 /** An uncaught error of Node.js is a dozen lines, without the frames of its stack. */

@@ -1,13 +1,13 @@
 // Resolves the directory, user and environment for an instance and its commands, as they are on this machine right now.
 import { existsSync } from 'node:fs';
-import type { ProcessExit, Processes, ProcessIdentity, SpawnOptions } from '@reknit/runtime';
+import { type ProcessExit, type Processes, type ProcessIdentity, type SpawnOptions } from '@reknit/runtime';
 import { resolveAccount } from './accounts.js';
 import { controllersOf, findController, notEnforced } from './cgroup-limits.js';
-import type { Limits } from './component.js';
+import { type Limits } from './component.js';
 import { readEnvFile, type Variables } from './env-file.js';
-import { fileLimitWarning } from './file-limit.js';
-import type { ProcessInstance } from './instantiate.js';
-import { attempt } from './proc-table.js';
+import { type ProcessInstance } from './instantiate.js';
+import { attempt, readText } from './proc-table.js';
+
 
 export interface Launch {
   readonly options: Required<Pick<SpawnOptions, 'cwd' | 'env'>> & Pick<SpawnOptions, 'ids'>;
@@ -64,4 +64,28 @@ export function limitWarnings(limits: Limits = {}): readonly string[] {
     return 'obstacle' in found ? notEnforced(controller, found.obstacle) : undefined;
   });
   return [...ofCgroups, fileLimitWarning(limits.files)].filter((warning) => warning !== undefined);
+}
+
+// The limit on open files. Node.js cannot set it for a child, so a small program sets it and then becomes the child.
+
+
+
+/** This is preferred to a shell, which drops variables with names such as `discovery.type`. */
+const PRLIMIT = '/usr/bin/prlimit';
+
+/** A child cannot get more than the hard limit of this process. */
+const filesMax = (): number =>
+  Number(/^Max open files +\S+ +(\d+)/m.exec(readText('/proc/self/limits'))?.[1] ?? Number.POSITIVE_INFINITY);
+
+/** Returns undefined if the limit can be set as declared. */
+export function fileLimitWarning(files: number | undefined): string | undefined {
+  if (files === undefined || files <= filesMax()) return undefined;
+  return `limits.files is lowered to the agent's own limit of ${filesMax()}: raise that with  ulimit -n  or LimitNOFILE=`;
+}
+
+export function withFileLimit(words: readonly string[], files: number | undefined): readonly string[] {
+  if (files === undefined) return words;
+  const limit = Math.min(files, filesMax());
+  if (existsSync(PRLIMIT)) return [PRLIMIT, `--nofile=${limit}:${limit}`, '--', ...words];
+  return ['/bin/sh', '-c', `ulimit -n ${limit} && exec "$@"`, 'sh', ...words];
 }

@@ -26,26 +26,26 @@ import type {
   Seen,
   Signal,
   StopOutcome,
-  Surroundings,
+  ContextFacts,
 } from '@reknit/recovery';
 import { sameProcess } from '@reknit/recovery';
 import { DiskError, type ProcessIdentity, type ProcessState, type Runtime, type SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { changedFields } from './changed-fields.js';
-import { digestOf } from './changes.js';
+import { digestOf } from './change-history.js';
 import type { ProcessComponent } from './component.js';
 import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
-import { fileLimitWarning, withFileLimit } from './file-limit.js';
-import { Heartbeat, probedPort, signOfLife, silenceBorne, withoutProbe } from './heartbeat.js';
+import { fileLimitWarning, withFileLimit } from './launch.js';
+import { Heartbeat, probedPort, heartbeatProbe, toleratedSilence, withoutProbe } from './heartbeat.js';
 import { lastLines, tellingLine } from './last-output.js';
 import { launchObstacle, prepareLaunch, spawnAs } from './launch.js';
-import { type Life, Lives } from './lives.js';
+import { type Incarnation, Incarnations } from './incarnations.js';
 import { Logs } from './logs.js';
-import { OWNER_VARIABLE, WAY_VARIABLE } from './marks.js';
-import { type Member, nextDeclaration, takeNextDeclaration } from './member.js';
-import { MemberActs } from './member-acts.js';
-import { MemberCommands } from './member-commands.js';
-import { type InstanceDrift, Members } from './members.js';
+import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
+import { type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
+import { InstanceActions } from './instance-actions.js';
+import { InstanceCommands } from './instance-commands.js';
+import { type InstanceDrift, InstanceRegistry } from './instance-registry.js';
 import { createProcessPlatform, type ProcessPlatform } from './process-platform.js';
 import { Secrets } from './secrets.js';
 import { Servers } from './servers.js';
@@ -65,7 +65,7 @@ export interface ProcessDriverOptions {
   readonly platform?: ProcessPlatform;
 }
 
-type Ended = Pick<Life, 'process' | 'bootId'> & { readonly code?: number | undefined };
+type Ended = Pick<Incarnation, 'process' | 'bootId'> & { readonly code?: number | undefined };
 
 const DAEMONISED = 'reknit: it exited and left processes in the background, which were ended; make it stay in the foreground';
 
@@ -75,11 +75,11 @@ export class ProcessDriver implements Driver {
   readonly #host: GroupHost;
   readonly #instruments: Instruments;
   readonly #detectors: Detectors | undefined;
-  readonly #members: Members;
-  readonly #lives: Lives;
+  readonly #registry: InstanceRegistry;
+  readonly #incarnations: Incarnations;
   readonly #heartbeat: Heartbeat;
-  readonly #acts: MemberActs;
-  readonly #commands: MemberCommands;
+  readonly #acts: InstanceActions;
+  readonly #commands: InstanceCommands;
   readonly #secrets: Secrets = new Secrets();
   readonly #logs: Logs;
   /** The listening processes, keyed by the pid of an incarnation that has been ready. */
@@ -96,29 +96,29 @@ export class ProcessDriver implements Driver {
     const { groups, rotate } = this.#platform;
     const trees = this.#platform.trees?.(runtime, directory);
     this.#host = { clock: runtime.clock, groups, trees };
-    this.#members = new Members({ runtime, platform: this.#platform, directory }, components, surplus);
-    const members = this.#members.bySubject;
-    this.#lives = new Lives(runtime.processes, groups, {
+    this.#registry = new InstanceRegistry({ runtime, platform: this.#platform, directory }, components, surplus);
+    const bySubject = this.#registry.bySubject;
+    this.#incarnations = new Incarnations(runtime.processes, groups, {
       scope: directory,
       trees,
-      isHeld: (subject) => members.has(subject),
+      isHeld: (subject) => bySubject.has(subject),
       onStray: (subject, pid) =>
         runtime.log.log('warn', `${subject} still runs (pid ${pid}), and is declared no more: end it with  kill ${pid}`, {
           subject,
         }),
     });
     this.#heartbeat = new Heartbeat(runtime.clock, instruments);
-    this.#acts = new MemberActs(members, instruments, (subject, process, withinMs) => this.fence(subject, process, withinMs));
-    const instances = () => [...members.values()].map(({ instance }) => instance);
-    const pidOf = (subject: string): number | undefined => this.#lives.current(subject)?.process.pid;
-    const processOf = (subject: string): ProcessIdentity | undefined => this.#lives.current(subject)?.process;
-    this.#commands = new MemberCommands({ runtime, groups, directory, secrets: this.#secrets, processOf });
+    this.#acts = new InstanceActions(bySubject, instruments, (subject, process, withinMs) => this.fence(subject, process, withinMs));
+    const instances = () => [...bySubject.values()].map(({ instance }) => instance);
+    const pidOf = (subject: string): number | undefined => this.#incarnations.current(subject)?.process.pid;
+    const processOf = (subject: string): ProcessIdentity | undefined => this.#incarnations.current(subject)?.process;
+    this.#commands = new InstanceCommands({ runtime, groups, directory, secrets: this.#secrets, processOf });
     this.#logs = new Logs({ runtime, rotate, directory, instances, pidOf });
-    for (const [subject, { changes }] of members) this.#observe(subject, changes.component);
+    for (const [subject, { changes }] of bySubject) this.#observe(subject, changes.component);
   }
 
   get subjects(): readonly string[] {
-    return this.#members.subjects;
+    return this.#registry.subjects;
   }
 
   /**
@@ -127,18 +127,18 @@ export class ProcessDriver implements Driver {
    * @throws DiskError, and then nothing has changed
    */
   declare(components: readonly ProcessComponent[]): void {
-    const before = new Map([...this.#members.bySubject].map(([subject, { component }]) => [subject, component]));
-    this.#members.declare(components);
-    for (const [subject, member] of this.#members.bySubject) {
+    const before = new Map([...this.#registry.bySubject].map(([subject, { component }]) => [subject, component]));
+    this.#registry.declare(components);
+    for (const [subject, managed] of this.#registry.bySubject) {
       const old = before.get(subject);
-      if (old === undefined) this.#lives.adoptRecorded(subject);
-      else if (changedFields(old, member.component).some(({ name }) => name === 'detect')) this.#detectAnew(subject, member);
+      if (old === undefined) this.#incarnations.adoptRecorded(subject);
+      else if (changedFields(old, managed.component).some(({ name }) => name === 'detect')) this.#detectAnew(subject, managed);
     }
   }
 
   /** Drops those of these subjects that are declared no more. Stop them first. */
   forget(subjects: readonly string[]): void {
-    this.#members.forget(subjects);
+    this.#registry.forget(subjects);
     for (const subject of subjects.filter((each) => !this.subjects.includes(each))) {
       this.#detectors?.unwatch(subject);
       this.#heartbeat.forget(subject);
@@ -147,17 +147,17 @@ export class ProcessDriver implements Driver {
 
   /** Returns how each instance differs from these components, whether they were declared or not. It changes nothing. */
   drift(components: readonly ProcessComponent[]): readonly InstanceDrift[] {
-    return this.#members.drift(components);
+    return this.#registry.drift(components);
   }
 
   /** Its process has read its `config` files again. */
   noteReloaded(subject: string): void {
-    const member = this.#member(subject);
-    if (member.started !== undefined) this.#members.noteStarted(member, member.started.process);
+    const managed = this.#managed(subject);
+    if (managed.started !== undefined) this.#registry.noteStarted(managed, managed.started.process);
   }
 
   endpoint(subject: string): string {
-    const { port } = this.#member(subject).instance;
+    const { port } = this.#managed(subject).instance;
     return port === undefined ? `process:${subject}` : `http://127.0.0.1:${port}`;
   }
 
@@ -178,11 +178,11 @@ export class ProcessDriver implements Driver {
   }
 
   start(subject: string, token: string, onEnd: (end: ProcessEnd) => void): ProcessIdentity {
-    const member = this.#member(subject);
-    takeNextDeclaration(member);
-    const { instance } = member;
+    const managed = this.#managed(subject);
+    takeNextDeclaration(managed);
+    const { instance } = managed;
     const { cwd, limits } = instance;
-    if (member.changes.component.observe !== undefined)
+    if (managed.changes.component.observe !== undefined)
       throw new Error(`${subject} is only observed: whoever started it starts it again`);
     if (!this.#runtime.disk.exists(cwd)) throw new Error(`its working directory ${cwd} is not there`);
     const { options, fromFiles } = prepareLaunch(instance);
@@ -192,12 +192,12 @@ export class ProcessDriver implements Driver {
     if (warning !== undefined) this.#runtime.log.log('warn', `${subject}: ${warning}`, { subject });
     const logFile = this.#logs.fileOf(instance);
     const from = this.#platform.endOf(logFile);
-    const way = digestOf(member.component);
-    const files = this.#members.filesOf(member.component);
-    const marks = { [LAUNCH_VARIABLE]: token, [OWNER_VARIABLE]: this.#lives.ownerOf(subject), [WAY_VARIABLE]: way };
-    member.earlierListeners = this.#listenersOf(member);
-    member.hasDaemonised = false;
-    member.notReady = undefined;
+    const way = digestOf(managed.component);
+    const files = this.#registry.filesOf(managed.component);
+    const marks = { [LAUNCH_VARIABLE]: token, [OWNER_VARIABLE]: this.#incarnations.ownerOf(subject), [SETTINGS_VARIABLE]: way };
+    managed.earlierListeners = this.#listenersOf(managed);
+    managed.hasDaemonised = false;
+    managed.notReady = undefined;
     const env = { ...options.env, ...marks };
     const spawn = (marker: Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
       spawnAs(this.#runtime.processes, { ...options, command, args, env, logFile, ...marker }, ({ code, signal }) => {
@@ -206,58 +206,58 @@ export class ProcessDriver implements Driver {
       });
     const process = this.#host.trees?.start(subject, token, spawn, limits) ?? spawn({});
     const created = this.#platform.endOf(logFile);
-    member.outputFrom = from ?? (created === undefined ? undefined : { ...created, offset: 0 });
-    this.#lives.begin(subject, { process, bootId: token, way });
-    this.#members.noteStarted(member, process, files);
+    managed.outputFrom = from ?? (created === undefined ? undefined : { ...created, offset: 0 });
+    this.#incarnations.begin(subject, { process, bootId: token, way });
+    this.#registry.noteStarted(managed, process, files);
     this.#heartbeat.forget(subject);
     return process;
   }
 
   watch(subject: string, process: ProcessIdentity, onEnd: (end: ProcessEnd) => void): () => void {
-    const life = this.#lives.adopt(subject, process);
-    const member = this.#member(subject);
-    this.#secrets.addAdopted(member.instance, (name) => this.#platform.groups.variableOf(process.pid, name));
-    if (member.started?.process.pid !== process.pid) this.#members.noteStarted(member, process);
-    if (member.component.observe === undefined) this.#host.trees?.adopt(subject, process, life.bootId);
+    const incarnation = this.#incarnations.adopt(subject, process);
+    const managed = this.#managed(subject);
+    this.#secrets.addAdopted(managed.instance, (name) => this.#platform.groups.variableOf(process.pid, name));
+    if (managed.started?.process.pid !== process.pid) this.#registry.noteStarted(managed, process);
+    if (managed.component.observe === undefined) this.#host.trees?.adopt(subject, process, incarnation.bootId);
     return this.#runtime.processes.watch(process, () =>
-      this.#ended(subject, life, () => onEnd(this.#endOf(subject, process, undefined))),
+      this.#ended(subject, incarnation, () => onEnd(this.#endOf(subject, process, undefined))),
     );
   }
 
   findLaunched(subject: string, token: string): ProcessIdentity | undefined {
-    return this.#lives.launched(subject, token);
+    return this.#incarnations.launched(subject, token);
   }
 
   observed(subject: string): ProcessIdentity | undefined {
-    const isObserved = this.#member(subject).changes.component.observe !== undefined;
-    return isObserved ? this.#lives.current(subject)?.process : undefined;
+    const isObserved = this.#managed(subject).changes.component.observe !== undefined;
+    return isObserved ? this.#incarnations.current(subject)?.process : undefined;
   }
 
   /** The probe gets its declared timeout, because a program that is slow by nature would otherwise never become ready. */
   async identify(subject: string, _timeoutMs: Millis): Promise<Boot | undefined> {
     // The engine asks before each start, so no incarnation begins beside the leftovers of the last one.
-    const clearing = this.#lives.clearing(subject);
+    const clearing = this.#incarnations.clearing(subject);
     if (clearing !== undefined) await clearing;
-    const life = this.#lives.current(subject);
-    if (life === undefined) return undefined;
-    const heartbeat = signOfLife(this.#member(subject).instance.detect);
+    const incarnation = this.#incarnations.current(subject);
+    if (incarnation === undefined) return undefined;
+    const heartbeat = heartbeatProbe(this.#managed(subject).instance.detect);
     if (heartbeat !== undefined) {
       const { outcome, detail } = await this.#instruments.ask(heartbeat.probe, heartbeat.timeoutMs);
-      if (this.#lives.current(subject)?.bootId !== life.bootId) return undefined;
-      const member = this.#member(subject);
-      if (outcome !== 'good') member.notReady = `${heartbeat.probe.name}: ${detail}`;
-      else member.notReady = this.#isAnsweredByAnother(subject) ? 'another process answers on its port' : undefined;
-      if (member.notReady !== undefined) return undefined;
+      if (this.#incarnations.current(subject)?.bootId !== incarnation.bootId) return undefined;
+      const managed = this.#managed(subject);
+      if (outcome !== 'good') managed.notReady = `${heartbeat.probe.name}: ${detail}`;
+      else managed.notReady = this.#isAnsweredByAnother(subject) ? 'another process answers on its port' : undefined;
+      if (managed.notReady !== undefined) return undefined;
     }
-    if (!this.#servers.has(life.process.pid))
-      this.#servers.set(life.process.pid, new Servers(this.#runtime, () => this.#serversOf(subject, life.process)));
-    this.#detect(subject, life);
-    this.#noteSound(subject, life);
-    return { process: life.process, bootId: life.bootId, incarnation: subject };
+    if (!this.#servers.has(incarnation.process.pid))
+      this.#servers.set(incarnation.process.pid, new Servers(this.#runtime, () => this.#serversOf(subject, incarnation.process)));
+    this.#detect(subject, incarnation);
+    this.#noteRollBackTarget(subject, incarnation);
+    return { process: incarnation.process, bootId: incarnation.bootId, incarnation: subject };
   }
 
   whyNotReady(subject: string): string | undefined {
-    const { notReady, instance } = this.#member(subject);
+    const { notReady, instance } = this.#managed(subject);
     return notReady === undefined ? undefined : this.#secrets.redactorOf(instance)(notReady);
   }
 
@@ -267,9 +267,9 @@ export class ProcessDriver implements Driver {
   }
 
   probe(subject: string, _timeoutMs: Millis): Promise<Probe> {
-    const life = this.#lives.last(subject);
-    const state = life === undefined ? 'gone' : this.#stateJustRead(life.process);
-    const heartbeat = signOfLife(this.#member(subject).instance.detect);
+    const incarnation = this.#incarnations.last(subject);
+    const state = incarnation === undefined ? 'gone' : this.#stateJustRead(incarnation.process);
+    const heartbeat = heartbeatProbe(this.#managed(subject).instance.detect);
     if (state === 'gone' || heartbeat === undefined) return Promise.resolve(withoutProbe(state));
     if (state === 'stopped') return this.#heartbeat.askStopped(subject, heartbeat);
     return this.#heartbeat.ask(subject, heartbeat, () => this.#detectors?.goodAt(subject, heartbeat.probe));
@@ -288,7 +288,7 @@ export class ProcessDriver implements Driver {
   }
 
   lastLines(subject: string): readonly string[] {
-    const { instance, outputFrom, hasDaemonised } = this.#member(subject);
+    const { instance, outputFrom, hasDaemonised } = this.#managed(subject);
     const file = this.#logs.fileOf(instance);
     const end = this.#platform.endOf(file);
     if (end === undefined) return [];
@@ -311,38 +311,38 @@ export class ProcessDriver implements Driver {
   }
 
   fence(subject: string, process: ProcessIdentity, withinMs: Millis): Promise<FenceOutcome> {
-    return this.#untouchable(subject) ?? endByForce(this.#host, this.#lives.groupOf(subject, process), withinMs);
+    return this.#untouchable(subject) ?? endByForce(this.#host, this.#incarnations.groupOf(subject, process), withinMs);
   }
 
   async stop(subject: string, process: ProcessIdentity, graceMs: Millis): Promise<StopOutcome> {
-    const { signal, graceMs: ownGraceMs = graceMs } = this.#member(subject).component.stop;
-    const group = this.#lives.groupOf(subject, process);
+    const { signal, graceMs: ownGraceMs = graceMs } = this.#managed(subject).component.stop;
+    const group = this.#incarnations.groupOf(subject, process);
     const stopping = this.#untouchable(subject) ?? endInOrder(this.#host, group, { signal, graceMs: ownGraceMs });
     this.#stopping.set(subject, stopping);
     return await stopping.finally(() => this.#stopping.delete(subject));
   }
 
   actions(subject: string): ReadonlySet<Action> {
-    return new Set([...this.#acts.possible(subject), ...this.#commands.actions(this.#member(subject))]);
+    return new Set([...this.#acts.possible(subject), ...this.#commands.actions(this.#managed(subject))]);
   }
 
   async act(subject: string, action: Action, order: Order): Promise<ActOutcome> {
-    if (action === 'run') return await this.#commands.run(this.#member(subject), order);
+    if (action === 'run') return await this.#commands.run(this.#managed(subject), order);
     if (action === 'reload') {
-      const outcome = await this.#commands.reload(this.#member(subject), order);
+      const outcome = await this.#commands.reload(this.#managed(subject), order);
       if (outcome.kind === 'done') this.noteReloaded(subject);
       return outcome;
     }
-    return this.#tellable(subject, await this.#acts.carryOut(subject, action, order));
+    return this.#redacted(subject, await this.#acts.carryOut(subject, action, order));
   }
 
   hook(subject: string, hook: Hook, incident: Incident | undefined): Promise<HookOutcome> {
-    return this.#commands.hook(this.#member(subject), hook, incident);
+    return this.#commands.hook(this.#managed(subject), hook, incident);
   }
 
   async roomFor(subject: string): Promise<string | undefined> {
-    if (this.#lives.current(subject) !== undefined) return undefined;
-    const { instance } = nextDeclaration(this.#member(subject));
+    if (this.#incarnations.current(subject) !== undefined) return undefined;
+    const { instance } = nextDeclaration(this.#managed(subject));
     const { cwd, port } = instance;
     const obstacle = launchObstacle(instance);
     if (obstacle !== undefined) return obstacle;
@@ -351,28 +351,28 @@ export class ProcessDriver implements Driver {
   }
 
   checks(subject: string): ReadonlySet<Check> {
-    const { instance } = this.#member(subject);
-    const probe: readonly Check[] = signOfLife(instance.detect) === undefined ? [] : ['probe'];
+    const { instance } = this.#managed(subject);
+    const probe: readonly Check[] = heartbeatProbe(instance.detect) === undefined ? [] : ['probe'];
     const own: readonly Check[] = instance.verify.probes.length === 0 ? [] : ['own'];
     return new Set<Check>(['identity', ...probe, ...own, 'metrics', 'soak']);
   }
 
   async verify(subject: string, timeoutMs: Millis): Promise<Answer> {
-    return this.#tellable(subject, await verifyDeclared(this.#member(subject).instance.verify, this.#instruments, timeoutMs));
+    return this.#redacted(subject, await verifyDeclared(this.#managed(subject).instance.verify, this.#instruments, timeoutMs));
   }
 
   policy(subject: string): Policy {
-    const { changes, component, place, instance, isSurplus } = this.#member(subject);
+    const { changes, component, place, instance, isSurplus } = this.#managed(subject);
     const { hosts = [], ...declared } = (isSurplus ? component : changes.component).policy;
-    const hooks = this.#commands.hooks(this.#member(subject));
-    const policy = { ...declared, silenceMs: silenceBorne(instance.detect), ...(hooks.length === 0 ? {} : { hooks }) };
+    const hooks = this.#commands.hooks(this.#managed(subject));
+    const policy = { ...declared, silenceMs: toleratedSilence(instance.detect), ...(hooks.length === 0 ? {} : { hooks }) };
     // The instances are spread over the component's hosts in turn.
     const first = (place.instance - 1) % Math.max(1, hosts.length);
     return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
   }
 
-  surroundings(subject: string): Partial<Surroundings> {
-    return { changedAt: this.#member(subject).changes.changedAt };
+  surroundings(subject: string): Partial<ContextFacts> {
+    return { changedAt: this.#managed(subject).changes.changedAt };
   }
 
   /** Returns the newest signal of each of its detectors. */
@@ -388,10 +388,10 @@ export class ProcessDriver implements Driver {
     for (const subject of this.subjects) this.#detectors?.unwatch(subject);
   }
 
-  #member(subject: string): Member {
-    const member = this.#members.bySubject.get(subject);
-    if (member === undefined) throw new Error(`no component has an instance "${subject}" here`);
-    return member;
+  #managed(subject: string): ManagedInstance {
+    const managed = this.#registry.bySubject.get(subject);
+    if (managed === undefined) throw new Error(`no component has an instance "${subject}" here`);
+    return managed;
   }
 
   #endOf(subject: string, process: ProcessIdentity, exit: ExitStatus | undefined): ProcessEnd {
@@ -399,67 +399,67 @@ export class ProcessDriver implements Driver {
     return { exit: isOom ? { ...exit, oomKilled: true } : exit, source: 'kernel exit notice' };
   }
 
-  #listenersOf({ instance: { port } }: Member): readonly string[] {
+  #listenersOf({ instance: { port } }: ManagedInstance): readonly string[] {
     return port === undefined ? [] : (this.#platform.listenersOn?.(port) ?? []);
   }
 
   /** The result is empty if the started process listens itself, since its own state is then sufficient. */
   #serversOf(subject: string, leader: ProcessIdentity): readonly ProcessIdentity[] {
-    const { instance } = this.#member(subject);
+    const { instance } = this.#managed(subject);
     const port = probedPort(instance.detect) ?? instance.port;
     const sockets = port === undefined ? [] : (this.#platform.listenersOn?.(port) ?? []);
     const listens = ({ pid }: ProcessIdentity): boolean => this.#platform.holdsSocket?.(pid, sockets) === true;
-    return sockets.length === 0 || listens(leader) ? [] : (this.#host.trees?.members(subject, leader).filter(listens) ?? []);
+    return sockets.length === 0 || listens(leader) ? [] : (this.#host.trees?.processesOf(subject, leader).filter(listens) ?? []);
   }
 
   /** If every socket on its port existed before it started, an answer says nothing about this incarnation. */
   #isAnsweredByAnother(subject: string): boolean {
-    const member = this.#member(subject);
-    const { earlierListeners = [] } = member;
-    return earlierListeners.length > 0 && this.#listenersOf(member).every((socket) => earlierListeners.includes(socket));
+    const managed = this.#managed(subject);
+    const { earlierListeners = [] } = managed;
+    return earlierListeners.length > 0 && this.#listenersOf(managed).every((socket) => earlierListeners.includes(socket));
   }
 
   /** Redacts the detail, which may quote declared commands and URLs with their passwords. */
-  #tellable<Said extends { readonly detail: string }>(subject: string, said: Said): Said {
-    return { ...said, detail: this.#secrets.redactorOf(this.#member(subject).instance)(said.detail) };
+  #redacted<Said extends { readonly detail: string }>(subject: string, said: Said): Said {
+    return { ...said, detail: this.#secrets.redactorOf(this.#managed(subject).instance)(said.detail) };
   }
 
   #observe(subject: string, { observe }: ProcessComponent): void {
     const identity = observe === undefined ? undefined : this.#runtime.processes.identify(observe.pid);
-    if (identity !== undefined) this.#lives.adopt(subject, identity);
+    if (identity !== undefined) this.#incarnations.adopt(subject, identity);
   }
 
   /** This is the last guard for the promise that an observed process is never signalled, whatever the engine decides. */
   #untouchable(subject: string): Promise<'still-there'> | undefined {
-    return this.#member(subject).changes.component.observe === undefined ? undefined : Promise.resolve('still-there');
+    return this.#managed(subject).changes.component.observe === undefined ? undefined : Promise.resolve('still-there');
   }
 
   /** Detectors start with its first good answer, so that failures during start-up do not count. */
-  #detect(subject: string, { bootId }: Life, from?: 'end'): void {
-    const member = this.#member(subject);
-    if (member.watched === bootId || this.#detectors === undefined) return;
-    const path = this.#logs.fileOf(member.instance);
+  #detect(subject: string, { bootId }: Incarnation, from?: 'end'): void {
+    const managed = this.#managed(subject);
+    if (managed.watched === bootId || this.#detectors === undefined) return;
+    const path = this.#logs.fileOf(managed.instance);
     this.#detectors.watch(subject, {
-      specs: member.instance.detect,
-      output: { path, from: from ?? member.outputFrom ?? 'end' },
-      secrets: this.#secrets.of(member.instance),
+      specs: managed.instance.detect,
+      output: { path, from: from ?? managed.outputFrom ?? 'end' },
+      secrets: this.#secrets.of(managed.instance),
     });
-    member.watched = bootId;
+    managed.watched = bootId;
   }
 
   /** Restarts detection with the new detectors. They read the log from here on, because older lines were judged already. */
-  #detectAnew(subject: string, member: Member): void {
-    const life = member.watched === undefined ? undefined : this.#lives.current(subject);
+  #detectAnew(subject: string, managed: ManagedInstance): void {
+    const incarnation = managed.watched === undefined ? undefined : this.#incarnations.current(subject);
     this.#heartbeat.forget(subject);
-    if (life === undefined) return;
-    member.watched = undefined;
-    this.#detect(subject, life, 'end');
+    if (incarnation === undefined) return;
+    managed.watched = undefined;
+    this.#detect(subject, incarnation, 'end');
   }
 
   /** A full disk must not make a component seem ill, so the roll-back target is recorded once there is room. */
-  #noteSound(subject: string, { way }: Life): void {
+  #noteRollBackTarget(subject: string, { way }: Incarnation): void {
     try {
-      const { changes, isSurplus } = this.#member(subject);
+      const { changes, isSurplus } = this.#managed(subject);
       if (!isSurplus) changes.ready(way);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -472,24 +472,24 @@ export class ProcessDriver implements Driver {
    * stop they get the rest of the grace period: a shell exits at once, while the server that it started is still saving
    * its data.
    */
-  #ended(subject: string, life: Ended, tell: () => void): void {
-    this.#servers.delete(life.process.pid);
+  #ended(subject: string, incarnation: Ended, tell: () => void): void {
+    this.#servers.delete(incarnation.process.pid);
     const stopping = this.#stopping.get(subject);
-    if (stopping !== undefined) return void stopping.then(() => this.#cleared(subject, life, tell));
-    this.#cleared(subject, life, tell);
+    if (stopping !== undefined) return void stopping.then(() => this.#cleared(subject, incarnation, tell));
+    this.#cleared(subject, incarnation, tell);
   }
 
-  #cleared(subject: string, life: Ended, tell: () => void): void {
+  #cleared(subject: string, incarnation: Ended, tell: () => void): void {
     // The notice of an exit may come after the instance was stopped and forgotten.
-    if (!this.#members.bySubject.has(subject)) return tell();
-    if (this.#member(subject).changes.component.observe === undefined) {
-      const left = this.#lives.endRest(subject, life);
-      this.#member(subject).hasDaemonised = life.code === 0 && left.length > 0;
-      this.#platform.groups.signal(this.#lives.groupOf(subject, life.process), 'SIGKILL');
-      this.#member(subject).watched = undefined;
+    if (!this.#registry.bySubject.has(subject)) return tell();
+    if (this.#managed(subject).changes.component.observe === undefined) {
+      const left = this.#incarnations.killLeftovers(subject, incarnation);
+      this.#managed(subject).hasDaemonised = incarnation.code === 0 && left.length > 0;
+      this.#platform.groups.signal(this.#incarnations.groupOf(subject, incarnation.process), 'SIGKILL');
+      this.#managed(subject).watched = undefined;
       this.#detectors?.unwatch(subject);
     }
-    const clearing = this.#lives.clearing(subject);
+    const clearing = this.#incarnations.clearing(subject);
     if (clearing === undefined) tell();
     else void clearing.then(tell);
   }

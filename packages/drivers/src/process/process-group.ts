@@ -49,7 +49,7 @@ function isGroupAlive(processes: Processes, { leader, mark }: Group): boolean {
   if (processes.state(leader) !== 'gone') return true;
   // The kernel gives a pid out again only when its group is empty. Start time 0 stands for a leader that was never seen.
   if (leader.startTime !== 0 && entryOf(leader.pid) !== undefined) return false;
-  return groupExists(leader.pid) && livingMembers(leader.pid).some((pid) => isOurs(pid, mark));
+  return groupExists(leader.pid) && livingInGroup(leader.pid).some((pid) => isOurs(pid, mark));
 }
 
 /** This check is cheap, but it counts zombies. */
@@ -79,7 +79,7 @@ export const variableOf = (pid: number, name: string): string | undefined =>
     .find((entry) => entry.startsWith(`${name}=`))
     ?.slice(name.length + 1);
 
-const livingMembers = (pgid: number): number[] => listPids().filter((pid) => entryOf(pid)?.group === pgid);
+const livingInGroup = (pgid: number): number[] => listPids().filter((pid) => entryOf(pid)?.group === pgid);
 
 /**
  * Programs that set their own title (nginx, PostgreSQL) overwrite their environment. Only an unrelated process still has

@@ -11,9 +11,9 @@ import { hadOomKill } from './cgroup-limits.js';
 import { cgroupOf, removeAbandonedCgroups, removeCgroup } from './cgroups.js';
 import type { Limits, StopSignal } from './component.js';
 import { InstanceCgroups } from './instance-cgroups.js';
-import { ownerMark } from './marks.js';
+import { ownerMark } from './owner-variables.js';
 import { attempt, entryOf, isLiving, listPids, type ProcessEntry } from './proc-table.js';
-import { findMembers, ownerTag, type Tree, treeName, withDescendants } from './tree-members.js';
+import { findTreeProcesses, ownerTag, type Tree, treeName, withDescendants } from './tree-processes.js';
 import { readTrees, writeTree } from './tree-records.js';
 
 /** A census costs one listing of /proc, and one read for each tracked process and each new one. */
@@ -89,14 +89,14 @@ export class ProcessTrees {
   }
 
   /** The living processes of this incarnation. They are remembered, so that they are still found after their parent has ended. */
-  members(subject: string, leader: ProcessIdentity): readonly ProcessEntry[] {
+  processesOf(subject: string, leader: ProcessIdentity): readonly ProcessEntry[] {
     const tree = this.#treeOf(subject, leader);
     if (tree === undefined) return [];
     const unseenMs = this.#runtime.clock.now() - (this.#leaderSeenAt.get(subject) ?? Number.NEGATIVE_INFINITY);
-    const members = findMembers(tree, unseenMs < JUST_SEEN_MS ? 'just seen' : 'unknown');
-    if (members.length === 0) this.#forget(subject, tree);
-    else this.#remember(subject, tree, members);
-    return members;
+    const entries = findTreeProcesses(tree, unseenMs < JUST_SEEN_MS ? 'just seen' : 'unknown');
+    if (entries.length === 0) this.#forget(subject, tree);
+    else this.#remember(subject, tree, entries);
+    return entries;
   }
 
   /** Signals each process once, as soon as it has no parent in the tree. False if some still live after this time. */
@@ -104,7 +104,7 @@ export class ProcessTrees {
     const { clock } = this.#runtime;
     const deadline = clock.now() + withinMs;
     const asked = new Set<number>();
-    for (let left = this.members(subject, leader); left.length > 0; left = this.members(subject, leader)) {
+    for (let left = this.processesOf(subject, leader); left.length > 0; left = this.processesOf(subject, leader)) {
       if (clock.now() >= deadline) return false;
       const pids = new Set(left.map(({ pid }) => pid));
       for (const orphan of left.filter(({ pid, parent }) => !pids.has(parent) && !asked.has(pid))) {
@@ -122,9 +122,9 @@ export class ProcessTrees {
     const { clock } = this.#runtime;
     const deadline = clock.now() + withinMs;
     for (;;) {
-      const left = this.members(subject, leader);
+      const left = this.processesOf(subject, leader);
       if (left.length === 0) return true;
-      for (const member of left) send(member, 'SIGKILL');
+      for (const entry of left) send(entry, 'SIGKILL');
       if (clock.now() >= deadline) return false;
       await goneWithin(clock, deadline - clock.now(), () => !left.some(isLiving));
     }
@@ -159,9 +159,9 @@ export class ProcessTrees {
     this.#timer = clock.after(CENSUS_EVERY_MS, () => this.#census());
   }
 
-  #remember(subject: string, tree: Tree, members: readonly ProcessIdentity[]): void {
+  #remember(subject: string, tree: Tree, entries: readonly ProcessIdentity[]): void {
     const before = new Map(tree.seen.map(({ pid, startTime }) => [pid, startTime]));
-    const seen = members.filter(({ pid }) => pid !== tree.leader.pid).map(({ pid, startTime }) => ({ pid, startTime }));
+    const seen = entries.filter(({ pid }) => pid !== tree.leader.pid).map(({ pid, startTime }) => ({ pid, startTime }));
     if (seen.some(({ pid, startTime }) => before.get(pid) !== startTime)) this.#write(subject, { ...tree, seen });
   }
 
@@ -182,6 +182,6 @@ const cgroupsOf = ({ cgroup, legacyCgroups = [] }: Tree): readonly string[] =>
   cgroup === undefined ? legacyCgroups : [cgroup, ...legacyCgroups];
 
 /** A process that may not be signalled shows up as a survivor. */
-function send(member: ProcessIdentity, signal: NodeJS.Signals): void {
-  if (isLiving(member)) attempt(() => process.kill(member.pid, signal));
+function send(entry: ProcessIdentity, signal: NodeJS.Signals): void {
+  if (isLiving(entry)) attempt(() => process.kill(entry.pid, signal));
 }

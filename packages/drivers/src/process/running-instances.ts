@@ -4,7 +4,7 @@ import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import type { ProcessComponent } from './component.js';
 import { endInOrder } from './end-process.js';
-import { markedIn, oldestLeader } from './lives.js';
+import { markedIn, oldestLeader } from './incarnations.js';
 import { createProcessGroups } from './process-group.js';
 import { ProcessTrees } from './process-trees.js';
 
@@ -42,7 +42,7 @@ export function findRunningInstances(
     .map(
       ([subject, { leader, mark }]): RunningInstance => ({
         subject,
-        pids: trees.members(subject, leader).map(({ pid }) => pid),
+        pids: trees.processesOf(subject, leader).map(({ pid }) => pid),
         stop: ({ signal, graceMs = ENGINE_DEFAULTS.stopGraceMs } = { signal: 'SIGTERM' }) =>
           endInOrder({ clock, groups, trees }, { subject, leader, mark }, { signal, graceMs }),
       }),

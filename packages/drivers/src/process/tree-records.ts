@@ -3,10 +3,10 @@
 // Surprising: a record from before a reboot, or in a copy of the directory, is ignored. Its pids belong to somebody else.
 import { join } from 'node:path';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
-import { keep, readKept } from './kept-file.js';
-import { ownerMark } from './marks.js';
+import { keep, readStateFile } from './state-file.js';
+import { ownerMark } from './owner-variables.js';
 import { attempt, listDirectory, machineBoot } from './proc-table.js';
-import { ownerTag, type Tree } from './tree-members.js';
+import { ownerTag, type Tree } from './tree-processes.js';
 
 const SUFFIX = '.processes.json';
 
@@ -15,7 +15,7 @@ export function readTrees(disk: Disk, directory: string): Map<string, Tree> {
   const trees = new Map<string, Tree>();
   for (const name of listDirectory(directory).filter((each) => each.endsWith(SUFFIX))) {
     const subject = name.slice(0, -SUFFIX.length);
-    const record = readKept(disk, join(directory, name));
+    const record = readStateFile(disk, join(directory, name));
     if (isTreeOf(ownerMark(subject, directory), record)) trees.set(subject, record);
   }
   return trees;

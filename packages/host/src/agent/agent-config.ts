@@ -5,7 +5,7 @@ import { isLoopback } from '../member/loopback.js';
 import { isComponent, objectionTo } from './agent-components.js';
 import { AgentError } from './agent-error.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
-import type { PageSpec } from './page-spec.js';
+import type { PageSpec } from './pages.js';
 
 export type { PageSpec };
 

@@ -2,7 +2,7 @@
 // them.
 import { hostname } from 'node:os';
 import { combineDrivers, createInstruments, createNodeDriver, ownerMark, ProcessDriver } from '@reknit/drivers';
-import { Detectors, type Driver, type Leash } from '@reknit/recovery';
+import { Detectors, type Driver, type FencingWatchdog } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
@@ -11,7 +11,7 @@ import { componentsDirectory } from './agent-files.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { Gossip } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
-import { createLeash } from './leash.js';
+import { createFencingWatchdog } from './fencing-watchdog.js';
 
 export interface AgentDriver {
   readonly driver: Driver;
@@ -20,12 +20,12 @@ export interface AgentDriver {
   /** This is undefined if the agent is the only one. */
   readonly gossip: Gossip | undefined;
   /** Ends the singletons if this agent is unable to. */
-  readonly leash: Leash;
+  readonly fencingWatchdog: FencingWatchdog;
   /** Stops watching the components. They keep running. */
   end(): void;
 }
 
-export interface AgentWorld {
+export interface AgentDriverContext {
   readonly runtime: Runtime;
   readonly secret: Uint8Array;
   /** Tells whether a subject that can move runs on this host. If it does not, another agent speaks for it. */
@@ -33,7 +33,7 @@ export interface AgentWorld {
 }
 
 /** @throws AgentError if the gossip address cannot be bound */
-export async function createAgentDriver(config: AgentConfig, { runtime, secret, runsHere }: AgentWorld): Promise<AgentDriver> {
+export async function createAgentDriver(config: AgentConfig, { runtime, secret, runsHere }: AgentDriverContext): Promise<AgentDriver> {
   const { nodes, components = [], dataDir } = config;
   const instruments = createInstruments();
   const otherClocks = (): Gossip['clocks'] => gossip?.clocks ?? [];
@@ -68,7 +68,7 @@ export async function createAgentDriver(config: AgentConfig, { runtime, secret, 
     driver: gossip === undefined ? own : combineDrivers([own], gossip),
     processDriver,
     gossip,
-    leash: createLeash({ runtime, directory, markOf: (subject) => ownerMark(subject, directory) }),
+    fencingWatchdog: createFencingWatchdog({ runtime, directory, markOf: (subject) => ownerMark(subject, directory) }),
     end: () => {
       gossip?.stop();
       programs?.driver.end();

@@ -1,8 +1,8 @@
 // Pages a human through a webhook or a command. Both get the same JSON and a key for dropping duplicates.
 import { spawn } from 'node:child_process';
-import type { Millis } from '@reknit/base';
-import type { HumanPage, PageChannel } from '@reknit/recovery';
-import type { PageSpec } from './page-spec.js';
+import { type Millis } from '@reknit/base';
+import { type HumanPage, type PageChannel } from '@reknit/recovery';
+
 
 /** A pager service that takes longer is asked again. */
 const WEBHOOK_TIMEOUT_MS: Millis = 10_000;
@@ -45,3 +45,12 @@ function run(command: string, args: readonly string[], page: HumanPage): Promise
     child.stdin.end(asText(page));
   });
 }
+
+/**
+ * A webhook gets a JSON POST with an `Idempotency-Key` and accepts with a 2xx. A command gets the JSON on its input and
+ * accepts with exit code 0.
+ */
+export type PageSpec = ({ readonly webhook: string } | { readonly command: readonly [string, ...string[]] }) & {
+  /** It also hears when the incident is resolved. */
+  readonly resolved?: true;
+};

@@ -28,8 +28,8 @@ import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
 import { executeCommand } from './execute-command.js';
 import type { Gossip } from './gossip/gossip.js';
-import { withVotes } from './gossip/votes-in-words.js';
-import { killSwitchFile } from './kill-switch-file.js';
+import { withVotes } from './gossip/describe-votes.js';
+import { killSwitchFile } from './agent-files.js';
 import { fieldsOf, levelOf } from './observe/event-line.js';
 import { startObservation } from './observe/observation.js';
 import { rotateOwnLogs } from './own-logs.js';
@@ -67,7 +67,7 @@ export async function runAgent(
   const events = new EventLog();
   const running: { engine?: Engine; desired?: DesiredState } = {};
   const etcd = store === undefined ? openStore(config) : undefined;
-  const { driver, processDriver, gossip, leash, ...instruments } = await createAgentDriver(config, {
+  const { driver, processDriver, gossip, fencingWatchdog, ...instruments } = await createAgentDriver(config, {
     runtime,
     secret,
     runsHere: (subject) => running.engine?.runsHere(subject) ?? false,
@@ -81,7 +81,7 @@ export async function runAgent(
     journal,
     observer: config.observer ?? `agent of ${hostname()}`,
     otherEndpoints: otherUrlsOf(config),
-    ...(config.gossip === undefined ? {} : { host: config.gossip.host ?? hostname(), leash }),
+    ...(config.gossip === undefined ? {} : { host: config.gossip.host ?? hostname(), fencingWatchdog }),
     killSwitch: killSwitchFile(killSwitchPath(config.dataDir)),
     settings: settingsOf(config),
     hostName: hostname(),

@@ -1,5 +1,5 @@
 // Reads `cluster:`, the store's own nodes. A file without components may have these settings at the top level instead.
-import type { Field, Fields } from './sheet.js';
+import type { Field, Fields } from './yaml-reader.js';
 import { PORT_MAX } from './units.js';
 
 const PROTOCOLS = ['raft', 'paxos', 'zab'] as const;

@@ -3,15 +3,16 @@ import { resolve } from 'node:path';
 import { LOG_DEFAULTS, type OutputLog, type ProcessComponent, type StopSignal } from '@reknit/drivers';
 import { readCommands } from './commands.js';
 import { readDetect, readVerify } from './detect.js';
-import { digestOf } from './digest.js';
 import { readExecution } from './execution.js';
 import { type Fleet, readComponentHosts } from './fleet.js';
 import { readPorts } from './ports.js';
 import { readTexts, readWords } from './probes.js';
 import { type DeclaredPolicy, readPolicy } from './recover.js';
-import type { Field, Fields } from './sheet.js';
+import { type Field, type Fields } from './yaml-reader.js';
 import { type Scope, template } from './templates.js';
 import { parseBytes } from './units.js';
+import { scryptSync } from 'node:crypto';
+
 
 /** The drivers that this version knows. */
 const DRIVERS = ['process'] as const;
@@ -26,14 +27,14 @@ export interface DeclaredComponent {
   readonly policy: DeclaredPolicy;
 }
 
-export interface Surroundings {
+export interface FileContext {
   /** The directory against which the file's relative paths are resolved. */
   readonly directory: string;
   /** This is undefined if there is only this machine. */
   readonly fleet: Fleet | undefined;
 }
 
-export function readComponent(name: string, field: Field, around: Surroundings): DeclaredComponent | undefined {
+export function readComponent(name: string, field: Field, fileContext: FileContext): DeclaredComponent | undefined {
   if (!/^[a-z][a-z0-9-]{0,40}$/.test(name) || /-\d+$/.test(name))
     field.fail(
       `is no name: expected lower-case letters, digits and dashes, such as web or orders-db, without a number at its end`,
@@ -46,12 +47,12 @@ export function readComponent(name: string, field: Field, around: Surroundings):
   if (!fields.has('driver')) fields.get('driver').wrong(DRIVERS.join(', '));
   // The other fields belong to an unknown driver and cannot be checked.
   if (driver === undefined) return undefined;
-  const declared = readProcess(name, fields, around);
+  const declared = readProcess(name, fields, fileContext);
   fields.close();
   if (declared === undefined) return undefined;
   const { component } = declared;
   // Only the hosts of a fleet compare digests, and computing one is slow on purpose.
-  if (around.fleet === undefined || field.isInWrongFile) return { ...declared, field };
+  if (fileContext.fleet === undefined || field.isInWrongFile) return { ...declared, field };
   const digest = digestOf(name, fields);
   return { ...declared, field, component: { ...component, policy: { ...component.policy, digest } } };
 }
@@ -59,7 +60,7 @@ export function readComponent(name: string, field: Field, around: Surroundings):
 function readProcess(
   name: string,
   fields: Fields,
-  { directory, fleet }: Surroundings,
+  { directory, fleet }: FileContext,
 ): Omit<DeclaredComponent, 'field'> | undefined {
   const instances = fields.get('instances').whole(1, INSTANCES_MAX) ?? 1;
   const ports = readPorts(fields.get('ports'), instances);
@@ -188,4 +189,22 @@ function readSize(field: Field): number | undefined {
   const bytes = parseBytes(field.source ?? '');
   if (bytes !== undefined && bytes >= 1024 && bytes <= LOG_BYTES_MAX) return bytes;
   return field.wrong('a size from 1KiB to 256MiB, such as 10MB');
+}
+
+// The digest by which the hosts of a fleet tell whether they declare a component alike. It is taken from what the file says, before
+// paths are resolved and defaults filled in, so it depends neither on where the file lies nor on the version of Reknit.
+//
+// Surprising: it is computed with scrypt. The digest goes into the store, and a fast hash would let a reader try passwords against it.
+
+
+
+const DIGEST_BYTES = 8;
+/** These parameters cost 16 MiB and about 50 ms for each component, and so for each guess. */
+const COST = { N: 2 ** 14, r: 8, p: 1 };
+
+/** The number of instances does not count, so a component that is scaled keeps its digest. */
+export function digestOf(name: string, fields: Fields): string {
+  const names = fields.names.filter((each) => each !== 'instances').toSorted();
+  const declaration = JSON.stringify(names.map((each) => [each, fields.get(each).plain()]));
+  return scryptSync(declaration, `reknit component ${name}`, DIGEST_BYTES, COST).toString('hex');
 }

@@ -1,8 +1,8 @@
 // Reads `detect:` and `verify:`. The kind of an entry is given by the field that it has, such as `http` or `log`.
 import { type DetectSpec, parseThreshold, type VerifySpec } from '@reknit/recovery';
-import { EVERY_MS, readCadence, TIMEOUT_MS } from './cadence.js';
+import { EVERY_MS, readProbeTiming, TIMEOUT_MS } from './probe-timing.js';
 import { PROBE_KINDS, readPattern, readProbe, readUrl } from './probes.js';
-import type { Field, Fields } from './sheet.js';
+import type { Field, Fields } from './yaml-reader.js';
 import { PORT, type Scope, template } from './templates.js';
 import { readTls } from './tls.js';
 import { parseBytes, parseShare } from './units.js';
@@ -72,7 +72,7 @@ function readDetector(kind: (typeof DETECT_KINDS)[number], fields: Fields, scope
       return readDisk(fields, scope);
     default: {
       const probe = readProbe(kind, fields, scope);
-      const cadence = readCadence(kind, fields);
+      const cadence = readProbeTiming(kind, fields);
       return probe === undefined ? undefined : { kind: 'probe', probe, ...cadence };
     }
   }

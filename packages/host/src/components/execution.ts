@@ -1,7 +1,7 @@
 // Reads how the processes of a component are executed: `user:`, `group:`, `envFile:` and `limits:`.
 import { resolve } from 'node:path';
 import type { Limits, ProcessOptions } from '@reknit/drivers';
-import type { Field, Fields } from './sheet.js';
+import type { Field, Fields } from './yaml-reader.js';
 import { type Scope, template, templateOf } from './templates.js';
 import { parseBytes } from './units.js';
 

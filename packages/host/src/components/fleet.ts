@@ -2,7 +2,7 @@
 // their shared store. The command line says which of them this machine is.
 import { resolve } from 'node:path';
 import { isLoopback } from '../member/loopback.js';
-import type { Field } from './sheet.js';
+import type { Field } from './yaml-reader.js';
 import { isAddress } from './units.js';
 
 export interface Fleet {
@@ -96,7 +96,7 @@ export function readComponentHosts(field: Field, fleet: Fleet | undefined): read
   return items.flatMap((item) => {
     const name = item.text('the name of a host');
     if (name === undefined || known.includes(name)) return name ?? [];
-    const near = item.nearest(known);
+    const near = item.closestWord(known);
     return (
       item.fail(
         `is "${name}", which is no host of the fleet: ${near === undefined ? `there are ${known.join(', ')}` : `did you mean "${near}"?`}`,

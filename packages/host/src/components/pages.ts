@@ -1,6 +1,6 @@
 // Reads `pages:`, the channels that tell humans about faults that no ladder could repair.
 import type { PageSpec } from '../agent/agent-config.js';
-import type { Field } from './sheet.js';
+import type { Field } from './yaml-reader.js';
 
 const WEBHOOK = 'a URL, http:// or https://';
 const WORDS = 'a program and its arguments, such as [/usr/local/bin/page, on-call]';

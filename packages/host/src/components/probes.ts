@@ -1,7 +1,7 @@
 // Reads one probe of `detect` or `verify`. Its kind is given by the field that it has.
 import type { ProbeSpec } from '@reknit/recovery';
 import { parseCommandLine, shellOnlyProgram } from './command-line.js';
-import type { Field, Fields } from './sheet.js';
+import type { Field, Fields } from './yaml-reader.js';
 import { PORT, type Scope, sampleOf, template, templateOf } from './templates.js';
 import { readTls } from './tls.js';
 import { isAddress } from './units.js';

@@ -4,8 +4,8 @@ import { parseLenientDuration } from '@reknit/base';
 import type { DeclaredCommand } from '@reknit/drivers';
 import { ACTIONS, type Action, type Ladder, type Policy, type Rung } from '@reknit/recovery';
 import { readCommand } from './commands.js';
-import { nearest } from './nearest.js';
-import type { Field, Fields } from './sheet.js';
+import { closestWord } from './closest-word.js';
+import type { Field, Fields } from './yaml-reader.js';
 import type { Scope } from './templates.js';
 
 const MODES = ['observe', 'passive', 'active'] as const;
@@ -120,7 +120,7 @@ function readAction(field: Field, { placesToMoveTo, canReload }: PolicyScope): A
   const text = field.source?.toLowerCase().replace(/^rollback$/, 'roll-back');
   const action = ACTIONS.find((known) => known === text);
   if (action === undefined) {
-    const near = text === undefined ? undefined : nearest(text, [...CAN]);
+    const near = text === undefined ? undefined : closestWord(text, [...CAN]);
     return field.wrong(`${[...CAN].join(', ')}${near === undefined ? '' : ` (did you mean "${near}"?)`}`);
   }
   if (!CAN.has(action)) return field.fail(`is "${action}", which cannot be done to a process: expected ${[...CAN].join(', ')}`);

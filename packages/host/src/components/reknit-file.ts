@@ -6,10 +6,10 @@ import { dirname, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { PageSpec } from '../agent/agent-config.js';
 import { type ClusterSettings, readCluster } from './cluster.js';
-import { type DeclaredComponent, readComponent, type Surroundings } from './component.js';
+import { type DeclaredComponent, readComponent, type FileContext } from './component.js';
 import { type Fleet, readFleet } from './fleet.js';
 import { readPage } from './pages.js';
-import { type Field, type Fields, type Problem, Sheet } from './sheet.js';
+import { type Field, type Fields, type Problem, YamlReader } from './yaml-reader.js';
 
 export interface ReknitFile {
   /** The data directory of the agent and the nodes, as written. It is relative to the command's working directory. */
@@ -43,14 +43,14 @@ function decode(bytes: Buffer): string {
 
 /** @param directory the absolute path against which relative paths are resolved */
 export function parseReknitFile(text: string, directory: string): ReadFile {
-  const sheet = new Sheet(text);
-  const file = sheet.problems.length > 0 ? undefined : readRoot(sheet.root, directory);
+  const reader = new YamlReader(text);
+  const file = reader.problems.length > 0 ? undefined : readRoot(reader.root, directory);
   const noBreak = text.search(/(?:^|[:-])\u00a0/m);
-  if (noBreak !== -1 && sheet.problems.length > 0)
-    sheet.fail(noBreak, '', 'has a no-break space, as text from a web page may: replace it by a plain space');
+  if (noBreak !== -1 && reader.problems.length > 0)
+    reader.fail(noBreak, '', 'has a no-break space, as text from a web page may: replace it by a plain space');
   const undecoded = text.indexOf('\ufffd');
-  if (undecoded !== -1) sheet.warn(undecoded, '', 'has a character that is not UTF-8: save the file as UTF-8');
-  const { problems, warnings } = sheet;
+  if (undecoded !== -1) reader.warn(undecoded, '', 'has a character that is not UTF-8: save the file as UTF-8');
+  const { problems, warnings } = reader;
   if (file === undefined || problems.length > 0) return { ok: false, problems };
   return { ok: true, file, ...(warnings.length === 0 ? {} : { warnings }) };
 }
@@ -78,7 +78,7 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
   if (cluster === undefined && declared.length === 0) root.warn('declares nothing to run: add a component, or  cluster:');
   refuseSharedPorts(declared);
   refuseUnknownDependencies(declared);
-  refuseCircles(declared);
+  refuseCycles(declared);
   return {
     components: declared.map(({ component }) => component),
     ...(data === undefined ? {} : { data }),
@@ -110,12 +110,12 @@ function refuseStrayNodes(fields: Fields, fleet: Fleet | undefined, cluster: Clu
     fields.failAt('fleet', 'has hosts that share an address: expected one of its own for each, so that a node can move');
 }
 
-function readComponents(field: Field, around: Surroundings): readonly DeclaredComponent[] {
+function readComponents(field: Field, fileContext: FileContext): readonly DeclaredComponent[] {
   const fields: Fields | undefined = field.fields('a map of components by their names');
   if (fields === undefined) return [];
   if (fields.names.length > COMPONENTS_MAX)
     fields.fail(`has ${fields.names.length} entries: expected ${COMPONENTS_MAX} at the most`);
-  return fields.names.slice(0, COMPONENTS_MAX).flatMap((name) => readComponent(name, fields.get(name), around) ?? []);
+  return fields.names.slice(0, COMPONENTS_MAX).flatMap((name) => readComponent(name, fields.get(name), fileContext) ?? []);
 }
 
 function refuseSharedPorts(declared: readonly DeclaredComponent[]): void {
@@ -139,7 +139,7 @@ function refuseUnknownDependencies(declared: readonly DeclaredComponent[]): void
     for (const { name, field } of policy.dependencies) {
       if (name === component.name) field.fail('is the component itself: expected another one');
       if (names.includes(name)) continue;
-      const near = field.nearest(names);
+      const near = field.closestWord(names);
       field.fail(
         `is "${name}", which is no component: ${near === undefined ? `there are ${names.join(', ')}` : `did you mean "${near}"?`}`,
       );
@@ -148,7 +148,7 @@ function refuseUnknownDependencies(declared: readonly DeclaredComponent[]): void
 }
 
 /** Components that wait for each other would never be repaired. */
-function refuseCircles(declared: readonly DeclaredComponent[]): void {
+function refuseCycles(declared: readonly DeclaredComponent[]): void {
   const byName = new Map(declared.map((each) => [each.component.name, each]));
   const done = new Set<string>();
   const visit = (name: string, path: readonly string[]): void => {

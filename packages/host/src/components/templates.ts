@@ -1,8 +1,8 @@
 // Checks the variables in templates. An unknown name, or a port that the component does not have, is reported when the
 // file is read instead of when the text is used.
 import { fillIn, VARIABLES, variablesIn } from '@reknit/drivers';
-import { nearest } from './nearest.js';
-import type { Field } from './sheet.js';
+import { closestWord } from './closest-word.js';
+import type { Field } from './yaml-reader.js';
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: it is what stands in the file
 export const PORT = '${port}';
@@ -30,7 +30,7 @@ export function sampleOf(field: Field, text: string, { hasPorts }: Scope): strin
 function problemOf(name: string, hasPorts: boolean): string | undefined {
   if (name === 'port' && !hasPorts) return `uses ${PORT}, but the component has no ports: add  ports: 8001`;
   if (VARIABLES.some((known) => known === name)) return undefined;
-  const near = nearest(name, VARIABLES);
+  const near = closestWord(name, VARIABLES);
   const hint =
     near === undefined ? `there are ${VARIABLES.map((known) => `\${${known}}`).join(', ')}` : `did you mean \${${near}}?`;
   return `uses \${${name}}, which is no variable: ${hint} (write $\${ for the characters themselves)`;

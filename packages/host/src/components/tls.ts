@@ -1,7 +1,7 @@
 // Reads `tls:` beside an https URL.
 import { resolve } from 'node:path';
 import type { TlsSpec } from '@reknit/recovery';
-import type { Field } from './sheet.js';
+import type { Field } from './yaml-reader.js';
 import { type Scope, template } from './templates.js';
 
 export function readTls(field: Field, url: string | undefined, scope: Scope): { readonly tls?: TlsSpec } {

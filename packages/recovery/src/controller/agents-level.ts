@@ -1,9 +1,10 @@
-// The level that the agents of one store use, as this agent last heard it. It only rises, so what is old is never too much.
+// Caches the compatibility level that the agents of one store use. The level only rises, so a stale value is never too
+// high.
 import { FIRST_RELEASED_LEVEL, type Millis, newestLevel } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { CallOptions, StoreClient } from '../store-client.js';
 
-/** An upgrade takes minutes: what is new may wait for as long. */
+/** An upgrade takes minutes, so new formats can wait for this long. */
 const LOOK_EVERY_MS: Millis = 10_000;
 
 export class AgentsLevel {
@@ -19,7 +20,7 @@ export class AgentsLevel {
 
   readonly inUse = (): number => this.#inUse;
 
-  /** Why this agent must leave shared work to others. */
+  /** Says why this agent must leave shared work to others, if it must. */
   get objection(): string | undefined {
     if (this.#inUse <= newestLevel()) return undefined;
     return `the other agents use level ${this.#inUse} of Reknit's formats, this version knows up to ${newestLevel()}: use the version that they use`;

@@ -1,5 +1,5 @@
-// The incidents in `_system` as the controller sees them: which are final is remembered by their keys' revisions, so that
-// a round reads the keys and only those records that changed.
+// The controller's view of the incidents in `_system`. It remembers the revisions of the final ones, so that a round
+// lists the keys and reads only the records that have changed.
 import type { Millis } from '@reknit/base';
 import { type Incident, isFinal } from '../incidents/incident.js';
 import { INCIDENT_PREFIX } from '../incidents/incident-id.js';
@@ -8,7 +8,7 @@ import type { KeyMark, StoreClient } from '../store-client.js';
 
 /** A list of keys is about 60 kB, a record about 8 kB. */
 const CALL_TIMEOUT_MS: Millis = 2000;
-/** Records read in one round: more wait for the next. */
+/** One round reads at most this many records. The rest waits for the next round. */
 const READ_MAX = 100;
 
 export interface OpenRecord {
@@ -17,15 +17,15 @@ export interface OpenRecord {
 }
 
 export interface ArchiveView {
-  /** Not final. */
+  /** The incidents that are not final. */
   readonly open: readonly OpenRecord[];
-  /** The one that was written longest ago first. */
+  /** The final incidents, least recently written first. */
   readonly final: readonly KeyMark[];
 }
 
 export class Archive {
   readonly #store: StoreClient;
-  /** By key. As many as there are keys. */
+  /** The revision of each final incident, by key. */
   #final: Map<string, number> = new Map();
 
   constructor(store: StoreClient) {
@@ -48,7 +48,7 @@ export class Archive {
     };
   }
 
-  /** `incident` is undefined for what needs no more attention: final, or of a later version. */
+  /** `incident` is undefined if the record needs no more attention, because it is final or from a later version. */
   async #read(key: string): Promise<{ key: string; modRevision: number; incident: Incident | undefined } | undefined> {
     const found = await this.#store.get('_system', key, { timeoutMs: CALL_TIMEOUT_MS });
     if (found === undefined) return undefined;

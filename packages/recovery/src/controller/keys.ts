@@ -1,5 +1,5 @@
 export const CONTROLLER_KEY = 'reknit/controller';
-/** There while the agent's session lives; the members read there which level it speaks. */
+/** This key exists while the agent's session lives. The members read from it which level the agent speaks. */
 export const agentKey = (agentId: string): string => `reknit/agents/${agentId}`;
-/** The level of the agents' records where they stand in an etcd of the operator's choice. */
+/** This key holds the level of the agents' records if they are kept in an existing etcd. */
 export const LEVEL_KEY = 'reknit/level';

@@ -1,8 +1,8 @@
-// An incident whose agent is gone, finished by the controller: claimed, looked at from outside through the store, and
-// closed as what it turned out to be. Nothing is acted upon, because nobody here owns the process.
+// The controller finishes an incident whose agent is gone: it claims it, checks the subject from outside through the
+// store, and closes it with the result. It takes no action, because it does not own the process.
 //
-// Every write compares the controller's epoch and the record's revision, and the first one that the session of the
-// agent it is taken from is over: so neither that agent's return nor the next controller can be overwritten.
+// Every write compares the controller epoch and the record's revision, and the first one also checks that the former
+// agent's session is over. So neither a returning agent nor the next controller can be overwritten.
 import { type Clock, sleep } from '@reknit/runtime';
 import type { Driver } from '../driver.js';
 import {
@@ -20,7 +20,8 @@ import { incidentKey } from '../incidents/incident-id.js';
 import { encodeIncident } from '../incidents/merge.js';
 import type { Condition, StoreClient, Write } from '../store-client.js';
 import type { Check } from '../verify/check.js';
-import type { Answer, CheckContext } from '../verify/checks.js';
+import type { CheckContext } from '../verify/checks.js';
+import type { Answer } from '../verify/check.js';
 import { type VerificationOptions, verify } from '../verify/verification.js';
 import { agentKey } from './keys.js';
 
@@ -32,13 +33,13 @@ export interface OrphanContext {
   readonly agentId: string;
   readonly verification: VerificationOptions;
   readonly callTimeoutMs: number;
-  /** The revision after the write; undefined: it is no longer this controller's to write. */
+  /** Returns the revision after the write, or undefined if this controller may no longer write the record. */
   readonly commit: (when: readonly Condition[], writes: readonly Write[]) => Promise<number | undefined>;
-  /** Told as it is written. */
+  /** Called after each write. */
   readonly onWritten: (incident: Incident, text: string) => void;
 }
 
-/** What can be asked of a subject that others own. A linearizable read through it tells that it has caught up, too. */
+/** These checks work for a subject that another agent owns. A linearizable read through it also shows that it has caught up. */
 const CHECKS: readonly Check[] = ['identity', 'canary', 'soak', 'identity'];
 
 export class Orphan {
@@ -53,7 +54,7 @@ export class Orphan {
     this.#modRevision = modRevision;
   }
 
-  /** Resolves once it is closed, or no longer this controller's. */
+  /** Resolves once the incident is closed or no longer belongs to this controller. */
   async finish(): Promise<void> {
     const { agentId } = this.#context;
     const { owner, subject, phase } = this.#incident;
@@ -137,7 +138,7 @@ export class Orphan {
     await this.#write(enter(this.#incident, { kind, at: this.#context.stamp(), reason }), `${subject}: ${kind}: ${reason}`);
   }
 
-  /** False: it is another's now. */
+  /** Returns false if the incident now belongs to somebody else. */
   async #write(incident: Incident, text: string, also: readonly Condition[] = []): Promise<boolean> {
     const key = incidentKey(incident.id);
     const when = [{ key, modRevision: this.#modRevision }, ...also];
@@ -154,7 +155,7 @@ export class Orphan {
     return true;
   }
 
-  /** The checks of a repair, asked of a subject that is not this agent's. */
+  /** Builds the context for verifying a subject that another agent owns. */
   #checkContext(boot: Boot): CheckContext {
     const { store, driver, callTimeoutMs } = this.#context;
     const { subject, id, change, patient } = this.#incident;
@@ -171,7 +172,10 @@ export class Orphan {
   }
 }
 
-/** Somebody has asked for an act on a subject that is well, and it lives on as it did: a verification would prove nothing. */
+/**
+ * True if an operator ordered an action on a healthy subject and the same process still runs. A verification would then
+ * prove nothing.
+ */
 function isToBeDone({ request, phase, runs }: Incident, { process }: Boot): boolean {
   const last = runs.at(-1);
   return request !== undefined && phase.kind !== 'verifying' && (last === undefined || sameProcess(last.process, process));

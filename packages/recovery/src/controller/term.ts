@@ -1,73 +1,73 @@
-// What a controller does again and again while it is one. The end of its term is the end of it; what is under way then is void,
-// because every write compares the epoch.
+// Repeats a piece of the controller's work for as long as its term lasts. Work that is under way when the term ends has
+// no effect, because every write compares the controller epoch.
 //
-// Surprising: who gets nothing done gives the office up. Its lease is kept alive by another loop than its work, and would keep
-// everybody else from that work for ever.
+// A controller that makes no progress resigns. Its lease is renewed by a separate loop, and would otherwise keep every
+// other agent from that work for ever.
 import type { Millis } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
-import type { Candidacy } from './candidacy.js';
+import type { ControllerElection } from './election.js';
 
-/** Longer than any round that gets somewhere, and than an election of the store's leader. */
-const FRUITLESS_MAX_MS: Millis = 60_000;
+/** This is longer than any successful round, and than an election of the store's leader. */
+const NO_PROGRESS_MAX_MS: Millis = 60_000;
 
 export interface TermOptions {
   readonly clock: Clock;
-  readonly candidacy: Pick<Candidacy, 'epoch' | 'resign'>;
+  readonly election: Pick<ControllerElection, 'epoch' | 'resign'>;
   readonly everyMs: Millis;
-  /** A rejection is the store's silence: the next round begins anew from what is written. */
-  readonly work: (epoch: number) => Promise<void>;
+  /** A rejection means that the store did not answer. The next round starts again from the stored state. */
+  readonly work: (controllerEpoch: number) => Promise<void>;
 }
 
-interface Office {
-  readonly epoch: number;
+interface ActiveTerm {
+  readonly controllerEpoch: number;
   next: Timer | undefined;
-  /** Put off by every round that is done. */
-  fruitless: Timer;
+  /** Every completed round restarts this timer. */
+  noProgress: Timer;
 }
 
 export class Term {
   readonly #options: TermOptions;
-  #office: Office | undefined;
+  #active: ActiveTerm | undefined;
 
   constructor(options: TermOptions) {
     this.#options = options;
   }
 
-  begin(epoch: number): void {
+  begin(controllerEpoch: number): void {
     this.end();
-    const office: Office = { epoch, next: undefined, fruitless: this.#resignLater(epoch) };
-    this.#office = office;
-    void this.#round(office);
+    const term: ActiveTerm = { controllerEpoch, next: undefined, noProgress: this.#resignLater(controllerEpoch) };
+    this.#active = term;
+    void this.#round(term);
   }
 
   end(): void {
-    this.#office?.next?.cancel();
-    this.#office?.fruitless.cancel();
-    this.#office = undefined;
+    this.#active?.next?.cancel();
+    this.#active?.noProgress.cancel();
+    this.#active = undefined;
   }
 
-  async #round(office: Office): Promise<void> {
+  async #round(term: ActiveTerm): Promise<void> {
     const { clock, everyMs } = this.#options;
-    const isDone = await this.#work(office.epoch);
-    if (this.#office !== office) return;
+    const isDone = await this.#work(term.controllerEpoch);
+    if (this.#active !== term) return;
     if (isDone) {
-      office.fruitless.cancel();
-      office.fruitless = this.#resignLater(office.epoch);
+      term.noProgress.cancel();
+      term.noProgress = this.#resignLater(term.controllerEpoch);
     }
-    office.next = clock.after(everyMs, () => void this.#round(office));
+    term.next = clock.after(everyMs, () => void this.#round(term));
   }
 
-  /** While its agent is unsure of the office it does nothing; that it has lost it is told by `end`. */
-  async #work(epoch: number): Promise<boolean> {
-    const { candidacy, work } = this.#options;
-    if (candidacy.epoch() !== epoch) return true;
-    return await work(epoch).then(
+  /** Does nothing while the agent is unsure whether it is still the controller. A definite loss arrives through `end`. */
+  async #work(controllerEpoch: number): Promise<boolean> {
+    const { election, work } = this.#options;
+    if (election.epoch() !== controllerEpoch) return true;
+    return await work(controllerEpoch).then(
       () => true,
       () => false,
     );
   }
 
-  #resignLater(epoch: number): Timer {
-    return this.#options.clock.after(FRUITLESS_MAX_MS, () => this.#options.candidacy.resign(epoch));
+  #resignLater(controllerEpoch: number): Timer {
+    return this.#options.clock.after(NO_PROGRESS_MAX_MS, () => this.#options.election.resign(controllerEpoch));
   }
 }

@@ -1,16 +1,19 @@
-// Whether a wall clock can be believed. Two comparisons, neither of which needs a time server:
-//  - with the monotonic clock of the same machine: both must have advanced by the same. A difference is a step of the wall clock;
-//  - with the other clocks that can be seen: their median, which a minority of wrong clocks cannot move.
+// Judges whether a wall clock is right, by two comparisons that need no time server:
 //
-// Surprising: a step is news for a minute only. A correction is a step too; whether the clock is wrong *now* is for the others to say.
+// - The monotonic clock of the same machine must have advanced by the same amount. A difference is a step of the wall
+//   clock.
+// - The clock must agree with the median of the other visible clocks, which a minority of wrong clocks cannot move.
+//
+// A step is reported for a minute only. A correction is a step too, so only the other clocks show whether it is wrong
+// *now*.
 import type { Millis } from '@reknit/base';
 import { type ClockSignal, MONOTONIC_CLOCK } from './signal.js';
 
 /** A slewed clock runs up to 0.05 % fast or slow, which is 30 ms in this time. */
 const STEP_WINDOW_MS: Millis = 60_000;
-/** Far beyond slewing and the error of a reading over a network; leases and certificates think in seconds. */
+/** This is far beyond slewing and the error of a reading over a network. Leases and certificates count in seconds. */
 export const CLOCK_OFF_MS: Millis = 500;
-/** One a second within the window; readings that come faster are thinned. */
+/** The window keeps one reading a second. Readings that come faster are thinned. */
 const READINGS_MAX = 60;
 
 export class WallStep {
@@ -22,7 +25,8 @@ export class WallStep {
   }
 
   /**
-   * @param now of the monotonic clock @param wall of the wall clock, read at the same moment
+   * @param now the monotonic clock
+   * @param wall the wall clock, read at the same moment
    * @param at the stamp of the signal
    */
   note({ now, wall }: { readonly now: Millis; readonly wall: Millis }, at: number): ClockSignal {
@@ -37,17 +41,17 @@ export class WallStep {
 
 export interface ClockReading {
   readonly name: string;
-  /** Its wall clock less the reader's, at the moment of reading. */
+  /** Its wall clock minus the reader's, at the moment of reading. */
   readonly offsetMs: number;
-  /** Half of the round trip: it may be wrong by so much. */
+  /** The largest possible error, which is half of the round trip. */
   readonly uncertaintyMs: number;
 }
 
-/** Of two that differ either could be the wrong one. */
+/** If only two clocks differ, either could be the wrong one. */
 const CLOCKS_MIN = 3;
 const PEERS_MEDIAN = 'median of the peers';
 
-/** Each against the median of all, its own among them; nothing where there are fewer than three clocks. */
+/** Compares each clock with the median of all, itself included. Returns nothing if there are fewer than three clocks. */
 export function againstMedian(
   readings: readonly ClockReading[],
   at: number,

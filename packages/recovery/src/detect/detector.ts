@@ -1,8 +1,8 @@
-// One declared detector at work, for one subject: asks at its pace, judges, and keeps its newest signal. Each kind of detector
-// is a *round*; this is the loop around it.
+// Runs one declared detector for one subject: it polls at its interval, judges the result and keeps its newest signal.
+// Each kind of detector is a *round*, and this is the loop around it.
 //
-// Surprising: a round that takes longer than the pace is followed by the next one at its next due time, never by two at once,
-// and what was missed in between is not made up for.
+// A round that takes longer than the interval is followed by the next one at its next due time. Rounds never overlap, and
+// missed ones are not made up for.
 import { type Millis, unreachable } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
 import { DiskSpaceJudge } from './disk-space.js';
@@ -10,32 +10,32 @@ import { FailureWindow } from './failure-window.js';
 import { Hysteresis, type HysteresisOptions } from './hysteresis.js';
 import { logRound } from './log-round.js';
 import { SERIES_MAX, samplesNamed } from './prometheus-text.js';
-import type { Bench, OutputLog, Round } from './round.js';
+import type { RoundContext, OutputLog, Round } from './round.js';
 import { SeriesJudge } from './series-judge.js';
 import type { Signal } from './signal.js';
 import type { DetectSpec } from './spec.js';
 
-/** A component that fails once in between is not yet well; the pace makes two of them a matter of seconds. */
+/** One good answer between failures is no recovery. Two of them take only seconds. */
 const SUCCESSES = 2;
-/** Slow answers in a row until that is reported, and quick ones until it is over: a program near the limit must not fill the log. */
+/** Slowness begins and ends only after several answers in a row, so that a program near the limit does not fill the log. */
 const SLOWNESS: HysteresisOptions = { failures: 3, successes: 10 };
 
-export function roundOf(spec: DetectSpec, bench: Bench, output: OutputLog | undefined): Round {
+export function roundOf(spec: DetectSpec, context: RoundContext, output: OutputLog | undefined): Round {
   switch (spec.kind) {
     case 'probe':
-      return probeRound(spec, bench);
+      return probeRound(spec, context);
     case 'metric':
-      return metricRound(spec, bench);
+      return metricRound(spec, context);
     case 'log':
-      return logRound(spec, bench, output);
+      return logRound(spec, context, output);
     case 'disk':
-      return diskRound(spec, bench);
+      return diskRound(spec, context);
     default:
       return unreachable(spec);
   }
 }
 
-function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, bench: Bench): Round {
+function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, context: RoundContext): Round {
   const { probe, everyMs, timeoutMs, failures, window, slowMs = Number.POSITIVE_INFINITY } = spec;
   const judge =
     window === undefined
@@ -43,14 +43,14 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, bench: Bench):
       : new FailureWindow(window, failures);
   const slowness = new Hysteresis(SLOWNESS);
   let lastSlowMs = 0;
-  const name = bench.redact(probe.name);
+  const name = context.redact(probe.name);
   const ask = async (): Promise<Signal | undefined> => {
-    const [since, at] = [bench.self.now(), bench.clock.now()];
-    const { outcome, detail } = await bench.instruments.ask(probe, timeoutMs);
-    if (outcome === 'silent' && !bench.self.wasPresent(since, timeoutMs)) return undefined;
-    const tookMs = bench.clock.now() - at;
+    const [since, at] = [context.self.now(), context.clock.now()];
+    const { outcome, detail } = await context.instruments.ask(probe, timeoutMs);
+    if (outcome === 'silent' && !context.self.wasPresent(since, timeoutMs)) return undefined;
+    const tookMs = context.clock.now() - at;
     // Time in which this observer did not run is not held against the subject.
-    const waitedMs = Math.min(bench.self.now() - since, timeoutMs);
+    const waitedMs = Math.min(context.self.now() - since, timeoutMs);
     judge.note(outcome === 'good' ? 'good' : 'bad', Math.max(everyMs, waitedMs));
     if (outcome === 'good') slowness.note(waitedMs > slowMs ? 'bad' : 'good');
     if (outcome === 'good' && waitedMs > slowMs) lastSlowMs = Math.round(tookMs);
@@ -58,45 +58,45 @@ function probeRound(spec: Extract<DetectSpec, { kind: 'probe' }>, bench: Bench):
     return {
       kind: 'probe',
       name,
-      at: bench.stamp(),
+      at: context.stamp(),
       outcome,
-      detail: bench.redact(detail),
+      detail: context.redact(detail),
       tookMs,
       failuresInARow: badInARow,
       failing,
       ...(slowness.failing ? { slowMs: lastSlowMs } : {}),
     };
   };
-  return { everyMs, run: () => bench.lanes.run(ask), end: () => undefined };
+  return { everyMs, run: () => context.lanes.run(ask), end: () => undefined };
 }
 
-function metricRound(spec: Extract<DetectSpec, { kind: 'metric' }>, bench: Bench): Round {
-  const judge = new SeriesJudge(spec.name, spec, bench.redact);
+function metricRound(spec: Extract<DetectSpec, { kind: 'metric' }>, context: RoundContext): Round {
+  const judge = new SeriesJudge(spec.name, spec, context.redact);
   let warned = false;
   const missed = (reason: string): undefined => {
     judge.missed();
-    if (!warned) bench.warn(`${spec.name}: no reading of ${spec.metric}: ${reason}`);
+    if (!warned) context.warn(`${spec.name}: no reading of ${spec.metric}: ${reason}`);
     warned = true;
     return undefined;
   };
   const scrape = async (): Promise<Signal | undefined> => {
-    const page = await bench.instruments.scrape(spec.url, spec.timeoutMs, spec.tls);
+    const page = await context.instruments.scrape(spec.url, spec.timeoutMs, spec.tls);
     if (page.kind === 'none') return missed(page.detail);
     const { samples, tooMany } = samplesNamed(page.text, spec.metric);
     if (tooMany) return missed(`${spec.url} shows more than ${SERIES_MAX} series of it`);
-    const signal = judge.note(samples, bench.stamp());
+    const signal = judge.note(samples, context.stamp());
     if (judge.hasSeries) warned = false;
     else missed(`${spec.url} shows no such sample`);
     return signal;
   };
-  return { everyMs: spec.everyMs, run: () => bench.lanes.run(scrape), end: () => undefined };
+  return { everyMs: spec.everyMs, run: () => context.lanes.run(scrape), end: () => undefined };
 }
 
-function diskRound(spec: Extract<DetectSpec, { kind: 'disk' }>, bench: Bench): Round {
+function diskRound(spec: Extract<DetectSpec, { kind: 'disk' }>, context: RoundContext): Round {
   const judge = new DiskSpaceJudge(spec);
   const measure = async (): Promise<Signal | undefined> => {
-    const room = await bench.instruments.room(spec.path);
-    return room === undefined ? undefined : judge.note(room, bench.stamp());
+    const room = await context.instruments.room(spec.path);
+    return room === undefined ? undefined : judge.note(room, context.stamp());
   };
   return { everyMs: spec.everyMs, run: measure, end: () => undefined };
 }

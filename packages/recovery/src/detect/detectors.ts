@@ -1,14 +1,14 @@
-// All detectors of an agent's components. `watch` begins with a subject and its declared detectors; from then on the newest
-// signal of each can be read at any time, and a listener hears when one turns bad or good.
+// All detectors of an agent's components. After `watch`, the newest signal of each of a subject's detectors can be read
+// at any time, and a listener hears when one turns bad or good.
 //
-// Surprising: a new life of a subject begins with no signals. What was seen of the life before is no evidence against this one,
-// so whoever starts a subject watches it anew.
+// A new process of a subject begins with no signals. Those of its predecessor are no evidence against it, so the caller
+// has to call `watch` again after each start.
 import { assert, createRedactor, type Millis } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
 import { Detector, roundOf } from './detector.js';
 import type { Instruments } from './instruments.js';
-import { Lanes } from './lanes.js';
-import type { Bench, OutputLog } from './round.js';
+import { ConcurrencyLimiter } from './concurrency-limiter.js';
+import type { RoundContext, OutputLog } from './round.js';
 import { SelfWatch } from './self-watch.js';
 import { isBadSignal, type Signal, signalKey } from './signal.js';
 import type { DetectSpec, ProbeSpec } from './spec.js';
@@ -17,26 +17,29 @@ import { steadyStamp } from './stamp.js';
 export interface DetectorsOptions {
   readonly runtime: Runtime;
   readonly instruments: Instruments;
-  /** When a signal turns bad, or good again; not at its first being good. */
+  /** Called when a signal turns bad or good again, but not when its first reading is good. */
   readonly onTurn?: (subject: string, signal: Signal) => void;
-  /** Questions under way at a time; default 16. */
+  /** The number of probes that may run at a time. The default is 16. */
   readonly lanes?: number;
 }
 
 export interface Watch {
   readonly specs: readonly DetectSpec[];
-  /** Where the subject's own output goes; absent: patterns on its output are never tried. */
+  /** The subject's own output. Without it, patterns on the output are never tried. */
   readonly output?: OutputLog;
-  /** Values that must not stand in a signal, beside what looks like a secret: signals are kept in incidents, and those in the store. */
+  /**
+   * Values to redact from signals, in addition to anything that looks like a secret. Signals end up in incidents, and
+   * those in the store.
+   */
   readonly secrets?: readonly string[];
 }
 
-/** One subject has a handful; a file with more than this is a mistake. */
+/** One subject has a handful of detectors. A file with more than this is a mistake. */
 const DETECTORS_MAX = 64;
 
 export class Detectors {
   readonly #options: DetectorsOptions;
-  readonly #bench: Omit<Bench, 'warn' | 'redact' | 'self'>;
+  readonly #bench: Omit<RoundContext, 'warn' | 'redact' | 'self'>;
   /** It wakes the agent often, so it begins only with the first detector. */
   #self: SelfWatch | undefined;
   readonly #subjects: Map<string, Watched> = new Map();
@@ -46,7 +49,7 @@ export class Detectors {
     const { clock } = runtime;
     this.#options = options;
     const stamp = steadyStamp(clock);
-    this.#bench = { clock, instruments, lanes: new Lanes(lanes), stamp };
+    this.#bench = { clock, instruments, lanes: new ConcurrencyLimiter(lanes), stamp };
   }
 
   /** Begins anew with a subject: its earlier signals are forgotten. */
@@ -61,23 +64,23 @@ export class Detectors {
     this.#subjects.set(subject, watched);
   }
 
-  /** Its signals are forgotten. */
+  /** Stops the subject's detectors and forgets its signals. */
   unwatch(subject: string): void {
     this.#subjects.get(subject)?.end();
     this.#subjects.delete(subject);
   }
 
-  /** The newest of each; empty for a subject that is not watched. */
+  /** Returns the newest signal of each detector, or nothing if the subject is not watched. */
   signals(subject: string): readonly Signal[] {
     return this.#subjects.get(subject)?.signals ?? [];
   }
 
-  /** When this probe of the subject last answered, by the monotonic clock. Undefined unless that answer was good. */
+  /** Returns the monotonic time of this probe's last answer, or undefined unless that answer was good. */
   goodAt(subject: string, probe: ProbeSpec): Millis | undefined {
     return this.#subjects.get(subject)?.goodAt.get(probe);
   }
 
-  /** How late this observer itself was of late, fading: ms. */
+  /** This observer's own recent lateness in milliseconds, which fades over time. */
   get lateMs(): number {
     return this.#self?.lateMs ?? 0;
   }
@@ -104,13 +107,13 @@ class Watched {
     return [...this.#newest.values()];
   }
 
-  begin(specs: readonly DetectSpec[], bench: Bench, output: OutputLog | undefined): void {
+  begin(specs: readonly DetectSpec[], context: RoundContext, output: OutputLog | undefined): void {
     this.#detectors = specs.map((spec, at) => {
-      const round = roundOf(spec, bench, output);
+      const round = roundOf(spec, context, output);
       const firstAfterMs = (round.everyMs * at) / specs.length;
-      return new Detector(round, bench.clock, firstAfterMs, (signal) => {
+      return new Detector(round, context.clock, firstAfterMs, (signal) => {
         if (spec.kind === 'probe' && signal.kind === 'probe')
-          this.goodAt.set(spec.probe, signal.outcome === 'good' ? bench.clock.now() : undefined);
+          this.goodAt.set(spec.probe, signal.outcome === 'good' ? context.clock.now() : undefined);
         this.#note(signal);
       });
     });

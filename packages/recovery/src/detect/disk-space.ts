@@ -1,24 +1,24 @@
-// Whether a file system runs out of room, and how fast. Low below either limit; well again only with a tenth more than the
-// limit, so that a file that comes and goes does not make an alarm flap.
+// Judges whether a file system is running out of space, and how fast. It is low below either limit, and well again only
+// at a tenth above the limit, so that a file that comes and goes does not make the alarm flap.
 import type { DiskSpaceSignal } from './signal.js';
 
 export interface DiskSpaceLimits {
   readonly name: string;
   readonly minFreeBytes: number;
-  /** Of the whole, 0 to 1. */
+  /** A share of the total size, from 0 to 1. */
   readonly minFreeShare: number;
 }
 
 export interface Room {
-  /** What this process may still use, which is less than what root may. */
+  /** The space that this process may still use, which is less than root may. */
   readonly freeBytes: number;
   readonly totalBytes: number;
 }
 
 const RECOVERED_FACTOR = 1.1;
-/** A trend over less is a burst. */
+/** A trend over a shorter time is only a burst. */
 const TREND_MS = 5 * 60_000;
-/** Evenly thinned by the pace of the readings: one every few seconds over the trend's time. */
+/** The readings are thinned evenly, to one every few seconds over the time of the trend. */
 const READINGS_MAX = 64;
 
 export class DiskSpaceJudge {
@@ -46,7 +46,7 @@ export class DiskSpaceJudge {
   }
 }
 
-/** The slope of the line of least squares, negated; 0 before there are two readings. */
+/** Returns the negated slope of the least-squares line, or 0 before there are two readings. */
 function shrinking(readings: readonly { readonly at: number; readonly free: number }[]): number {
   const count = readings.length;
   if (count < 2) return 0;

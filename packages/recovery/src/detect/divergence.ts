@@ -1,10 +1,11 @@
-// Whose state was shown to differ from that of the majority. A verification compares all members, whomever it is about; what it
-// finds of another one is a signal about that one, for as long as it lives on with that state.
+// Remembers the members whose state was shown to differ from the majority's. A verification compares all members,
+// whichever one it is about. A difference in another member becomes a signal about that member until its process is
+// replaced.
 import type { Signal } from './signal.js';
 
 export class Divergence {
   readonly #stamp: () => number;
-  /** By subject, in words. */
+  /** A description of each subject's difference. */
   readonly #found: Map<string, string> = new Map();
 
   constructor(stamp: () => number) {
@@ -15,7 +16,7 @@ export class Divergence {
     for (const subject of subjects) this.#found.set(subject, detail);
   }
 
-  /** Another life of it begins. */
+  /** Call this when a new process of the subject starts. */
   forget(subject: string): void {
     this.#found.delete(subject);
   }

@@ -1,10 +1,10 @@
-// What is known about one subject at one moment, as plain data: the only thing that a diagnosis may rest on, and kept
-// in the incident so that the diagnosis can be repeated. Absent knowledge is a value of its own, never a default.
+// The facts about one subject at one moment, as plain data. A diagnosis may rest on nothing else, and they are kept in
+// the incident so that it can be repeated. An unknown fact has a value of its own, never a default.
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
-import type { FaultName } from '../faults/fault-class.js';
+import type { FaultName } from '../faults/fault-names.js';
 import type { Signal } from './signal.js';
 
-/** What a component left behind when it ended by itself. Nothing is left after a SIGKILL. */
+/** The record that a component leaves when it exits by itself. There is none after a SIGKILL. */
 export interface ExitMark {
   readonly bootId: string;
   readonly pid: number;
@@ -13,14 +13,14 @@ export interface ExitMark {
   readonly reason: string;
 }
 
-/** A promise that a subject is down on purpose until a moment. */
+/** An announcement that a subject is down on purpose until a given time. */
 export interface PlannedStop {
   readonly until: number;
   readonly by: string;
 }
 
 export interface ExitStatus {
-  /** Both undefined: the kernel told nobody, because this process was not the parent. */
+  /** Code and signal are both undefined if this process was not the parent, because the kernel tells nobody else. */
   readonly code?: number;
   readonly signal?: string;
   /** The kernel killed it, or the program behind its wrapper, for lack of memory. */
@@ -30,60 +30,60 @@ export interface ExitStatus {
 /** How a process's main thread has spent its time, in ms since its start. */
 export interface Effort {
   readonly at: number;
-  /** On a processor. */
+  /** The time spent on a processor. */
   readonly ranMs: number;
-  /** Ready to run, while others had the processor. */
+  /** The time spent ready to run while others had the processor. */
   readonly queuedMs: number;
 }
 
-/** Of a living process that is not heard any more. */
+/** Describes a living process that no longer answers. */
 export interface Silence {
-  /** Since it was last heard. */
+  /** The time since it last answered. */
   readonly ms: number;
-  /** By phi-accrual; see `@reknit/failure-detector`. */
+  /** The suspicion level by phi-accrual; see `@reknit/failure-detector`. */
   readonly phi: number;
-  /** What its main thread ran, and waited for a processor, since then; undefined where the platform cannot tell. */
+  /** How long its main thread has run, and waited for a processor, since then. Undefined if the platform cannot tell. */
   readonly ranMs: number | undefined;
   readonly queuedMs: number | undefined;
 }
 
-/** An end that nobody had asked for. */
+/** An exit that nobody had asked for. */
 export interface PastExit {
   readonly at: number;
   readonly exit?: ExitStatus;
 }
 
-/** How a member finds itself and its peers, as it said with its last sign of life. */
+/** A member's report on itself and its peers, from its last heartbeat. */
 export interface Vitals {
-  /** How late its event loop was of late. */
+  /** The recent delay of its event loop. */
   readonly loopDelayMs: number;
-  /** How long a sync of its log took of late. */
+  /** The recent duration of a sync of its log. */
   readonly logSyncMs: number;
-  /** By name: whom it does not hear any more. */
+  /** The names of the peers that it no longer hears. */
   readonly suspectedPeers: readonly string[];
 }
 
-/** What another member, heard a moment ago, says of the subject. */
+/** Another member's recent report on the subject. */
 export interface PeerVote {
   readonly name: string;
   readonly vote: 'up' | 'down';
-  /** How long it has said so without a break; absent where nobody knows. */
+  /** How long it has reported this without a break. It is absent if that is unknown. */
   readonly forMs?: number;
 }
 
-/** Another subject that is unwell too: has an open incident, or was suspected a moment ago. */
+/** Another subject that is unwell too, because it has an open incident or was suspected a moment ago. */
 export interface Neighbour {
   readonly subject: string;
-  /** Undefined while it is not diagnosed. */
+  /** This is undefined while it is not diagnosed. */
   readonly verdict?: FaultName;
   /** Whether the subject needs it to be well. */
   readonly dependsOn: boolean;
   readonly incident?: string;
-  /** Its onset. */
+  /** The onset of its fault. */
   readonly since: number;
-  /** Absent where nobody knows. */
+  /** This is absent if it is unknown. */
   readonly sameHost?: boolean;
-  /** Of one component, or one store. */
+  /** Whether both belong to one component or one store. */
   readonly sameGroup?: boolean;
 }
 
@@ -92,54 +92,55 @@ export interface Reach {
   readonly from: string;
   readonly to: string;
   readonly ok: boolean;
-  /** How long it has said so without a break. */
+  /** How long it has reported this without a break. */
   readonly forMs: number;
 }
 
-/** All that this observer watches. */
+/** Counts all subjects that this observer watches. */
 export interface Fleet {
   readonly total: number;
-  /** Suspected or in an open incident, the subject among them. */
+  /** The number that are suspected or have an open incident, including the subject. */
   readonly unwell: number;
 }
 
-/** Of the same subject. */
+/** An earlier incident of the same subject. */
 export interface PastIncident {
   readonly fault: FaultName;
   readonly closedAt: number;
 }
 
-/** Somebody says that he holds what only one may hold. */
+/** A subject's claim to hold something that only one may hold. */
 export interface Claim {
   readonly by: string;
-  /** What: a group's lead, a lock, a name. */
+  /** The thing that is claimed: a group's leadership, a lock or a name. */
   readonly role: string;
+  /** The epoch of the claim. Of two claims to the same role, the newer one has the higher epoch. */
   readonly epoch: number;
-  /** First and last said. */
+  /** The times at which it was first and last claimed. */
   readonly since: number;
   readonly at: number;
 }
 
-/** What another member of the same group, heard a moment ago, says of itself. */
+/** The recent report of another member of the same group on itself. */
 export interface PeerVitals {
   readonly name: string;
   readonly vitals: Vitals;
-  /** How long 99 in 100 syncs of its log took of late; absent where nobody knows. */
+  /** The recent 99th percentile of the duration of its log syncs, if it is known. */
   readonly syncP99Ms?: number;
 }
 
-/** Of the voters that the subject needs. */
+/** How many of the voters the subject reaches. */
 export interface QuorumView {
   readonly voters: number;
   readonly reachable: number;
-  /** How long it has been so. */
+  /** How long this state has lasted. */
   readonly forMs: number;
 }
 
-/** How far it is behind those that it copies. */
+/** How far a replica is behind its peers. */
 export interface Lag {
   readonly entries: number;
-  /** How many entries it applies per second; 0: it stands still. */
+  /** The entries that it applies per second. At 0 it stands still. */
   readonly appliesPerSecond: number;
   readonly forMs: number;
 }
@@ -148,27 +149,28 @@ export interface Lag {
 export interface ContendedLock {
   readonly key: string;
   readonly holder: string;
-  /** `idle`: lives, and has done nothing under the lock for longer than is declared. */
+  /** An `idle` holder is alive, but has done nothing under the lock for longer than is declared. */
   readonly holderState: 'gone' | 'idle' | 'busy' | 'unknown';
+  /** The epoch of the lock, which is the create revision of its holder's key. */
   readonly epoch: number;
   readonly waiters: number;
   readonly heldMs: number;
 }
 
-/** What is known beside the subject itself: whatever nobody knows is empty or undefined. */
-export interface Surroundings {
-  /** What its detectors said last; the newest of each. */
+/** The facts beyond the subject's own process. Unknown ones are empty or undefined. */
+export interface ContextFacts {
+  /** The newest signal of each of its detectors. */
   readonly signals: readonly Signal[];
   readonly neighbours: readonly Neighbour[];
-  /** Who sees whom. */
+  /** The matrix of which member hears which. */
   readonly reach: readonly Reach[];
   readonly peers: readonly PeerVitals[];
   readonly fleet: Fleet | undefined;
-  /** Whether this observer hears none of the other agents; undefined where there are none. */
+  /** Whether this observer hears none of the other agents. It is undefined if there are none. */
   readonly isAlone: boolean | undefined;
-  /** Of the incident that is open about the subject. */
+  /** The onset of the subject's open incident. */
   readonly onset: number | undefined;
-  /** Since when its present life serves: what was said before is about another one. */
+  /** The time since which its current process serves. Earlier signals are about another process. */
   readonly servesSince: number | undefined;
   /** The last change of its command or configuration. */
   readonly changedAt: number | undefined;
@@ -182,32 +184,32 @@ export interface Surroundings {
 export type ConnectOutcome = 'accepted' | 'refused' | 'no-answer' | 'not-tried';
 export type HealthOutcome = 'good' | 'bad' | 'silent' | 'not-tried';
 
-export interface Facts extends Surroundings {
+export interface Facts extends ContextFacts {
   readonly subject: string;
   readonly at: number;
   readonly process: ProcessIdentity | undefined;
   readonly processState: ProcessState | 'unknown';
   readonly exit: ExitStatus | undefined;
-  /** Of the boot in question only; an older one is not evidence. */
+  /** The exit mark of the boot in question. An older one is not evidence. */
   readonly exitMark: ExitMark | undefined;
   /** The last line of its log. */
   readonly lastWords: string | undefined;
   readonly connect: ConnectOutcome;
   readonly health: HealthOutcome;
-  /** Undefined while it is heard, or is not alive. */
+  /** This is undefined while it answers or is not alive. */
   readonly silence: Silence | undefined;
-  /** Its own last word. */
+  /** Its last report on itself. */
   readonly vitals: Vitals | undefined;
   readonly votes: readonly PeerVote[];
-  /** How late this observer itself was of late, in ms. */
+  /** This observer's own recent lateness in milliseconds. */
   readonly observerLateMs: number;
-  /** Ends that nobody had asked for since it last held a soak, oldest first. */
+  /** The unrequested exits since it last passed a soak, oldest first. */
   readonly exits: readonly PastExit[];
-  /** Only while it is valid. */
+  /** The planned stop, for as long as it is valid. */
   readonly plannedStop: PlannedStop | undefined;
 }
 
-export const NO_SURROUNDINGS: Surroundings = {
+export const NO_CONTEXT_FACTS: ContextFacts = {
   signals: [],
   neighbours: [],
   reach: [],
@@ -224,7 +226,7 @@ export const NO_SURROUNDINGS: Surroundings = {
   locks: [],
 };
 
-/** Nothing is known. */
+/** Returns facts in which nothing is known. */
 export const bareFacts = (subject: string, at: number): Facts => ({
   subject,
   at,
@@ -241,7 +243,7 @@ export const bareFacts = (subject: string, at: number): Facts => ({
   observerLateMs: 0,
   exits: [],
   plannedStop: undefined,
-  ...NO_SURROUNDINGS,
+  ...NO_CONTEXT_FACTS,
 });
 
 export const describeExit = (exit: ExitStatus | undefined): string => {
@@ -251,7 +253,7 @@ export const describeExit = (exit: ExitStatus | undefined): string => {
   return 'ended, exit status unknown (not our child)';
 };
 
-/** Signals that ask a process to end in order, as opposed to those that report or cause its failure. */
+/** These signals ask a process to shut down, while others report or cause its failure. */
 const ORDERLY = new Set(['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT']);
 
 export const endedInOrder = (facts: Facts): boolean =>

@@ -18,7 +18,7 @@ export class FailureWindow {
   readonly #limit: FailureShare;
   readonly #failuresMin: number;
   readonly #successes: number;
-  /** Oldest first: as many as cover the window, and never fewer than could make it fail. */
+  /** The answers, oldest first. They cover the window, and are never fewer than could make it fail. */
   #answers: Answer[] = [];
   #failing = false;
   #badInARow = 0;

@@ -1,11 +1,11 @@
-// Bad so many times in a row before it counts as failing; good so many times in a row before it counts as well again. What
-// alternates changes nothing: it is neither ill enough to act on nor well enough to stop watching.
+// A state counts as failing after a number of bad readings in a row, and as well again after a number of good ones in a
+// row. Alternating readings change nothing.
 import { assert } from '@reknit/base';
 
 export interface HysteresisOptions {
-  /** At least 1. */
+  /** The bad readings in a row until it fails, at least 1. */
   readonly failures: number;
-  /** At least 1. */
+  /** The good readings in a row until it is well again, at least 1. */
   readonly successes: number;
 }
 

@@ -1,5 +1,5 @@
-// What detectors need of the world, as a driver brings it. Every question has a deadline and always answers: whatever goes
-// wrong is an answer too, never a rejection.
+// The I/O that detectors need, supplied by a driver. Every call has a deadline and always resolves: a failure is a result
+// too, never a rejection.
 import type { Millis } from '@reknit/base';
 import type { Room } from './disk-space.js';
 import type { ProbeOutcome } from './signal.js';
@@ -7,56 +7,56 @@ import type { ProbeSpec, TlsSpec } from './spec.js';
 
 export interface ProbeAnswer {
   readonly outcome: ProbeOutcome;
-  /** For people, one line. */
+  /** One line for people. */
   readonly detail: string;
 }
 
 /** A page of metrics, or why there is none. */
 export type Page = { readonly kind: 'page'; readonly text: string } | { readonly kind: 'none'; readonly detail: string };
 
-/** Where a reader of a log stands: a file is known by its number, since a name is handed on when logs rotate. */
+/** A position in a log. The file is identified by its number, because its name passes to another file when logs rotate. */
 export interface TailPosition {
   readonly file: number;
   readonly offset: number;
 }
 
 export interface LogTail {
-  /** Whole lines that are new, bounded; never waits. */
+  /** Returns a bounded amount of new, complete lines. It never waits. */
   read(): TailChunk;
   close(): void;
 }
 
 export interface TailChunk {
   readonly lines: readonly string[];
-  /** Passed over, because more was written than is read at once. */
+  /** The bytes that were skipped, because more was written than is read at once. */
   readonly skippedBytes: number;
-  /** Undefined while there is no file. */
+  /** This is undefined while there is no file. */
   readonly position: TailPosition | undefined;
 }
 
 export interface LogQuestion {
   readonly path: string;
-  /** 'end': only what is written from now on. A file that appears later is read from its beginning. */
+  /** With 'end', only lines that are written from now on are read. A file that appears later is read from its beginning. */
   readonly from: TailPosition | 'end';
   /** A JavaScript regular expression without flags. */
   readonly pattern: string;
-  /** Of a longer line the beginning is judged. */
+  /** Only the beginning of a longer line is matched. */
   readonly lineCharactersMax: number;
 }
 
-/** What of the new lines matches. */
+/** The matches among the new lines. */
 export interface LogMatches {
   readonly matched: number;
-  /** The newest that does, as it was judged. */
+  /** The newest matching line, cut to the length that was matched. */
   readonly last?: string;
   /** Lines that were not judged, since the pattern needs too long for them. */
   readonly passedOver: number;
-  /** Why this look taught nothing, and its lines were passed over. */
+  /** Why this read failed and its lines were skipped. */
   readonly failed?: string;
 }
 
 export interface LogReader {
-  /** Never rejects. One at a time. */
+  /** Never rejects. Only one call may be in flight at a time. */
   read(): Promise<LogMatches>;
   close(): void;
 }
@@ -67,8 +67,11 @@ export interface Instruments {
   scrape(url: string, timeoutMs: Millis, tls?: TlsSpec): Promise<Page>;
   /** @param from 'end': only what is written from now on. A file that appears later is read from its beginning. */
   tail(path: string, from: TailPosition | 'end'): LogTail;
-  /** Reads a log and tries a pattern where neither can hold up the caller. Absent: both are done right here, with `tail`. */
+  /**
+   * Reads a log and matches a pattern where neither can block the caller. Without it both are done in this thread, with
+   * `tail`.
+   */
   readLog?(question: LogQuestion): LogReader;
-  /** Undefined where it cannot be told. */
+  /** Returns undefined if the free space cannot be measured. */
   room(path: string): Promise<Room | undefined>;
 }

@@ -1,34 +1,34 @@
-// Counts the lines that match a pattern within a sliding window. Alarming is what has matched as often as was asked for, and
-// stays so until the window has passed without that.
+// Counts the lines that match a pattern within a sliding window. The signal is alarming once the required count is
+// reached, and stays so until a window has passed without that.
 //
-// Surprising: a regular expression cannot be interrupted here. Whoever has untrusted lines or patterns tries them elsewhere, and
-// notes the matches.
+// A regular expression cannot be interrupted here. A caller with untrusted lines or patterns matches them elsewhere and
+// calls `noteMatches`.
 import type { Millis } from '@reknit/base';
 import type { LogSignal } from './signal.js';
 
 export interface LogPatternOptions {
   readonly name: string;
   readonly pattern: RegExp;
-  /** At least 1. */
+  /** The number of matches that raises the alarm, at least 1. */
   readonly count: number;
   readonly withinMs: Millis;
-  /** Takes out of a line what must not stand in an incident; absent: nothing. */
+  /** Removes secrets from a line before it goes into an incident. By default nothing is removed. */
   readonly redact?: (line: string) => string;
 }
 
-/** Matches remembered beyond those asked for: enough for a person to see "many". */
+/** This many matches are remembered beyond the required count, which is enough to show that there were many. */
 const REMEMBERED_MIN = 100;
-/** Longer lines are judged by their beginning: a dump on one line is no message. */
+/** Only the beginning of a longer line is matched, because such a line is a dump and not a message. */
 export const LINE_CHARACTERS_MAX = 4096;
-/** Of a matching line as much as is shown. */
+/** A matching line is cut to this length for display. */
 const SHOWN_CHARACTERS_MAX = 300;
 
 export class LogPattern {
   readonly #options: LogPatternOptions;
   readonly #remembered: number;
-  /** When lines matched, oldest first. */
+  /** The times of the matches, oldest first. */
   #matches: number[] = [];
-  /** The newest that matched, as it is shown. */
+  /** The newest matching line, as it is shown. */
   #line = '';
 
   constructor(options: LogPatternOptions) {
@@ -52,16 +52,19 @@ export class LogPattern {
     return matched;
   }
 
-  /** What was found elsewhere. @param last the newest line that matched */
+  /**
+   * Records matches that were found elsewhere.
+   * @param last the newest line that matched
+   */
   noteMatches(matched: number, last: string, at: number): void {
     const { redact = asItIs } = this.#options;
-    // Shortened after that: half a secret is not known for one.
+    // The line is shortened after redaction, because half a secret would not be recognised.
     this.#line = redact(last).slice(0, SHOWN_CHARACTERS_MAX);
     const more = Array<number>(Math.min(matched, this.#remembered)).fill(at);
     this.#matches = [...this.#matches, ...more].slice(-this.#remembered);
   }
 
-  /** Undefined while nothing has ever matched. */
+  /** Returns undefined while nothing has ever matched. */
   signal(now: number): LogSignal | undefined {
     const { name, count: wanted, withinMs } = this.#options;
     const newest = this.#matches.at(-1);

@@ -1,6 +1,6 @@
-// Gathers the facts of one subject: what is known without asking (the kernel's word, the owner's marks), then whatever
-// experiments are asked for. An experiment has a short deadline, and is cheap where it matters: a dead process refuses
-// a connection at once.
+// Gathers the facts of one subject: first those that need no request (the kernel's process state, the owner's marks),
+// then the requested experiments. An experiment has a short deadline, and is cheap where it matters: a dead process
+// refuses a connection at once.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Driver, Probe } from '../driver.js';
@@ -15,7 +15,7 @@ import {
   type PeerVote,
   type PlannedStop,
   type Silence,
-  type Surroundings,
+  type ContextFacts,
   type Vitals,
 } from './facts.js';
 
@@ -31,15 +31,15 @@ export interface Question {
   readonly observerLateMs: number;
   readonly exits: readonly PastExit[];
   readonly plannedStop: PlannedStop | undefined;
-  /** What is left out is not known. */
-  readonly surroundings?: Partial<Surroundings>;
+  /** Fields that are left out are unknown. */
+  readonly surroundings?: Partial<ContextFacts>;
 }
 
-/** A loopback connection answers or refuses within a millisecond; what takes longer is an answer of its own. */
+/** A loopback connection is accepted or refused within a millisecond, so a longer wait is a finding in itself. */
 const PROBE_TIMEOUT_MS: Millis = 150;
 const NOT_TRIED: Probe = { connect: 'not-tried', health: 'not-tried' };
 
-/** Without any experiment. */
+/** Returns the facts that need no experiment. */
 export function knownFacts(driver: Driver, { boot: _, surroundings, ...question }: Question): Facts {
   const { process, subject, at } = question;
   return {

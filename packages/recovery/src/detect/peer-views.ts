@@ -1,16 +1,16 @@
-// What the members last said of themselves and of each other: the inside view of a subject, and the outside view of its
-// peers. A failure is gray where these differ.
+// Keeps what the members last reported about themselves and each other: a subject's own view, and its peers' view of it.
+// A failure is gray if these differ.
 //
-// Surprising: how long a word has stood counts as much as the word. On a busy machine peers suspect each other for moments, each
-// at another one, and a matrix of such moments shows links that were never cut.
+// The duration of a report matters as much as its content. On a busy machine peers suspect each other briefly and at
+// different times, and a matrix of such moments shows cuts that never existed.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { PeerVitals, PeerVote, QuorumView, Reach, Vitals } from './facts.js';
 
-/** An older word is no vote: a peer needs a few heartbeats to notice a silence. */
+/** An older report is no vote, because a peer needs a few heartbeats to notice a silence. */
 const FRESH_MS: Millis = 1000;
 
-interface Word {
+interface Report {
   readonly ok: boolean;
   readonly since: Millis;
 }
@@ -19,13 +19,13 @@ interface Heard {
   readonly at: Millis;
   readonly vitals: Vitals;
   readonly since: Millis;
-  /** Of those that it has ever suspected; of all others it has said since `since` that it hears them. */
-  readonly words: ReadonlyMap<string, Word>;
+  /** Its reports on the peers that it has ever suspected. It has heard all others since `since`. */
+  readonly words: ReadonlyMap<string, Report>;
 }
 
 export class PeerViews {
   readonly #clock: Clock;
-  /** One for each subject of the agent. */
+  /** There is one entry for each subject of the agent. */
   readonly #heard: Map<string, Heard> = new Map();
   readonly #since: Millis;
 
@@ -34,7 +34,7 @@ export class PeerViews {
     this.#since = clock.now();
   }
 
-  /** No subject has ever told how it sees its peers. */
+  /** True if no subject has ever reported on its peers. */
   get isEmpty(): boolean {
     return this.#heard.size === 0;
   }
@@ -44,7 +44,7 @@ export class PeerViews {
     const before = this.#heard.get(subject);
     const goesOn = before !== undefined && at - before.at <= FRESH_MS;
     const since = goesOn ? before.since : at;
-    const words = wordsAfter(goesOn ? before.words : new Map(), vitals.suspectedPeers, at);
+    const words = reportsAfter(goesOn ? before.words : new Map(), vitals.suspectedPeers, at);
     this.#heard.set(subject, { at, vitals, since, words });
   }
 
@@ -58,7 +58,7 @@ export class PeerViews {
     return { vitals: this.#heard.get(subject)?.vitals, votes };
   }
 
-  /** Among these, by the word of those that were heard a moment ago. */
+  /** Returns which of these members hears which, by the reports of those that were heard a moment ago. */
   reach(members: readonly string[]): readonly Reach[] {
     return this.#freshOf(members).flatMap(([from, heard]) => {
       const named = new Set([...members, ...heard.words.keys()]);
@@ -71,14 +71,14 @@ export class PeerViews {
     return this.#freshOf(members).map(([name, { vitals }]) => ({ name, vitals }));
   }
 
-  /** Without a break, until now. */
+  /** Returns how long the subject has been heard without a break. */
   heardFor(subject: string): Millis {
     const now = this.#clock.now();
     const heard = this.#heard.get(subject);
     return heard === undefined || now - heard.at > FRESH_MS ? 0 : now - heard.since;
   }
 
-  /** How many of all voters were heard a moment ago; where they are no majority, since when they were none. */
+  /** Returns how many voters were heard a moment ago and, if they are no majority, for how long that has been so. */
   quorum(voters: readonly string[]): QuorumView {
     const now = this.#clock.now();
     const lastHeard = voters.map((name) => this.#heard.get(name)?.at ?? this.#since).sort((a, b) => b - a);
@@ -106,7 +106,7 @@ export class PeerViews {
   }
 }
 
-function wordsAfter(before: ReadonlyMap<string, Word>, suspected: readonly string[], at: Millis): ReadonlyMap<string, Word> {
+function reportsAfter(before: ReadonlyMap<string, Report>, suspected: readonly string[], at: Millis): ReadonlyMap<string, Report> {
   const named = new Set([...before.keys(), ...suspected]);
   return new Map(
     [...named].map((name) => {

@@ -19,7 +19,7 @@ export interface Samples {
   readonly tooMany?: true;
 }
 
-/** So many are read in about a tenth of a second. */
+/** This many series are read in about a tenth of a second. */
 export const SERIES_MAX = 100_000;
 /** Real lines have a few hundred characters. */
 const LINE_CHARACTERS_MAX = 65_536;
@@ -41,7 +41,7 @@ export function samplesNamed(page: string, name: string): Samples {
   return { samples, malformed };
 }
 
-/** Of the series that carry these labels; undefined when there is none. NaN is no value. */
+/** Returns the extreme value among the series with these labels, or undefined if there is none. NaN is ignored. */
 export function extreme(
   { samples }: Samples,
   labels: Readonly<Record<string, string>>,
@@ -63,7 +63,7 @@ const NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*/;
 const LABEL = /\s*([a-zA-Z_][a-zA-Z0-9_]*)\s*=\s*"((?:[^"\\]|\\.)*)"\s*(,|(?=\}))/y;
 const VALUE = /^\s*(\S+)/;
 
-/** Undefined for what is no sample: a comment, or a damaged line. */
+/** Returns undefined for a comment or a damaged line. */
 export function parseSample(line: string): Sample | undefined {
   const name = NAME.exec(line)?.[0];
   if (name === undefined) return undefined;
@@ -103,7 +103,7 @@ const SPECIAL: Readonly<Record<string, number>> = {
   nan: Number.NaN,
 };
 
-/** As Go's ParseFloat reads it, less hexadecimal numbers, which no exporter writes. */
+/** Parses a number as Go's ParseFloat does, except for hexadecimal numbers, which no exporter writes. */
 function parseValue(text: string): number | undefined {
   if (/^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(text)) return Number(text);
   return ownValue(SPECIAL, text.toLowerCase());

@@ -1,32 +1,32 @@
-// What every kind of detector has: a round that is repeated at its pace, and what it is given for that.
+// The types that all kinds of detector share: a round that is repeated at an interval, and the context that it gets.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { Instruments, TailPosition } from './instruments.js';
-import type { Lanes } from './lanes.js';
+import type { ConcurrencyLimiter } from './concurrency-limiter.js';
 import type { SelfWatch } from './self-watch.js';
 import type { Signal } from './signal.js';
 
-export interface Bench {
+export interface RoundContext {
   readonly clock: Clock;
   readonly instruments: Instruments;
-  readonly lanes: Lanes;
+  readonly lanes: ConcurrencyLimiter;
   readonly self: SelfWatch;
-  /** The moment of a signal, ms. */
+  /** Returns the time stamp for a signal, in milliseconds. */
   stamp(): number;
-  /** Something about a detector that a person should know, once. */
+  /** Reports a problem of a detector to a person, once. */
   readonly warn: (text: string) => void;
-  /** Takes out of what is seen what must not stand in an incident. */
+  /** Removes secrets from a text before it goes into an incident. */
   readonly redact: (text: string) => string;
 }
 
 export interface Round {
   readonly everyMs: Millis;
-  /** A new signal, or undefined where this round has taught nothing. Never rejects. */
+  /** Returns a new signal, or undefined if this round has found out nothing. Never rejects. */
   run(): Promise<Signal | undefined>;
   end(): void;
 }
 
-/** Where the subject's own output goes, and from where on it matters. */
+/** The file with the subject's own output, and the position from which it is relevant. */
 export interface OutputLog {
   readonly path: string;
   readonly from: TailPosition | 'end';

@@ -1,12 +1,12 @@
-// Whether the observer itself was able to hear. A silence is only as long as the observer's own time says: while its loop stood
-// still, answers lay unread in its sockets (Lifeguard: Dadgar, Phillips and Currey, 2018).
+// Measures whether the observer itself was able to hear. A silence is counted in the observer's own running time, because
+// while its loop stood still, answers lay unread in its sockets (Lifeguard: Dadgar, Phillips and Currey, 2018).
 import type { Millis } from '@reknit/base';
 import { OwnClock } from '@reknit/failure-detector';
 import type { Clock, Timer } from '@reknit/runtime';
 
-/** Fine enough for the shortest time-outs that are of use, and 20 wake-ups a second cost nothing. */
+/** This is fine enough for the shortest useful time-outs, and 20 wake-ups a second cost little. */
 const TICK_MS: Millis = 50;
-/** Of a time-out the observer must have been there for so much, or the silence proves nothing. */
+/** The observer must have been running for this share of a time-out, or the silence proves nothing. */
 const PRESENT_SHARE_MIN = 0.8;
 
 export class SelfWatch {
@@ -30,7 +30,7 @@ export class SelfWatch {
     return this.now() - since >= timeoutMs * PRESENT_SHARE_MIN;
   }
 
-  /** How late this observer was of late, fading: ms. */
+  /** This observer's recent lateness in milliseconds, which fades over time. */
   get lateMs(): Millis {
     return this.#own.recentLateness(this.#clock.now());
   }

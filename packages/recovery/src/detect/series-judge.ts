@@ -11,7 +11,7 @@ export class SeriesJudge {
   readonly #name: string;
   readonly #threshold: Threshold;
   readonly #redact: (text: string) => string;
-  /** By the labels of the series. */
+  /** There is one judge for each series, keyed by its labels. */
   #judges: Map<string, MetricJudge> = new Map();
   #last: MetricSignal | undefined;
 
@@ -26,7 +26,7 @@ export class SeriesJudge {
     return this.#judges.size > 0;
   }
 
-  /** The signal of the worst series of one page; undefined when nothing is known. */
+  /** Returns the signal of the worst series of one page, or undefined if nothing is known. */
   note(samples: readonly Sample[], at: number): MetricSignal | undefined {
     const before = this.#judges;
     this.#judges = new Map();

@@ -1,13 +1,14 @@
-// What a detector of a component says of a subject, as plain data: it is kept in incidents, so that a diagnosis can be
-// repeated. A signal is a reading with a verdict of its detector ("bad"), never a diagnosis: several classes may rest on it.
+// A signal is a detector's statement about a subject, as plain data. It is kept in incidents, so that a diagnosis can be
+// repeated. It holds a reading and the detector's conclusion ("bad"), never a diagnosis: several fault classes may rest
+// on it.
 //
-// Surprising: a reading may be bad long before its signal counts as bad. Detectors have hysteresis (so many failures in a
-// row, above a threshold for so long), and `isBadSignal` speaks of what they have concluded.
+// A reading may be bad long before its signal counts as bad. Detectors have hysteresis (a number of failures in a row, or
+// some time above a threshold), and `isBadSignal` reports their conclusion.
 import { unreachable } from '@reknit/base';
 
 /**
- * One thing that a detector saw of a subject. `at` is in the desk's stamp (ms of the runtime's wall clock), of the newest
- * reading; the newest signal of each (kind, name) is kept.
+ * One observation of a detector. `at` is the stamp of the newest reading (see stamp.ts). The newest signal of each kind
+ * and name is kept.
  */
 export type Signal =
   | ProbeSignal
@@ -26,21 +27,21 @@ export type Signal =
  */
 export type ProbeOutcome = 'good' | 'bad' | 'silent' | 'refused';
 
-/** The last answer to a declared question: HTTP, TCP, gRPC health, command. */
+/** The last answer to a declared probe: HTTP, TCP, gRPC health or a command. */
 export interface ProbeSignal {
   readonly kind: 'probe';
-  /** As declared, or what it asks: `http http://127.0.0.1:3000/health`. */
+  /** The declared name, or else the request, such as `http http://127.0.0.1:3000/health`. */
   readonly name: string;
   readonly at: number;
   readonly outcome: ProbeOutcome;
-  /** For people, one line: `503 Service Unavailable`, `no answer within 500 ms`. */
+  /** One line for people, such as `503 Service Unavailable` or `no answer within 500 ms`. */
   readonly detail: string;
   readonly tookMs: number;
-  /** 0 while it is good. */
+  /** This is 0 while the probe passes. */
   readonly failuresInARow: number;
-  /** Whether there were failures enough, and no successes enough since: hysteresis as declared. */
+  /** True if the declared number of failures was reached and not enough successes have followed. */
   readonly failing: boolean;
-  /** Present while it is slow: how long its last slow answer took. That is no illness. */
+  /** The duration of its last slow answer, present while it is slow. Slowness is no illness. */
   readonly slowMs?: number;
 }
 
@@ -49,13 +50,13 @@ export interface MetricSignal {
   readonly kind: 'metric';
   readonly name: string;
   readonly at: number;
-  /** The newest; for a rate, per second. */
+  /** The newest value. A rate is given per second. */
   readonly value: number;
   /** The labels of the worst series, which this signal is about; absent when it has none. */
   readonly series?: string;
   /** The expression as declared. */
   readonly threshold: string;
-  /** Beyond the threshold for as long as the expression asks. */
+  /** True once it has been beyond the threshold for as long as the expression asks. */
   readonly breached: boolean;
   /** How long it has been beyond the threshold without a break. */
   readonly forMs: number;
@@ -65,20 +66,20 @@ export interface MetricSignal {
 export interface LogSignal {
   readonly kind: 'log';
   readonly name: string;
-  /** Of the newest matching line. */
+  /** The time of the newest matching line. */
   readonly at: number;
-  /** The newest, shortened. */
+  /** The newest matching line, shortened. */
   readonly line: string;
   /** Matches within the pattern's window, up to `at`. */
   readonly count: number;
-  /** As many within the window as the pattern asks for. It stays so until the window is over. */
+  /** True if the window holds as many matches as the pattern asks for. It stays so until the window is over. */
   readonly alarming: boolean;
 }
 
 /** A file system that holds a subject's data. */
 export interface DiskSpaceSignal {
   readonly kind: 'disk-space';
-  /** As declared, or the path. */
+  /** The declared name, or else the path. */
   readonly name: string;
   readonly at: number;
   readonly freeBytes: number;
@@ -88,7 +89,7 @@ export interface DiskSpaceSignal {
   readonly low: boolean;
 }
 
-/** Syncs of the subject's log of late. */
+/** The recent duration of the syncs of the subject's log. */
 export interface DiskLatencySignal {
   readonly kind: 'disk-latency';
   readonly at: number;
@@ -96,17 +97,17 @@ export interface DiskLatencySignal {
   readonly slow: boolean;
 }
 
-/** The wall clock against what it should show. */
+/** The offset of the wall clock from a reference. */
 export interface ClockSignal {
   readonly kind: 'clock';
   readonly at: number;
   readonly offsetMs: number;
-  /** `monotonic clock` (it was set while we looked), or `median of the peers`. */
+  /** The reference is `monotonic clock` (the clock was set while it was watched) or `median of the peers`. */
   readonly against: string;
   readonly off: boolean;
 }
 
-/** The subject's event loop, by its own word. */
+/** The delay of the subject's event loop, as it reports it. */
 export interface LoopSignal {
   readonly kind: 'loop';
   readonly at: number;
@@ -114,12 +115,12 @@ export interface LoopSignal {
   readonly late: boolean;
 }
 
-/** What one observer says of the subject. The verdict over all votes is `VoteCount` of `@reknit/failure-detector`. */
+/** One observer's vote on the subject. The verdict over all votes is `VoteCount` of `@reknit/failure-detector`. */
 export interface VoteSignal {
   readonly kind: 'vote';
   readonly at: number;
   readonly observer: string;
-  /** Where the observer runs: one host counts once. */
+  /** The observer's host. Each host counts once. */
   readonly host: string;
   readonly vote: 'up' | 'down' | 'stale';
 }
@@ -135,7 +136,7 @@ export type StoreAlarm =
   | 'diverged'
   | 'config';
 
-/** A member of the store says what is wrong with it, or ended and left it behind. */
+/** An alarm that a store member has raised, or has left behind when it exited. */
 export interface StoreSignal {
   readonly kind: 'store';
   readonly at: number;
@@ -191,14 +192,17 @@ export function isBadSignal(signal: Signal): boolean {
   }
 }
 
-/** The bad ones of one subject. A step of a clock that agrees with its peers' now was a correction, and is no complaint. */
+/**
+ * Returns the bad signals of one subject. A step of a clock that now agrees with its peers was a correction and does not
+ * count.
+ */
 export function badAmong(signals: readonly Signal[]): readonly Signal[] {
   const clocks = signals.filter((signal) => signal.kind === 'clock');
   const isRight = clocks.some((signal) => !signal.off && !isStep(signal));
   return signals.filter((signal) => isBadSignal(signal) && !(isRight && signal.kind === 'clock' && isStep(signal)));
 }
 
-/** Against the monotonic clock of its own machine, not against other wall clocks. */
+/** A step is measured against the monotonic clock of the same machine, not against other wall clocks. */
 export const isStep = ({ against }: ClockSignal): boolean => against === MONOTONIC_CLOCK;
 
 export const MONOTONIC_CLOCK = 'monotonic clock';
@@ -210,7 +214,7 @@ export function describeSlowness(signals: readonly Signal[]): string | undefined
   return undefined;
 }
 
-/** One line for people. */
+/** Describes the signal in one line for people. */
 export function describeSignal(signal: Signal): string {
   switch (signal.kind) {
     case 'probe':

@@ -7,7 +7,7 @@ type Clocks = Pick<Clock, 'now' | 'wall'>;
 
 /** All stamps of one clock agree, even if the wall clock is set between the first use of two of them. */
 const ORIGINS: WeakMap<Clocks, number> = new WeakMap();
-/** Less than this is the time between the readings of two clocks, not a clock that was set. */
+/** A smaller difference comes from reading the two clocks one after the other, not from setting one. */
 export const SKEW_MIN_MS: Millis = 1000;
 
 export function steadyStamp(clock: Clocks): () => number {

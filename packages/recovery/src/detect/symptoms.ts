@@ -1,14 +1,14 @@
-// In which words a sickness shows, and since when: of a silence its length, of an illness what the detectors say, and of what no
-// detector has a word for, the evidence of its class.
+// Describes a sickness and finds its onset. A silence is described by its length, an illness by its detectors' signals,
+// and anything else by the evidence of its fault class.
 
 import { CATALOGUE } from '../faults/catalogue.js';
 import type { Facts } from './facts.js';
 import { badAmong, describeSignal } from './signal.js';
 
-/** Looked for at every round, of everybody. */
+/** These rules are evaluated for every subject in every round. */
 const OPENING = CATALOGUE.flatMap(({ evidence }) => evidence.filter(({ opens }) => opens === true));
 
-/** What speaks against who answers well and whom no detector calls ill. */
+/** Returns the evidence against a subject that answers well and that no detector calls ill. */
 export const circumstantial = (facts: Facts): readonly string[] => OPENING.flatMap(({ finding }) => finding(facts) ?? []);
 
 interface Onset {
@@ -16,7 +16,7 @@ interface Onset {
   readonly onsetSource: 'last heartbeat' | 'signal';
 }
 
-/** What is silent is sick since its last word; what is ill, since the first moment of which that is said. */
+/** A silent subject has been sick since its last answer, and an ill one since the first moment that a signal reports. */
 export function onsetOf(facts: Facts, lastHeardAt: number): Onset {
   if (facts.silence !== undefined) return { onset: lastHeardAt, onsetSource: 'last heartbeat' };
   const lasted = [facts.quorum, facts.lag].map((each) => facts.at - (each?.forMs ?? 0));
@@ -24,7 +24,7 @@ export function onsetOf(facts: Facts, lastHeardAt: number): Onset {
   return { onset: first, onsetSource: 'signal' };
 }
 
-export function spokenSickness(facts: Facts): string {
+export function describeSickness(facts: Facts): string {
   if (facts.silence !== undefined) return `not heard for ${Math.round(facts.silence.ms)} ms`;
   const bad = [...badAmong(facts.signals).map(describeSignal), ...circumstantial(facts)];
   return bad.length > 0 ? bad.join('; ') : 'its peers do not hear it';

@@ -16,9 +16,9 @@ export interface Threshold {
   readonly labels: Readonly<Record<string, string>>;
   readonly comparison: Comparison;
   readonly limit: number;
-  /** Held against how the sample rises per second. */
+  /** If true, the limit applies to the sample's increase per second. */
   readonly asRate: boolean;
-  /** 0: one reading is enough. */
+  /** With 0, one reading is enough. */
   readonly forMs: Millis;
 }
 
@@ -49,7 +49,7 @@ const UNITS: ReadonlyMap<string, number> = new Map([
   ...BYTES.map((prefix, at): [string, number] => [`${prefix.toUpperCase()}iB`, 1024 ** (at + 1)]),
 ]);
 
-/** Never throws: where it goes wrong, and what was expected there, is the answer. */
+/** Never throws. A failure is returned with its position and what was expected there. */
 export function parseThreshold(text: string): ParsedThreshold {
   const reader = new Reader(text);
   const asRate = reader.take(RATE) !== undefined;
@@ -78,7 +78,7 @@ class Reader {
     this.#text = text;
   }
 
-  /** @param pattern sticky */
+  /** @param pattern a regular expression with the sticky flag */
   take(pattern: RegExp): RegExpExecArray | undefined {
     pattern.lastIndex = this.#at;
     const found = pattern.exec(this.#text);
@@ -140,7 +140,7 @@ export class MetricJudge {
   readonly #name: string;
   readonly #threshold: Threshold;
   readonly #text: string;
-  /** Of a counter, to tell how it rises. */
+  /** The previous reading of a counter, from which its rate is computed. */
   #before: Reading | undefined;
   #beyondSince: number | undefined;
 
@@ -150,7 +150,7 @@ export class MetricJudge {
     this.#text = describeThreshold(threshold);
   }
 
-  /** Undefined for the first reading of a rate: nothing is known of its rise yet. */
+  /** Returns undefined for the first reading of a rate, because a rate needs two. */
   note(reading: number, at: number): MetricSignal | undefined {
     const value = this.#threshold.asRate ? this.#rise(reading, at) : reading;
     if (value === undefined) return undefined;
@@ -161,7 +161,7 @@ export class MetricJudge {
     return { kind: 'metric', name: this.#name, at, value, threshold: this.#text, breached, forMs: beyondMs };
   }
 
-  /** The page could not be had, or lacks the metric. */
+  /** Call this if the page could not be fetched or lacks the metric. */
   missed(): void {
     this.#beyondSince = undefined;
     this.#before = undefined;

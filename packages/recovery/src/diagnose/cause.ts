@@ -1,13 +1,13 @@
-// What a fault follows from: an incident of another subject that began before it and stands to it as its class says, or the
-// evidence at its root. Onsets are compared, not when they were noticed; so causes form no circle.
+// Finds the cause of a fault: an earlier incident of another subject that is related as the fault class says, or else the
+// root evidence. It compares onsets, not the times of detection, so causes never form a cycle.
 import { unreachable } from '@reknit/base';
 import type { Facts, Neighbour } from '../detect/facts.js';
 import type { FaultClass, Relation } from '../faults/fault-class.js';
-import type { Hypothesis } from './diagnose.js';
+import type { Hypothesis } from './hypothesis.js';
 
 export type Cause =
   | { readonly kind: 'incident'; readonly id: string }
-  /** Nothing is known before it. */
+  /** No earlier cause is known. */
   | { readonly kind: 'root'; readonly evidence: string };
 
 export function causeOf(fault: FaultClass, facts: Facts, hypothesis: Hypothesis | undefined): Cause {
@@ -18,7 +18,7 @@ export function causeOf(fault: FaultClass, facts: Facts, hypothesis: Hypothesis 
   return { kind: 'root', evidence: rootOf(fault, hypothesis) };
 }
 
-/** Diagnosed, and earlier; of two at the same moment none is the cause of the other. */
+/** A cause must be diagnosed and strictly earlier. Of two faults with the same onset, neither causes the other. */
 const precedes = ({ incident, verdict, since }: Neighbour, { onset }: Facts): boolean =>
   incident !== undefined && verdict !== undefined && verdict !== 'planned-stop' && onset !== undefined && since < onset;
 
@@ -35,7 +35,7 @@ function stands(neighbour: Neighbour, relation: Relation): boolean {
   }
 }
 
-/** What one subject of a machine suffers concerns another only where the machine itself is sick. */
+/** A fault of one subject concerns another on its machine only if the machine itself is sick. */
 const isOfTheHost = ({ verdict }: Neighbour): boolean =>
   verdict === 'slow-disk' ||
   verdict === 'disk-full' ||

@@ -1,53 +1,36 @@
-// The one matcher of the catalogue: facts in, verdict out, the same for the same facts. "Not enough evidence" is a
-// verdict like any other: it leads to more observation, never to an action, and names what would have decided.
+// Matches facts against the catalogue. The same facts always give the same verdict. "Not enough evidence" is a verdict
+// too: it leads to more observation, never to an action, and it names the evidence that would have decided.
 //
-// Surprising: the likeliest class need not be the verdict. Faults of unlike classes may strike together, and the gravest that is
-// certain is treated first. Only classes that look alike (neighbours) are rivals, and between rivals the margin decides.
+// The likeliest class need not be the verdict. Unrelated faults may strike together, and the most severe one that is
+// certain is treated first. Only classes that look alike (neighbours) are rivals, and the margin decides between them.
 import type { Facts } from '../detect/facts.js';
 import { CATALOGUE } from '../faults/catalogue.js';
-import type { FaultClass, FaultName, Source, Verdict } from '../faults/fault-class.js';
+import type { FaultClass } from '../faults/fault-class.js';
+import type { FaultName, Verdict } from '../faults/fault-names.js';
 import { type Cause, causeOf } from './cause.js';
+import type { Finding, Hypothesis } from './hypothesis.js';
 import { type Missing, missingFor } from './missing.js';
-
-export { explain } from './explain.js';
-
-export interface Finding {
-  readonly id: string;
-  readonly text: string;
-  readonly weight: number | 'rules-out';
-  /** Absent in records of version 0.1. */
-  readonly from?: Source;
-}
-
-export interface Hypothesis {
-  readonly fault: FaultName;
-  readonly ruledOut: boolean;
-  /** Sum of the weights that hold, in log-odds. */
-  readonly score: number;
-  readonly for: readonly Finding[];
-  readonly against: readonly Finding[];
-}
 
 export interface Diagnosis {
   readonly verdict: Verdict;
-  /** Between 0 and 1: the verdict's share against its rivals and "none of these". */
+  /** The verdict's share, from 0 to 1, against its rivals and "none of these". */
   readonly confidence: number;
-  /** What it follows from; absent without a verdict. */
+  /** The cause of the fault. It is absent without a verdict. */
   readonly cause?: Cause;
   /** Other faults that hold as well, and come after this one. */
   readonly also?: readonly FaultName[];
-  /** Without a verdict: what would decide, and nobody has told. */
+  /** If there is no verdict, this lists the missing evidence that would decide. */
   readonly missing?: readonly Missing[];
-  /** The likeliest first. */
+  /** The hypotheses, likeliest first. */
   readonly hypotheses: readonly Hypothesis[];
   readonly facts: Facts;
 }
 
 /** A lone hint (weight 1 or 2) never suffices: acting needs proof from the kernel or several findings that agree. */
 const SCORE_MIN = 3;
-/** Only proofs are certain, and a diagnosis is none. */
+/** A diagnosis is never certain. */
 const CONFIDENCE_MAX = 0.999;
-/** In log-odds: a rival must be at least about three times less likely. */
+/** In log-odds, this means that a rival must be at least about three times less likely. */
 const MARGIN_MIN = 1;
 
 export function diagnose(facts: Facts, catalogue: readonly FaultClass[] = CATALOGUE): Diagnosis {
@@ -98,7 +81,7 @@ const holds = (hypothesis: Hypothesis | undefined): boolean =>
 const hypothesisOf = (hypotheses: readonly Hypothesis[], name: FaultName): Hypothesis | undefined =>
   hypotheses.find(({ fault }) => fault === name);
 
-/** A class that holds takes those that it suppresses out of the contest, and says so. */
+/** A class that holds rules out the classes that it suppresses, and records that as a finding. */
 function withoutExplained(catalogue: readonly FaultClass[], weighed: readonly Hypothesis[]): Hypothesis[] {
   const holding = catalogue.filter(({ name }) => holds(hypothesisOf(weighed, name)));
   return weighed.map((hypothesis) => {

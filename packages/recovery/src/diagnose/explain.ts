@@ -1,9 +1,10 @@
-// A diagnosis in one sentence: the verdict, what speaks for it, and why it is not what looks like it. Without a verdict: which
-// way it leans, and what would decide.
+// Explains a diagnosis in one sentence: the verdict, its evidence, and why it is not a similar fault. Without a verdict
+// it names the likeliest class and the evidence that would decide.
 import { classOf } from '../faults/catalogue.js';
-import type { Diagnosis, Finding, Hypothesis } from './diagnose.js';
+import type { Diagnosis } from './diagnose.js';
+import type { Finding, Hypothesis } from './hypothesis.js';
 
-/** More would be a list of the catalogue. */
+/** Naming more rivals would just list the catalogue. */
 const RIVALS_MAX = 3;
 
 export function explain(diagnosis: Diagnosis): string {
@@ -28,7 +29,7 @@ function withoutVerdict({ hypotheses, missing = [] }: Diagnosis): string {
 
 const isTold = ({ for: supports, against }: Hypothesis): boolean => supports.length > 0 || against.length > 0;
 
-/** What spoke for it, whatever spoke against: where it is much, and yet it is not the verdict, that has to be said. */
+/** Sums only the evidence for the class. A class with strong support that is not the verdict has to be mentioned. */
 const supportOf = ({ for: supports }: Hypothesis): number =>
   supports.reduce((sum, { weight }) => sum + (weight === 'rules-out' ? 0 : weight), 0);
 

@@ -1,5 +1,5 @@
-// From a question to a diagnosis: what is known rules out classes, and the experiments of those that are still open are
-// carried out before the verdict.
+// Diagnoses a subject. The known facts rule out classes, and the experiments of the remaining ones are run before the
+// verdict.
 import { carryOut, knownFacts, type Question } from '../detect/observe.js';
 import type { Driver } from '../driver.js';
 import { CATALOGUE } from '../faults/catalogue.js';

@@ -1,18 +1,19 @@
-// What would have decided: for the classes that something speaks for, the evidence that could make them certain and of
-// whose source nobody has heard.
+// Lists the evidence that would have decided: for each class with some support, the rules that could make it certain and
+// whose source has reported nothing.
 import { unreachable } from '@reknit/base';
 import type { Facts } from '../detect/facts.js';
-import type { FaultClass, FaultName, Source } from '../faults/fault-class.js';
-import type { Hypothesis } from './diagnose.js';
+import type { FaultClass, Source } from '../faults/fault-class.js';
+import type { FaultName } from '../faults/fault-names.js';
+import type { Hypothesis } from './hypothesis.js';
 
 export interface Missing {
-  /** For the class that it would decide about. */
+  /** The class that this evidence would decide about. */
   readonly fault: FaultName;
   readonly from: Source;
   readonly text: string;
 }
 
-/** Each is a thing to find out; more than a few are none. */
+/** Each entry is something to find out, and a long list helps nobody. */
 const MISSING_MAX = 4;
 
 export function missingFor(
@@ -64,7 +65,7 @@ function isKnown(source: Source, facts: Facts): boolean {
       return facts.lag !== undefined;
     case 'changes':
       return facts.changedAt !== undefined;
-    // Of these an empty list is an answer.
+    // For these sources an empty list is an answer too.
     case 'store alarms':
     case 'past ends':
     case 'past incidents':

@@ -9,15 +9,15 @@ import { type Boot, sameProcess } from '../incidents/incident.js';
 import { encodeIncident } from '../incidents/merge.js';
 import type { ActOutcome, Order } from '../recover/actions.js';
 import type { Check } from '../verify/check.js';
-import type { Answer } from '../verify/checks.js';
-import { checksFor } from '../verify/checks-for.js';
+import type { Answer } from '../verify/check.js';
+import { checksFor } from '../verify/verification.js';
 import { type VerificationOutcome, verify } from '../verify/verification.js';
 import type { HostContext } from './host-context.js';
 import { findMajorityRisk } from './majority-risk.js';
 import type { Command, Found, Results } from './supervisor/contract.js';
 import type { Supervisor } from './supervisor.js';
-import { surroundingsOf } from './surroundings.js';
-import { messageOf } from './words.js';
+import { contextFactsOf } from './context-facts.js';
+import { messageOf } from './format.js';
 
 const IDENTIFY_TIMEOUT_MS: Millis = 500;
 /** A leader or a controller that is being elected is worth waiting for. */
@@ -68,7 +68,7 @@ export function carryOut(
     case 'investigate':
       return diagnose(task, command);
     case 'epoch':
-      return readEpoch(task);
+      return readControllerEpoch(task);
     case 'verify':
       return runChecks(task, command);
     case 'foresee':
@@ -120,7 +120,7 @@ function diagnose({ host, supervisor }: Task, { patient, silence }: Of<'investig
     observerLateMs: host.detector.ownLateness(host.runtime.clock.now()),
     exits,
     plannedStop: mark !== undefined && host.isPlannedDown(subject) ? { until: mark.until, by: mark.by } : undefined,
-    surroundings: surroundingsOf(host, subject, state.kind === 'living' ? state.since : undefined),
+    surroundings: contextFactsOf(host, subject, state.kind === 'living' ? state.since : undefined),
   });
 }
 
@@ -143,7 +143,7 @@ function runChecks(
   );
 }
 
-async function readEpoch({ host: { runtime, store, settings }, isCancelled }: Task): Promise<Results['epoch']> {
+async function readControllerEpoch({ host: { runtime, store, settings }, isCancelled }: Task): Promise<Results['epoch']> {
   const deadline = runtime.clock.now() + QUORUM_WITHIN_MS;
   while (!isCancelled()) {
     const key = await store.get('_system', CONTROLLER_KEY, { timeoutMs: settings.probeTimeoutMs }).catch(() => undefined);
@@ -179,7 +179,8 @@ async function actOnce({ host, supervisor }: Task, command: Of<'act'>): Promise<
         ...(command.asker === 'operator' ? { isRequested: true as const } : {}),
       };
       const moved = await places.giveUp(subject, move, supervisor.incident ?? command.incident);
-      // A quorum has just confirmed the move to this host. When another host began it, by its own clock, does not matter.
+      // A quorum has just confirmed the move to this host. The time at which another host began it, by its own clock,
+      // does not matter.
       if (moved.kind === 'done' && places.elsewhere(subject) === undefined)
         return (await driver.settle?.(subject, { ...order, expiresAt: runtime.clock.wall() + ORDER_MS })) ?? moved;
       if (moved.kind !== 'not-here' || driver.actions?.(subject).has(action) !== true) return moved;

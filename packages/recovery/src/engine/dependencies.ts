@@ -11,16 +11,16 @@ import { needs, type Stoppable } from './stop-order.js';
 /** After a dependency has recovered, its dependants get so long to reconnect and to pass their probes again. */
 const RECONNECT_MS: Millis = 15_000;
 /**
- * An illness of a dependency that a subject has lived with for so long is not the cause of the subject's own. One with which the
- * dependency still passes its probes, such as a low disk, holds nothing back for longer than this.
+ * An illness of a dependency that has lasted this long beside a healthy subject is not the cause of the subject's own. If
+ * the dependency still passes its probes, as with a low disk, it holds nothing back for longer than this.
  */
 const UNRELATED_AFTER_MS: Millis = 5 * 60_000;
 
-/** Those of which no instance is up. */
+/** Returns the dependencies of which no instance is up. */
 export const missingDependencies = (host: HostContext, subject: string, kin: readonly Kin[]): readonly string[] =>
   dependenciesWhere(host, subject, (instance) => !kin.some((each) => each.subject === instance && each.isUp));
 
-/** Those that may be the cause of the subject's illness: each instance is ill, or was until a moment ago. */
+/** Returns the dependencies that may cause the subject's illness: each of their instances is ill, or was until a moment ago. */
 export const illDependencies = (host: HostContext, subject: string): readonly string[] =>
   dependenciesWhere(host, subject, (instance) => {
     const onset = incidentsOf(host, subject).findLast((incident) => !isFinal(incident))?.moments.onset ?? host.stamp();
@@ -30,7 +30,7 @@ export const illDependencies = (host: HostContext, subject: string): readonly st
     );
   });
 
-/** Those that are stopped before it, and whose stop is not over. */
+/** Returns the subjects that are stopped before this one and whose stop is not over. */
 export function runningDependants(host: HostContext, subject: string): readonly string[] {
   const stoppable = (name: string): Stoppable => ({ ...host.policy(name), subject: name, isMember: host.isMember(name) });
   return [...host.stopping].filter(

@@ -26,7 +26,7 @@ export class DependencyDoubt {
     this.#earlier = this.#answers();
   }
 
-  /** Asked at every round. */
+  /** This is called in every round. */
   lasts(): boolean {
     const now = this.#host.runtime.clock.now();
     const answers = this.#answers();
@@ -37,7 +37,7 @@ export class DependencyDoubt {
     return now - this.#since < NEXT_ANSWER_MS && answers.some(isEarlier);
   }
 
-  /** The newest of each probe of the dependencies that still count as well. */
+  /** Returns the newest signal of each probe of the dependencies that still count as well. */
   #answers(): readonly ProbeSignal[] {
     const host = this.#host;
     const { dependsOn } = host.policy(this.#subject);

@@ -2,15 +2,15 @@
 // remembers and can be stopped at any step, because the next engine over the same journal goes on from there.
 import { assert } from '@reknit/base';
 import type { Timer } from '@reknit/runtime';
-import { Candidacy } from '../controller/candidacy.js';
-import { Duties } from '../controller/duties.js';
+import { ControllerElection } from '../controller/election.js';
+import { ControllerDuties } from '../controller/duties.js';
 import type { StopOutcome } from '../driver.js';
 import { type Incident, isFinal } from '../incidents/incident.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
 import type { Mode } from '../recover/actions.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
-import { reasonsBut, spokenMaintenance, whyNot } from '../recover/why-not.js';
+import { reasonsBut, describeMaintenance, whyNot } from '../recover/why-not.js';
 import { Executor } from './executor.js';
 import { CHECK_EVERY_MS, HostContext } from './host-context.js';
 import { agentView } from './host-view.js';
@@ -22,7 +22,7 @@ import { type EngineStatus, subjectStatus } from './status.js';
 import { type Answering, type OperatorOrder, processOf, type RepairOrder, type Response } from './supervisor/contract.js';
 import { type Why, whyOf } from './why.js';
 
-/** Why a request is not carried out: what is wrong, and what helps. */
+/** The error for a request that is not carried out. Its message says what is wrong and what helps. */
 export class RequestRefused extends Error {
   override readonly name: string = 'RequestRefused';
 }
@@ -33,9 +33,9 @@ export class Engine {
   readonly #executor: Executor;
   readonly #shutdown: Shutdown;
   readonly #since: number;
-  readonly #candidacy: Candidacy;
-  readonly #duties: Duties;
-  /** Undefined: nothing moves between hosts. */
+  readonly #election: ControllerElection;
+  readonly #duties: ControllerDuties;
+  /** This is undefined if nothing moves between hosts. */
   readonly #placement: Placement | undefined;
   #checking: Timer | undefined;
 
@@ -46,7 +46,7 @@ export class Engine {
     this.#host = host;
     this.#reporter = reporter;
     this.#executor = executor;
-    this.#candidacy = this.#newCandidacy(options.host);
+    this.#election = this.#newCandidacy(options.host);
     this.#placement =
       options.host === undefined
         ? undefined
@@ -54,9 +54,9 @@ export class Engine {
             context: host,
             executor,
             reporter,
-            candidacy: this.#candidacy,
+            election: this.#election,
             host: options.host,
-            leash: options.leash,
+            fencingWatchdog: options.fencingWatchdog ?? options.leash,
           });
     this.#duties = this.#newDuties();
     this.#shutdown = new Shutdown(host, executor);
@@ -70,12 +70,15 @@ export class Engine {
     this.#shutdown.prepare(conditions);
     this.#reporter.sendBacklog();
     this.#checkAgain();
-    this.#candidacy.begin();
+    this.#election.begin();
     this.#placement?.begin();
     await this.#begin([...this.#host.supervisors.keys()]);
   }
 
-  /** Lets go of everything at once; the subjects live on. Resolves once the store knows that this agent is gone, or cannot be told. */
+  /**
+   * Releases everything at once and leaves the subjects running. Resolves once the store knows that this agent is gone,
+   * or cannot be told.
+   */
   stop(): Promise<void> {
     const supervisors = [...this.#host.supervisors.values()];
     const living = supervisors.filter(({ state }) => processOf(state) !== undefined).map(({ subject }) => subject);
@@ -85,7 +88,7 @@ export class Engine {
     this.#host.end();
     this.#reporter.end();
     this.#host.journal.sync();
-    return Promise.all([this.#candidacy.end(), this.#placement?.end(living)]).then(() => undefined);
+    return Promise.all([this.#election.end(), this.#placement?.end(living)]).then(() => undefined);
   }
 
   status(): EngineStatus {
@@ -93,7 +96,7 @@ export class Engine {
       subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
     );
     const killSwitch = this.#host.killSwitch?.read();
-    const controller = this.#candidacy.known();
+    const controller = this.#election.known();
     const unsharedRestraints = this.#placement?.whyUnshared();
     return {
       observer: this.#host.observer,
@@ -108,12 +111,12 @@ export class Engine {
     };
   }
 
-  /** Not on another host, as far as is known. */
+  /** True unless the subject is known to run on another host. */
   runsHere(subject: string): boolean {
     return this.#host.supervisors.get(subject)?.state.kind !== 'elsewhere';
   }
 
-  /** Oldest first. */
+  /** Lists the incidents, oldest first. */
   incidents(): readonly Incident[] {
     return this.#host.incidents();
   }
@@ -136,8 +139,9 @@ export class Engine {
   }
 
   /**
-   * End in order, start, verify. The result is the record as it begins; rejects with RequestRefused.
-   * @param request.force though it costs the majority
+   * Stops the subject gracefully, starts it and verifies it. Resolves with the incident as it begins, or rejects with
+   * RequestRefused.
+   * @param request.force restart even if that costs the majority
    */
   restart(subject: string, { by, force }: { readonly by: string; readonly force: boolean }): Promise<Incident> {
     return this.#repair(subject, { kind: 'restart', by, force });
@@ -148,7 +152,7 @@ export class Engine {
     return this.#repair(subject, { kind: action, by, force });
   }
 
-  /** What waits for it is carried out, if the facts are still those that it rests on. Rejects with RequestRefused. */
+  /** Carries out the waiting plan if the facts are still those that it rests on. Rejects with RequestRefused. */
   approve(id: string, answering: Answering): Promise<Incident> {
     return this.#order(this.#subjectOfIncident(id), { kind: 'approve', id, answering });
   }
@@ -158,12 +162,15 @@ export class Engine {
     return this.#orderAtOnce({ kind: 'reject', id, answering, reason });
   }
 
-  /** Somebody has seen it: nobody is paged for it any more. @throws RequestRefused */
+  /**
+   * Records that somebody has seen the incident, which stops its pages.
+   * @throws RequestRefused
+   */
   acknowledge(id: string, by: string): Incident {
     return this.#orderAtOnce({ kind: 'acknowledge', id, by });
   }
 
-  /** Of one subject, in place of what is declared for it, or of everything; undefined: what is declared. */
+  /** Sets the mode of everything, or of one subject in place of its declared mode. Undefined returns to the declared mode. */
   setMode({ subject = EVERYTHING, mode, by }: ModeRequest): EngineStatus['modes'] {
     const { restraints } = this.#host;
     const stamped = typeof mode === 'object' ? { ...mode, until: mode.until - this.#host.skewMs() } : mode;
@@ -176,13 +183,13 @@ export class Engine {
     return this.#host.restraints.modes();
   }
 
-  /** Until then, or until it is resumed, this engine only observes: everything, or one subject. */
+  /** Makes this engine only observe everything, or one subject, for `forMs` or until it is resumed. */
   pause({ subject = EVERYTHING, forMs, by }: PauseRequest): readonly Pause[] {
     assert(forMs > 0, 'a pause has a length', () => forMs);
     const at = this.#host.stamp();
     const restraint: Restraint = { scope: subject, mode: 'maintenance', until: at + forMs, by, command: 'pause' };
     this.#host.restraints.set(restraint);
-    this.#reporter.tell(subjectOf(subject).subject, spokenMaintenance(restraint, at));
+    this.#reporter.tell(subjectOf(subject).subject, describeMaintenance(restraint, at));
     return this.#host.restraints.pauses();
   }
 
@@ -202,7 +209,7 @@ export class Engine {
     await this.#placement?.places.shareRestraints();
   }
 
-  /** Undefined when there is no such subject. */
+  /** Returns undefined if there is no such subject. */
   plannedStop(subject: string, forMs: number, by: string): Promise<StopOutcome> | undefined {
     assert(forMs > 0, 'a planned stop has a length', () => forMs);
     if (!this.#host.supervisors.has(subject)) return undefined;
@@ -281,10 +288,10 @@ export class Engine {
     return subject;
   }
 
-  #newCandidacy(host: string | undefined): Candidacy {
+  #newCandidacy(host: string | undefined): ControllerElection {
     const { runtime, store, agentId, observer, driver, level } = this.#host;
     let outdated = '';
-    return new Candidacy(
+    return new ControllerElection(
       { clock: runtime.clock, store, agentId, observer, subjects: driver.subjects, host, level },
       {
         onOutdated: (reason) => {
@@ -305,10 +312,10 @@ export class Engine {
     );
   }
 
-  #newDuties(): Duties {
+  #newDuties(): ControllerDuties {
     const host = this.#host;
     const { runtime, store, agentId, driver, settings, journal } = host;
-    return new Duties({
+    return new ControllerDuties({
       clock: runtime.clock,
       stamp: () => host.stamp(),
       store,
@@ -316,7 +323,7 @@ export class Engine {
       agentId,
       verification: settings.verification,
       callTimeoutMs: settings.probeTimeoutMs,
-      candidacy: this.#candidacy,
+      election: this.#election,
       isOwn: ({ id, subject }) => journal.memory.incidents.has(id) || this.#placement?.dispatcher.hasPlace(subject) === true,
       objection: () => {
         // The duties only verify and keep records, which an agent in mode observe does too.
@@ -336,15 +343,18 @@ function incidentIn(response: Response | undefined): Incident {
 }
 
 export interface MendRequest {
-  /** `repair`: its data are set aside and had anew from its peers; `replace`: a spare takes its place; `reload`: it reads its files again. */
+  /**
+   * `repair` sets its data aside and fetches them again from its peers, `replace` lets a spare take its place, and
+   * `reload` makes it read its files again.
+   */
   readonly action: 'repair' | 'replace' | 'reload';
   readonly by: string;
-  /** Though it costs the majority. */
+  /** If true, it is done even if that costs the majority. */
   readonly force: boolean;
 }
 
 export interface ModeRequest {
-  /** Absent: everything. */
+  /** Without a subject the request applies to everything. */
   readonly subject?: string;
   readonly mode: Mode | undefined;
   readonly by: string;
@@ -354,7 +364,7 @@ const spokenMode = (mode: Mode | undefined): string =>
   mode === undefined ? 'mode as declared' : `mode ${typeof mode === 'object' ? mode.kind : mode}`;
 
 export interface PauseRequest {
-  /** Absent: everything. */
+  /** Without a subject the request applies to everything. */
   readonly subject?: string;
   readonly forMs: number;
   readonly by: string;

@@ -22,14 +22,14 @@ import {
   type SubjectView,
 } from './supervisor/contract.js';
 import { Supervisor } from './supervisor.js';
-import { messageOf } from './words.js';
+import { messageOf } from './format.js';
 
-/** What the executor holds for one supervisor. */
+/** The executor's state for one supervisor. */
 interface Slot {
   readonly supervisor: Supervisor;
   /** The process whose exit will be reported. */
   watched: { readonly process: ProcessIdentity; readonly unwatch: () => void } | undefined;
-  /** What has to be ended when a command is no longer awaited, by its id. */
+  /** The timer to cancel when a command is no longer awaited, by command id. */
   readonly cancellers: Map<number, Timer>;
   readonly waiters: Set<{ readonly isMet: (supervisor: Supervisor) => boolean; readonly resolve: () => void }>;
 }

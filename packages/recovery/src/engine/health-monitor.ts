@@ -1,8 +1,9 @@
-// Judges the living processes: is each one heard, and do its detectors call it well? Heartbeats are asked for in rounds and weighed
-// by phi-accrual, which an observer that was late itself holds against nobody. What follows is the supervisor's business.
+// Judges the living processes: does each one answer, and do its detectors call it well? It polls for heartbeats in rounds
+// and weighs them by phi-accrual, leaving out the time in which the observer itself was late. The supervisor decides what
+// follows.
 //
-// Surprising: what the kernel says needs no phi. A process that is stopped at two looks in a row is suspected at once. And an answer
-// does not make a process well: an ill one stays suspected until its signals turn good.
+// The kernel's process state needs no phi: a process that is stopped in two rounds in a row is suspected at once. And an
+// answer does not make a process well: an ill one stays suspected until its signals turn good.
 import type { ProcessIdentity, Timer } from '@reknit/runtime';
 import { bareFacts, type Effort, type Facts, type Silence } from '../detect/facts.js';
 import { badAmong, describeSlowness } from '../detect/signal.js';
@@ -13,7 +14,7 @@ import { badLinkOf } from '../faults/shared/reach-matrix.js';
 import { DependencyDoubt } from './dependency-doubt.js';
 import type { HostContext } from './host-context.js';
 import type { Judgement } from './supervisor/contract.js';
-import { circumstancesOf, membersBeside, surroundingsOf } from './surroundings.js';
+import { clusterFactsOf, groupOf, contextFactsOf } from './context-facts.js';
 
 const STOPPED_LOOKS = 2;
 /** Most peers have to call it down for a second, because elections and pauses are shorter. */
@@ -30,16 +31,16 @@ interface Watched {
   readonly process: ProcessIdentity;
   readonly since: number;
   lastHeardAt: number;
-  /** What its main thread had used when it was last heard. */
+  /** The CPU time of its main thread when it last answered. */
   effortAtLast: Effort | undefined;
   isProbing: boolean;
   /** Phi has suspected it since it was last judged well. */
   wasSuspected: boolean;
-  /** Looks in a row at which most of its peers called it down, and at which the kernel called it stopped. */
+  /** The consecutive rounds in which most of its peers called it down, and those in which the kernel called it stopped. */
   accusedInARow: number;
   stoppedInARow: number;
   isSlow: boolean;
-  /** Present while it looks unwell. */
+  /** This is present while it looks unwell. */
   doubt: DependencyDoubt | undefined;
 }
 
@@ -95,7 +96,7 @@ export class HealthMonitor {
     return watched !== undefined && this.#isIll(watched);
   }
 
-  /** Undefined unless it is silent now. */
+  /** Returns undefined unless it is silent now. */
   silence(subject: string): Silence | undefined {
     const watched = this.#watched.get(subject);
     if (watched === undefined || !this.#isSilent(watched)) return undefined;
@@ -178,10 +179,13 @@ export class HealthMonitor {
   /** Both ends of the link have said so for a while, though no member is silent and nobody is accused by a majority. */
   #hasBadLink(subject: string): boolean {
     const host = this.#host;
-    return !host.peerViews.isEmpty && badLinkOf(host.peerViews.reach(membersBeside(host, subject)), subject) !== undefined;
+    return !host.peerViews.isEmpty && badLinkOf(host.peerViews.reach(groupOf(host, subject)), subject) !== undefined;
   }
 
-  /** It is caught in circumstances, such as a lost quorum. These keep an incident open, but open one only with a verdict. */
+  /**
+   * True if a cluster-wide condition affects it, such as a lost quorum. That keeps an incident open, but opens one only
+   * with a verdict.
+   */
   #isCaught(watched: Watched): boolean {
     const host = this.#host;
     const { subject, process, since } = watched;
@@ -190,7 +194,7 @@ export class HealthMonitor {
     if (this.#hasIncident(subject)) return true;
     const observerLateMs = host.detector.ownLateness(host.runtime.clock.now());
     const seen = { process, processState: host.driver.state(process), observerLateMs };
-    return diagnose({ ...facts, ...seen, ...surroundingsOf(host, subject, since) }).verdict !== 'not-enough-evidence';
+    return diagnose({ ...facts, ...seen, ...contextFactsOf(host, subject, since) }).verdict !== 'not-enough-evidence';
   }
 
   /** Its peers call it down while this observer hears it. */
@@ -202,7 +206,7 @@ export class HealthMonitor {
     return down >= ACCUSERS_MIN && down * 2 > votes.length;
   }
 
-  /** What the kernel proves counts at once. Anything else waits while this observer or a dependency may be the cause. */
+  /** A state that the kernel proves counts at once. Anything else waits while this observer or a dependency may be the cause. */
   #mayAccuse(watched: Watched): boolean {
     if (watched.stoppedInARow >= STOPPED_LOOKS) return true;
     if (this.#host.stamp() < this.accusesFrom) return false;
@@ -211,7 +215,7 @@ export class HealthMonitor {
     return !watched.doubt.lasts();
   }
 
-  /** That it is well would be news to its supervisor. */
+  /** True if its supervisor does not yet consider it well. */
   #isInDoubt(subject: string): boolean {
     const { state, incident } = this.#host.supervisors.get(subject) ?? {};
     return incident !== undefined || (state?.kind === 'living' && (state.isUnwell || state.told !== ''));
@@ -221,10 +225,10 @@ export class HealthMonitor {
     return this.#host.supervisors.get(subject)?.incident !== undefined;
   }
 
-  /** What is known without asking anybody. */
+  /** Returns the facts that need no request. */
   #factsAtHand({ subject }: Watched): Facts {
     const host = this.#host;
-    return { ...bareFacts(subject, host.stamp()), signals: host.signals(subject), ...circumstancesOf(host, subject) };
+    return { ...bareFacts(subject, host.stamp()), signals: host.signals(subject), ...clusterFactsOf(host, subject) };
   }
 
   #effort(process: ProcessIdentity): Effort | undefined {

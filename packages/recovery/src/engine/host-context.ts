@@ -1,7 +1,8 @@
-// What all supervisors of one agent have in common: the driver, the journal, the store, and what is known about each other.
+// The context that all supervisors of one agent share: the driver, the journal, the store, and the state of the other
+// subjects.
 //
-// Surprising: moments look like wall-clock times, but advance with the monotonic clock from the agent's start, so that setting the
-// clock cannot make a repair look shorter than it was.
+// Surprising: moments look like wall-clock times, but advance with the monotonic clock from the agent's start, so that
+// setting the clock cannot make a repair look shorter than it was.
 import { FailureDetector } from '@reknit/failure-detector';
 import type { Runtime } from '@reknit/runtime';
 import { AgentsLevel } from '../controller/agents-level.js';
@@ -14,15 +15,15 @@ import { type Incident, isClosed } from '../incidents/incident.js';
 import { recall, type SubjectMemory } from '../journal/entries.js';
 import type { Journal } from '../journal/journal.js';
 import { NO_STORE } from '../no-store.js';
-import { NOTHING_MOVES, type PlaceKeeper } from '../placement/place-keeper.js';
+import { NOTHING_MOVES, type PlacementControl } from '../placement/placement-control.js';
 import type { Policy } from '../recover/actions.js';
 import { DEFAULT_POLICY, type Kin } from '../recover/brakes.js';
 import { KillSwitch } from '../recover/kill-switch.js';
 import { RepairLock } from '../recover/repair-lock.js';
-import { Restraints } from '../recover/restraints.js';
+import { Restraints } from '../recover/restraint.js';
 import { sharedRecords } from '../shared-records.js';
 import type { StoreClient } from '../store-client.js';
-import type { Member } from '../verify/checks.js';
+import type { MemberEndpoint } from '../verify/checks.js';
 import { ServiceWatch } from '../verify/service-watch.js';
 import type { EngineOptions } from './options.js';
 import { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
@@ -36,11 +37,11 @@ export class HostContext {
   readonly driver: Driver;
   /** It takes only records that every agent can read. */
   readonly store: StoreClient;
-  /** What the agents of this store understand. */
+  /** The compatibility level of this store's agents. */
   readonly level: AgentsLevel;
   readonly journal: Journal;
   readonly observer: string;
-  /** It is the same over this agent's lives. */
+  /** The id stays the same across restarts of the agent. */
   readonly agentId: string;
   readonly settings: EngineSettings;
   readonly stamp: () => number;
@@ -56,11 +57,11 @@ export class HostContext {
   readonly stopping: Set<string> = new Set();
   /** The subjects that have moved here, and must not start before the incident that they were moved for has been read. */
   readonly arriving: Set<string> = new Set();
-  /** Where the subjects run that may run on several hosts. */
-  places: PlaceKeeper = NOTHING_MOVES;
+  /** Knows where the subjects run that may run on several hosts. */
+  places: PlacementControl = NOTHING_MOVES;
   hasEnded = false;
-  /** The members in the care of other agents. */
-  readonly otherMembers: readonly Member[];
+  /** The members that other agents supervise. */
+  readonly otherMembers: readonly MemberEndpoint[];
 
   constructor(options: EngineOptions) {
     const { runtime, driver, journal, observer, agentId = observer } = options;
@@ -103,7 +104,7 @@ export class HostContext {
     return recall(this.journal.memory, subject);
   }
 
-  /** Oldest first. */
+  /** Lists the incidents, oldest first. */
   incidents(): readonly Incident[] {
     return [...this.journal.memory.incidents.values()];
   }
@@ -116,7 +117,7 @@ export class HostContext {
     return this.driver.policy?.(subject) ?? DEFAULT_POLICY;
   }
 
-  /** What its detectors say now, and what verifications have shown of it. */
+  /** Returns the current signals of its detectors, and any divergence that a verification has found. */
   signals(subject: string): readonly Signal[] {
     return [...(this.driver.signals?.(subject) ?? []), ...this.divergence.of(subject)];
   }
@@ -127,7 +128,7 @@ export class HostContext {
   }
 
   /** The members that should be serving, on whichever host. */
-  members(): readonly Member[] {
+  members(): readonly MemberEndpoint[] {
     const expected = this.driver.subjects.filter(
       (subject) => this.isMember(subject) && !this.isPlannedDown(subject) && this.places.elsewhere(subject) === undefined,
     );
@@ -139,7 +140,7 @@ export class HostContext {
     return [...this.supervisors.values()].filter(({ state }) => state.kind !== 'elsewhere').map((each) => this.#kinOf(each));
   }
 
-  /** The others of its group: instances of one component, or members of one store. */
+  /** Returns the other subjects of its group: instances of one component, or members of one store. */
   beside(subject: string): readonly Kin[] {
     const { group } = this.policy(subject);
     return this.kin().filter((kin) => kin.subject !== subject && kin.group === group);

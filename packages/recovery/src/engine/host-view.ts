@@ -5,7 +5,7 @@ import type { Silence } from '../detect/facts.js';
 import type { Signal } from '../detect/signal.js';
 import type { Seen } from '../driver.js';
 import { classOf } from '../faults/catalogue.js';
-import type { FaultName } from '../faults/fault-class.js';
+import type { FaultName } from '../faults/fault-names.js';
 import { type Incident, isClosed } from '../incidents/incident.js';
 import { closedAt } from '../journal/clock-shift.js';
 import type { SubjectMemory } from '../journal/entries.js';
@@ -22,7 +22,7 @@ import type { State, SubjectView } from './supervisor/contract.js';
 
 const ARRIVING = 'it has moved here, and the store has not yet given the incident that it was moved for';
 
-/** What holds on this host for any subject, also for one that it does not run. */
+/** Returns the view that holds on this host for any subject, also for one that it does not run. */
 export const agentView = (host: HostContext): HostView => ({
   at: host.stamp(),
   policy: DEFAULT_POLICY,
@@ -189,7 +189,7 @@ export class LiveView implements SubjectView {
 const faultOf = ({ diagnosis }: Incident): FaultName | undefined =>
   diagnosis?.verdict === 'not-enough-evidence' ? undefined : diagnosis?.verdict;
 
-/** What is being repaired now, and is not left to a human. */
+/** Lists the repairs that are under way and not left to a human. */
 const underRepair = (host: HostContext): NonNullable<HostView['underRepair']> =>
   host.incidents().flatMap((incident) => {
     const fault = faultOf(incident);

@@ -1,9 +1,9 @@
 // Finds out whether the other voters of a group can spare a living one: by what is known here, and by asking them. It takes the
 // group's repair lock first, so that two agents never count on the same majority.
 import type { HostContext } from './host-context.js';
-import { messageOf } from './words.js';
+import { messageOf } from './format.js';
 
-/** Undefined: they can spare it. */
+/** Returns undefined if they can spare it. */
 export async function findMajorityRisk(host: HostContext, subject: string): Promise<string | undefined> {
   const { store, driver, settings, repairLock } = host;
   const { group, voters } = host.policy(subject);

@@ -1,9 +1,9 @@
 import type { Runtime } from '@reknit/runtime';
 import type { Driver } from '../driver.js';
 import type { Journal } from '../journal/journal.js';
-import type { Leash } from '../placement/leash.js';
+import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import type { KillSwitchReader } from '../recover/kill-switch.js';
-import type { PageChannel } from '../recover/page.js';
+import type { PageChannel } from '../recover/pager.js';
 import type { StoreClient } from '../store-client.js';
 import type { EngineEvent } from './events.js';
 import type { EngineSettings } from './settings.js';
@@ -25,21 +25,23 @@ export interface EngineOptions {
   readonly journal: Journal;
   /** This observer's name in incidents, e.g. `agent of host-a`. */
   readonly observer: string;
-  /** Default: the observer's name. Names this agent in the store, the same over its lives. */
+  /** Names this agent in the store and must stay the same across its restarts. The default is the observer's name. */
   readonly agentId?: string;
-  /** The name of this machine among those on which components may run; absent: nothing moves to or from it. */
+  /** The name of this machine among those on which components may run. Without it nothing moves to or from this machine. */
   readonly host?: string;
   /** The name of this machine in pages, where `host` is absent. Default: the observer's name. */
   readonly hostName?: string;
   /** Ends what must not run twice, should this agent be unable to. */
-  readonly leash?: Leash;
-  /** Where the cluster's members in the care of other agents serve. */
+  readonly fencingWatchdog?: FencingWatchdog;
+  /** @deprecated Use `fencingWatchdog`. */
+  readonly leash?: FencingWatchdog;
+  /** The endpoints of the members that other agents supervise. */
   readonly otherEndpoints?: readonly string[];
   readonly killSwitch?: KillSwitchReader;
-  /** How humans are told; absent: they look themselves. */
+  /** The channels for paging humans. Without any, nobody is notified. */
   readonly pages?: readonly PageChannel[];
   readonly settings?: Partial<EngineSettings>;
   readonly onEvent?: (event: EngineEvent) => void;
-  /** For transcripts and debugging. It is called before the effects are carried out. */
+  /** A hook for transcripts and debugging. It is called before the effects are carried out. */
   readonly onStep?: (trace: StepTrace) => void;
 }

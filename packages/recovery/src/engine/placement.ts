@@ -1,16 +1,16 @@
 // The engine's ties to where instances run: the hosts of each subject as its policy declares them, the supervisors that are told to begin
 // and to end, and the controller's orders.
 import { sleep } from '@reknit/runtime';
-import type { Candidacy } from '../controller/candidacy.js';
+import type { ControllerElection } from '../controller/election.js';
 import type { Incident } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident } from '../incidents/merge.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { Dispatcher } from '../placement/dispatcher.js';
 import type { HostRestraint } from '../placement/host-restraint.js';
-import type { Leash } from '../placement/leash.js';
+import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
 import type { Movable } from '../placement/place.js';
-import { Places } from '../placement/places.js';
+import { HostPlacement } from '../placement/host-placement.js';
 import { whyNot } from '../recover/why-not.js';
 import type { Executor } from './executor.js';
 import type { HostContext } from './host-context.js';
@@ -19,21 +19,21 @@ import type { Reporter } from './reporter.js';
 
 export interface PlacementOptions {
   readonly context: HostContext;
-  readonly candidacy: Candidacy;
+  readonly election: ControllerElection;
   readonly host: string;
-  readonly leash: Leash | undefined;
+  readonly fencingWatchdog: FencingWatchdog | undefined;
   readonly executor: Executor;
   readonly reporter: Reporter;
 }
 
 export class Placement {
   readonly dispatcher: Dispatcher;
-  readonly places: Places;
+  readonly places: HostPlacement;
   readonly #options: PlacementOptions;
 
   constructor(options: PlacementOptions) {
     this.#options = options;
-    const { context, candidacy, host, leash, executor, reporter } = options;
+    const { context, election, host, fencingWatchdog, executor, reporter } = options;
     const { runtime, store, agentId, observer, settings, driver } = context;
     const common = {
       clock: runtime.clock,
@@ -42,7 +42,7 @@ export class Placement {
       callTimeoutMs: settings.probeTimeoutMs,
       stamp: () => context.stamp(),
     };
-    this.places = new Places(
+    this.places = new HostPlacement(
       {
         ...common,
         host,
@@ -54,7 +54,7 @@ export class Placement {
       {
         onHere: (subject, incident) => void this.#arrive(subject, incident),
         onAway: (subject, reason, how) => executor.send(subject, { kind: 'leave', reason, how }),
-        onHold: (subjects, until) => leash?.hold(subjects, until),
+        onHold: (subjects, until) => fencingWatchdog?.hold(subjects, until),
         supervises: (subject) => driver.subjects.includes(subject),
         roomFor: async (subject) => await driver.roomFor?.(subject),
         tell: (subject, text) => reporter.tell(subject, text),
@@ -63,7 +63,7 @@ export class Placement {
     context.places = this.places;
     this.dispatcher = new Dispatcher({
       ...common,
-      candidacy,
+      election,
       answers: async (subject, endpoint) =>
         (await driver.identifyAt(subject, endpoint, settings.probeTimeoutMs).catch(() => undefined)) !== undefined,
       objectionTo: (subject) =>
@@ -90,14 +90,14 @@ export class Placement {
     return `the store has not taken this host's pauses and modes (${failure}): they hold here, and bind the controller once it has`;
   }
 
-  /** What is left in order is taken by nobody, so nothing has to end it; nor where nothing lives. Never rejects. */
+  /** Releases the fencing watchdog if no other host will take the instances, or if none is alive. Never rejects. */
   async end(living: readonly string[]): Promise<void> {
     this.dispatcher.term.end();
     const isLeft = await this.places.end(living);
-    if (isLeft || living.length === 0) this.#options.leash?.release();
+    if (isLeft || living.length === 0) this.#options.fencingWatchdog?.release();
   }
 
-  /** With the incident that it was moved for, unless this agent has it already. */
+  /** Passes on the incident that the subject was moved for, unless this agent has it already. */
   async #arrive(subject: string, id: string | undefined): Promise<void> {
     const { context, executor } = this.#options;
     const isHere = (): boolean => context.places.objectionTo(subject) === undefined;
@@ -108,7 +108,7 @@ export class Placement {
     if (isHere()) executor.send(subject, { kind: 'arrive', incident });
   }
 
-  /** Without it nobody would finish it: it is asked for as long as the subject is to run here. */
+  /** Retries for as long as the subject is to run here, because nobody else would finish the incident. */
   async #readIncident(id: string, isHere: () => boolean): Promise<Incident | undefined> {
     const { store, settings, runtime } = this.#options.context;
     const call = { timeoutMs: settings.probeTimeoutMs };
@@ -126,7 +126,7 @@ const ASK_AGAIN_MS = 250;
 function movablesOf(context: HostContext): readonly Movable[] {
   return context.driver.subjects.flatMap((subject): readonly Movable[] => {
     const { hosts = [], whenCutOff = 'stop', mode, moveAfterMs } = context.policy(subject);
-    // Who may run on one only has nowhere to move to, and nobody begins it beside that one.
+    // A subject with a single host cannot move, and no other host starts it.
     if (hosts.length < 2) return [];
     return [
       {

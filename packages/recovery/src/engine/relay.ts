@@ -7,7 +7,7 @@ import { incidentKey } from '../incidents/incident-id.js';
 import { compareProgress, decodeIncident } from '../incidents/merge.js';
 import type { HostContext } from './host-context.js';
 import type { Reporter } from './reporter.js';
-import { spokenSeconds } from './words.js';
+import { formatSeconds } from './format.js';
 
 /** A person at a terminal does not notice the delay. */
 const LOOK_EVERY_MS: Millis = 250;
@@ -26,7 +26,7 @@ export async function relayIncident(host: HostContext, reporter: Reporter, hande
     // An incident that has come back is told by this agent itself.
     if (host.hasEnded || host.journal.memory.incidents.has(id)) return;
     if (read === undefined || compareProgress(read, last) <= 0) continue;
-    if (read.phase.kind !== last.phase.kind) reporter.relay(read, 'follows', `${subject}: ${spokenProgress(host, read)}`);
+    if (read.phase.kind !== last.phase.kind) reporter.relay(read, 'follows', `${subject}: ${describeProgress(host, read)}`);
     if (isClosed(read)) return;
     last = read;
     heardAt = clock.now();
@@ -34,7 +34,7 @@ export async function relayIncident(host: HostContext, reporter: Reporter, hande
   reporter.relay(
     last,
     'gives-up',
-    `${subject}: no other host has reported on it for ${spokenSeconds(limitMs)}; see  reknit why ${subject}`,
+    `${subject}: no other host has reported on it for ${formatSeconds(limitMs)}; see  reknit why ${subject}`,
   );
 }
 
@@ -44,6 +44,6 @@ async function readIncident({ store, settings }: HostContext, id: string): Promi
   return incident?.id === id ? incident : undefined;
 }
 
-function spokenProgress({ places }: HostContext, { subject, phase }: Incident): string {
+function describeProgress({ places }: HostContext, { subject, phase }: Incident): string {
   return `${phase.kind}: ${'reason' in phase ? phase.reason : `it ${places.elsewhere(subject) ?? 'has moved'}`}`;
 }

@@ -5,11 +5,12 @@ import { type Incident, isClosed, isFinal } from '../incidents/incident.js';
 import { compareProgress } from '../incidents/merge.js';
 import { Publisher } from '../incidents/publisher.js';
 import { shiftAtStart } from '../journal/clock-shift.js';
-import { type Page, Pager } from '../recover/page.js';
+import { Pager } from '../recover/pager.js';
+import { type Page } from '../journal/entries.js';
 import type { EngineEvent, EventAbout } from './events.js';
 import type { HostContext } from './host-context.js';
 import type { EngineOptions } from './options.js';
-import { spokenSeconds } from './words.js';
+import { formatSeconds } from './format.js';
 
 /** This is enough for weeks of trouble. Beyond it a page may come twice, with the same key. */
 const PAGED_MAX = 1000;
@@ -20,7 +21,7 @@ export class Reporter {
   readonly #hostName: string;
   readonly #publisher: Publisher;
   readonly #onEvent: ((event: EngineEvent) => void) | undefined;
-  /** The keys of the pages in this agent's life. */
+  /** The keys of the pages that this agent process has sent. */
   readonly #paged: Set<string> = new Set();
   #sequence = 0;
 
@@ -74,7 +75,7 @@ export class Reporter {
     this.pager.resolve(this.#host.stamp(), (page) => this.#isOver(page));
     const stepMs = this.#noteSkew(this.#host.skewMs());
     if (stepMs === 0) return;
-    const step = `${spokenSeconds(Math.abs(stepMs))} ${stepMs > 0 ? 'forward' : 'back'}`;
+    const step = `${formatSeconds(Math.abs(stepMs))} ${stepMs > 0 ? 'forward' : 'back'}`;
     this.tell(
       undefined,
       `the wall clock was set ${step}; pauses, budgets and this agent's records go by the time that has passed`,
@@ -138,7 +139,7 @@ export class Reporter {
     this.pager.end();
   }
 
-  /** Another incident may have taken the place of the paged one, such as an operator's restart. Then that one has to end well. */
+  /** Another incident, such as an operator's restart, may have superseded the paged one. Then that one has to end well. */
   #isOver({ incident, subject }: Page): boolean {
     const host = this.#host;
     const paged = host.journal.memory.incidents.get(incident);

@@ -7,21 +7,24 @@ export interface EngineSettings {
   readonly backOff: BackOffOptions;
   readonly verification: VerificationOptions;
   readonly brakes: BrakeSettings;
-  /** Default 15 min that a plan waits for an approval before it is made anew. */
+  /** How long a plan waits for an approval before it is made anew. The default is 15 min. */
   readonly approvalMs: Millis;
-  /** Default 250 ms between heartbeats asked of a living subject. Exits are not found by them: the kernel tells. */
+  /** The interval of heartbeat probes, by default 250 ms. Exits are reported by the kernel and do not wait for one. */
   readonly probeEveryMs: Millis;
-  /** Default 1 s: an answer that comes later counts as none. */
+  /** An answer that takes longer counts as none. The default is 1 s. */
   readonly probeTimeoutMs: Millis;
-  /** Default 120 s from start to the first authenticated answer, or twice the slowest start so far. Then a human is asked. */
+  /**
+   * The time from a start to the first authenticated answer, after which a human is paged. The default is 120 s, and
+   * twice the slowest start so far applies if that is longer.
+   */
   readonly readyTimeoutMs: Millis;
-  /** Default 5 s that a blocked event loop gets to end by itself, counted from its last heartbeat, before it is fenced. */
+  /** How long a blocked event loop may last, from its last heartbeat, before it is fenced. The default is 5 s. */
   readonly blockedPatienceMs: Millis;
-  /** Default 60 s that an illness gets to end by itself where its ladder says so; longer while what it depends on is mended. */
+  /** How long a `wait` rung gives an illness to end by itself, by default 60 s. It is longer while a dependency is repaired. */
   readonly patienceMs: Millis;
-  /** Default 5 s from SIGKILL to the kernel's word that it is gone; then a human is asked. */
+  /** The time from SIGKILL to the kernel's confirmation, after which a human is paged. The default is 5 s. */
   readonly fenceTimeoutMs: Millis;
-  /** Default 10 s between SIGTERM and SIGKILL of a planned stop. */
+  /** The time between SIGTERM and SIGKILL of a planned stop. The default is 10 s. */
   readonly stopGraceMs: Millis;
 }
 

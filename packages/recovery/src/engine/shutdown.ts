@@ -1,5 +1,5 @@
-// Stops several subjects in order. The stop is announced for all of them before the first signal is sent, so nothing is restarted or
-// reported as a crash while it waits for its turn. Whose turn it is, `whyNot` says.
+// Stops several subjects in order. The stop is announced for all of them before the first signal is sent, so nothing is
+// restarted or reported as a crash while it waits for its turn. `whyNot` decides whose turn it is.
 import { sleep } from '@reknit/runtime';
 import type { StopOutcome } from '../driver.js';
 import type { PlannedStopMark } from '../journal/entries.js';
@@ -8,11 +8,11 @@ import type { HostContext } from './host-context.js';
 import { processOf } from './supervisor/contract.js';
 import type { Supervisor } from './supervisor.js';
 
-/** What the agent knows about the end of its predecessor. */
+/** The agent's knowledge of how its predecessor ended. */
 export interface StartConditions {
   /** A service manager signalled all processes at once: those that have ended since then did not crash. */
   readonly afterGroupStop?: boolean;
-  /** Who is waiting for everything to stop. The engine starts nothing, and `stopAll` is expected next. */
+  /** The operator who is waiting for everything to stop. The engine starts nothing, and `stopAll` is expected next. */
   readonly stoppingFor?: string | undefined;
 }
 

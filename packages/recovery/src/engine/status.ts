@@ -1,12 +1,12 @@
 // The one description of a subject's state. `status`, `why` and `incident` all show it, so they cannot contradict each other.
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { KnownController } from '../controller/candidacy.js';
+import type { KnownController } from '../controller/election.js';
 import { describeSlowness } from '../detect/signal.js';
 import type { Incident } from '../incidents/incident.js';
 import type { SwitchState } from '../recover/kill-switch.js';
 import type { ModeMark } from '../recover/modes.js';
 import type { Pause } from '../recover/restraint.js';
-import { type Reason, spokenReasons } from '../recover/why-not.js';
+import { type Reason, describeReasons } from '../recover/why-not.js';
 import type { HostContext } from './host-context.js';
 import { processOf, type State, type SubjectView } from './supervisor/contract.js';
 import type { Supervisor } from './supervisor.js';
@@ -17,7 +17,7 @@ export interface SubjectStatus {
   readonly state: State['kind'];
   readonly process?: ProcessIdentity;
   readonly bootId?: string;
-  /** The open one. */
+  /** The id of its open incident. */
   readonly incident?: string;
   /** The incident that waits for a human: escalated, or its plan rejected. */
   readonly escalated?: string;
@@ -25,15 +25,15 @@ export interface SubjectStatus {
   readonly summary?: string;
   /** The command that ends the first of `heldBy`, or tells more about it. */
   readonly next?: string;
-  /** Which probe answers well but slowly. Nothing is done about that. */
+  /** Describes a probe that answers well but slowly. Nothing is done about that. */
   readonly slow?: string;
-  /** Since the agent began. */
+  /** The number of restarts since the agent began. */
   readonly restarts: number;
   /** Why it is left down. */
   readonly reason?: string;
-  /** What keeps the engine from its next act on it. */
+  /** The reasons that hold back the engine's next action on it. */
   readonly heldBy?: readonly string[];
-  /** Wall-clock milliseconds at which the next start comes. */
+  /** The time of the next start, in wall-clock milliseconds. */
   readonly until?: number;
 }
 
@@ -41,15 +41,15 @@ export interface EngineStatus {
   readonly observer: string;
   readonly since: number;
   readonly subjects: readonly SubjectStatus[];
-  /** Escalated ones too: they wait for a human. */
+  /** The open incidents, including the escalated ones that wait for a human. */
   readonly open: readonly Incident[];
-  /** Those that hold now. */
+  /** The pauses that are in force now. */
   readonly pauses: readonly Pause[];
-  /** Set by operators. */
+  /** The modes that operators have set. */
   readonly modes: readonly (ModeMark & { readonly subject?: string })[];
-  /** Says why the controller does not know this host's pauses and modes as they are now. Absent: it does, or need not. */
+  /** Says why the controller does not know this host's pauses and modes as they are now. It is absent if it does, or need not. */
   readonly unsharedRestraints?: string;
-  /** Absent while none is known: only reflexes act then. */
+  /** This is absent while no controller is known. Only reflexes act then. */
   readonly controller?: KnownController & { readonly mine: boolean };
   readonly killSwitch?: { readonly path: string; readonly state: SwitchState };
 }
@@ -84,7 +84,7 @@ function whyDown(
   { subject, state }: Supervisor,
   reasons: readonly Reason[],
 ): string | undefined {
-  if (state.kind === 'held') return reasons.length === 0 ? 'nothing holds it back any more' : spokenReasons(reasons);
+  if (state.kind === 'held') return reasons.length === 0 ? 'nothing holds it back any more' : describeReasons(reasons);
   if (state.kind === 'elsewhere') return places.elsewhere(subject) ?? 'is about to start here';
   if (state.kind === 'starting') return driver.whyNotReady?.(subject);
   return 'reason' in state ? state.reason : undefined;
@@ -96,7 +96,7 @@ function summaryOf({ state, incident, handedOver }: Supervisor, reason: string |
   return [
     state.kind,
     reason === undefined ? '' : `: ${reason}`,
-    untold.length === 0 ? '' : `${state.kind === 'living' ? ', not acted on' : ''}: ${spokenReasons(untold)}`,
+    untold.length === 0 ? '' : `${state.kind === 'living' ? ', not acted on' : ''}: ${describeReasons(untold)}`,
     record === undefined ? '' : `, incident ${record.id} (${spokenPhase(record, reason)})`,
   ].join('');
 }

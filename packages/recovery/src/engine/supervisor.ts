@@ -93,12 +93,12 @@ export class Supervisor {
     return processOf(this.state) === undefined && ![...this.#self.awaited.values()].some(({ command }) => isAfterStop(command));
   }
 
-  /** Empty when it is its turn in an orderly stop. */
+  /** The result is empty when it is this subject's turn in an orderly stop. */
   whyNotStopped(view: SubjectView): readonly Reason[] {
     return new Step(this.subject, this.#self, view).whyNot('shut-down');
   }
 
-  /** What keeps the engine from its next action on it at this moment. It changes nothing. */
+  /** Returns the reasons that hold back the engine's next action on it at this moment. It changes nothing. */
   heldBy(view: SubjectView): readonly Reason[] {
     const step = new Step(this.subject, this.#self, view);
     const { kind } = this.state;
@@ -166,7 +166,7 @@ function answered(step: Step, answer: Answered): void {
     case 'await-service':
       return record.served(step);
     case 'epoch':
-      return repair.epochRead(step, answer.move, answer.result);
+      return repair.controllerEpochRead(step, answer.move, answer.result);
     case 'find':
       return actions.lookedBeforeAction(step, answer);
     case 'act':
@@ -253,7 +253,7 @@ function ordered(step: Step, request: number, order: OperatorOrder): void {
   orders.receive(step, { request, order });
 }
 
-/** Whoever ordered a stop still learns how it went. */
+/** An operator who ordered a stop still gets its outcome. */
 function release(step: Step): void {
   step.drop(({ command }) => !(command.kind === 'stop' && command.for === 'order'), whyReleased(step));
   step.enter({ kind: 'released' });

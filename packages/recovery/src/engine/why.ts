@@ -1,23 +1,23 @@
-// Why something was done, or was not. Inaction is an answer too: the last decisions are kept, and where there is
-// nothing to tell, since when all has been quiet.
+// Answers why something was done or not done. It shows the last decisions or, if there are none, since when all has been
+// quiet.
 import type { Incident } from '../incidents/incident.js';
 import { type Decision, EVERYTHING, type Memory } from '../journal/entries.js';
 import { restraintsIn } from '../recover/restraint.js';
-import { spokenMaintenance } from '../recover/why-not.js';
+import { describeMaintenance } from '../recover/why-not.js';
 import type { EngineStatus, SubjectStatus } from './status.js';
-import { spokenSeconds } from './words.js';
+import { formatSeconds } from './format.js';
 
 export interface Why {
   readonly at: number;
   readonly subject?: string;
   /** The situation in one sentence for each subject, or for the whole. */
   readonly now: readonly string[];
-  /** Oldest first. */
+  /** The decisions, oldest first. */
   readonly decisions: readonly Decision[];
   readonly incidents: readonly Incident[];
 }
 
-/** What a person reads without scrolling. */
+/** A person can read this many entries without scrolling. */
 const SHOWN_MAX = 20;
 
 interface Known {
@@ -50,10 +50,10 @@ function situation(known: Known, concerns: (subject: string) => boolean, quietMs
   const told = unquiet.map(standing);
   const restraints = restraintsOn(known, concerns);
   if (unquiet.length > 0) return [...restraints, ...(hasStore ? alone(status) : []), ...told];
-  return [...restraints, `all quiet for ${spokenSeconds(quietMs)}: ${spokenQuiet(subjects)}`];
+  return [...restraints, `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects)}`];
 }
 
-function spokenQuiet(subjects: readonly SubjectStatus[]): string {
+function describeQuiet(subjects: readonly SubjectStatus[]): string {
   const named = (wanted: SubjectStatus['state'], text: string): string[] => {
     const names = subjects.filter(({ state }) => state === wanted).map(({ subject }) => subject);
     return names.length === 0 ? [] : [`${names.join(', ')} ${text}`];
@@ -64,11 +64,11 @@ function spokenQuiet(subjects: readonly SubjectStatus[]): string {
   );
 }
 
-/** Without one, what needs a quorum waits; it is worth a word only beside something that is wrong. */
+/** Without a controller, actions that need a quorum wait. This is mentioned only if something else is wrong. */
 const alone = ({ controller }: EngineStatus): string[] =>
   controller === undefined ? ['no controller is known, because no quorum of the store answers: only reflexes act'] : [];
 
-/** What keeps the engine from acting at all. */
+/** Describes the restraints that keep the engine from acting at all. */
 function restraintsOn({ status, memory, at }: Known, concerns: (subject: string) => boolean): string[] {
   const { killSwitch } = status;
   const thrown =
@@ -80,8 +80,8 @@ function restraintsOn({ status, memory, at }: Known, concerns: (subject: string)
   const set = restraintsIn(memory, at).filter(({ scope }) => scope === EVERYTHING || concerns(scope));
   const spoken = set.map((restraint) => {
     const { scope, mode, until = at, by, command } = restraint;
-    if (command === 'pause') return spokenMaintenance(restraint, at);
-    const what = mode === 'maintenance' ? `in maintenance for another ${spokenSeconds(until - at)}` : `in mode ${mode}`;
+    if (command === 'pause') return describeMaintenance(restraint, at);
+    const what = mode === 'maintenance' ? `in maintenance for another ${formatSeconds(until - at)}` : `in mode ${mode}`;
     return `${scope === EVERYTHING ? 'everything' : scope} is ${what}, set by ${by}`;
   });
   return [...thrown, ...spoken, ...(status.unsharedRestraints === undefined ? [] : [status.unsharedRestraints])];

@@ -1,6 +1,6 @@
-// The main thread computes and does not come back to its event loop: nobody is served, no heartbeat leaves, but the
-// process is anything but idle. It may end by itself (a large range, a collection of garbage), so it is given a while
-// before it is fenced; its peers have deposed it long before, if it led.
+// The main thread computes and does not return to its event loop, so nobody is served and no heartbeat leaves, although
+// the process is busy. This may end by itself (a large range, a garbage collection), so it gets some time before it is
+// fenced. If it was the leader, its peers have deposed it long before.
 import type { FaultClass } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE, STOPPED } from './shared/process.js';
 import {
@@ -17,7 +17,7 @@ import {
   PORT_REFUSES,
   STARVED,
 } from './shared/silence.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const BLOCKED_LOOP: FaultClass = {
   name: 'blocked-loop',
@@ -60,7 +60,7 @@ export const BLOCKED_LOOP: FaultClass = {
       from: 'own word',
       means: `it computes, and its loop was ${LATE_LOOP_MS} ms late before it fell silent`,
       weight: 1,
-      // Tells of the past, and by its own word: it supports what the kernel shows now, and replaces it never.
+      // This is its own report on the past. It supports what the kernel shows now, but never replaces it.
       finding: (f) =>
         computes(f) && loopDelayOf(f) >= LATE_LOOP_MS
           ? `its loop was ${loopDelayOf(f)} ms late before it fell silent`
@@ -75,7 +75,7 @@ export const BLOCKED_LOOP: FaultClass = {
   experiments: ['connect', 'read-log'],
   ladder: [['wait'], ['fence', 'restart'], ['relocate'], ['page']],
   cooldownMs: 30_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['hang', 'overload', 'unhealthy', 'dependency-down', 'flapping', 'observer-fault'],
   suppresses: ['unhealthy'],
   waitsFor: ['crash', 'hang'],

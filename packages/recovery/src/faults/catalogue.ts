@@ -11,7 +11,8 @@ import { DEPENDENCY_DOWN } from './dependency-down.js';
 import { DISK_FULL } from './disk-full.js';
 import { DISK_LOST } from './disk-lost.js';
 import { DIVERGED } from './diverged.js';
-import type { FaultClass, FaultName, Verdict } from './fault-class.js';
+import type { FaultClass } from './fault-class.js';
+import type { FaultName, Verdict } from './fault-names.js';
 import { FLAPPING } from './flapping.js';
 import { FULL_PARTITION } from './full-partition.js';
 import { GRAY } from './gray.js';
@@ -65,11 +66,11 @@ const BY_NAME: ReadonlyMap<string, FaultClass> = new Map(CATALOGUE.map((fault) =
 export const classOf = (verdict: Verdict | undefined): FaultClass | undefined =>
   verdict === undefined ? undefined : BY_NAME.get(verdict);
 
-/** What may be done about a verdict; nothing without one. */
+/** Returns the ladder for a verdict. Without a verdict it is empty. */
 export const ladderOf = (verdict: Verdict): Ladder => classOf(verdict)?.ladder ?? [];
 
-/** Whose repairs elsewhere come first. */
+/** Returns the classes whose repairs of other subjects come first. */
 export const waitsFor = (verdict: Verdict): readonly FaultName[] => classOf(verdict)?.waitsFor ?? [];
 
-/** How its repair is verified. A mend by hand before any verdict is verified as the repair of a crash. */
+/** Returns the checks that verify its repair. A manual repair before any verdict is verified like that of a crash. */
 export const checksOf = (verdict: Verdict | undefined): readonly Check[] => (classOf(verdict) ?? CRASH).verification;

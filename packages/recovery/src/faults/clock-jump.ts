@@ -5,7 +5,7 @@
 import { isStep } from '../detect/signal.js';
 import type { FaultClass } from './fault-class.js';
 import { current } from './shared/current-signals.js';
-import { alarmed } from './shared/own-account.js';
+import { alarmed } from './shared/member-reports.js';
 import { PROCESS_GONE } from './shared/process.js';
 
 export const CLOCK_JUMP: FaultClass = {

@@ -1,25 +1,25 @@
-// It ends at every start in the same way since its command or configuration was changed, or says itself that it cannot run
-// with them. Starting it again is futile on every machine; the change is what must go.
+// The process exits in the same way at every start since its command or configuration was changed, or says itself that it
+// cannot run with them. Starting it again is futile on every machine, so the change has to be undone.
 //
-// Surprising: a change alone is no evidence. It counts when every end of the row came after it, and by the process's own
-// hand: who is killed has not read its configuration wrongly.
+// A change alone is no evidence. It counts only if every exit in the series came after it and was the process's own:
+// being killed says nothing about its configuration.
 import type { Facts } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { saying, storeAlarm } from './shared/current-signals.js';
-import { alikeEnds } from './shared/ends.js';
-import { lastWordsAbout } from './shared/own-account.js';
+import { repeatedExits } from './shared/repeated-exits.js';
+import { lastWordsAbout } from './shared/member-reports.js';
 import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
-/** Two ends alike may be chance; the third start has met the same as the first. */
+/** Two equal exits may be chance, but a third one is not. */
 const ENDS_MIN = 3;
 
-/** As members of the store refuse their flags. */
+/** Matches the messages with which store members refuse their flags. */
 const REFUSES =
   /"code":"(usage|protocol-differs|name-not-in-cluster|insecure-address)"|is not one of the --initial-cluster|but --protocol says|was started with --protocol/;
 
 const endsSinceChange = (f: Facts): number =>
-  alikeEnds(f).filter(({ at }) => f.changedAt !== undefined && at >= f.changedAt).length;
+  repeatedExits(f).filter(({ at }) => f.changedAt !== undefined && at >= f.changedAt).length;
 
 export const CONFIG_ERROR: FaultClass = {
   name: 'config-error',
@@ -65,7 +65,7 @@ export const CONFIG_ERROR: FaultClass = {
       means: 'it ended in the same way before the change',
       weight: -6,
       finding: (f) =>
-        f.changedAt !== undefined && alikeEnds(f).length > endsSinceChange(f)
+        f.changedAt !== undefined && repeatedExits(f).length > endsSinceChange(f)
           ? 'it ended in the same way before its configuration changed'
           : undefined,
     },
@@ -93,7 +93,7 @@ export const CONFIG_ERROR: FaultClass = {
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['roll-back'], ['page']],
   cooldownMs: 300_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash-loop', 'dependency-down', 'correlated'],
   suppresses: ['crash', 'crash-loop'],
   waitsFor: [],

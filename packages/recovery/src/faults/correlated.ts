@@ -1,15 +1,15 @@
-// Many fell ill at the same moment, as several witnesses say: a switch, a power supply, a change that went everywhere. To mend
-// them one by one would be a storm of repairs on top of it. So the engine brakes, undoes the change if there was one, and asks
-// a human.
+// Many subjects fell ill at the same moment, according to several witnesses: a switch, a power supply, or a change that
+// went everywhere. Repairing them one by one would add a storm of repairs. So the engine brakes, undoes the change if
+// there was one, and pages a human.
 //
-// Surprising: not for the dead. Whoever the kernel says is gone is started by reflex, however many they are.
+// This does not apply to dead processes. Those that the kernel reports gone are started by reflex, however many they are.
 import type { Facts, Neighbour } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { illnessOf } from './shared/illness.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';
-import { WHOLE } from './shared/verification.js';
-import { namesOf, witnessesOf } from './shared/witnesses.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
+import { namesOf, votesOn } from './shared/votes.js';
 
 const UNWELL_MIN = 3;
 const UNWELL_SHARE = 0.5;
@@ -94,7 +94,7 @@ export const CORRELATED: FaultClass = {
       means: 'other observers say so too',
       weight: 1,
       finding: (f) => {
-        const down = witnessesOf(f).filter(({ vote }) => vote === 'down');
+        const down = votesOn(f).filter(({ vote }) => vote === 'down');
         return down.length === 0 ? undefined : `${namesOf(down)} say so too`;
       },
     },
@@ -104,7 +104,7 @@ export const CORRELATED: FaultClass = {
       means: 'other observers find it well: it is this observer that sees everybody ill',
       weight: -4,
       finding: (f) => {
-        const up = witnessesOf(f).filter(({ vote }) => vote === 'up');
+        const up = votesOn(f).filter(({ vote }) => vote === 'up');
         return up.length === 0 ? undefined : `${namesOf(up)} find it well`;
       },
     },
@@ -114,7 +114,7 @@ export const CORRELATED: FaultClass = {
   experiments: ['connect'],
   ladder: [['wait'], ['roll-back'], ['page']],
   cooldownMs: 300_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: [
     'observer-fault',
     'dependency-down',

@@ -1,10 +1,10 @@
-// What was acknowledged is damaged on this disk: a checksum failed in the middle of the log, or in a stored record. Good
-// copies are at its peers, so its data are set aside and fetched anew; nothing is ever cut off.
+// Acknowledged data are damaged on this disk: a checksum failed in the middle of the log or in a stored record. Its peers
+// have good copies, so its data are set aside and fetched again. The log is never truncated.
 import type { FaultClass } from './fault-class.js';
-import { alarmed, lastWordsAbout } from './shared/own-account.js';
-import { WHOLE } from './shared/verification.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
-/** As members of the store say it, as text or by its code. Nothing broader: this leads to a rebuild. */
+/** Matches the store members' messages, by text or by code. It must stay narrow, because a match leads to a rebuild. */
 const DAMAGED =
   /"code":"(log|data-directory)-damaged"|were acknowledged and are damaged|(write-ahead log in|log of keyspace) .+ is damaged|state of keyspace .+ cannot be read/;
 
@@ -32,7 +32,7 @@ export const CORRUPTION: FaultClass = {
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['rebuild'], ['replace'], ['page']],
   cooldownMs: 600_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['torn-tail', 'lost-write', 'diverged', 'correlated'],
   suppresses: ['crash', 'crash-loop', 'torn-tail', 'lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],

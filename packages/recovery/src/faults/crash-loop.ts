@@ -2,9 +2,9 @@
 // a human is asked unless it can run elsewhere, and it is started again with pauses of up to a minute. A healthy soak between
 // two ends starts the count anew: a process that is killed once an hour crashes, it does not loop.
 import type { FaultClass } from './fault-class.js';
-import { endsAlike, LOOP_EXITS, LOOP_WITHIN_MS } from './shared/ends.js';
+import { repeatedExitCount, LOOP_EXITS, LOOP_WITHIN_MS } from './shared/repeated-exits.js';
 import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const CRASH_LOOP: FaultClass = {
   name: 'crash-loop',
@@ -19,7 +19,7 @@ export const CRASH_LOOP: FaultClass = {
       means: `fewer than ${LOOP_EXITS} ends alike since it last held`,
       weight: 'rules-out',
       finding: (f) =>
-        endsAlike(f) < LOOP_EXITS ? `${endsAlike(f)} ends alike since it last held, not ${LOOP_EXITS}` : undefined,
+        repeatedExitCount(f) < LOOP_EXITS ? `${repeatedExitCount(f)} ends alike since it last held, not ${LOOP_EXITS}` : undefined,
     },
     {
       id: 'ends-alike',
@@ -27,16 +27,16 @@ export const CRASH_LOOP: FaultClass = {
       means: `${LOOP_EXITS} ends by the same code or signal within ${LOOP_WITHIN_MS / 1000} s, without a healthy soak between`,
       weight: 8,
       finding: (f) =>
-        endsAlike(f) < LOOP_EXITS
+        repeatedExitCount(f) < LOOP_EXITS
           ? undefined
-          : `${endsAlike(f)} times ${lastEnd(f)} within ${LOOP_WITHIN_MS / 1000} s, without a healthy soak between`,
+          : `${repeatedExitCount(f)} times ${lastEnd(f)} within ${LOOP_WITHIN_MS / 1000} s, without a healthy soak between`,
     },
     ANNOUNCED,
   ],
   experiments: ['connect', 'read-exit-journal', 'read-log'],
   ladder: [['relocate'], ['page']],
   cooldownMs: 60_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash', 'config-error', 'disk-full', 'lost-write', 'disk-lost', 'dependency-down', 'flapping'],
   suppresses: ['crash'],
   waitsFor: [],

@@ -4,7 +4,7 @@
 import { describeExit } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { ANNOUNCED, FATAL_MARK, ORDERLY_EXIT, PROCESS_LIVES } from './shared/process.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const CRASH: FaultClass = {
   name: 'crash',
@@ -62,7 +62,7 @@ export const CRASH: FaultClass = {
   experiments: ['connect', 'read-exit-journal', 'read-log'],
   ladder: [['restart'], ['relocate'], ['page']],
   cooldownMs: 0,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash-loop', 'hang', 'planned-stop', 'torn-tail', 'dependency-down'],
   suppresses: [],
   waitsFor: [],

@@ -1,13 +1,14 @@
-// It is ill because what it needs is down, and that is known and being mended. Restarting it heals nothing, and many dependants
-// restarted at once are a storm against what has just come back. So it waits, and is started only if it does not recover alone.
+// The subject is ill because a dependency is down, which is known and being repaired. Restarting it heals nothing, and
+// restarting many dependants at once would overwhelm the dependency that has just come back. So the engine waits, and
+// restarts it only if it does not recover by itself.
 //
-// Surprising: the dependency must have fallen ill first, by its onset and not by when it was noticed.
+// The dependency must have fallen ill first, judged by its onset and not by the time of detection.
 import type { Facts, Neighbour } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { illnessOf } from './shared/illness.js';
 import { DEAD_AND_NOT_LOOPING, KERNEL_NOT_ASKED, STOPPED } from './shared/process.js';
 import { computes } from './shared/silence.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 const sickDependencies = ({ neighbours }: Facts): readonly Neighbour[] =>
   neighbours.filter(({ dependsOn, verdict }) => dependsOn && verdict !== 'planned-stop' && verdict !== 'dependency-down');
@@ -81,7 +82,7 @@ export const DEPENDENCY_DOWN: FaultClass = {
   experiments: ['connect', 'read-log'],
   ladder: [['wait'], ['restart'], ['page']],
   cooldownMs: 60_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash', 'crash-loop', 'config-error', 'hang', 'blocked-loop', 'correlated', 'unhealthy'],
   suppresses: ['crash', 'crash-loop', 'config-error', 'hang', 'gray', 'overload', 'lagging', 'unhealthy'],
   waitsFor: [],

@@ -1,18 +1,18 @@
-// Writes fail for want of room, reads do not. What helps is room: the history is compacted, a reserve is given back, the
-// lead goes to a member that can write. A restart needs room too, and finds none.
+// Writes fail for lack of space, while reads still work. What helps is room: the history is compacted, a reserve is given
+// back, the lead goes to a member that can write. A restart needs room too, and finds none.
 //
-// Surprising: little free space alone is no fault. Many disks are 95 % full for years; it counts when writes fail, or when it
-// will be used up within the hour.
+// Surprising: little free space alone is no fault. Many disks are 95 % full for years; it counts when writes fail, or
+// when it will be used up within the hour.
 import type { Facts } from '../detect/facts.js';
 import type { DiskSpaceSignal } from '../detect/signal.js';
 import type { FaultClass } from './fault-class.js';
 import { current, saying, storeAlarm } from './shared/current-signals.js';
 import { DEAD_AND_NOT_LOOPING, isAlive } from './shared/process.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
-/** Time for a human, and for a compaction to be of use. */
+/** This leaves time for a human to react and for a compaction to help. */
 const SOON_MS = 3_600_000;
-/** Less than one segment of a log. */
+/** This is less than one log segment. */
 const NOTHING_LEFT_BYTES = 8 << 20;
 
 const NO_SPACE = /ENOSPC|no space left on device|database space exceeded|disk quota exceeded|EDQUOT/i;
@@ -88,7 +88,7 @@ export const DISK_FULL: FaultClass = {
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['compact', 'alarm'], ['hand-over'], ['page']],
   cooldownMs: 300_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash-loop', 'slow-disk', 'unhealthy'],
   suppresses: ['crash', 'crash-loop', 'slow-disk', 'overload', 'lagging', 'unhealthy'],
   waitsFor: [],

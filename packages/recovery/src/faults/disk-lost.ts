@@ -1,8 +1,8 @@
-// Under a known name there is an empty data directory, or somebody else's: a disk was swapped, not mounted, or wiped. It is
-// a new replica whatever its name, and takes the old one's place by replacement: learner, catch-up, voter.
+// A known member has an empty data directory, or somebody else's, because a disk was swapped, not mounted, or wiped. It
+// is a new replica whatever its name, and replaces the old one: it joins as a learner, catches up and becomes a voter.
 import type { FaultClass } from './fault-class.js';
-import { alarmed, lastWordsAbout } from './shared/own-account.js';
-import { WHOLE } from './shared/verification.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 const FOREIGN =
   /"code":"(data-directory-foreign|cluster-already-initialised|not-admitted)"|data directory .+ (belongs to (cluster|member)|holds .+ but no identity)|already initialised with other data/;
@@ -19,7 +19,7 @@ export const DISK_LOST: FaultClass = {
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['replace'], ['page']],
   cooldownMs: 600_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash-loop', 'lost-write'],
   suppresses: ['crash', 'crash-loop', 'torn-tail', 'lost-write', 'lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],

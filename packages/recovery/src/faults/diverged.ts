@@ -1,8 +1,8 @@
-// Two replicas hold different states at the same index: a bug, memory that flipped, or a hand that wrote beside the log. The
-// majority's state stands; the errant copy is kept for whoever looks for the cause.
+// Two replicas hold different states at the same index, because of a bug, flipped memory, or a write that bypassed the
+// log. The majority's state counts. The differing copy is kept for finding the cause.
 import type { FaultClass } from './fault-class.js';
-import { alarmed } from './shared/own-account.js';
-import { WHOLE } from './shared/verification.js';
+import { alarmed } from './shared/member-reports.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const DIVERGED: FaultClass = {
   name: 'diverged',
@@ -32,7 +32,7 @@ export const DIVERGED: FaultClass = {
   experiments: [],
   ladder: [['rebuild'], ['replace'], ['page']],
   cooldownMs: 600_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['corruption', 'correlated'],
   suppresses: ['lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],

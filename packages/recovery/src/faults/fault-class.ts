@@ -1,53 +1,21 @@
-// A fault class is data: the evidence that separates it from its neighbours, what to try when in doubt, what to do,
-// and how to verify it. One matcher (diagnose/) reads them all, so that adding a class adds one file and no branch.
+// A fault class is data: the evidence that separates it from its neighbours, the experiments to run when in doubt, the
+// repair, and its verification. One matcher (diagnose/) reads them all, so adding a class adds one file and no branch.
 //
-// Evidence counts for (positive weight) or against (negative) the class. 'rules-out' is a proof, not an inference: whatever
-// else points to the class, it is not this one. What speaks for a class is always something that is known: no rule of
-// positive weight rests on what is absent.
+// Evidence counts for the class (positive weight) or against it (negative). 'rules-out' is a proof: it excludes the class
+// whatever else points to it. A rule with a positive weight always rests on a known fact, never on a missing one.
 import type { Millis } from '@reknit/base';
 import type { Facts } from '../detect/facts.js';
 import type { Ladder } from '../recover/actions.js';
 import type { Check } from '../verify/check.js';
+import type { FaultName } from './fault-names.js';
 
-export const FAULT_NAMES = [
-  'crash',
-  'crash-loop',
-  'config-error',
-  'hang',
-  'blocked-loop',
-  'gray',
-  'slow-disk',
-  'disk-full',
-  'corruption',
-  'torn-tail',
-  'lost-write',
-  'disk-lost',
-  'clock-jump',
-  'full-partition',
-  'partial-partition',
-  'overload',
-  'split-brain',
-  'quorum-lost',
-  'lagging',
-  'diverged',
-  'leaked-lock',
-  'dependency-down',
-  'correlated',
-  'flapping',
-  'observer-fault',
-  'planned-stop',
-  'unhealthy',
-] as const;
-export type FaultName = (typeof FAULT_NAMES)[number];
-export type Verdict = FaultName | 'not-enough-evidence';
-
-/** A question put to the world when the facts at hand do not separate the classes. */
+/** An active check that is run when the facts at hand do not separate the classes. */
 export type Experiment = 'connect' | 'read-exit-journal' | 'read-log';
 
-/** What is sick: one process, all on its machine, all instances of its component, a link, the cluster, or what it stands on. */
+/** The extent of a fault: one process, its machine, all instances of its component, a link, the cluster, or a dependency. */
 export type Scope = 'process' | 'host' | 'group' | 'link' | 'cluster' | 'component';
 
-/** Who knows it. What none of them has told is missing, and a diagnosis without a verdict says so. */
+/** The source of a piece of evidence. A diagnosis without a verdict names the sources that have reported nothing. */
 export type Source =
   | 'kernel'
   | 'exit status'
@@ -79,13 +47,13 @@ export interface EvidenceRule {
   readonly means: string;
   /** In log-odds: +2 makes the class about seven times as likely. */
   readonly weight: number | 'rules-out';
-  /** The finding in words when it holds, undefined when it does not. */
+  /** Returns the finding in words if the rule holds, and otherwise undefined. */
   readonly finding: (facts: Facts) => string | undefined;
   /** It is looked for at every round, and opens an incident though the subject answers and no detector complains. */
   readonly opens?: true;
 }
 
-/** How what it follows from stands to the subject. */
+/** How the cause of a fault may be related to the subject. */
 export type Relation = 'dependsOn' | 'sameHost' | 'sameGroup';
 
 export interface FaultClass {
@@ -98,22 +66,22 @@ export interface FaultClass {
   readonly experiments: readonly Experiment[];
   /** Its last rung is `['page']`. */
   readonly ladder: Ladder;
-  /** After a repair, before the next one of this class and severity for the same subject. */
+  /** The time after a repair before the next one of this class and severity for the same subject. */
   readonly cooldownMs: Millis;
-  /** Present: however active a component is declared, its plan waits for an approval. */
+  /** If this is present, the plan waits for an approval even if the component is declared active. */
   readonly mode?: 'passive';
   readonly verification: readonly Check[];
   /** Classes that look like it; the tests name the fact that separates each pair. */
   readonly neighbours: readonly FaultName[];
-  /** Where this class holds it explains these as well: they are no rivals to it. */
+  /** If this class holds, it explains these classes as well, so they are not its rivals. */
   readonly suppresses: readonly FaultName[];
   /**
    * Destructive steps of this class begin only while no repair of these classes is under way for another subject of this
    * agent: what looks like this class may be its consequence. More severe classes only, so that no two wait for each other.
    */
   readonly waitsFor: readonly FaultName[];
-  /** Of whom it may be the consequence: the earliest of these that began before it is its cause. */
+  /** The relations through which it may be a consequence. The earliest related fault that began before it is its cause. */
   readonly follows: readonly Relation[];
-  /** The page for a human, from the repository's root. */
+  /** The path of the runbook, from the repository's root. */
   readonly runbook: string;
 }

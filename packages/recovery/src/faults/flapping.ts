@@ -1,16 +1,21 @@
-// It was mended, held its soak, and fell ill in the same way, again and again. The repair works and does not last: its cause
-// is elsewhere, and one more repair hides it for a few minutes. A human looks; until it is quiet for long, nothing is done.
+// The subject was repaired, passed its soak, and fell ill in the same way, again and again. The repair works but does not
+// last: the cause is elsewhere, and one more repair hides it for a few minutes. A human is paged, and nothing is done
+// until it has been quiet for long.
 //
-// Surprising: not for the dead or the stopped. What the kernel proves is mended by reflex, whose own budget counts.
+// This does not apply to dead or stopped processes. Those are repaired by reflex, which has its own budget.
 import type { Facts } from '../detect/facts.js';
-import type { FaultClass, FaultName } from './fault-class.js';
+import type { FaultClass } from './fault-class.js';
+import type { FaultName } from './fault-names.js';
 import { illnessOf } from './shared/illness.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 
 const RECURRENCES_MIN = 4;
 const BLOCK_MS = 600_000;
 
-/** What it may fall ill with again: whoever crashed some times, or was cut off, and hangs now has not. */
+/**
+ * The faults that count as a recurrence of the current one. Earlier crashes or partitions, for example, do not make a
+ * hang flap.
+ */
 const WAYS: Readonly<Record<'silent' | 'heard', readonly FaultName[]>> = {
   silent: ['hang', 'blocked-loop'],
   heard: ['gray', 'slow-disk', 'overload', 'lagging', 'leaked-lock', 'unhealthy'],

@@ -1,12 +1,12 @@
-// The members that speak stand in blocks with no good link between them, as both ends of every link say, and this one is
-// not in the larger block. The majority goes on, the minority has stepped down by itself: there is nothing to restart, and
-// much to lose by it.
+// The reporting members form blocks with no good link between them, according to both ends of every link, and this member
+// is not in the larger block. The majority continues and the minority has stepped down by itself, so a restart would not
+// help and could do harm.
 import type { Facts } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { blocksOf, isMajority, LASTING_MS, membersOf } from './shared/reach-matrix.js';
 import { OWN_LOOP_LATE } from './shared/silence.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 const MEMBERS_MIN = 3;
 
@@ -67,7 +67,7 @@ export const FULL_PARTITION: FaultClass = {
   experiments: ['connect'],
   ladder: [['wait'], ['page']],
   cooldownMs: 60_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['partial-partition', 'quorum-lost', 'split-brain', 'gray', 'observer-fault'],
   suppresses: ['partial-partition', 'gray', 'lagging', 'unhealthy'],
   waitsFor: [],

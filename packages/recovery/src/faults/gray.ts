@@ -1,26 +1,27 @@
-// It finds itself well, and those who depend on it do not: slow for some, silent to others. A restart would lose what the
-// others still get, and may change nothing; so leadership and load move away from it.
+// The subject considers itself well, but those who depend on it do not: it is slow for some and silent for others. A
+// restart would interrupt the service that others still get, and may change nothing, so leadership and load move away
+// from it.
 //
-// Surprising: one accuser is not enough. A single peer that does not hear it is a link, or the peer itself.
+// One accuser is not enough. If a single peer does not hear it, the link or that peer may be at fault.
 import type { Facts } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { breached, failingProbes } from './shared/current-signals.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { badLinkOf, LASTING_MS } from './shared/reach-matrix.js';
 import { OBSERVER_LATE, OWN_LOOP_LATE, STARVED } from './shared/silence.js';
-import { WHOLE } from './shared/verification.js';
-import { lastingWitnessesOf, namesOf, witnessesOf } from './shared/witnesses.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
+import { lastingVotesOn, namesOf, votesOn } from './shared/votes.js';
 
 const ACCUSERS_MIN = 2;
 
-/** Detectors that ask through the path of a client. */
+/** Returns the finding of the detectors that take a client's path. */
 const clientsSay = (f: Facts): string | undefined => {
   const [probe] = failingProbes(f).filter(({ outcome }) => outcome === 'silent');
   const [metric] = breached(f);
   return probe !== undefined ? `${probe.name}: ${probe.detail}` : metric === undefined ? undefined : `${metric.threshold}`;
 };
 
-const accusers = (f: Facts) => lastingWitnessesOf(f).filter(({ vote }) => vote === 'down');
+const accusers = (f: Facts) => lastingVotesOn(f).filter(({ vote }) => vote === 'down');
 
 export const GRAY: FaultClass = {
   name: 'gray',
@@ -68,7 +69,7 @@ export const GRAY: FaultClass = {
       means: 'only one of several others does not hear it: a link, or the accuser',
       weight: -2,
       finding: (f) =>
-        accusers(f).length === 1 && witnessesOf(f).length > 1 ? `only ${namesOf(accusers(f))} does not hear it` : undefined,
+        accusers(f).length === 1 && votesOn(f).length > 1 ? `only ${namesOf(accusers(f))} does not hear it` : undefined,
     },
     {
       id: 'clients-suffer',
@@ -94,7 +95,7 @@ export const GRAY: FaultClass = {
   experiments: ['connect'],
   ladder: [['hand-over'], ['throttle'], ['page']],
   cooldownMs: 60_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['partial-partition', 'full-partition', 'slow-disk', 'overload', 'unhealthy', 'leaked-lock'],
   suppresses: ['unhealthy'],
   waitsFor: ['hang', 'slow-disk', 'full-partition'],

@@ -16,9 +16,9 @@ import {
   PORT_REFUSES,
   STARVED,
 } from './shared/silence.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
-/** Whoever is idle, or waits for a disk, and says nothing for so long has missed every turn of its event loop. */
+/** A process that is idle or waits for a disk, and is silent for this long, has missed every turn of its event loop. */
 const LONG_SILENCE_MS = 2000;
 
 /** A sync on a disk that is well takes a few milliseconds. */
@@ -88,7 +88,7 @@ export const HANG: FaultClass = {
   experiments: ['connect', 'read-log'],
   ladder: [['fence', 'restart'], ['relocate'], ['page']],
   cooldownMs: 10_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash', 'blocked-loop', 'slow-disk', 'dependency-down', 'observer-fault', 'unhealthy', 'correlated'],
   suppresses: ['unhealthy'],
   waitsFor: [],

@@ -1,5 +1,5 @@
-// It is far behind those that it copies, and comes nearer, or would, if less were asked of it. Who stands still does not lag:
-// it hangs, is cut off, or its disk is slow.
+// The replica is far behind its peers and is catching up, or would under less load. A replica that stands still does not
+// lag: it hangs, is cut off, or has a slow disk.
 import type { FaultClass } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 

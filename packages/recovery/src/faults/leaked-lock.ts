@@ -1,11 +1,11 @@
-// Others wait for a lock whose holder is gone, or lives and has long done nothing under it. Nothing else is wrong, so nothing is
-// restarted: the lock is taken from its holder.
+// Others wait for a lock whose holder is gone, or is alive and has long done nothing under it. Nothing else is wrong, so
+// nothing is restarted, and the lock is revoked.
 //
-// Surprising: only after an approval. A lease that has not run out is a promise: whoever holds it may wake up and go on, and is refused
-// only where the token of the lock is checked. Somebody who knows the work under it has to say that it is over.
+// This needs an approval. The holder of an unexpired lease may wake up and continue, and is refused only where the lock's
+// token is checked. Somebody who knows the work under the lock has to confirm that it is over.
 import type { ContendedLock, Facts } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 /** A lease ends within this time by itself; the lock of a holder that is gone and has none never does. */
 const GONE_MS = 10_000;
@@ -58,7 +58,7 @@ export const LEAKED_LOCK: FaultClass = {
   ladder: [['revoke-lock'], ['page']],
   cooldownMs: 60_000,
   mode: 'passive',
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['gray', 'unhealthy'],
   suppresses: ['unhealthy'],
   waitsFor: ['hang', 'crash'],

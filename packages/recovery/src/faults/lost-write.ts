@@ -3,8 +3,8 @@
 //
 // Surprising: a sync that failed is no lost write. It ends the process at once, and what was not synced was not acknowledged.
 import type { FaultClass } from './fault-class.js';
-import { alarmed, lastWordsAbout } from './shared/own-account.js';
-import { WHOLE } from './shared/verification.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 const LOST = /"code":"lost-write"|disk lost an acknowledged write|lost writes that this member had acknowledged/;
 
@@ -20,7 +20,7 @@ export const LOST_WRITE: FaultClass = {
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['rebuild'], ['replace'], ['page']],
   cooldownMs: 600_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash-loop', 'corruption', 'torn-tail', 'disk-lost'],
   suppresses: ['crash', 'crash-loop', 'torn-tail', 'lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],

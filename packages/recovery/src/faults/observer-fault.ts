@@ -1,21 +1,22 @@
-// Only this observer finds it ill. Its own event loop was late, or everybody that it watches is silent at once, or others hear
-// the subject well: then the fault is here, and it accuses nobody until its view agrees with the others' again.
+// Only this observer finds the subject ill. Its own event loop was late, or everything that it watches is silent at once,
+// or others hear the subject well. The fault is then here, and it accuses nobody until its view agrees with the others'
+// again.
 //
-// Surprising: this class acts on nobody, so it may come before graver ones. It never comes before what the kernel proves.
+// This class acts on no subject, so it may come before more severe ones. It never overrides what the kernel proves.
 import type { Facts } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { isAlive, PROCESS_GONE, STOPPED } from './shared/process.js';
 import { computes } from './shared/silence.js';
-import { namesOf, observersOf, witnessesOf } from './shared/witnesses.js';
+import { namesOf, observersOf, votesOn } from './shared/votes.js';
 
 const OWN_LATENESS_MS = 500;
 const HEARING_MIN = 2;
 const FLEET_MIN = 3;
 
-const up = (f: Facts) => witnessesOf(f).filter(({ vote }) => vote === 'up');
+const up = (f: Facts) => votesOn(f).filter(({ vote }) => vote === 'up');
 const observersUp = (f: Facts) => observersOf(f).filter(({ vote }) => vote === 'up');
-const down = (f: Facts) => witnessesOf(f).filter(({ vote }) => vote === 'down');
-/** On other machines, by the same means as here: their word weighs more than that of peers, which hear it by other links. */
+const down = (f: Facts) => votesOn(f).filter(({ vote }) => vote === 'down');
+/** Observers on other machines probe as this one does, so they weigh more than peers, which use other links. */
 const observersHear = (f: Facts): boolean => observersUp(f).length >= HEARING_MIN && down(f).length === 0;
 
 export const OBSERVER_FAULT: FaultClass = {

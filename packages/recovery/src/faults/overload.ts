@@ -1,15 +1,15 @@
-// More is asked of it than it can do, and it stays so: clients wait, their retries are asked on top. Whoever is restarted comes
-// back to the same queue with cold caches, so nothing is restarted; less is asked.
+// The subject gets more load than it can handle, and that lasts: clients wait, and their retries add to the load. A
+// restarted process would return to the same queue with cold caches, so nothing is restarted. The load has to be reduced.
 //
-// Surprising: a machine without a processor to spare is no fault. Only what the operator has declared (a probe, a metric) says
-// that clients suffer, and the rest says why.
+// A fully used processor is no fault by itself. Only a declared probe or metric shows that clients suffer, and the other
+// evidence shows why.
 import type { Facts } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { breached, current, failingProbes } from './shared/current-signals.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { isIdle, isStarved, OBSERVER_LATE } from './shared/silence.js';
 
-/** A peak passes; what lasts longer feeds itself. */
+/** A short peak passes by itself, while a longer overload feeds itself. */
 const LASTING_MS = 10_000;
 
 const clientsSuffer = (f: Facts): string | undefined => {

@@ -1,5 +1,6 @@
-// Somebody announced the stop with an end time. Nothing is done until then; without a valid announcement it is not
-// this class, however orderly the process ended. Whoever is not back by the end is started, and its failure has a name then.
+// Somebody announced the stop with an end time. Nothing is done until then; without a valid announcement it is not this
+// class, however orderly the process ended. A subject that is not back by the end is started, and diagnosed if that
+// fails.
 import type { FaultClass } from './fault-class.js';
 import { FATAL_MARK, ORDERLY_EXIT } from './shared/process.js';
 

@@ -1,6 +1,6 @@
-// No majority of the voters can be reached: nothing is decided any more, and nothing can be lost by waiting. Those that are
-// dead are started by their own agents. Only where a majority is gone for good does anything else help, and that loses what only
-// it knew: a human decides it, with the report of what is lost in hand.
+// No majority of the voters can be reached. Nothing is decided any more, so nothing can be lost by waiting, and dead
+// members are started by their own agents. Only if the majority is gone for good does anything else help, and that loses
+// the writes that only it had. A human decides this, with a report of what would be lost.
 import type { QuorumView } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { PROCESS_GONE } from './shared/process.js';
@@ -10,7 +10,7 @@ import { OBSERVER_LATE } from './shared/silence.js';
 /** All nodes killed at once are back within seconds. */
 const LASTING_MS = 10_000;
 
-/** Below a majority, and for longer than it takes to start all of them again. */
+/** The quorum is lost if no majority was reachable for longer than it takes to start all members again. */
 const isLost = (quorum: QuorumView | undefined): quorum is QuorumView =>
   quorum !== undefined && quorum.reachable * 2 <= quorum.voters && quorum.forMs >= LASTING_MS;
 
@@ -90,7 +90,7 @@ export const QUORUM_LOST: FaultClass = {
   ladder: [['wait'], ['unsafe-recover'], ['page']],
   cooldownMs: 600_000,
   mode: 'passive',
-  // That all members are back is the business of their own incidents.
+  // The other members' own incidents verify that they are back.
   verification: ['identity', 'probe', 'canary', 'lag', 'soak', 'identity'],
   neighbours: ['full-partition', 'correlated'],
   suppresses: ['full-partition', 'partial-partition', 'lagging', 'gray', 'unhealthy'],

@@ -1,5 +1,5 @@
 // Its disk takes ten or a hundred times what those of its peers take. It still serves, as fast as its disk, so a restart
-// would only add a replay from that very disk: what it leads goes to a peer.
+// would only add a replay from that very disk: its leadership goes to a peer.
 //
 // Surprising: slow is a comparison. Where all disks are slow together it is the load, or a machine that they share.
 import type { Facts } from '../detect/facts.js';
@@ -7,11 +7,11 @@ import type { FaultClass } from './fault-class.js';
 import { current } from './shared/current-signals.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { isStarved } from './shared/silence.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 /** A sync on a disk that is well takes a few milliseconds, on a busy one some tens. */
 const SLOW_SYNC_MS = 200;
-/** Times its peers'. Disks of one kind under one load differ by less. */
+/** The disk must be this many times slower than its peers'. Disks of one kind under one load differ by less. */
 const SLOWER_BY = 4;
 
 interface Comparison {
@@ -19,7 +19,7 @@ interface Comparison {
   readonly slowestPeerMs: number;
 }
 
-/** Where both sides are known. */
+/** Returns undefined unless both its own latency and its peers' are known. */
 function comparisonOf(f: Facts): Comparison | undefined {
   const own = current(f, 'disk-latency')[0]?.p99Ms;
   const peers = f.peers.flatMap(({ syncP99Ms }) => (syncP99Ms === undefined ? [] : [syncP99Ms]));
@@ -110,7 +110,7 @@ export const SLOW_DISK: FaultClass = {
   experiments: ['connect'],
   ladder: [['hand-over'], ['page']],
   cooldownMs: 120_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['hang', 'gray', 'overload', 'disk-full', 'lagging'],
   suppresses: ['hang', 'gray', 'overload', 'lagging', 'unhealthy'],
   waitsFor: [],

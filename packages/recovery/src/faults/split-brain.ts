@@ -1,12 +1,12 @@
-// Two hold what only one may hold, and the older of them goes on saying so. What it still does is refused by its epoch where
-// epochs are checked; where they are not, it must end before more is done twice.
+// Two subjects hold what only one may hold, and the older holder keeps claiming it. Its actions are refused wherever the
+// claim's epoch is checked. Elsewhere it must be ended before more is done twice.
 //
-// Surprising: two claimants for a moment are every change of leaders. It counts once the older one has gone on for longer than
-// any member needs to hear of the newer.
+// Every change of leaders has two claimants for a moment. It counts once the older one has continued for longer than any
+// member needs to hear of the newer.
 import type { Claim, Facts } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE } from './shared/process.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 /** Check-quorum ends a deposed leader's claim within an election time-out, a second or two. */
 const GOES_ON_MS = 5000;
@@ -25,7 +25,7 @@ function rivalryOf({ claims, subject }: Facts): Rivalry | undefined {
   return undefined;
 }
 
-/** Who has slept says once more what it knew when it fell asleep: that counts from then on. */
+/** A process that was paused repeats its stale claim once, so the time counts from when that claim was first seen. */
 const wentOnMs = ({ own, newer }: Rivalry): number => own.at - Math.max(own.since, newer.since);
 
 export const SPLIT_BRAIN: FaultClass = {
@@ -60,7 +60,7 @@ export const SPLIT_BRAIN: FaultClass = {
   experiments: ['connect'],
   ladder: [['fence', 'restart'], ['page']],
   cooldownMs: 10_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['full-partition', 'clock-jump'],
   suppresses: ['full-partition', 'partial-partition', 'gray', 'unhealthy'],
   waitsFor: [],

@@ -1,11 +1,12 @@
-// The end of its log is half a write that nobody was told of: power or a kill came between two sectors. It is cut when the
-// member starts, and nothing is lost. Damage anywhere else, or behind a mark that says "acknowledged", is corruption.
+// The log ends in half a write that was never acknowledged, because a power cut or a kill came between two sectors. It is
+// cut off when the member starts, and nothing is lost. Damage anywhere else, or to data that are marked as acknowledged,
+// is corruption.
 //
-// Surprising: only of a dead process. One that serves has cut it already, and nothing is left to do.
+// This applies only to a dead process. One that serves has already cut the tail.
 import type { FaultClass } from './fault-class.js';
-import { alarmed, lastWordsAbout } from './shared/own-account.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 import { ANNOUNCED, PROCESS_LIVES } from './shared/process.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const TORN_TAIL: FaultClass = {
   name: 'torn-tail',
@@ -21,7 +22,7 @@ export const TORN_TAIL: FaultClass = {
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['restart'], ['rebuild'], ['page']],
   cooldownMs: 60_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: ['crash', 'corruption', 'lost-write'],
   suppresses: ['crash'],
   waitsFor: [],

@@ -1,15 +1,15 @@
-// What the operator declared (a probe, a metric, a pattern in the log) says that it is ill, and no other class explains it: the
-// class of all that this catalogue does not know. It is restarted because the operator asked for it by declaring so.
+// A declared probe, metric or log pattern says that the subject is ill, and no other class explains it. It is restarted
+// because the operator asked for it by declaring so.
 //
-// Surprising: its own health endpoint is not enough. It may say "bad" because of somebody else (no leader, no database), and a
-// restart would take away what still answers.
+// Surprising: its own health endpoint is not enough. It may say "bad" because of somebody else (no leader, no database),
+// and a restart would take away what still answers.
 
 import { describeSignal } from '../detect/signal.js';
 import type { FaultClass } from './fault-class.js';
 import { alarmingLogs, breached, failingProbes } from './shared/current-signals.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';
-import { WHOLE } from './shared/verification.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const UNHEALTHY: FaultClass = {
   name: 'unhealthy',
@@ -73,7 +73,7 @@ export const UNHEALTHY: FaultClass = {
   experiments: ['connect', 'read-log'],
   ladder: [['restart'], ['relocate'], ['page']],
   cooldownMs: 60_000,
-  verification: WHOLE,
+  verification: FULL_VERIFICATION,
   neighbours: [
     'hang',
     'blocked-loop',

@@ -1,4 +1,4 @@
-// What a person needs first of an incident, for pages and for `reknit incident`.
+// Extracts the most useful parts of an incident, for pages and for `reknit incident`.
 import type { Incident } from './incident.js';
 
 /** The command that takes the incident further, as far as its record tells; undefined once it is over. */

@@ -1,7 +1,7 @@
 import { crc32c, utf8Encode } from '@reknit/base';
 
 /**
- * The same for the same fault, whoever writes it down: agents whose journals merge later meet under one id.
+ * The same fault gets the same id from every agent, so that their journals can be merged later.
  * @param onset wall-clock milliseconds, as the observer that owns the subject knows it
  */
 export function incidentId(subject: string, bootId: string, onset: number): string {

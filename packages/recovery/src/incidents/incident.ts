@@ -1,8 +1,8 @@
-// One incident as plain, versioned data: what the journal holds, what `_system` holds, and what `reknit incident ID`
-// tells as a story. It changes only through `enter` and `amend`, which return a new record with a higher `change`: so
-// of two copies the further one is always known, and a record never goes backwards.
+// One incident as plain, versioned data. The journal and `_system` hold it, and `reknit incident ID` shows it. It changes
+// only through `enter` and `amend`, which return a new record with a higher `change`. So the newer of two copies is
+// always known, and a record never goes backwards.
 //
-// Surprising: `verifying → recovering` is progress, not a step back. A recurrence opens the next attempt.
+// `verifying → recovering` is progress, not a step back: a recurrence opens the next attempt.
 import { assert } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ExitStatus } from '../detect/facts.js';
@@ -15,17 +15,17 @@ export const INCIDENT_FORMAT = 1;
 /** Why an incident that was left to a human expires when its subject fails anew. */
 export const SUPERSEDED = 'a new incident of the same subject takes its place';
 
-/** One life of a component's process. */
+/** One run of a component's process, from its start to its exit. */
 export interface Boot {
   readonly process: ProcessIdentity;
   readonly bootId: string;
-  /** Of its data directory. */
+  /** The incarnation of its data directory. */
   readonly incarnation: string;
 }
 
 /** Times are wall-clock milliseconds. */
 export type Phase =
-  /** Something looks wrong; not yet enough to say that it is. */
+  /** Something looks wrong, but the evidence is not yet sufficient. */
   | { readonly kind: 'suspected'; readonly at: number }
   | { readonly kind: 'detected'; readonly at: number }
   | { readonly kind: 'diagnosed'; readonly at: number }
@@ -35,15 +35,18 @@ export type Phase =
   | { readonly kind: 'recovering'; readonly at: number; readonly step: number; readonly attempt: number }
   | { readonly kind: 'verifying'; readonly at: number; readonly by: Mender; readonly boot: Boot }
   | { readonly kind: 'resolved'; readonly at: number; readonly by: Mender; readonly boot: Boot }
-  /** The engine is at its end: a human is asked. A mend by hand is still recognised, verified, and then resolves it. */
+  /**
+   * The engine has run out of options and has paged a human. A manual repair is still recognised and verified, and then
+   * resolves it.
+   */
   | { readonly kind: 'escalated'; readonly at: number; readonly reason: string }
-  /** Somebody has refused its plan. A mend by hand is still recognised. */
+  /** Somebody has refused its plan. A manual repair is still recognised. */
   | { readonly kind: 'rejected'; readonly at: number; readonly by: string; readonly reason: string }
   /** It went away, or a planned stop overtook it, before anything was proven. */
   | { readonly kind: 'expired'; readonly at: number; readonly reason: string };
 
 export type PhaseKind = Phase['kind'];
-/** Whose doing it is that the subject is well again. `itself`: it came back before anything was done. */
+/** Says who made the subject well again. `itself` means that it recovered before anything was done. */
 export type Mender = 'engine' | 'operator' | 'itself';
 
 export type OnsetSource = 'kernel exit notice' | 'exit journal' | 'last heartbeat' | 'found dead' | 'signal' | 'request';
@@ -56,10 +59,10 @@ export interface Observer {
 
 export interface PlanStep {
   readonly action: Action;
-  /** Counted from 0; absent in records of version 0.1: one rung. */
+  /** The rung, counted from 0. It is absent in records of version 0.1, which have one rung. */
   readonly rung?: number;
   readonly text: string;
-  /** Of `run`: which `run` of the declared ladder it is, counted from 0. */
+  /** For a `run` step, this is its index among the `run` steps of the declared ladder. */
   readonly command?: number;
   /** Why it will not be tried. */
   readonly skipped?: string;
@@ -67,14 +70,14 @@ export interface PlanStep {
 
 export interface Plan {
   readonly steps: readonly PlanStep[];
-  /** Attempts begun before it was made: runs of those belong to an earlier plan. Absent: none. */
+  /** The number of attempts begun before this plan was made, if any. Their runs belong to an earlier plan. */
   readonly since?: number;
-  /** How many there were, this one among them. Absent: it is the first. */
+  /** The number of plans so far, including this one. It is absent for the first plan. */
   readonly number?: number;
   readonly blastRadius: string;
   readonly expectedLoss: string;
   readonly expectedDurationMs: number;
-  /** The state that the loss was worked out from, where its driver has done so: an approval is bound to it. */
+  /** The state from which the driver has computed the loss, if it has. An approval is bound to it. */
   readonly grounds?: string;
 }
 
@@ -86,9 +89,9 @@ export interface StepRun {
   readonly attempt: number;
   readonly delayMs: number;
   readonly startedAt: number;
-  /** The life that it was meant for, as known when it began. */
+  /** The process that the step was meant for, as known when it began. */
   readonly process?: ProcessIdentity;
-  /** The controller's, where it was needed. */
+  /** The controller epoch, if the step needed a quorum. */
   readonly epoch?: number;
   readonly endedAt?: number;
   readonly outcome?: StepOutcome;
@@ -103,7 +106,7 @@ export interface Reading {
   readonly detail: string;
 }
 
-/** What was seen of a living process before it was ended: gone for good afterwards. */
+/** Evidence that was captured from a living process before it was ended, and that would be lost otherwise. */
 export interface KeptEvidence {
   readonly at: number;
   /** Where it was read, e.g. `wchan`. */
@@ -121,7 +124,7 @@ export interface Moments {
   readonly redundancyRestored?: number;
 }
 
-/** Milliseconds since the onset; absent while not yet known. */
+/** Each time is in milliseconds since the onset, and is absent while it is not yet known. */
 export interface Times {
   readonly mttd?: number;
   readonly mtta?: number;
@@ -133,9 +136,9 @@ export interface Incident {
   readonly format: typeof INCIDENT_FORMAT;
   readonly id: string;
   readonly subject: string;
-  /** Rises with every change of the record. */
+  /** It rises with every change of the record. */
   readonly change: number;
-  /** Recovery attempts begun. */
+  /** The number of recovery attempts that were begun. */
   readonly attempt: number;
   readonly phase: Phase;
   readonly history: readonly { readonly phase: PhaseKind; readonly at: number; readonly attempt: number }[];
@@ -143,7 +146,7 @@ export interface Incident {
   readonly cause: { readonly kind: 'incident'; readonly id: string } | { readonly kind: 'root'; readonly evidence: string };
   /** The agent whose duty it is to finish it; absent in records of version 0.1. */
   readonly owner?: string;
-  /** An act that somebody asked for: there was no fault, and there is no diagnosis. */
+  /** An action that an operator has asked for. Such an incident has no fault and no diagnosis. */
   readonly request?: { readonly action: 'restart' | 'reload' | 'replace' | 'repair'; readonly by: string };
   /** Somebody has approved the plan with this fingerprint. */
   readonly approval?: { readonly by: string; readonly at: number; readonly fingerprint: string };
@@ -154,7 +157,7 @@ export interface Incident {
     readonly process?: ProcessIdentity;
     readonly boot?: Boot;
     readonly exit?: ExitStatus;
-    /** Where others can ask it who it is. */
+    /** The address at which other agents can check its identity. */
     readonly endpoint?: string;
   };
   readonly diagnosis?: Diagnosis;
@@ -171,7 +174,7 @@ const HISTORY_FIRST = 8;
 const HISTORY_LAST = 32;
 const RUNS_LAST = 20;
 const READINGS_LAST = 40;
-/** A look at a process is a dozen lines, and an incident rarely sees two fences. */
+/** The capture of a process is a dozen lines, and an incident rarely has two fences. */
 const KEPT_LAST = 40;
 
 const NEXT: Readonly<Record<PhaseKind, readonly PhaseKind[]>> = {
@@ -188,12 +191,12 @@ const NEXT: Readonly<Record<PhaseKind, readonly PhaseKind[]>> = {
   expired: [],
 };
 
-/** It never changes again. */
 export const isPhaseKind = (value: unknown): value is PhaseKind => typeof value === 'string' && Object.hasOwn(NEXT, value);
 
+/** A final incident never changes again. */
 export const isFinal = (incident: Incident): boolean => NEXT[incident.phase.kind].length === 0;
 
-/** The engine has done what it can: final, or in the hands of a human. */
+/** True if the engine has done what it can: the incident is final, or in the hands of a human. */
 export const isClosed = (incident: Incident): boolean =>
   isFinal(incident) || incident.phase.kind === 'escalated' || incident.phase.kind === 'rejected';
 

@@ -1,9 +1,12 @@
-// Copies of one incident meet again: the journal's and the store's. The further one wins as a whole, so merging is
+// Merges two copies of one incident, the journal's and the store's. The more advanced one wins as a whole, so merging is
 // commutative and idempotent, and a late copy never takes a record back.
 import { assert } from '@reknit/base';
 import { INCIDENT_FORMAT, type Incident, isFinal, isPhaseKind } from './incident.js';
 
-/** Positive when `left` is the further one, zero when they are the same change. Of two that were closed the first closing stands. */
+/**
+ * The result is positive if `left` is more advanced, and zero for the same change. If both are closed, the first closing
+ * wins.
+ */
 export function compareProgress(left: Incident, right: Incident): number {
   assert(left.id === right.id, 'only copies of one incident are compared', () => [left.id, right.id]);
   if (isFinal(left) && isFinal(right)) return right.phase.at - left.phase.at || left.change - right.change;
@@ -14,7 +17,7 @@ export const further = (left: Incident, right: Incident): Incident => (comparePr
 
 export const encodeIncident = (incident: Incident): string => JSON.stringify(incident);
 
-/** Undefined for what is not an incident of this format: written by a later version, or not by us at all. */
+/** Returns undefined unless the text is an incident of this format. It may come from a later version or from another program. */
 export function decodeIncident(text: string): Incident | undefined {
   try {
     const value: unknown = JSON.parse(text);

@@ -11,9 +11,9 @@ import { compareProgress, decodeIncident, encodeIncident } from './merge.js';
 
 export interface PublisherCallbacks {
   readonly onPublished: (id: string, change: number) => void;
-  /** The store takes others, and not this one: told once. */
+  /** Called once if the store refuses this record although it takes others. */
   readonly onRefused: (id: string, reason: string) => void;
-  /** The store holds a further copy. */
+  /** Called if the store holds a more advanced copy. */
   readonly onFurther: (incident: Incident) => void;
 }
 
@@ -88,7 +88,7 @@ export class Publisher {
       else this.#meet(incident, outcome.current?.value, outcome.current?.modRevision ?? 0);
       return 'written';
     } catch (error) {
-      // What the store does not take must not keep the rest from it.
+      // A record that the store refuses must not hold up the others.
       if (!(error instanceof StoreError) || error.kind !== 'other') return 'unreachable';
       if (!this.#refused.has(incident.id)) this.#callbacks.onRefused(incident.id, error.message);
       this.#refused.add(incident.id);
@@ -105,7 +105,7 @@ export class Publisher {
     this.#callbacks.onPublished(incident.id, incident.change);
   }
 
-  /** The key is not as we left it: an earlier write of ours of unknown outcome, or another writer. */
+  /** The key has changed, through an earlier write of ours with unknown outcome or through another writer. */
   #meet(incident: Incident, text: string | undefined, revision: number): void {
     this.#revisions.set(incident.id, revision);
     const current = text === undefined ? undefined : decodeIncident(text);

@@ -1,9 +1,9 @@
-// An incident's record as a tree of spans with their real times: what a trace is made of, or a drawing. The root lasts from
-// the onset to the end of the engine's work; below it stand the time in which nobody knew, each phase, and in the phases of
-// recovery each step.
+// Turns an incident into a tree of spans with their real times, for a trace or a drawing. The root lasts from the onset
+// to the end of the engine's work. Its children are the time until detection and each phase, and the recovery phases
+// contain their steps.
 //
-// Surprising: work may go on after it was handed to a human (a mend by hand is verified). That is a chapter of its own, so
-// that what was told at the hand-over is never told again.
+// Work may go on after an escalation, because a manual repair is verified. That is a separate chapter, so that the spans
+// sent at the escalation are never sent again.
 import type { Incident, PhaseKind, StepRun } from './incident.js';
 
 export type Facet = string | number | boolean;
@@ -27,7 +27,7 @@ export interface Span {
 }
 
 export interface Chapter extends Span {
-  /** 0: from the onset. Others begin where the work was handed to a human. */
+  /** Chapter 0 begins at the onset. Later ones begin where the work was handed to a human. */
   readonly number: number;
 }
 
@@ -35,7 +35,7 @@ type Entry = Incident['history'][number];
 
 const HANDED_OVER: ReadonlySet<PhaseKind> = new Set<PhaseKind>(['escalated', 'rejected']);
 
-/** The last one: up to the phase in which the record stands. */
+/** Returns the last chapter, up to the record's current phase. */
 export function chapterOf(incident: Incident): Chapter {
   const { history, moments, phase, subject, diagnosis } = incident;
   const earlier = history.slice(0, -1);
@@ -97,7 +97,7 @@ const momentsOf = ({ moments }: Incident): readonly Mark[] =>
     return at === undefined ? [] : [{ name, at, attributes: {} }];
   });
 
-/** Each lasts until the next begins; the last one is where the record stands, and lasts no time. */
+/** Each phase lasts until the next begins. The current phase has no duration yet. */
 function phasesOf(incident: Incident, entries: readonly Entry[]): readonly Span[] {
   return entries.slice(0, -1).map((entry, at) => {
     const endAt = Math.max(entry.at, entries[at + 1]!.at);

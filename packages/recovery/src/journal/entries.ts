@@ -3,12 +3,10 @@
 import { type Millis, unreachable } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ExitStatus, PastExit } from '../detect/facts.js';
-import { type Boot, type Incident, isClosed, sameProcess } from '../incidents/incident.js';
+import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../incidents/incident.js';
 import { further, isIncident } from '../incidents/merge.js';
 import { FULL_BUDGET, type RestartBudget } from '../recover/back-off.js';
 import type { ModeMark } from '../recover/modes.js';
-import type { Page } from '../recover/page.js';
-import { applySkew, type ClockMemory } from './clock-shift.js';
 
 /** Why something was done, or was not: the answer to `reknit why`. */
 export interface Decision {
@@ -18,16 +16,16 @@ export interface Decision {
 }
 
 export interface PlannedStopMark {
-  /** In the agent's stamp; `status` shows it by the wall clock. */
+  /** The end is in the agent's stamp. `status` shows it by the wall clock. */
   readonly until: number;
   readonly by: string;
-  /** A stop of the whole cluster: void as soon as an agent starts again. */
+  /** True for a stop of the whole cluster, which is void as soon as an agent starts again. */
   readonly endsWithAgent: boolean;
 }
 
-/** While it holds, the engine observes and says what it would do, but acts on nothing. */
+/** While a pause holds, the engine observes and says what it would do, but does not act. */
 export interface PauseMark {
-  /** In the agent's stamp; `status` shows it by the wall clock. */
+  /** The end is in the agent's stamp. `status` shows it by the wall clock. */
   readonly until: number;
   readonly by: string;
 }
@@ -39,7 +37,7 @@ export const EVERYTHING = '*';
 export interface Halt {
   readonly at: number;
   readonly reason: string;
-  /** It is started again with growing pauses. Absent: only a human starts it. */
+  /** If true, it is started again with growing pauses. Otherwise only a human starts it. */
   readonly retries?: true;
   /** The limit that the last start ended for slowness had exceeded. Unless a limit is declared, the next gets twice as long. */
   readonly exceededLimitMs?: Millis;
@@ -47,26 +45,52 @@ export interface Halt {
   readonly isFinished?: true;
 }
 
+/** A message to a human about an incident. */
+export interface Page {
+  /** The key identifies the incident and its turn, and is the same when a page is repeated. */
+  readonly key: string;
+  readonly at: number;
+  readonly incident: string;
+  readonly subject: string;
+  readonly verdict?: string;
+  readonly text: string;
+  /** The host of the agent that sends it. */
+  readonly host?: string;
+  /** The most telling of the subject's last log lines, without secrets. */
+  readonly lastWords?: string;
+  /** The command to type on that host. */
+  readonly next?: string;
+  /** True if the problem that an earlier page of this incident reported is over. */
+  readonly resolved?: true;
+}
+
+export interface ClockMemory {
+  /** How far the wall clock is ahead of the stamps in the journal. */
+  readonly skewMs: Millis;
+  /** The shift to add to the times of each final incident, by id. Such a record is shared and never changes. */
+  readonly shifts: Readonly<Record<string, Millis>>;
+}
+
 export type JournalEntry =
   | { readonly kind: 'agent-started'; readonly at: number; readonly process: ProcessIdentity }
   | { readonly kind: 'mark'; readonly at: number; readonly subject: string; readonly mark: PlannedStopMark | null }
-  /** Written only after the wall clock was set. */
+  /** This is written only after the wall clock was set. */
   | { readonly kind: 'clock'; readonly clock: ClockMemory }
   /** `slowestStartMs` is unchanged if absent. It is a field, not a kind of its own, so that older agents can read the line. */
   | { readonly kind: 'budget'; readonly subject: string; readonly budget: RestartBudget; readonly slowestStartMs?: Millis }
   | { readonly kind: 'pause'; readonly at: number; readonly scope: string; readonly pause: PauseMark | null }
   | { readonly kind: 'mode'; readonly at: number; readonly scope: string; readonly mark: ModeMark | null }
-  /** Somebody must be told, at least once; `paged` once somebody was. */
+  /** A page that must be delivered at least once. `paged` follows once it was. */
   | { readonly kind: 'page'; readonly page: Page }
   | { readonly kind: 'paged'; readonly key: string }
   | { readonly kind: 'halt'; readonly subject: string; readonly halt: Halt | null }
-  /** Of one that may run on several hosts: whether it runs on this one, as far as a quorum said last. */
+  /** Whether a movable subject runs on this host, according to the last answer of a quorum. */
   | { readonly kind: 'placed'; readonly subject: string; readonly isHere: boolean }
-  /** In a condensed journal, in place of the lines that led to them. */
+  /** In a condensed journal this replaces the lines that recorded the exits. */
   | { readonly kind: 'exits'; readonly subject: string; readonly exits: readonly PastExit[] }
-  /** It held a soak: what was before no longer counts against it. */
+  /** It has passed a soak, so earlier exits no longer count against it. */
   | { readonly kind: 'sound'; readonly at: number; readonly subject: string }
-  /** Synced before the act. `incident` is absent for a start that mends nothing. */
+  /** This is synced before the action. `incident` is absent for a start that repairs nothing. */
   | {
       readonly kind: 'intent';
       readonly at: number;
@@ -92,7 +116,7 @@ export type JournalEntry =
       readonly planned: boolean;
     }
   | { readonly kind: 'incident'; readonly incident: Incident }
-  /** Whoever runs its subject now finishes it: this agent has nothing more to do with it. */
+  /** The host that now runs the subject finishes the incident, so this agent is done with it. */
   | { readonly kind: 'handed-over'; readonly id: string }
   | { readonly kind: 'published'; readonly id: string; readonly change: number }
   | { readonly kind: 'decision'; readonly decision: Decision };
@@ -123,7 +147,7 @@ const KINDS: ReadonlySet<unknown> = new Set<JournalEntry['kind']>([
   'decision',
 ]);
 
-/** What a line must be to be folded. Lines are written by this program only, so their kind vouches for their parts. */
+/** Checks that a line can be folded. Lines are written by this program only, so their kind vouches for their parts. */
 export const isJournalEntry = (value: unknown): value is JournalEntry =>
   typeof value === 'object' &&
   value !== null &&
@@ -136,10 +160,10 @@ export interface SubjectMemory {
   readonly budget: RestartBudget;
   /** The slowest successful start, or 0 if none was slow enough to raise the start limit. */
   readonly slowestStartMs: Millis;
-  /** Newest last. */
+  /** The recent exits, newest last. */
   readonly exits: readonly PastExit[];
   readonly halt: Halt | undefined;
-  /** Undefined: it runs nowhere else, or nobody has said yet. */
+  /** This is undefined if the subject cannot move, or if its host is not known yet. */
   readonly isHere: boolean | undefined;
   /** A start whose outcome is not known until `process` or `boot` says so. */
   readonly intent: { readonly token: string; readonly at: number } | undefined;
@@ -150,31 +174,31 @@ export interface SubjectMemory {
 
 export interface Memory {
   readonly subjects: Map<string, SubjectMemory>;
-  /** By scope; those that are over too, until the next one of their scope. */
+  /** The pauses by scope. An expired one stays until the next one of its scope. */
   readonly pauses: Map<string, PauseMark>;
-  /** By scope; those that are over too. */
+  /** The modes by scope, including expired ones. */
   readonly modes: Map<string, ModeMark>;
-  /** Not told yet, by key, oldest first. */
+  /** The undelivered pages by key, oldest first. */
   readonly pages: Map<string, Page>;
   /** The last page of each incident whose end has not been announced, by incident. */
   readonly unresolvedPages: Map<string, Page>;
-  /** By id, oldest first. */
+  /** The incidents by id, oldest first. */
   readonly incidents: Map<string, Incident>;
-  /** Highest change of each incident that the store is known to hold. */
+  /** The highest change of each incident that the store is known to hold. */
   readonly published: Map<string, number>;
   readonly decisions: Decision[];
   clock: ClockMemory;
 }
 
-/** Closed incidents kept on this machine, about 8 kB each; the store keeps them all. */
+/** This machine keeps this many closed incidents of about 8 kB each. Older ones are only in the store. */
 const CLOSED_INCIDENTS_MAX = 100;
-/** Enough to explain the last hours; about 40 kB. */
+/** This is enough to explain the last hours, and takes about 40 kB. */
 const DECISIONS_MAX = 200;
-/** A human who was not reached for so many reads the list. */
+/** A human who has missed this many pages will read the list of incidents anyway. */
 const PAGES_MAX = 50;
-/** About 500 bytes each. Beyond it the end of the oldest is not announced. */
+/** Each takes about 500 bytes. Beyond this limit the end of the oldest is not announced. */
 const UNRESOLVED_PAGES_MAX = 200;
-/** More than any class counts. */
+/** No fault class counts more exits than this. */
 const EXITS_MAX = 16;
 
 const BLANK: SubjectMemory = {
@@ -268,13 +292,13 @@ function condenseSubject(subject: string, known: SubjectMemory): JournalEntry[] 
   if (boot !== undefined && process === undefined)
     entries.push({ kind: 'gone', at: 0, subject, process: boot.process, planned: true });
   if (boot === undefined && process !== undefined) entries.push({ kind: 'launched', at: 0, subject, token: '', process });
-  // After what would void it.
+  // The halt comes after the entries that would void it.
   if (halt !== undefined) entries.push({ kind: 'halt', subject, halt });
   if (intent !== undefined) entries.push({ kind: 'intent', at: intent.at, subject, token: intent.token, attempt: 0 });
   return entries;
 }
 
-/** Pure, so that a supervisor can see its own entries before they are written. */
+/** This is pure, so that a supervisor can see its own entries before they are written. */
 export function withEntry(known: SubjectMemory, entry: SubjectEntry): SubjectMemory {
   switch (entry.kind) {
     case 'mark':
@@ -313,7 +337,7 @@ function withEnd(known: SubjectMemory, { process, planned, at, exit }: Extract<J
   return { ...known, process: undefined, exits: [...known.exits, past].slice(-EXITS_MAX) };
 }
 
-/** Where nobody can be told for long, the oldest go: what they say stands in `reknit incidents` all the same. */
+/** If no page can be delivered for long, the oldest are dropped. `reknit incidents` still shows their content. */
 function rememberPage(memory: Memory, page: Page): void {
   memory.pages.set(page.key, page);
   if (page.resolved) memory.unresolvedPages.delete(page.incident);
@@ -335,4 +359,24 @@ function rememberIncident(memory: Memory, incident: Incident): void {
     memory.incidents.delete(old.id);
     memory.published.delete(old.id);
   }
+}
+
+/** Shifts the remembered times by the noted skew (see clock-shift.ts). A second call changes nothing. */
+function applySkew(memory: Memory): void {
+  const { skewMs, shifts } = memory.clock;
+  if (skewMs === 0) return;
+  const later = <Timed extends { readonly until: number }>(timed: Timed): Timed => ({ ...timed, until: timed.until + skewMs });
+  for (const [scope, pause] of memory.pauses) memory.pauses.set(scope, later(pause));
+  for (const [scope, { mode, by }] of memory.modes)
+    if (typeof mode === 'object') memory.modes.set(scope, { mode: later(mode), by });
+  for (const [subject, known] of memory.subjects)
+    memory.subjects.set(subject, {
+      ...known,
+      mark: known.mark && later(known.mark),
+      budget: { ...known.budget, lastAt: known.budget.lastAt + skewMs },
+      exits: known.exits.map((exit) => ({ ...exit, at: exit.at + skewMs })),
+    });
+  for (const [index, decision] of memory.decisions.entries()) memory.decisions[index] = { ...decision, at: decision.at + skewMs };
+  const final = [...memory.incidents.values()].filter(isFinal);
+  memory.clock = { skewMs: 0, shifts: Object.fromEntries(final.map(({ id }) => [id, (shifts[id] ?? 0) + skewMs])) };
 }

@@ -9,17 +9,17 @@ import { crc32c, utf8Decode, utf8Encode } from '@reknit/base';
 import { DiskError, type DiskFile, type Runtime } from '@reknit/runtime';
 import { condense, emptyMemory, isJournalEntry, type JournalEntry, type Memory, remember } from './entries.js';
 
-/** Holds hundreds of incidents; condensed it is a tenth of that. */
+/** This holds hundreds of incidents. A condensed journal is a tenth of that. */
 const FILE_BYTES = 2 * 1024 * 1024;
-/** Rotation begins here: what is left bears many incidents, should rotation fail on a full disk. */
+/** Rotation begins here, so that the rest still holds many incidents if rotation fails on a full disk. */
 const ROTATE_AT_BYTES = FILE_BYTES / 2;
-/** A rotation that failed is tried again after this much more: not at every line. */
+/** A failed rotation is tried again after this many more bytes, instead of at every line. */
 const ROTATE_AGAIN_BYTES = 64 * 1024;
 const NEWLINE = 10;
 
 export class Journal {
   readonly memory: Memory;
-  /** Lines that were not as they had been written when the journal was opened. */
+  /** The number of lines that were found damaged when the journal was opened. */
   readonly damagedLines: number;
   readonly #runtime: Runtime;
   readonly #directory: string;
@@ -50,12 +50,15 @@ export class Journal {
     return new Journal(runtime, directory, opened);
   }
 
-  /** Where damaged lines are kept. */
+  /** The file in which damaged lines are kept. */
   get damagedPath(): string {
     return damagedPath(this.#directory);
   }
 
-  /** What the journal in this directory says, changing nothing; undefined when there is none. For whoever has no agent to ask. */
+  /**
+   * Reads the journal in this directory without changing it, for callers that have no agent to ask. Returns undefined if
+   * there is none.
+   */
   static peek(runtime: Pick<Runtime, 'disk'>, directory: string): Memory | undefined {
     const { disk } = runtime;
     const newest = disk.exists(directory) ? numbersIn(disk.list(directory)).at(-1) : undefined;
@@ -68,7 +71,7 @@ export class Journal {
     }
   }
 
-  /** In the page cache when it returns: survives the agent, not the machine. */
+  /** The entry is in the page cache when this returns, so it survives the agent but not the machine. */
   note(entry: JournalEntry): void {
     remember(this.memory, entry);
     if (this.#end > this.#rotateAt) this.#rotate();
@@ -77,7 +80,10 @@ export class Journal {
     this.#end += line.length;
   }
 
-  /** Durable when it returns, with all that was noted before. After a failed sync the agent ends: its memory is in doubt. */
+  /**
+   * The entry and all earlier ones are durable when this returns. After a failed sync the agent ends, as its memory is in
+   * doubt.
+   */
   commit(entry: JournalEntry): void {
     this.note(entry);
     this.sync();
@@ -95,7 +101,10 @@ export class Journal {
     this.#file.close();
   }
 
-  /** The entry at hand is already in the memory, and written once more after the condensed journal: a fold bears that. */
+  /**
+   * The current entry is already in the memory and is written again after the condensed journal. Folding it twice is
+   * harmless.
+   */
   #rotate(): void {
     const next = this.#number + 1;
     try {
@@ -124,11 +133,11 @@ interface OpenedFile {
   readonly damaged: readonly Uint8Array[];
 }
 
-/** Twice the condensed size at least, or a large memory would be rewritten at every line. */
+/** The mark is at least twice the condensed size, or a large memory would be rewritten at every line. */
 const rotationMark = (condensed: number): number => Math.max(ROTATE_AT_BYTES, condensed * 2);
 const damagedPath = (directory: string): string => `${directory}/damaged.jsonl`;
 
-/** As the last member of the object: `,"crc32c":"0123abcd"}`. It covers the text without it. */
+/** The checksum is the last property of the object, `,"crc32c":"0123abcd"}`, and covers the text without it. */
 const CHECKSUM = /,"crc32c":"([0-9a-f]{8})"\}$/;
 const checksumOf = (text: string): string => crc32c(utf8Encode(text)).toString(16).padStart(8, '0');
 
@@ -160,7 +169,7 @@ function openNewest(runtime: Runtime, directory: string): OpenedFile {
   return { file, number: newest, ...read };
 }
 
-/** Complete under its final name or not there at all. */
+/** The file appears under its final name only once it is complete. */
 function writeCondensed(
   runtime: Runtime,
   directory: string,
@@ -185,7 +194,7 @@ function writeCondensed(
   return { file, end, lastLine };
 }
 
-/** A file that was cut. On a full disk it goes on as it is. */
+/** Restores the size of a file that was truncated. On a full disk the journal goes on with the file as it is. */
 function growAgain({ log }: Runtime, file: DiskFile): void {
   log.log('error', 'the journal was cut short: what stood behind its end is lost', { path: file.path, bytes: file.size() });
   try {
@@ -195,7 +204,7 @@ function growAgain({ log }: Runtime, file: DiskFile): void {
   }
 }
 
-/** For whoever wants to know what was lost; those of the last start only. */
+/** Keeps the damaged lines of the last start, so that a person can see what was lost. */
 function setAside({ disk, log }: Runtime, directory: string, lines: readonly Uint8Array[]): void {
   const path = damagedPath(directory);
   log.log('error', 'the disk has changed lines of the journal: they are left out, and kept apart', { lines: lines.length, path });
@@ -237,7 +246,7 @@ function readEntries(file: DiskFile): Omit<OpenedFile, 'file' | 'number'> & { re
   return { end: at, lastLine: numbers.at(-1)!, tornBytes: tornLength(bytes, at), memory, damaged };
 }
 
-/** Bytes of a last line without its end. */
+/** Returns the length of an unfinished last line. */
 function tornLength(bytes: Uint8Array, from: number): number {
   let end = bytes.length;
   while (end > from && bytes[end - 1] === 0) end--;
@@ -251,7 +260,7 @@ function decodeLine(line: Uint8Array): (JournalEntry & { readonly line?: number 
     if (suffix !== undefined && checksum !== checksumOf(`${text.slice(0, -suffix.length)}}`)) return undefined;
     const value: unknown = JSON.parse(text);
     if (!isJournalEntry(value)) return undefined;
-    // What is left of a number or of a checksum shows that this is no line of version 0.1.
+    // The remains of a number or a checksum show that this is no line of version 0.1.
     return suffix === undefined && ('line' in value || 'crc32c' in value) ? undefined : value;
   } catch {
     return undefined;

@@ -1,11 +1,12 @@
-// What each host declares, as far as other hosts may know it: the names of its movable instances and a digest of each. Commands and
-// environment stay in the host's own file.
+// The part of each host's declaration that other hosts may know: the names of its movable instances and a digest of each.
+// Commands and environment stay in the host's own file.
 //
-// Surprising: whoever states nothing agrees with everybody. An agent of version 0.1 states nothing, and must not stop moves during an upgrade.
+// A host that states nothing agrees with every other. An agent of version 0.1 states nothing, and must not stop moves
+// during an upgrade.
 import type { HostView } from '../recover/why-not.js';
 import { type Declaration, decodeHost, hostKey, type Movable, type Place, type Whereabouts } from './place.js';
 
-/** By host; those that state nothing are absent. */
+/** The declarations by host. Hosts that state nothing are absent. */
 export type Declarations = ReadonlyMap<string, Declaration>;
 
 export const declarationOf = (movables: Iterable<Movable>): Declaration =>
@@ -34,7 +35,7 @@ export const digestOf = ({ declared, where }: Place): string | undefined =>
 export const withDigest = ({ declared: _, ...place }: Place, digest: string | undefined): Place =>
   digest === undefined ? place : { ...place, declared: { host: lastHostOf(place.where), digest } };
 
-/** Undefined: the declaration of this host lets it take the instance. */
+/** Returns undefined if this host's declaration lets it take the instance. */
 export function mismatchOf(place: Place, declaration: Declaration | undefined): HostView['mismatch'] {
   if (!mayDeclare(declaration, place.subject)) return { kind: 'undeclared' };
   const [here, there] = [declaration?.[place.subject] ?? undefined, digestOf(place)];

@@ -1,12 +1,12 @@
-// The controller's part in where instances run: it orders what was given up, or was lost with its host, to another host. An order
-// is a record in the store; every write compares the controller's epoch and the record that it changes, so an order is given
-// once, whichever controller dies or is deposed in the middle of it.
+// The controller's part in placement: it orders instances that were given up, or lost with their host, to another host.
+// An order is a record in the store. Every write compares the controller epoch and the record that it changes, so an
+// order is given once, even if a controller dies or is deposed in the middle of it.
 //
-// Surprising: that a host's hold is gone is part of the transaction, not of what was seen before. A host that came back at the last
-// moment keeps its instances.
+// The transaction itself checks that the host's hold is gone. A host that comes back at the last moment keeps its
+// instances.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
-import type { Candidacy } from '../controller/candidacy.js';
+import type { ControllerElection } from '../controller/election.js';
 import { Term } from '../controller/term.js';
 import { enter, type Incident, isFinal } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
@@ -23,15 +23,15 @@ import { type Records, readRecords } from './read-records.js';
 const ROUND_EVERY_MS: Millis = 1000;
 
 export interface DispatcherOptions {
-  /** Undefined for what is not declared on this host. */
+  /** Returns undefined for a subject that is not declared on this host. */
   readonly policyOf: (subject: string) => Policy | undefined;
   readonly clock: Clock;
   readonly stamp: () => number;
   readonly store: StoreClient;
   readonly observer: string;
   readonly callTimeoutMs: Millis;
-  readonly candidacy: Pick<Candidacy, 'epoch' | 'commit' | 'resign'>;
-  /** It proves there that it lives, though its agent does not. */
+  readonly election: Pick<ControllerElection, 'epoch' | 'commit' | 'resign'>;
+  /** Tells whether the instance still proves its identity at that endpoint, although its agent is gone. */
   readonly answers: (subject: string, endpoint: string) => Promise<boolean>;
   /** Why this agent may give no order at all. The restraints of hosts are read from the store. */
   readonly objectionTo: (subject: string) => string | undefined;
@@ -59,14 +59,14 @@ const putIncident = (incident: Incident): Write => ({
 export class Dispatcher {
   readonly term: Term;
   readonly #options: DispatcherOptions;
-  /** By key: as many as there are. */
+  /** The records of the last round, by key. */
   #read: Records = new Map();
-  /** Monotonic: when a round first read each record as it is now. */
+  /** The monotonic time at which a round first read each record in its current state. */
   readonly #readAt: WeakMap<KeyValue, Millis> = new WeakMap();
-  /** Monotonic, by host: when a round first found its hold gone. */
+  /** The monotonic time at which a round first found each host's hold gone. */
   readonly #missingSince: Map<string, Millis> = new Map();
 
-  /** By subject: the incident for which this agent has paged. */
+  /** The incident for which this agent has paged, by subject. */
   readonly #paged: Map<string, string> = new Map();
 
   constructor(options: DispatcherOptions) {
@@ -74,7 +74,7 @@ export class Dispatcher {
     this.term = new Term({ ...options, everyMs: ROUND_EVERY_MS, work: (epoch) => this.#work(epoch) });
   }
 
-  /** It may run on several hosts: whoever takes it finishes what is open about it. */
+  /** True if it may run on several hosts. The host that takes it then finishes its open incident. */
   hasPlace(subject: string): boolean {
     return this.#read.has(placeKey(subject));
   }
@@ -109,7 +109,7 @@ export class Dispatcher {
 
   /** The place names the incident, so that it is written once. The page follows the write, and a controller may die between them. */
   async #report({ place, differing }: Stranded, epoch: number): Promise<void> {
-    const { candidacy, onWritten, page } = this.#options;
+    const { election, onWritten, page } = this.#options;
     const { subject, where, stranded } = place;
     if (stranded !== undefined && this.#paged.get(subject) === stranded) return;
     const from = lastHostOf(where);
@@ -120,7 +120,7 @@ export class Dispatcher {
     if (incident === undefined) {
       const written = await this.#writeDown({ place, from }, epoch, (loss) => incidentOfStranding(loss, reason));
       const writes = [putPlace({ ...place, stranded: written.incident.id }), ...written.writes];
-      if (!(await candidacy.commit(epoch, [this.#unchanged(place), ...written.when], writes)).committed) return;
+      if (!(await election.commit(epoch, [this.#unchanged(place), ...written.when], writes)).committed) return;
       incident = written.incident;
       onWritten(incident, `${subject}: ${reason}`);
     }
@@ -131,11 +131,11 @@ export class Dispatcher {
   /** A move has closed the incident already; the return of its host has not. */
   async #closeReport({ stranded, ...place }: Place, host: string, epoch: number): Promise<void> {
     if (stranded === undefined) return;
-    const { candidacy, stamp } = this.#options;
+    const { election, stamp } = this.#options;
     const open = await this.#open(incidentKey(stranded));
     const closed = open && enter(open.value, { kind: 'expired', at: stamp(), reason: `it is to run on ${host} again` });
     const when = [this.#unchanged(place), ...(open ? [{ key: incidentKey(stranded), modRevision: open.modRevision }] : [])];
-    await candidacy.commit(epoch, when, [putPlace(place), ...(closed ? [putIncident(closed)] : [])]);
+    await election.commit(epoch, when, [putPlace(place), ...(closed ? [putIncident(closed)] : [])]);
     this.#paged.delete(place.subject);
   }
 
@@ -173,7 +173,7 @@ export class Dispatcher {
 
   async #order(move: PlannedMove, epoch: number): Promise<void> {
     const { place, from, to, isHostGone } = move;
-    const { clock, candidacy, tell, onWritten } = this.#options;
+    const { clock, election, tell, onWritten } = this.#options;
     const lost = isHostGone ? await this.#writeDown(move, epoch, incidentOfLoss) : undefined;
     const where = { kind: 'ordered', to, from, epoch, expiresAt: clock.wall() + ORDER_MS } as const;
     const order = lost === undefined ? {} : { order: { incident: lost.incident.id, step: 0, attempt: 1 }, refused: [from] };
@@ -183,14 +183,14 @@ export class Dispatcher {
       ...(lost?.when ?? []),
     ];
     const put = putPlace({ ...place, ...order, where });
-    const outcome = await candidacy.commit(epoch, when, [put, ...(lost?.writes ?? [])]);
+    const outcome = await election.commit(epoch, when, [put, ...(lost?.writes ?? [])]);
     if (!outcome.committed) return;
     const text = `${place.subject}: ordered from ${from} to ${to}`;
     if (lost === undefined) tell(place.subject, text);
     else onWritten(lost.incident, `${text}: no agent on ${from} has reached the store for too long`);
   }
 
-  /** In the same transaction as the order: whoever takes the instance finds what it is about. */
+  /** Prepares the incident for the same transaction as the order, so that the host that takes the instance finds it. */
   async #writeDown(
     move: Pick<PlannedMove, 'place' | 'from'>,
     epoch: number,
@@ -212,7 +212,7 @@ export class Dispatcher {
     return { incident, when, writes: [putIncident(incident), putIncident(closed)] };
   }
 
-  /** What its host had begun and cannot finish. */
+  /** Returns the incident that the lost host had begun and cannot finish. */
   async #lastOpen(subject: string): Promise<Read<Incident> | undefined> {
     const { store } = this.#options;
     const marks = await store.listKeys('_system', incidentKey(`${subject}-`), this.#call());
@@ -221,7 +221,7 @@ export class Dispatcher {
     return open?.value.subject === subject ? open : undefined;
   }
 
-  /** Undefined unless the key holds an incident that is not final. */
+  /** Returns undefined unless the key holds an incident that is not final. */
   async #open(key: string): Promise<Read<Incident> | undefined> {
     const found = await this.#options.store.get('_system', key, this.#call());
     const incident = found === undefined ? undefined : decodeIncident(found.value);

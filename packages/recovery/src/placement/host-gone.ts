@@ -1,5 +1,6 @@
-// The incident of an instance whose whole host is gone: written by the controller, finished by whoever takes the instance. It
-// begins with the step that is under way, so that the new host goes on with it like the next agent over the same journal.
+// The incident of an instance whose whole host is gone: the controller writes it, and the host that takes the instance
+// finishes it. It begins with the step that is under way, so that the new host goes on with it like the next agent over
+// the same journal.
 import { amend, enter, type Incident, openIncident } from '../incidents/incident.js';
 import { incidentId } from '../incidents/incident-id.js';
 import type { Policy } from '../recover/actions.js';
@@ -10,13 +11,13 @@ import type { PlannedMove } from './plan-moves.js';
 export interface Loss {
   readonly move: Pick<PlannedMove, 'from'>;
   readonly subject: string;
-  /** Wall-clock milliseconds. */
+  /** The time in wall-clock milliseconds. */
   readonly at: number;
   readonly epoch: number;
-  /** Who writes it down. */
+  /** The name of the agent that records the loss. */
   readonly observer: string;
   readonly policy: Policy | undefined;
-  /** What its host had open when it was lost. */
+  /** The incident that its host had open when it was lost. */
   readonly before: Incident | undefined;
 }
 
@@ -42,7 +43,7 @@ function opened({ move: { from }, subject, at, observer, before }: Loss): Incide
   });
 }
 
-/** No host may take it, so it is a human's from the start. */
+/** No host may take the instance, so the incident is escalated from the start. */
 export const incidentOfStranding = (loss: Loss, reason: string): Incident =>
   enter(opened(loss), { kind: 'escalated', at: loss.at, reason });
 

@@ -1,19 +1,22 @@
-// What lets a host run instances that may run once only: a lease in the store, kept alive by the host's agent. Another host may
-// have them as soon as the lease's key is gone; so they must be gone before.
+// A host may run singletons only while it has its hold: a lease in the store that its agent keeps alive. Another host may
+// start them as soon as the lease's key is gone, so they must have ended before. Counted from the last answer of a
+// quorum:
 //
-//   last word of a quorum ──0.7──► the agent ends them ──0.85──► the leash does, if the agent cannot ──1──► another may begin
+// - At 0.7 of the lease's time the agent ends them.
+// - At 0.85 the fencing watchdog does, if the agent cannot.
+// - At 1 another host may start them.
 //
-// Surprising: all of it is counted from before the keep-alive was *sent*, on this machine's monotonic clock. The store counts from
-// its receipt, so it is never the first to be done.
+// All of this is counted from before the keep-alive was *sent*, on this machine's monotonic clock. The store counts from
+// its receipt, so the lease never expires there first.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { CallOptions, LeaseId, StoreClient } from '../store-client.js';
 import { type Declaration, decodeHost, type HostRecord, hostKey } from './place.js';
 
-/** Longer than all members of a store take to come back; as long as the instances of a lost host are down. */
+/** This is longer than all members of a store take to come back. The instances of a lost host are down for as long. */
 export const HOLD_MS: Millis = 15_000;
 const AGENT_ENDS_AT = 0.7;
-const LEASH_ENDS_AT = 0.85;
+const WATCHDOG_FENCES_AT = 0.85;
 
 export interface HostHoldOptions {
   readonly clock: Clock;
@@ -26,9 +29,9 @@ export interface HostHoldOptions {
 
 interface Session {
   readonly lease: LeaseId;
-  /** Of the host's key: whoever compares it knows that this session has not ended. */
+  /** The revision of the host's key. A transaction that compares it knows that this session has not ended. */
   readonly modRevision: number;
-  /** What the key holds; undefined after a write whose outcome is unknown. */
+  /** The key's value, or undefined after a write whose outcome is unknown. */
   readonly value: string | undefined;
   readonly sentAt: Millis;
   readonly ttlMs: Millis;
@@ -37,16 +40,16 @@ interface Session {
 export class HostHold {
   readonly #options: HostHoldOptions;
   #session: Session | undefined;
-  /** Who else claims this host's name. */
+  /** Another agent that claims this host's name. */
   namesake: string | undefined;
-  /** Reaches the host's record with the next `renew`. */
+  /** This is written to the host's record with the next `renew`. */
   declares: Declaration | undefined;
 
   constructor(options: HostHoldOptions) {
     this.#options = options;
   }
 
-  /** Tells one session from the next: what was known under another one has to be read again. */
+  /** Identifies the session. Anything that was read under another session has to be read again. */
   get session(): LeaseId | undefined {
     return this.#session?.lease;
   }
@@ -55,14 +58,19 @@ export class HostHold {
     return this.#session?.modRevision ?? -1;
   }
 
-  /** Monotonic: when the agent ends what must not run twice. */
+  /** The monotonic time at which the agent ends the singletons. */
   get endsAt(): Millis {
     return this.#after(AGENT_ENDS_AT);
   }
 
-  /** The same for who does it if the agent cannot. */
+  /** The monotonic time at which the fencing watchdog ends them if the agent cannot. */
+  get watchdogFencesAt(): Millis {
+    return this.#after(WATCHDOG_FENCES_AT);
+  }
+
+  /** @deprecated Use `watchdogFencesAt`. */
   get leashEndsAt(): Millis {
-    return this.#after(LEASH_ENDS_AT);
+    return this.watchdogFencesAt;
   }
 
   get isValid(): boolean {
@@ -81,7 +89,7 @@ export class HostHold {
     if (this.#session !== undefined && this.#session.value !== this.#value()) await this.#restate(this.#session);
   }
 
-  /** Under the same lease, so that the hold never lapses. */
+  /** Rewrites the host's record under the same lease, so that the hold never lapses. */
   async #restate(before: Session): Promise<void> {
     const { store, host } = this.#options;
     const [key, value] = [hostKey(host), this.#value()];
@@ -113,7 +121,7 @@ export class HostHold {
     return JSON.stringify(record);
   }
 
-  /** True when instances are left as they are, and nobody takes them: the next agent of this host goes on with them. */
+  /** Returns true if the instances stay here and no other host takes them. The next agent of this host then adopts them. */
   async leave(living: readonly string[]): Promise<boolean> {
     const { store, host } = this.#options;
     const session = this.#session;

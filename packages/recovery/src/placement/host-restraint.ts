@@ -1,8 +1,8 @@
-// What forbids actions on one host, as the store holds it, so that the controller is bound by it even when that host is lost. A
-// record has no time that anybody compares: one that ends is under a lease of its length.
+// The store's copy of the restraints on one host, which binds the controller even if that host is lost. Nobody compares
+// times in these records: one that ends is under a lease of its length.
 //
-// Surprising: it does not matter which agent is the controller. A restraint on everything concerns moves from and to its own host;
-// one that names an instance keeps that instance in place, on whichever host it was set.
+// It does not matter which agent is the controller. A restraint on everything concerns moves from and to its own host.
+// One that names an instance keeps that instance in place, on whichever host it was set.
 import { EVERYTHING } from '../journal/entries.js';
 import { DEFAULT_POLICY } from '../recover/brakes.js';
 import type { SwitchReading } from '../recover/kill-switch.js';
@@ -15,7 +15,7 @@ import { PLACEMENT_PREFIX, type Place } from './place.js';
 export interface HostRestraint {
   readonly host: string;
   readonly scope: string;
-  /** In the stamp of its host, which alone may read it. */
+  /** The end is in the stamp of its host, so only that host may read it. */
   readonly until?: number | undefined;
   readonly restraint?: Omit<Restraint, 'scope' | 'until'>;
   readonly killSwitch?: SwitchReading;
@@ -48,17 +48,17 @@ interface Question {
   readonly subject: string;
   readonly asker: Asker;
   readonly host: string;
-  /** What the place and the host's declaration add to its restraints. */
+  /** The facts that the placement record and the host's declaration add to its restraints. */
   readonly facts?: Pick<HostView, 'mismatch' | 'movesOnlyWhenAsked'>;
 }
 
-/** What the store holds about all hosts. */
+/** The store's records about all hosts. */
 export interface Hosts {
   readonly restraints: readonly HostRestraint[];
   readonly declarations: Declarations;
 }
 
-/** What the agent of that host would answer, as far as the store knows. */
+/** Returns what the agent of that host would answer, as far as the store knows. */
 function whyNotOn(action: Intent, { subject, asker, host, facts }: Question, all: readonly HostRestraint[]): readonly Reason[] {
   const records = all.filter((each) => each.host === host && (each.scope === subject || each.scope === EVERYTHING));
   const view: HostView = {
@@ -91,6 +91,6 @@ export function whyNotLeave({ subject, where, moves }: Place, all: readonly Host
     .map((reason) => ({ ...reason, next: `reknit resume ${subject}` }));
 }
 
-/** Whose the next move of this instance is. */
+/** Returns on whose behalf this instance moves next. */
 export const askerOf = ({ where, order }: Place): Asker =>
   where.kind !== 'at' && order?.isRequested === true ? 'operator' : 'controller';

@@ -1,12 +1,12 @@
-// What a host does with the place of an instance that it does not declare. An instance runs as long as any of its hosts declares it:
-// the place is passed on while one does, and deleted once none does.
+// Handles the placement record of an instance that this host does not declare. An instance runs as long as any of its
+// hosts declares it, so the record is passed on while one does, and deleted once none does.
 import type { Millis } from '@reknit/base';
 import { mayDeclare, withDigest } from './declarations.js';
-import type { KnownPlace, PlaceBook } from './place-book.js';
+import type { KnownPlace, PlacementStore } from './placement-store.js';
 import { FIRST_SEEN_WITHIN_MS } from './plan-moves.js';
 
 export interface LeftoversOptions {
-  readonly book: PlaceBook;
+  readonly book: PlacementStore;
   readonly host: string;
   readonly now: () => Millis;
   readonly stamp: () => number;
@@ -17,7 +17,7 @@ export interface LeftoversOptions {
 
 export class Leftovers {
   readonly #options: LeftoversOptions;
-  /** Monotonic: when this host first saw that a place expects it. */
+  /** The monotonic time at which this host first saw that a record expects it. */
   readonly #expectedSince: WeakMap<KnownPlace['place'], Millis> = new WeakMap();
 
   constructor(options: LeftoversOptions) {

@@ -5,18 +5,18 @@
 //      ▲ └──────ordered by the controller, once the host's hold has run out────────────────────────────────────────────┘  │
 //      └──────────────taken by the host it is ordered to, while the epoch is in force and the order has not expired──────────┘
 //
-// Surprising: a host that is cut off is not asked. Its hold (a lease) runs out in the store only after its agent, or what
-// guards the instance in the agent's place, has ended the instance.
+// A host that is cut off is not asked. Its hold (a lease) runs out in the store only after its agent or its fencing
+// watchdog has ended the instance.
 import type { Millis } from '@reknit/base';
 
 export const PLACE_FORMAT = 1;
-/** Of places and hosts: one look at the keys shows what has changed. */
+/** Placement records and hosts share this prefix, so that one listing shows what has changed. */
 export const PLACEMENT_PREFIX = 'reknit/placement/';
 export const placeKey = (subject: string): string => `${PLACEMENT_PREFIX}places/${subject}`;
-/** There while the host's agent holds its instances; without a lease once it has left in order. */
+/** This key exists while the host's agent holds its instances. After a graceful shutdown it stays without a lease. */
 export const hostKey = (host: string): string => `${PLACEMENT_PREFIX}hosts/${host}`;
 
-/** The step of an incident that a move belongs to: the same one moves it once. */
+/** The step of an incident that a move belongs to. The same step moves an instance only once. */
 export interface MoveOrder {
   readonly incident: string;
   readonly step: number;
@@ -26,7 +26,7 @@ export interface MoveOrder {
 }
 
 export type Whereabouts =
-  /** `expected`: somebody else has written that it begins there, and the host has not said anything yet. */
+  /** `expected` means that another host has written that it begins there, and the host has not confirmed it yet. */
   | {
       readonly kind: 'at';
       readonly host: string;
@@ -41,45 +41,45 @@ export type Whereabouts =
       readonly kind: 'ordered';
       readonly to: string;
       readonly from: string;
-      /** The controller's. */
+      /** The controller epoch in which the order was given. */
       readonly epoch: number;
-      /** Wall-clock milliseconds, for controllers of version 0.1. This one measures an order's age itself. */
+      /** The expiry in wall-clock milliseconds, for controllers of version 0.1. This one measures an order's age itself. */
       readonly expiresAt: number;
     };
 
 export interface Place {
   readonly format: typeof PLACE_FORMAT;
   readonly subject: string;
-  /** Where it may run. */
+  /** The hosts on which it may run. */
   readonly hosts: readonly string[];
-  /** Of a component whose mode is not `active`, nothing is moved unasked. */
+  /** An instance of a component whose mode is not `active` is moved only when asked. */
   readonly moves: 'by itself' | 'when asked';
-  /** Its host must be gone for so long. Default 0: as soon as that is safe. */
+  /** How long its host must be gone. With the default of 0 it moves as soon as that is safe. */
   readonly moveAfterMs?: Millis;
-  /** Where it proves who it is to anybody who asks: one that answers is not lost with its agent. */
+  /** The address at which anybody can check its identity. An instance that answers there is not lost with its agent. */
   readonly endpoint?: string;
   /** The digest of its declaration, and the host for which it stands. Read it with `digestOf`. */
   readonly declared?: { readonly host: string; readonly digest: string };
   readonly where: Whereabouts;
   /** The incident that reports that every host that could take it declares it otherwise. */
   readonly stranded?: string;
-  /** What it was last moved for. */
+  /** The order that it was last moved for. */
   readonly order?: MoveOrder;
   /** Hosts that could not take it for this order. */
   readonly refused?: readonly string[];
 }
 
-/** What is declared of an instance that may run on several hosts. */
+/** The declaration of an instance that may run on several hosts. */
 export interface Movable {
   readonly subject: string;
-  /** The first one is where it begins. */
+  /** It starts on the first of these hosts. */
   readonly hosts: readonly string[];
   readonly moves: Place['moves'];
   readonly whenCutOff: 'stop' | 'run';
   readonly moveAfterMs?: Millis;
-  /** Of it on this host, if others can ask it there who it is. */
+  /** Its endpoint on this host, if other hosts can check its identity there. */
   readonly endpoint?: string;
-  /** Of its declaration on this host. It moves only between hosts that state the same, or none. */
+  /** The digest of its declaration on this host. It moves only between hosts that state the same, or none. */
   readonly digest?: string | undefined;
 }
 
@@ -91,14 +91,14 @@ export const sameOrder = (a: MoveOrder | undefined, b: MoveOrder): boolean =>
 
 export const encodePlace = (place: Place): string => JSON.stringify(place);
 
-/** Undefined for what is not a place of this format. */
+/** Returns undefined unless the text is a record of this format. */
 export function decodePlace(text: string): Place | undefined {
   try {
     const value: unknown = JSON.parse(text);
     if (typeof value !== 'object' || value === null) return undefined;
     const { format, subject, hosts, where } = value as Partial<Record<keyof Place, unknown>>;
     const isOne = format === PLACE_FORMAT && typeof subject === 'string' && Array.isArray(hosts) && typeof where === 'object';
-    // Written by agents of this format alone, whole.
+    // Only agents write this format, and they write it as a whole.
     return isOne ? (value as Place) : undefined;
   } catch {
     return undefined;
@@ -108,9 +108,9 @@ export function decodePlace(text: string): Place | undefined {
 export interface HostRecord {
   readonly agentId: string;
   readonly observer: string;
-  /** Absent from the record of an agent of version 0.1. */
+  /** This is absent from the record of an agent of version 0.1. */
   readonly declares?: Declaration;
-  /** The agent has ended in order; these live on without it. */
+  /** The instances that the agent left running when it shut down. */
   readonly left?: readonly string[];
 }
 

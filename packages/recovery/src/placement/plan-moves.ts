@@ -1,4 +1,4 @@
-// Which instances have to run on another host, and on which: computed from what stands in the store, and nothing else.
+// Computes which instances have to move, and to which host, from the store's records alone.
 import type { Millis } from '@reknit/base';
 import type { Asker } from '../recover/why-not.js';
 import type { Declarations } from './declarations.js';
@@ -7,28 +7,28 @@ import type { Place } from './place.js';
 
 /** A host that was never there is given the time in which a person starts the next machine. */
 export const FIRST_SEEN_WITHIN_MS: Millis = 60_000;
-/** Where no host has room, they are asked again after that. */
+/** If no host has room, they are asked again after this time. */
 const ASK_AGAIN_AFTER_MS: Millis = 30_000;
-/** A host looks once a second; what it has not taken by then it does not take. */
+/** A host polls once a second, so an order that it has not taken within this time will not be taken. */
 export const ORDER_MS: Millis = 10_000;
 
 export interface MovesQuestion {
   readonly places: readonly Place[];
-  /** Whose hold stands, or who has left in order. */
+  /** The hosts that have their hold, or whose agent has shut down gracefully. */
   readonly held: ReadonlySet<string>;
-  /** Those of them that take something new. */
+  /** The held hosts that take new instances. */
   readonly open: ReadonlySet<string>;
-  /** The controller's. */
+  /** The current controller epoch. */
   readonly epoch: number;
-  /** For how long the controller has seen this record unchanged, by its monotonic clock. */
+  /** Returns how long the controller has seen this record unchanged, by its monotonic clock. */
   readonly ageMs?: (place: Place) => Millis;
   /** @deprecated Give `ageMs`. Without it this wall-clock time is compared with times that other hosts wrote. */
   readonly at?: number;
-  /** Of all hosts, lost ones too. Default: none. */
+  /** The restraints of all hosts, including lost ones. The default is none. */
   readonly restraints?: readonly HostRestraint[];
-  /** Of the hosts that state one. Default: none does. */
+  /** The declarations of the hosts that state one. By default none does. */
   readonly declarations?: Declarations;
-  /** For how long the controller has seen nothing of it. Default: long enough for anything. */
+  /** Returns how long the controller has seen nothing of the host. The default is long enough for anything. */
   readonly missingMs?: (host: string) => Millis;
 }
 
@@ -36,7 +36,7 @@ export interface PlannedMove {
   readonly place: Place;
   readonly from: string;
   readonly to: string;
-  /** Its host is gone, and with it who could say what has happened: the controller writes that down. */
+  /** True if its host is gone and cannot record what has happened, so that the controller has to. */
   readonly isHostGone: boolean;
 }
 
@@ -77,7 +77,7 @@ export function strandedAmong(question: MovesQuestion): readonly Stranded[] {
   });
 }
 
-/** Those that would start it. */
+/** Returns the hosts that would start it. */
 function hostsFor(
   place: Place,
   asker: Asker,
@@ -86,7 +86,7 @@ function hostsFor(
   return new Set([...open].filter((host) => whyNotTake(place, { host, asker }, { restraints, declarations }).length === 0));
 }
 
-/** Undefined: it is where it should be, on its way, or must not be moved. */
+/** Returns undefined if it is where it should be, is on its way, or must not be moved. */
 function hostToLeave(
   place: Place,
   { held, open, epoch, at = 0, ageMs, restraints = [], missingMs = () => Number.POSITIVE_INFINITY }: MovesQuestion,
@@ -115,7 +115,10 @@ interface Targets {
   readonly load: ReadonlyMap<string, number>;
 }
 
-/** The one with the fewest, outside maintenance if possible. Who has failed it, and where it comes from, only if nobody else is there. */
+/**
+ * Chooses the host with the fewest instances, outside maintenance if possible. Hosts that have refused it, and the one
+ * that it comes from, are chosen only if there is no other.
+ */
 function choose({ hosts, refused = [] }: Place, from: string, { open, unrestrained, load }: Targets): string | undefined {
   const there = hosts.filter((host) => open.has(host));
   const untried = there.filter((host) => !refused.includes(host) && host !== from);

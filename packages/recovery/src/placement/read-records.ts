@@ -1,7 +1,7 @@
 import type { Millis } from '@reknit/base';
 import type { KeyMark, KeyValue, StoreClient } from '../store-client.js';
 
-/** By key. A record that has not changed is the same object as before. */
+/** The records by key. A record that has not changed is the same object as before. */
 export type Records = ReadonlyMap<string, KeyValue>;
 
 /** Reads the listed records that have changed since they were known. Rejects when the store does not answer. */

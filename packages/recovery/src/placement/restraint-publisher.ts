@@ -10,7 +10,7 @@ export interface RestraintPublisherOptions {
   readonly host: string;
   readonly callTimeoutMs: Millis;
   readonly stamp: () => number;
-  /** Those that are in force now. */
+  /** Returns the restraints that are in force now. */
   readonly ownRestraints: () => readonly HostRestraint[];
 }
 

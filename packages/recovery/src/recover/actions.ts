@@ -1,49 +1,49 @@
-// What the engine can do about a fault, and the words in which a driver answers. A ladder is a list of rungs, mildest
-// first; a rung is a list of actions carried out in order and then verified. A rung that proves futile leads to the
-// next one, and the last one of every ladder is a page to a human.
+// The engine's actions, and the outcomes that a driver reports. A ladder is a list of rungs, mildest first. A rung is a
+// list of actions that are carried out in order and then verified. A futile rung leads to the next one, and the last rung
+// of every ladder pages a human.
 //
-// Surprising: an action is a word, not code. Whoever owns the subject knows how; the engine knows when, and how often.
+// An action is only a name. The subject's driver knows how to carry it out, and the engine knows when and how often.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 
 export const ACTIONS = [
-  /** It may end by itself. */
+  /** Waits, because the fault may end by itself. */
   'wait',
-  /** End a silent process by force, and start nothing before the kernel confirms its end. */
+  /** Kills a silent process. Nothing is started before the kernel confirms its end. */
   'fence',
-  /** Ask it to end. */
+  /** Asks the process to exit. */
   'stop',
-  /** Start it; a living one is asked to end first. */
+  /** Starts it. A living process is asked to exit first. */
   'restart',
-  /** It gives up what it leads, to whomever. */
+  /** Gives up its leadership to any other member. */
   'step-down',
-  /** It gives up what it leads to a peer that is well. */
+  /** Transfers its leadership to a healthy peer. */
   'hand-over',
-  /** Old revisions go, to make room. */
+  /** Drops old revisions to make room. */
   'compact',
-  /** The store is told that it is full, or that it no longer is. */
+  /** Raises or clears the store's alarm for a full disk. */
   'alarm',
-  /** Its data are set aside and fetched anew from its peers. */
+  /** Sets its data aside and fetches them again from its peers. */
   'rebuild',
-  /** A spare takes its place. */
+  /** Lets a spare take its place. */
   'replace',
-  /** It runs elsewhere. */
+  /** Moves it to another port or host. */
   'relocate',
-  /** A lock whose holder is gone is taken from it, by epoch. */
+  /** Revokes a lock whose holder is gone, identified by the lock's epoch. */
   'revoke-lock',
-  /** The last change of its command or configuration is undone. */
+  /** Undoes the last change of its command or configuration. */
   'roll-back',
-  /** Less is asked of it. */
+  /** Reduces its load. No built-in driver offers this, and plans leave it out unless the driver does. */
   'throttle',
-  /** A majority is lost for good: its survivors go on without it. Only after approval. */
+  /** Lets the survivors continue after the majority is lost for good. It always needs an approval. */
   'unsafe-recover',
-  /** What this observer accuses others of is left, because it is sick itself. */
+  /** Ignores this observer's accusations for a while, because it is sick itself. */
   'suspend-accusations',
-  /** A declared command is run. */
+  /** Runs a declared command. */
   'run',
-  /** It reads its configuration again, and goes on serving. */
+  /** Makes it read its configuration again while it keeps serving. */
   'reload',
-  /** A human is asked. */
+  /** Pages a human. */
   'page',
 ] as const;
 export type Action = (typeof ACTIONS)[number];
@@ -51,7 +51,7 @@ export type Action = (typeof ACTIONS)[number];
 export type Rung = readonly Action[];
 export type Ladder = readonly Rung[];
 
-/** In order, as they would be carried out if every rung but the last were futile. */
+/** Lists the actions in the order in which they would be carried out if every rung but the last were futile. */
 export const actionsOf = (ladder: Ladder): readonly Action[] => ladder.flat();
 
 /** How much the engine may do about a component. */
@@ -64,51 +64,51 @@ export type Mode =
   /** Nothing is done and nobody is paged until then (wall-clock milliseconds); what is seen is said. */
   | { readonly kind: 'maintenance'; readonly until: number };
 
-/** When a declared command is run. */
+/** The events at which a declared command is run. */
 export type Hook =
-  /** Before each start. If it fails, the start has failed. */
+  /** It runs before each start. If it fails, the start has failed. */
   | 'before-start'
-  /** After each end of the process, asked for or not. The next start waits for it. */
+  /** It runs after each exit of the process, requested or not. The next start waits for it. */
   | 'after-stop'
-  /** Once an incident has its first diagnosis. Nothing waits for it. */
+  /** It runs once an incident has its first diagnosis. Nothing waits for it. */
   | 'on-incident'
-  /** Before a process that still serves is stopped for a restart, or reloaded. If it fails, the process is left alone. */
+  /** It runs before a process that still serves is stopped for a restart, or reloaded. If it fails, the process is left alone. */
   | 'check';
 
-/** What is declared for one subject. */
+/** The declared recovery policy of one subject. */
 export interface Policy {
   readonly mode: Exclude<Mode, object>;
-  /** Instead of the one of its verdict's class, where it says what may be done. */
+  /** This replaces the ladder of the verdict's fault class. */
   readonly ladder?: Ladder;
-  /** Repairs in a time, after which a human is asked. */
+  /** The number of repairs within a time after which a human is paged. */
   readonly budget?: { readonly repairs: number; readonly withinMs: Millis };
-  /** After a repair, before another one of the same gravity. */
+  /** The time after a repair before another one of the same severity. */
   readonly cooldownMs?: Millis;
-  /** Components by group: where one of them is sick too, its repair comes first. */
+  /** The groups that it depends on. If one of them is sick too, its repair comes first. */
   readonly dependsOn: readonly string[];
-  /** Repairs at the same time within its group. */
+  /** The number of repairs that may run at the same time within its group. */
   readonly maxConcurrent: number;
   readonly soakMs?: Millis;
-  /** From its start to the first healthy answer; then it is ended and started again. */
+  /** The time from its start to the first healthy answer, after which it is ended and started again. */
   readonly startWithinMs?: Millis;
-  /** So long it may say nothing, as it is declared; what the kernel says of it counts at once. */
+  /** The silence that its declaration tolerates. The kernel's process state counts at once. */
   readonly silenceMs?: Millis;
   /** Its failure domain: instances of one component, voters of one store. */
   readonly group: string;
-  /** It runs on one of these at a time, at first on the first; absent: where it is declared, and nowhere else. */
+  /** It runs on one of these hosts at a time, initially the first. Without the list it runs only where it is declared. */
   readonly hosts?: readonly string[];
-  /** After so long without its host it runs on another one. Default: as soon as that is safe. */
+  /** How long its host must be gone before it moves. By default it moves as soon as that is safe. */
   readonly moveAfterMs?: Millis;
   /**
-   * What an agent does with it that no quorum hears: `stop` (default), so that it never runs twice; `run`, so that an outage of the
-   * store does not end it, though another host may begin it too.
+   * The behaviour of an agent that reaches no quorum. With `stop`, the default, it never runs twice. With `run`, an
+   * outage of the store does not end it, but another host may start it too.
    */
   readonly whenCutOff?: 'stop' | 'run';
-  /** `volatile`: a restart loses its data. Absent: that is not known. */
+  /** `volatile` means that a restart loses its data. Without a value that is unknown. */
   readonly state?: 'volatile';
-  /** The group goes on by majority: voluntary acts leave it one. */
+  /** The group needs a majority, so voluntary actions always leave it one. */
   readonly voters?: true;
-  /** Which exits are followed by a start: all (the default), those with another code than 0, or none. */
+  /** The exits that are followed by a start: all (the default), those with a code other than 0, or none. */
   readonly restart?: 'always' | 'on-failure' | 'never';
   /** It runs to its end instead of serving. Its dependants wait until it has exited with code 0. */
   readonly oneShot?: true;
@@ -123,46 +123,46 @@ export interface Order {
   readonly incident: string;
   readonly step: number;
   readonly attempt: number;
-  /** The controller's, for what needs a quorum; undefined for a reflex. */
+  /** The controller epoch if the action needs a quorum, or undefined for a reflex. */
   readonly epoch: number | undefined;
-  /** Wall-clock milliseconds after which it must not be begun any more. Computed for each call: never keep it. */
+  /** The wall-clock time in milliseconds after which it must not be begun. It is computed for each call, so never keep it. */
   readonly expiresAt: number;
-  /** The life that it is about: not carried out on another one. */
+  /** The process that the order is about. It must not be carried out on another one. */
   readonly process: ProcessIdentity | undefined;
-  /** What the approved plan rests on, as the driver has named it: where that has changed it is not carried out. */
+  /** The state that the approved plan rests on, as the driver has named it. If that has changed, the order must be refused. */
   readonly grounds?: string;
-  /** Of `run`: which `run` of the declared ladder is meant, counted from 0. The command itself is known to the driver alone. */
+  /** For `run`, this is the index among the `run` steps of the declared ladder. Only the driver knows the command itself. */
   readonly command?: number;
-  /** Of `run` and `reload`: the incident as JSON, for the command's input. */
+  /** For `run` and `reload`, this is the incident as JSON, which the command gets on its input. */
   readonly input?: string;
 }
 
-/** What an act that cannot be undone would come to, found out before anybody is asked to approve it. */
+/** The predicted effect of an irreversible action, found out before anybody is asked to approve it. */
 export type Foresight =
   | {
       readonly kind: 'possible';
-      /** Whom it changes, and how. */
+      /** Describes which members it changes, and how. */
       readonly blastRadius: string;
-      /** What may be lost, and on what evidence. */
+      /** Describes what may be lost, and on what evidence. */
       readonly expectedLoss: string;
       /** Names exactly the state that this rests on. */
       readonly grounds: string;
     }
-  /** Not now: something milder may help, or it is another's to be done. */
+  /** It cannot be done now, because something milder may help or another agent has to do it. */
   | { readonly kind: 'refused'; readonly reason: string };
 
 /** How an order ended; OCF's severities decide what comes next. */
 export type ActOutcome =
   | { readonly kind: 'done'; readonly detail: string }
-  /** Soft: it may succeed when tried again here. */
+  /** A soft failure: it may succeed when tried again here. */
   | { readonly kind: 'retry'; readonly detail: string }
   /** It was carried out and has failed. It is not tried again: the next rung follows. */
   | { readonly kind: 'failed'; readonly detail: string }
-  /** A change of somebody else is under way: asked again later, as often as it takes. */
+  /** Somebody else's change is under way, so the order is repeated later, as often as it takes. */
   | { readonly kind: 'busy'; readonly detail: string }
-  /** Hard: never on this machine. */
+  /** A hard failure: it cannot succeed on this machine. */
   | { readonly kind: 'not-here'; readonly detail: string }
-  /** Fatal: nowhere. */
+  /** A fatal failure: it cannot succeed anywhere. */
   | { readonly kind: 'nowhere'; readonly detail: string }
-  /** It may have been carried out: asked again, the driver finds out first. */
+  /** It may have been carried out. When asked again, the driver first checks whether it was. */
   | { readonly kind: 'unknown'; readonly detail: string };

@@ -1,9 +1,9 @@
-// When the next reflex restart may begin. The first is immediate; each further one without a healthy soak in between
-// waits twice as long, up to a cap. It staggers restarts of one subject and never weighs one subject against another:
-// nodes that die together are all restarted at once.
+// Computes when the next reflex restart may begin. The first is immediate; each further one without a healthy soak in
+// between waits twice as long, up to a cap. It staggers restarts of one subject and never weighs one subject against
+// another: nodes that die together are all restarted at once.
 import type { Millis } from '@reknit/base';
 
-/** What the journal remembers of a subject's restarts, so that a new agent does not start a fresh storm. */
+/** The journal's record of a subject's restarts, so that a new agent does not start a fresh storm. */
 export interface RestartBudget {
   /** Restarts since the last healthy soak. */
   readonly restarts: number;
@@ -11,11 +11,11 @@ export interface RestartBudget {
 }
 
 export interface BackOffOptions {
-  /** Wait before the second restart. Default 250 ms: longer than a process needs to fail at once, shorter than a person notices. */
+  /** The wait before the second restart. The default of 250 ms is longer than an immediate failure takes, and hardly noticed. */
   readonly baseMs: Millis;
-  /** Default 30 s: a node that cannot start is tried twice a minute, whatever else happens. */
+  /** The longest wait. With the default of 30 s, a node that cannot start is tried twice a minute. */
   readonly capMs: Millis;
-  /** Default 10 restarts without a healthy soak in between, about two minutes with the waits: then a human is asked. */
+  /** A human is paged after this many restarts without a healthy soak. The default of 10 takes about two minutes. */
   readonly restartsMax: number;
 }
 

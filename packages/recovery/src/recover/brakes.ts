@@ -1,27 +1,27 @@
-// What holds back an act on a subject that still serves: too much at a time, too much of its group unwell, too soon after
-// the last time. All brakes that hold are named, not only the first.
+// Brakes hold back an action on a subject that still serves: too many repairs at a time, too much of its group unwell, or
+// too soon after the last one. All brakes that hold are named, not only the first.
 //
-// Surprising: they never hold what is proven to be down. Starting one's own dead child, or ending a process that the kernel
-// says is stopped, takes nothing away from anybody; there is only the back-off. And a cooldown goes by class and severity, so
-// that a minor repair a moment ago never delays a graver one.
+// They never apply to a subject that is proven to be down. Starting a dead child, or ending a process that the kernel
+// reports as stopped, takes no service away, so only the back-off applies. A cooldown goes by class and severity, so that
+// a recent minor repair never delays a more severe one.
 import type { Millis } from '@reknit/base';
 import type { QuorumView } from '../detect/facts.js';
-import type { FaultName } from '../faults/fault-class.js';
+import type { FaultName } from '../faults/fault-names.js';
 import type { Action, Policy } from './actions.js';
 
 export interface BrakeSettings {
-  /** Repairs of serving subjects at the same time, over all groups. Default 2: an operator can follow two. */
+  /** The limit for concurrent repairs of serving subjects over all groups. The default is 2, which an operator can follow. */
   readonly concurrentMax: number;
-  /** Default two thirds. Where more of a group is unwell at once, the observer or what they share is sick, not they. */
+  /** If a larger share of a group is unwell at once, the observer or something shared is sick. The default is two thirds. */
   readonly unwellShareMax: number;
 }
 
 export const BRAKE_DEFAULTS: BrakeSettings = { concurrentMax: 2, unwellShareMax: 0.67 };
 
-/** Of a policy that says nothing; of the store's own members too. */
+/** The policy of a subject that declares none, such as the store's own members. */
 export const DEFAULT_POLICY: Policy = { mode: 'active', dependsOn: [], maxConcurrent: 1, group: 'store', voters: true };
 
-/** A share of two is one: no judgement. */
+/** In a smaller group the unwell share means nothing. */
 const GROUP_MIN = 3;
 
 export interface Kin {
@@ -48,15 +48,15 @@ export interface BrakeQuestion {
   readonly severity: number;
   readonly at: number;
   readonly policy: Policy;
-  /** Of a voter, by its own word: how many of all it reaches, itself among them. */
+  /** A voter's own report of how many voters it reaches, itself included. */
   readonly quorum?: Pick<QuorumView, 'voters' | 'reachable'> | undefined;
   /** Every subject of this agent. */
   readonly kin: readonly Kin[];
-  /** Of this subject, that the engine has carried out. */
+  /** The repairs of this subject that the engine has carried out. */
   readonly past: readonly PastRepair[];
 }
 
-/** What takes the subject out of service for a while. */
+/** These actions take the subject out of service for a while. */
 export const DISRUPTIVE: ReadonlySet<Action> = new Set<Action>([
   'fence',
   'stop',
@@ -66,10 +66,10 @@ export const DISRUPTIVE: ReadonlySet<Action> = new Set<Action>([
   'relocate',
   'roll-back',
 ]);
-/** Nothing is done to anybody; or nobody is served by whom it is done to, and a human has decided it. */
+/** These actions either affect no subject, or affect one that serves nobody and were decided by a human. */
 const UNBRAKED: ReadonlySet<Action> = new Set<Action>(['wait', 'page', 'suspend-accusations', 'alarm', 'unsafe-recover']);
 
-/** Every brake that holds, in words; empty: go. */
+/** Describes every brake that holds. An empty result means that the action may go ahead. */
 export function brakesOn(question: BrakeQuestion, settings: BrakeSettings = BRAKE_DEFAULTS): readonly string[] {
   const texts = paceBrakes(question, settings).map(({ text }) => text);
   return [...texts, majorityBrake(question)].filter((text) => text !== undefined);
@@ -77,11 +77,11 @@ export function brakesOn(question: BrakeQuestion, settings: BrakeSettings = BRAK
 
 export interface Brake {
   readonly text: string;
-  /** When it ends, if that is known. */
+  /** The time at which it ends, if that is known. */
   readonly until?: number;
 }
 
-/** Those that limit how much is repaired at once, and how soon again. */
+/** Returns the brakes that limit how much is repaired at once, and how soon again. */
 export function paceBrakes(question: BrakeQuestion, settings: BrakeSettings = BRAKE_DEFAULTS): readonly Brake[] {
   if (UNBRAKED.has(question.action)) return [];
   const unwell = DISRUPTIVE.has(question.action) ? tooManyUnwell(question, settings) : undefined;
@@ -115,14 +115,15 @@ function tooManyUnwell(question: BrakeQuestion, { unwellShareMax }: BrakeSetting
   return `${unwell.length} of ${group.length} of ${question.policy.group} are unwell at once: what they share is sick, or this observer`;
 }
 
-/** Of voters: who serves is not taken away where the rest would be no majority. */
+/** A serving voter is not taken out of service if the rest would be no majority. */
 export function majorityBrake(question: BrakeQuestion): string | undefined {
   if (question.policy.voters !== true || !DISRUPTIVE.has(question.action)) return undefined;
   const { quorum } = question;
   const ownOthers = ofGroup(question, others(question));
   const well = ownOthers.filter(({ isWell }) => isWell).length;
   const ownAll = ownOthers.length + 1;
-  // The others may be in the care of other agents: then it says itself whom it reaches. Who is reached may be unwell all the same.
+  // If other agents supervise the other voters, the subject's own report counts. A voter that it reaches may still be
+  // unwell.
   const [all, left] =
     quorum !== undefined && quorum.voters > ownAll
       ? [quorum.voters, Math.min(quorum.reachable - 1, quorum.voters - ownAll + well)]
@@ -131,7 +132,7 @@ export function majorityBrake(question: BrakeQuestion): string | undefined {
   return `${left} of ${all} voters would be left, no majority`;
 }
 
-/** No brake, but the end of the ladder: more of the same would not help. */
+/** A spent budget does not delay the ladder but ends it, because more of the same would not help. */
 export function spentBudget({ policy, past, at }: Pick<BrakeQuestion, 'policy' | 'past' | 'at'>): string | undefined {
   const { budget } = policy;
   if (budget === undefined) return undefined;
@@ -141,7 +142,7 @@ export function spentBudget({ policy, past, at }: Pick<BrakeQuestion, 'policy' |
     : `the budget of ${budget.repairs} repairs in ${Math.round(budget.withinMs / 1000)} s is spent`;
 }
 
-/** What a clock far ahead has noted does not count until that time comes. */
+/** A time that was noted by a clock far ahead does not count until that time comes. */
 const isWithin = (ms: Millis, then: number, at: number): boolean => Math.abs(at - then) < ms;
 
 function cooling({ past, severity, at, policy }: BrakeQuestion): Brake | undefined {

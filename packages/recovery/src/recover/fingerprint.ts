@@ -1,4 +1,5 @@
-// What a plan rests on, in eight characters: whoever approves names what he has seen, and is told when it is something else.
+// The fingerprint sums up in eight characters what a plan rests on. An approval names the one that the operator has seen,
+// and is refused if it has changed.
 import { crc32c, utf8Encode } from '@reknit/base';
 import type { Diagnosis } from '../diagnose/diagnose.js';
 import type { Incident, Plan } from '../incidents/incident.js';
@@ -14,11 +15,11 @@ export function fingerprintOf({ diagnosis, plan }: Basis): string {
   return crc32c(utf8Encode(text)).toString(16).padStart(8, '0');
 }
 
-/** Whether what stands in the record is what somebody has approved. */
+/** Whether the plan in the record is the one that was approved. */
 export const isApproved = (incident: Pick<Incident, 'approval' | 'diagnosis' | 'plan'>): boolean =>
   incident.approval?.fingerprint === fingerprintOf(incident);
 
-/** What has changed between two looks, in words; empty: nothing that matters. */
+/** Describes what has changed between two diagnoses. The result is empty if nothing relevant has. */
 export function whatChanged(then: Diagnosis, now: Diagnosis): readonly string[] {
   const differs = (what: string, before: unknown, after: unknown): readonly string[] =>
     before === after ? [] : [`${what} was ${before}, and is ${after}`];

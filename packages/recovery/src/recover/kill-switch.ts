@@ -1,12 +1,12 @@
-// The operator's last word: a switch beside the agent that turns it into an observer. Nothing is needed to throw it but
-// the right to create a file, so that it works while everything else is broken.
+// The kill switch turns the agent into an observer. Setting it needs only the right to create a file, so it works while
+// everything else is broken.
 //
-// Surprising: "cannot be read" is a third answer. Coordinated actions then stop, as if it were thrown; reflexes go by the
-// last answer that could be read, because a full file table must not keep a dead node down.
+// "Cannot be read" is a third state. Coordinated actions then stop, as if the switch were set. Reflexes follow the last
+// state that could be read, because a full file table must not keep a dead node down.
 export type SwitchState = 'present' | 'absent' | 'unreadable';
 
 export interface KillSwitchReader {
-  /** For people: where it is. */
+  /** The location of the switch, for messages. */
   readonly path: string;
   read(): SwitchState;
 }
@@ -20,7 +20,7 @@ export interface SwitchReading {
 
 export class KillSwitch {
   readonly #reader: KillSwitchReader;
-  /** Thrown until it was read once: an agent that knows nothing does nothing. */
+  /** The switch counts as set until it has been read once, so that an agent that knows nothing does nothing. */
   #lastKnown: 'present' | 'absent' = 'present';
 
   constructor(reader: KillSwitchReader) {

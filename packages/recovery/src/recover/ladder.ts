@@ -1,5 +1,5 @@
-// Where a plan stands, and what comes next: the arithmetic of ladders, without any doing. What was done is read from the
-// record's runs, so that whoever takes an incident over goes on where it was left.
+// Computes where a plan stands and what comes next, without side effects. The progress is read from the incident's runs,
+// so that an agent that takes over continues where the last one stopped.
 import type { Incident, Plan, StepRun } from '../incidents/incident.js';
 import type { Action } from './actions.js';
 
@@ -11,20 +11,20 @@ export interface StepMove {
 
 export type Move =
   | StepMove
-  /** All of the rung is done: whether it helped is for the verification to say. */
+  /** The whole rung is done, and the verification has to show whether it helped. */
   | { readonly kind: 'verify' }
   /** There is nothing more that could be tried. */
   | { readonly kind: 'end' };
 
-/** How far an action has failed: try the next rung; only rungs that act elsewhere; nothing but a human. */
+/** The reach of a failure: the next rung may be tried, only rungs that act elsewhere may be, or only a human can help. */
 export type Futility = 'rung' | 'here' | 'everywhere';
 
-/** They do nothing where the subject is. */
+/** These actions do nothing at the subject's current location. */
 const ELSEWHERE: ReadonlySet<Action> = new Set<Action>(['replace', 'relocate', 'unsafe-recover', 'page']);
 
 export const firstMove = (plan: Plan): Move => moveTo(plan, 0, () => true);
 
-/** After this step was done. */
+/** Returns the move that follows once this step is done. */
 export function afterSuccess(plan: Plan, step: number): Move {
   const next = plan.steps[step + 1];
   return next !== undefined && rungOf(plan, step + 1) === rungOf(plan, step)
@@ -32,20 +32,20 @@ export function afterSuccess(plan: Plan, step: number): Move {
     : { kind: 'verify' };
 }
 
-/** After the rung of this step has proven futile. */
+/** Returns the move that follows once the rung of this step has proven futile. */
 export function afterFutile(plan: Plan, step: number, futility: Futility = 'rung'): Move {
   const rung = rungOf(plan, step);
   const next = plan.steps.findIndex((_, at) => rungOf(plan, at) > rung);
   return next < 0 ? { kind: 'end' } : moveTo(plan, next, (action) => mayHelp(action, futility));
 }
 
-/** The newest run of the plan that is in force; those before it belong to plans that it took the place of. */
+/** Returns the newest run of the current plan. Runs of superseded plans are ignored. */
 export function lastRun({ plan, runs }: Pick<Incident, 'plan' | 'runs'>): StepRun | undefined {
   const last = runs.at(-1);
   return last !== undefined && last.attempt > (plan?.since ?? 0) ? last : undefined;
 }
 
-/** Begun, and how it ended is not known. */
+/** Returns the run that was begun and has no outcome yet. */
 export function underWay(incident: Pick<Incident, 'plan' | 'runs'>): StepRun | undefined {
   const last = lastRun(incident);
   return last?.outcome === undefined ? last : undefined;

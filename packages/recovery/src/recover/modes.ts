@@ -1,8 +1,8 @@
-// How much the engine may do: what is declared for a component, what an operator has set for it, what an operator has set
-// for everything, and what the class of the fault allows. The strictest of them holds.
+// Computes how much the engine may do. The strictest of these holds: the component's mode (declared, or set by an
+// operator), the operator's mode for everything, and the mode of the fault class.
 import type { Mode, Policy } from './actions.js';
 
-/** Set by an operator, for one subject or for everything. Kept in the journal. */
+/** A mode that an operator has set for one subject or for everything. It is kept in the journal. */
 export interface ModeMark {
   readonly mode: Mode;
   readonly by: string;
@@ -11,16 +11,16 @@ export interface ModeMark {
 export interface ModeQuestion {
   readonly at: number;
   readonly declared: Policy['mode'] | undefined;
-  /** Of the subject: it takes the place of what is declared. */
+  /** The operator's mode for this subject, which replaces the declared one. */
   readonly own: ModeMark | undefined;
   readonly global: ModeMark | undefined;
-  /** Of the fault's class. */
+  /** The mode of the fault class. */
   readonly fault: 'passive' | undefined;
 }
 
 export interface EffectiveMode {
   readonly mode: Mode;
-  /** Who says so, for `why`. */
+  /** The origin of the mode, for `why`. */
   readonly source: string;
 }
 

@@ -1,11 +1,11 @@
-// What is going to be done, in words, before it is done: the rungs of a ladder, and what they may cost. What the driver
-// of the subject cannot do is said, and skipped.
+// Describes in words what is going to be done: the rungs of a ladder and what they may cost. A rung that the subject's
+// driver cannot carry out is marked as skipped.
 import type { Plan, PlanStep } from '../incidents/incident.js';
 import type { Action, Ladder, Policy, Rung } from './actions.js';
 
 interface Meaning {
   readonly text: (subject: string) => string;
-  /** Of the action alone, as measured on one machine; a long log takes longer to replay. */
+  /** The duration of the action alone, as measured on one machine. A long log takes longer to replay. */
   readonly expectedMs: number;
 }
 
@@ -46,9 +46,9 @@ const MEANINGS: Readonly<Record<Action, Meaning>> = {
 export interface PlanRequest {
   readonly subject: string;
   readonly ladder: Ladder;
-  /** What is declared of its data; absent: nothing is known of them. */
+  /** The declared properties of its data. Without them nothing is known about the data. */
   readonly policy?: Pick<Policy, 'state' | 'voters' | 'ladder'> | undefined;
-  /** What the driver cannot do for this subject; absent: it can do all of it. */
+  /** Tells which actions the driver lacks for this subject. By default it has all of them. */
   readonly cannot?: (action: Action) => boolean;
 }
 
@@ -86,27 +86,27 @@ function lossOf(subject: string, steps: readonly PlanStep[], { state, voters }: 
   return `unknown: whatever ${subject} has not written to disk${moved}`;
 }
 
-interface Place {
+interface RungContext {
   readonly rung: number;
   readonly actions: Rung;
   readonly cannot: (action: Action) => boolean;
 }
 
 /** A rung is skipped as a whole: half of it may do harm. */
-function stepOf(subject: string, action: Action, { rung, actions, cannot }: Place): PlanStep {
+function stepOf(subject: string, action: Action, { rung, actions, cannot }: RungContext): PlanStep {
   const missing = actions.find(cannot);
   const step = { action, rung, text: MEANINGS[action].text(subject) };
   return missing === undefined ? step : { ...step, skipped: `${missing} is nothing that its driver can do` };
 }
 
-/** Of the first rung that can be tried: further ones are for when it is futile. */
+/** Only the first rung that can be tried counts, because later ones run only if it is futile. */
 function durationOf(steps: readonly PlanStep[]): number {
   const first = steps.find(({ skipped }) => skipped === undefined)?.rung;
   return steps.reduce((sum, { action, rung }) => sum + (rung === first ? MEANINGS[action].expectedMs : 0), 0);
 }
 
-/** In one sentence: what would be done. */
-export function spokenPlan({ steps }: Pick<Plan, 'steps'>): string {
+/** Says in one sentence what would be done. */
+export function describePlan({ steps }: Pick<Plan, 'steps'>): string {
   const tried = steps.filter(({ skipped }) => skipped === undefined);
   const rungs = [...new Set(tried.map(({ rung = 0 }) => rung))];
   const spoken = rungs.map((at) => tried.flatMap(({ rung = 0, text }) => (rung === at ? [text] : [])).join(', then '));

@@ -1,19 +1,19 @@
-// Of the voters of one group, one at a time is taken from service by choice, on whichever host it is: two agents that look at
-// the same healthy majority at the same moment would otherwise each take a member from it.
+// Only one voter of a group at a time is taken out of service voluntarily, on whichever host it runs. Otherwise two
+// agents that see the same healthy majority at the same moment would each take a member from it.
 //
-// A turn is a key in the store under a lease: it ends with the incident that it was taken for, or a while after its agent. Whoever
-// has it looks at the others only then.
+// The lock is a key in the store under a lease. It ends with the incident that it was taken for, or a while after its
+// agent. Its holder checks the other voters only after it has got the lock.
 import type { Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { CallOptions, LeaseId, StoreClient } from '../store-client.js';
 
-/** As long as a dead agent's turn keeps others from theirs. */
-const TURN_MS: Millis = 10_000;
+/** A dead agent's lock blocks the others for this long. */
+const LOCK_TTL_MS: Millis = 10_000;
 const KEEP_EVERY_MS: Millis = 3000;
-/** Whoever restarts one member after the other asks a moment before the turn of the one before is given back. */
+/** A rolling restart asks for the lock a moment before the previous member's lock is released, so it retries for this long. */
 const ASK_FOR_MS: Millis = 3000;
 const ASK_EVERY_MS: Millis = 250;
-/** Whoever has the turn has looked at the others by then, and begun. */
+/** The holder has checked the other voters and begun its repair within this time. */
 const BEGUN_WITHIN_MS: Millis = 10_000;
 
 export interface RepairLockOptions {
@@ -21,15 +21,15 @@ export interface RepairLockOptions {
   readonly store: StoreClient;
   readonly observer: string;
   readonly callTimeoutMs: Millis;
-  /** Others look after members, too: what is agreed upon here alone is not enough. */
+  /** True if other agents supervise members too, so that a local lock is not enough. */
   readonly isShared: boolean;
-  /** Nothing is being done about it. */
+  /** Tells whether no work on the subject is under way. */
   readonly isAtRest: (subject: string) => boolean;
 }
 
-interface Turn {
+interface Lock {
   readonly subject: string;
-  /** Why it was not given; undefined: it was. */
+  /** Resolves with the reason for a refusal, or with undefined if the lock was granted. */
   readonly answer: Promise<string | undefined>;
   givenAt: Millis | undefined;
   lease: LeaseId | undefined;
@@ -37,14 +37,17 @@ interface Turn {
 
 export class RepairLock {
   readonly #options: RepairLockOptions;
-  /** By group. */
-  readonly #turns: Map<string, Turn> = new Map();
+  /** The locks by group. */
+  readonly #locks: Map<string, Lock> = new Map();
 
   constructor(options: RepairLockOptions) {
     this.#options = options;
   }
 
-  /** Resolves with why it is not its turn; undefined: it is, until `review` finds it at rest. Never rejects. */
+  /**
+   * Resolves with the reason for a refusal, or with undefined once the lock is held. It is held until `review` finds the
+   * subject idle. Never rejects.
+   */
   async take(group: string, subject: string): Promise<string | undefined> {
     const { clock } = this.#options;
     const deadline = clock.now() + ASK_FOR_MS;
@@ -55,57 +58,57 @@ export class RepairLock {
     }
   }
 
-  /** The same without waiting: it may be given by the next look. */
+  /** Requests the lock without waiting. It may have been granted by the next check. */
   askFor(group: string, subject: string): void {
-    if (!this.#turns.has(group)) void this.#take(group, subject);
+    if (!this.#locks.has(group)) void this.#take(group, subject);
   }
 
-  /** Other agents look after members too, and it is not this subject's turn. */
+  /** True if other agents supervise members too and this subject does not hold the lock. */
   lacks(group: string, subject: string): boolean {
-    const own = this.#turns.get(group);
+    const own = this.#locks.get(group);
     return this.#options.isShared && (own?.subject !== subject || own.givenAt === undefined);
   }
 
-  /** Its turn is over if nothing is being done about it any more, or was not begun. */
+  /** Releases the lock if the work on the subject is over or was never begun. */
   review(subject: string): void {
     if (this.#options.isAtRest(subject)) this.giveBack(subject);
   }
 
   giveBack(subject: string): void {
-    for (const [group, turn] of this.#turns) if (turn.subject === subject) this.#drop(group, turn);
+    for (const [group, lock] of this.#locks) if (lock.subject === subject) this.#drop(group, lock);
   }
 
-  /** Of this agent: what it has under way goes on, and keeps its turn for a while. */
+  /** Called when the agent ends. Work that is under way goes on and keeps its lock until the lease expires. */
   end(): void {
-    this.#turns.clear();
+    this.#locks.clear();
   }
 
   async #take(group: string, subject: string): Promise<string | undefined> {
-    const own = this.#turns.get(group);
+    const own = this.#locks.get(group);
     if (own !== undefined) return own.subject === subject ? own.answer : `${own.subject} is in hand at this moment`;
-    const turn: Turn = {
+    const lock: Lock = {
       subject,
-      answer: Promise.resolve().then(() => this.#ask(group, turn)),
+      answer: Promise.resolve().then(() => this.#ask(group, lock)),
       givenAt: undefined,
       lease: undefined,
     };
-    this.#turns.set(group, turn);
-    const refusal = await turn.answer;
-    if (refusal === undefined) turn.givenAt = this.#options.clock.now();
-    // It may have been given back before it was given.
-    if (refusal !== undefined || this.#turns.get(group) !== turn) this.#drop(group, turn);
+    this.#locks.set(group, lock);
+    const refusal = await lock.answer;
+    if (refusal === undefined) lock.givenAt = this.#options.clock.now();
+    // The lock may have been released before it was granted.
+    if (refusal !== undefined || this.#locks.get(group) !== lock) this.#drop(group, lock);
     return refusal;
   }
 
-  async #ask(group: string, turn: Turn): Promise<string | undefined> {
+  async #ask(group: string, lock: Lock): Promise<string | undefined> {
     const { store, observer, isShared } = this.#options;
-    this.#keep(group, turn);
+    this.#keep(group, lock);
     if (!isShared) return undefined;
     const key = turnKey(group);
     try {
-      const { id: lease } = await store.grantLease('_system', TURN_MS, this.#call());
-      turn.lease = lease;
-      const value = `${turn.subject} is in hand of the ${observer}`;
+      const { id: lease } = await store.grantLease('_system', LOCK_TTL_MS, this.#call());
+      lock.lease = lease;
+      const value = `${lock.subject} is in hand of the ${observer}`;
       const writes = [{ kind: 'put', key, value, lease }] as const;
       const { committed } = await store.transact('_system', { when: [{ key, createRevision: 0 }], writes }, this.#call());
       if (!committed) return (await store.get('_system', key, this.#call()))?.value ?? 'another one was in hand until now';
@@ -115,21 +118,21 @@ export class RepairLock {
     }
   }
 
-  #keep(group: string, turn: Turn): void {
+  #keep(group: string, lock: Lock): void {
     const { clock, store } = this.#options;
     clock.after(KEEP_EVERY_MS, () => {
-      if (this.#turns.get(group) !== turn) return;
-      if (turn.givenAt !== undefined && clock.now() - turn.givenAt > BEGUN_WITHIN_MS) this.review(turn.subject);
-      if (turn.lease !== undefined) void store.keepLease('_system', turn.lease, this.#call()).catch(() => undefined);
-      this.#keep(group, turn);
+      if (this.#locks.get(group) !== lock) return;
+      if (lock.givenAt !== undefined && clock.now() - lock.givenAt > BEGUN_WITHIN_MS) this.review(lock.subject);
+      if (lock.lease !== undefined) void store.keepLease('_system', lock.lease, this.#call()).catch(() => undefined);
+      this.#keep(group, lock);
     });
   }
 
-  #drop(group: string, turn: Turn): void {
-    if (this.#turns.get(group) === turn) this.#turns.delete(group);
-    const { lease } = turn;
-    turn.lease = undefined;
-    // Where that fails it runs out.
+  #drop(group: string, lock: Lock): void {
+    if (this.#locks.get(group) === lock) this.#locks.delete(group);
+    const { lease } = lock;
+    lock.lease = undefined;
+    // If this fails, the lease expires.
     if (lease !== undefined) void this.#options.store.revokeLease('_system', lease, this.#call()).catch(() => undefined);
   }
 

@@ -3,8 +3,10 @@
 // Surprising: the journal still has a kind of line for each command. Older agents read those, and a pause must not erase a
 // `mode passive` that is to hold again after it.
 import { EVERYTHING, type JournalEntry, type Memory, type PauseMark } from '../journal/entries.js';
-import type { Policy } from './actions.js';
-import type { ModeMark } from './modes.js';
+import { type Policy } from './actions.js';
+import { type ModeMark } from './modes.js';
+import { type Journal } from '../journal/journal.js';
+
 
 export interface Restraint {
   /** A subject, or `EVERYTHING` on the host where it was set. */
@@ -18,11 +20,11 @@ export interface Restraint {
 }
 
 export interface Pause extends PauseMark {
-  /** Absent: everything. */
+  /** Without a subject the pause applies to everything. */
   readonly subject?: string;
 }
 
-/** Those that are in force at this moment. */
+/** Returns the restraints that are in force at this moment. */
 export function restraintsIn({ pauses, modes }: Pick<Memory, 'pauses' | 'modes'>, at: number): readonly Restraint[] {
   const all: readonly Restraint[] = [
     ...[...pauses].map(([scope, { until, by }]): Restraint => ({ scope, mode: 'maintenance', until, by, command: 'pause' })),
@@ -52,3 +54,50 @@ export const entryToLift = ({ scope, command }: Restraint, at: number): JournalE
   command === 'pause' ? { kind: 'pause', at, scope, pause: null } : { kind: 'mode', at, scope, mark: null };
 
 export const subjectOf = (scope: string): { readonly subject?: string } => (scope === EVERYTHING ? {} : { subject: scope });
+
+// The restraints of one agent: set and lifted by operators, and durable before the command returns.
+
+
+
+interface Time {
+  stamp(): number;
+  skewMs(): number;
+}
+
+export class Restraints {
+  readonly #journal: Journal;
+  readonly #time: Time;
+
+  constructor(journal: Journal, time: Time) {
+    this.#journal = journal;
+    this.#time = time;
+  }
+
+  inForce(): readonly Restraint[] {
+    return restraintsIn(this.#journal.memory, this.#time.stamp());
+  }
+
+  set(restraint: Restraint): void {
+    this.#journal.commit(entryToSet(restraint, this.#time.stamp()));
+  }
+
+  lift(isMeant: (restraint: Restraint) => boolean): void {
+    for (const restraint of this.inForce().filter(isMeant)) this.#journal.commit(entryToLift(restraint, this.#time.stamp()));
+  }
+
+  /** Lists the pauses for `status`, with their ends by the wall clock. */
+  pauses(): readonly Pause[] {
+    return this.#setBy('pause').map(({ scope, until = 0, by }) => ({ ...subjectOf(scope), until, by }));
+  }
+
+  /** Lists the modes for `status`, with their ends by the wall clock. */
+  modes(): readonly (ModeMark & { readonly subject?: string })[] {
+    return this.#setBy('mode').map((restraint) => ({ ...subjectOf(restraint.scope), ...modeMarkOf(restraint) }));
+  }
+
+  #setBy(wanted: Restraint['command']): readonly Restraint[] {
+    return this.inForce()
+      .filter(({ command }) => command === wanted)
+      .map((each) => (each.until === undefined ? each : { ...each, until: each.until + this.#time.skewMs() }));
+  }
+}

@@ -5,7 +5,7 @@
 // beyond this host and to subjects that still serve. The exception is an instance that must not run twice: its place needs a quorum.
 import type { Millis } from '@reknit/base';
 import { classOf, waitsFor } from '../faults/catalogue.js';
-import type { FaultName } from '../faults/fault-class.js';
+import type { FaultName } from '../faults/fault-names.js';
 import { computes } from '../faults/shared/silence.js';
 import type { Incident } from '../incidents/incident.js';
 import { EVERYTHING, type Halt } from '../journal/entries.js';
@@ -23,9 +23,12 @@ export type Intent = Action | 'start';
 /** An order is the operator's until it has failed once. Its retries are the engine's own. */
 export type Asker = 'engine' | 'controller' | 'operator' | 'operator-with-force';
 
-/** What is known about one subject on one host. A fact that is absent forbids nothing. */
+/** The facts about one subject on one host. A fact that is absent forbids nothing. */
 export interface HostView {
-  /** In the agent's stamp, which advances with the monotonic clock. All other times here are in the same stamp. */
+  /**
+   * The current time in the agent's stamp, which advances with the monotonic clock. All other times here are in the same
+   * stamp.
+   */
   readonly at: number;
   readonly policy: Policy;
   readonly restraints: readonly Restraint[];
@@ -45,15 +48,15 @@ export interface HostView {
   readonly plannedStop?: { readonly by: string; readonly until?: number } | undefined;
   /** Why the cost of an irreversible action cannot be put before an operator yet. */
   readonly unforeseen?: string | undefined;
-  /** What it depends on, and of which no instance is up. */
+  /** Its dependencies of which no instance is up. */
   readonly missingDependencies?: readonly string[];
-  /** What it depends on, and whose illness may be the cause of its own. */
+  /** Its dependencies whose illness may be the cause of its own. */
   readonly illDependencies?: readonly string[];
   /** Subjects that depend on it and still have a process. */
   readonly runningDependants?: readonly string[];
   /** The last read of the controller's epoch found no quorum. */
   readonly lacksQuorum?: boolean;
-  /** What asking the other voters has shown, for example `would leave 1 of 3, no majority`. */
+  /** The result of asking the other voters, for example `would leave 1 of 3, no majority`. */
   readonly majorityRisk?: string | undefined;
   /** Other agents look after voters of its group, and this one does not hold the group's repair lock. */
   readonly lacksRepairLock?: boolean;
@@ -62,14 +65,14 @@ export interface HostView {
   readonly restarts?: { readonly budget: RestartBudget; readonly backOff: BackOffOptions };
   /** It is down, and a human was paged. */
   readonly halt?: Halt | undefined;
-  /** When its back-off ends. */
+  /** The time at which its back-off ends. */
   readonly retryAt?: number | undefined;
 }
 
 export interface WhyNotQuestion {
   readonly subject: string;
   readonly asker: Asker;
-  /** The open one. */
+  /** The subject's open incident. */
   readonly incident?: Incident | undefined;
   readonly view: HostView;
 }
@@ -100,13 +103,16 @@ export type ReasonKind =
 export interface Reason {
   readonly kind: ReasonKind;
   readonly text: string;
-  /** When it ends by itself, if that is known. */
+  /** The time at which it ends by itself, if that is known. */
   readonly until?: number | undefined;
   /** The command that ends it, or tells more. */
   readonly next: string;
 }
 
-/** Empty: it may be done. `shut-down` is its part in an orderly stop of everything, which waits for dependants and nothing else. */
+/**
+ * An empty result means that the action may be done. `shut-down` is its part in an orderly stop of everything, which
+ * waits for dependants and nothing else.
+ */
 export function whyNot(action: Intent | 'shut-down', question: WhyNotQuestion): readonly Reason[] {
   if (action === 'shut-down') return dependants(question.view);
   return RULES.filter(({ binds }) => binds.includes(question.asker)).flatMap(({ rule }) => rule(action, question));
@@ -118,7 +124,7 @@ export const reasonOf = (reasons: readonly Reason[], ...kinds: readonly ReasonKi
 export const reasonsBut = (reasons: readonly Reason[], ...kinds: readonly ReasonKind[]): readonly Reason[] =>
   reasons.filter(({ kind }) => !kinds.includes(kind));
 
-export const spokenReasons = (reasons: readonly Reason[]): string => reasons.map(({ text }) => text).join('; ');
+export const describeReasons = (reasons: readonly Reason[]): string => reasons.map(({ text }) => text).join('; ');
 
 /** These reach beyond what one agent owns, so both sides of a partition must not do them. */
 export const COORDINATED: ReadonlySet<Intent> = new Set<Intent>(['replace', 'relocate', 'rebuild', 'revoke-lock']);
@@ -171,7 +177,7 @@ function killSwitch(action: Intent, { asker, view }: WhyNotQuestion): readonly R
 function place(action: Intent, question: WhyNotQuestion): readonly Reason[] {
   const { subject, view } = question;
   if (view.elsewhere !== undefined) return reasonIf('place', `it ${view.elsewhere}: ask there`, `reknit why ${subject}`);
-  // What is retired may come back with new data, so only a start with the old data is forbidden.
+  // A retired subject may come back with new data, so only a start with the old data is forbidden.
   const retired = action === 'start' || action === 'restart' ? view.retired : undefined;
   return [
     ...reasonIf('place', retired, `reknit recreate ${subject}`),
@@ -187,7 +193,7 @@ function declaration(_action: Intent, { subject, view: { mismatch } }: WhyNotQue
   return reasonIf('other-declaration', `${subject} is declared otherwise than on ${mismatch.from}; ${cure}`, next);
 }
 
-/** What still serves is not stopped for a restart while the start that follows would be held back. */
+/** A serving subject is not stopped for a restart while the start that follows would be held back. */
 const needsStart = (action: Intent, { view }: WhyNotQuestion): boolean =>
   action === 'start' || (action === 'restart' && view.condition === 'serving');
 
@@ -203,13 +209,13 @@ function maintenance(_action: Intent, { subject, view }: WhyNotQuestion): readon
     .filter(({ until }) => until === undefined || until > view.at)
     .map((restraint) => ({
       kind: 'maintenance',
-      text: spokenMaintenance(restraint, view.at),
+      text: describeMaintenance(restraint, view.at),
       until: restraint.until,
       next: withScope('reknit resume', restraint.scope),
     }));
 }
 
-export function spokenMaintenance({ scope, until, by, command }: Restraint, at: number): string {
+export function describeMaintenance({ scope, until, by, command }: Restraint, at: number): string {
   const left = until === undefined ? '' : ` for another ${seconds(until - at)}`;
   if (command === 'pause')
     return `healing${scope === EVERYTHING ? '' : ` of ${scope}`} is paused by ${by}${left}: only observing`;
@@ -287,7 +293,7 @@ function quorum(action: Intent, { view }: WhyNotQuestion): readonly Reason[] {
 
 export const noQuorumFor = (action: Intent): string => `${action} needs a quorum of the store, and none answers`;
 
-/** Undefined unless this is the repair of a diagnosed fault in something that still serves. */
+/** Returns undefined unless this is the repair of a diagnosed fault in a subject that still serves. */
 function brakeQuestion(action: Intent, { subject, incident, view }: WhyNotQuestion): BrakeQuestion | undefined {
   if (action === 'start' || view.condition !== 'serving' || view.brakes === undefined || incident?.diagnosis === undefined)
     return undefined;

@@ -1,19 +1,46 @@
-/** What is asked after a repair, of whom the driver says that it makes sense. */
+
+/** The checks that follow a repair. The driver says which of them make sense for a subject. */
 export type Check =
-  /** The life that was verified is the one that runs. */
+  /** The process that was verified is the one that runs. */
   | 'identity'
   /** A write and a read through the client path. */
   | 'canary'
   | 'lag'
-  /** Every member that ought to be up is. */
+  /** Every member that ought to be up is up. */
   | 'redundancy'
-  /** Equal state hashes at one revision. */
+  /** All members have equal state hashes at one revision. */
   | 'hash'
   /** Its declared probes are good. */
   | 'probe'
-  /** Its own verification, where it declares one. */
+  /** Its own verification passes, if it declares one. */
   | 'own'
   /** Its metrics are back in band, and no new error pattern stands in its log. */
   | 'metrics'
-  /** A while without recurrence. */
+  /** The fault does not recur for a while. */
   | 'soak';
+
+export type Answer =
+  | { readonly kind: 'good'; readonly detail: string }
+  | { readonly kind: 'wait'; readonly detail: string }
+  /** `errant` names the members at fault, if they are known. */
+  | { readonly kind: 'wrong'; readonly detail: string; readonly errant?: readonly string[] };
+
+
+
+/**
+ * The full verification that follows a repair: the repaired process's identity, a client's view, the cluster's redundancy
+ * and state, the subject's own checks, a soak after which its metrics are back in range, and the identity once more. A
+ * driver says which checks make sense for its subject.
+ */
+export const FULL_VERIFICATION: readonly Check[] = [
+  'identity',
+  'probe',
+  'canary',
+  'lag',
+  'redundancy',
+  'hash',
+  'own',
+  'soak',
+  'metrics',
+  'identity',
+];

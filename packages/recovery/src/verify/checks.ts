@@ -1,17 +1,18 @@
-// The single questions of a verification. Each goes to the cluster through the client path, never to whoever did the
-// repair, and answers with a reading; 'wait' means ask again, 'wrong' that asking again will not help.
+// The single checks of a verification. Each goes to the cluster through the client path, never to the code that did the
+// repair. The answer 'wait' means that the check should be repeated, and 'wrong' that repeating it will not help.
 import type { Millis } from '@reknit/base';
 import { describeSignal, isBadSignal } from '../detect/signal.js';
 import type { Driver } from '../driver.js';
 import { type Boot, sameBoot } from '../incidents/incident.js';
 import type { Keyspace, MemberStatus, StateHash, StoreClient } from '../store-client.js';
+import type { Answer } from './check.js';
 
 const KEYSPACES: readonly Keyspace[] = ['_system', 'default'];
 
-export interface Member {
+export interface MemberEndpoint {
   readonly subject: string;
   readonly endpoint: string;
-  /** In the care of another agent, which knows whether it ought to be up: it is asked, and not waited for. */
+  /** Another agent supervises it and knows whether it ought to be up, so it is asked but not waited for. */
   readonly foreign?: true;
 }
 
@@ -19,20 +20,14 @@ export interface CheckContext {
   readonly store: StoreClient;
   readonly driver: Pick<Driver, 'endpoint' | 'identify'> & Partial<Pick<Driver, 'probe' | 'verify' | 'signals'>>;
   readonly subject: string;
-  /** What was started and must be what is verified. */
+  /** The boot that was started, which must be the one that is verified. */
   readonly boot: Boot;
-  /** Goes into the canary: unique to this verification. */
+  /** A value for the canary that is unique to this verification. */
   readonly mark: string;
-  /** All that ought to be up now, the subject among them. */
-  readonly members: () => readonly Member[];
+  /** Returns the members that ought to be up now, including the subject. */
+  readonly members: () => readonly MemberEndpoint[];
   readonly callTimeoutMs: Millis;
 }
-
-export type Answer =
-  | { readonly kind: 'good'; readonly detail: string }
-  | { readonly kind: 'wait'; readonly detail: string }
-  /** `errant`: whose fault it is, where that is known. */
-  | { readonly kind: 'wrong'; readonly detail: string; readonly errant?: readonly string[] };
 
 const good = (detail: string): Answer => ({ kind: 'good', detail });
 const wait = (detail: string): Answer => ({ kind: 'wait', detail });
@@ -57,7 +52,7 @@ export async function checkOwn({ driver, subject, callTimeoutMs }: CheckContext)
   return (await driver.verify?.(subject, callTimeoutMs * OWN_TIMEOUT_FACTOR)) ?? good('it declares no verification of its own');
 }
 
-/** What led to the repair would show here again: after the soak there was time for it. */
+/** The signal that led to the repair would show here again, since the soak has given it time to recur. */
 export async function checkMetrics({ driver, subject }: CheckContext): Promise<Answer> {
   const signals = driver.signals?.(subject) ?? [];
   // A probe's window may be longer than the soak, so its last answer counts here, not its conclusion.
@@ -71,7 +66,7 @@ export async function checkMetrics({ driver, subject }: CheckContext): Promise<A
   return good(`${metrics} metrics in band, no pattern of an error in its log`);
 }
 
-/** Written and read back through the restarted member, in the cluster's own keyspace; clients' data is only read. */
+/** The canary is written and read back through the restarted member, in `_system`. Clients' data are only read. */
 export async function checkCanary(context: CheckContext): Promise<Answer> {
   const { store, subject, mark, driver, callTimeoutMs: timeoutMs } = context;
   const options = { endpoint: driver.endpoint(subject), timeoutMs };
@@ -83,7 +78,7 @@ export async function checkCanary(context: CheckContext): Promise<Answer> {
   return good('a write and linearizable reads through it succeeded');
 }
 
-/** Where the leaders stood when the check began: a moving target would never be reached under load. */
+/** The leaders' positions when the check began. A moving target would never be reached under load. */
 export type LagTargets = Map<Keyspace, number>;
 
 export async function checkLag(context: CheckContext, targets: LagTargets): Promise<Answer> {
@@ -137,8 +132,8 @@ export async function checkHashes(context: CheckContext): Promise<Answer> {
   return good(`equal state hashes on all members: ${revisions.join(', ')}`);
 }
 
-/** Where a majority of all members holds the same, whoever does not is errant; else nobody knows who is right. */
-function differing(context: CheckContext, members: readonly Member[], hashes: readonly StateHash[], where: string): Answer {
+/** If a majority of all members has the same hash, the others are errant. Otherwise it is unknown who is right. */
+function differing(context: CheckContext, members: readonly MemberEndpoint[], hashes: readonly StateHash[], where: string): Answer {
   const holding = (hash: StateHash): number => hashes.filter((other) => other.hash === hash.hash).length;
   const right = hashes.find((hash) => holding(hash) * 2 > context.members().length);
   const errant = members.filter((_, at) => hashes[at]?.hash !== right?.hash).map(({ subject }) => subject);
@@ -152,7 +147,7 @@ const HASH_TIMEOUT_FACTOR = 20;
 
 function hashesAt(
   context: CheckContext,
-  members: readonly Member[],
+  members: readonly MemberEndpoint[],
   { keyspace, revision }: { readonly keyspace: Keyspace; readonly revision: number },
 ): Promise<StateHash[]> {
   const { store } = context;
@@ -160,10 +155,10 @@ function hashesAt(
   return Promise.all(members.map((member) => store.hashKV(keyspace, member.endpoint, revision, { timeoutMs })));
 }
 
-/** In the order of the members; undefined for those that do not answer. */
+/** The results are in the order of the members, with undefined for those that do not answer. */
 function statusOfAll(context: CheckContext, keyspace: Keyspace): Promise<(MemberStatus | undefined)[]> {
   const { store, callTimeoutMs: timeoutMs } = context;
-  const ask = (member: Member) => store.status(keyspace, member.endpoint, { timeoutMs }).catch(() => undefined);
+  const ask = (member: MemberEndpoint) => store.status(keyspace, member.endpoint, { timeoutMs }).catch(() => undefined);
   return Promise.all(context.members().map(ask));
 }
 

@@ -1,23 +1,23 @@
-// Whether all replicas hold the same: each is asked for the hash of its state at one revision, in both keyspaces. A member
-// that is behind is given a while to get there; one that does not answer is named, never left out.
+// Checks whether all replicas hold the same state, by asking each for its hash at one revision in both keyspaces. A
+// member that is behind gets a while to catch up, and one that does not answer is named in the result.
 //
-// Surprising: hashes of the same revision differ honestly when one member has compacted and another has not yet. So the
-// compaction is part of the question, and it is asked again until all have the same.
+// Hashes of the same revision legitimately differ if one member has compacted and another has not yet. So the compaction
+// is compared too, and the request is repeated until all have the same.
 import { assert, type Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { Keyspace, StateHash, StoreClient } from '../store-client.js';
 
 export interface ReplicaHash {
   readonly endpoint: string;
-  /** Undefined: it did not answer. */
+  /** This is undefined if the replica did not answer. */
   readonly hash: number | undefined;
-  /** Why there is none. */
+  /** The reason why there is no hash. */
   readonly reason?: string;
 }
 
 export interface ReplicaComparison {
   readonly keyspace: Keyspace;
-  /** Undefined when nobody answers. */
+  /** This is undefined if no replica answers. */
   readonly revision: number | undefined;
   readonly replicas: readonly ReplicaHash[];
   readonly verdict: 'equal' | 'different' | 'incomplete';
@@ -26,7 +26,7 @@ export interface ReplicaComparison {
 export interface ComparisonRequest {
   readonly store: Pick<StoreClient, 'status' | 'hashKV'>;
   readonly clock: Clock;
-  /** Of every replica; at least one. */
+  /** The endpoints of all replicas, at least one. */
   readonly endpoints: readonly string[];
   readonly timeoutMs: Millis;
 }

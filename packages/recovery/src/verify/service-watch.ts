@@ -1,6 +1,6 @@
-// The moment at which clients are served again, measured as a client would: a linearizable read in the clients'
-// keyspace and a write in the cluster's own, at every member at once, until the first member grants both. One watch
-// serves all open incidents, so that a cluster that dies as a whole is not probed once per member.
+// Measures when clients are served again, as a client would: it sends a linearizable read in the clients' keyspace and a
+// write in `_system` to every member at once, until the first member grants both. One watch serves all open incidents, so
+// that a cluster that dies as a whole is not probed once per member.
 //
 // Surprising: it starts at detection and does not wait for the repair. With a majority left, the store serves again by
 // itself, long before the dead member is back: that difference is MTTM against MTTR.
@@ -13,7 +13,7 @@ const FAST_EVERY_MS: Millis = 20;
 /** After this nobody counts single milliseconds any more, and the probes must not be a load of their own. */
 const FAST_FOR_MS: Millis = 3000;
 const SLOW_EVERY_MS: Millis = 200;
-/** Longer than a healthy call under load. */
+/** This is longer than a healthy call under load. */
 const CALL_TIMEOUT_MS: Millis = 400;
 /** A call that hangs at a leaderless member must not hide that the next one would succeed: fast probes overlap. */
 const IN_FLIGHT_MAX = CALL_TIMEOUT_MS / FAST_EVERY_MS;
@@ -75,7 +75,7 @@ export class ServiceWatch {
       await this.#store.put('_system', 'reknit/canary/service', '', options);
       this.#served(began);
     } catch {
-      // Not served there, or not yet: the next round asks again.
+      // This member does not serve yet. The next round asks again.
     } finally {
       endpoint.inFlight--;
     }

@@ -1,31 +1,25 @@
-// Whether a repair is one: identity, canary, lag zero, redundancy, equal hashes, a soak without recurrence, and the
-// same identity once more. Each check is repeated until it is good, or the bound on the whole is reached. The actor of
-// the repair has no say in it.
+// Verifies a repair: identity, canary, zero lag, redundancy, equal hashes, a soak without recurrence, and the identity
+// once more. Each check is repeated until it passes or the overall time limit is reached. The code that did the repair
+// has no say.
 //
-// Surprising: it does not watch for the subject's end. Whoever runs it cancels it then, because the kernel is faster.
-import type { Millis } from '@reknit/base';
+// It does not watch for the subject's exit. The caller cancels it then, because the kernel's notice comes sooner.
+import { type Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
-import type { Check } from './check.js';
-import {
-  type Answer,
-  type CheckContext,
-  checkCanary,
-  checkHashes,
-  checkIdentity,
-  checkLag,
-  checkMetrics,
-  checkOwn,
-  checkProbe,
-  checkRedundancy,
-  type LagTargets,
-} from './checks.js';
+import { type Check, type Answer } from './check.js';
+import { type CheckContext, checkCanary, checkHashes, checkIdentity, checkLag, checkMetrics, checkOwn, checkProbe, checkRedundancy, type LagTargets } from './checks.js';
+import { checksOf } from '../faults/catalogue.js';
+import { type Verdict } from '../faults/fault-names.js';
+
 
 export interface VerificationOptions {
-  /** Default 3 s. Longer catches slower recurrences and delays `resolved`. */
+  /** The default is 3 s. A longer soak catches slower recurrences and delays `resolved`. */
   readonly soakMs: Millis;
-  /** Default 120 s for all checks together: after it a human is asked. Others that are down may need that long. */
+  /**
+   * The limit for all checks together, after which a human is paged. The default is 120 s, as other members may need that
+   * long.
+   */
   readonly timeoutMs: Millis;
-  /** Default 50 ms between two tries of one check. */
+  /** The pause between two tries of one check. The default is 50 ms. */
   readonly retryMs: Millis;
 }
 
@@ -38,13 +32,13 @@ export type VerificationOutcome =
 
 export interface VerificationWatcher {
   readonly cancelled: () => boolean;
-  /** A check's first answer, each answer that differs from the one before, and its last. */
+  /** Called for a check's first answer, for each answer that differs from the one before, and for its last. */
   readonly onReading: (check: Check, answer: Answer) => void;
-  /** It has shown, beyond doubt, that these hold another state than the majority. */
+  /** Called when these subjects are proven to hold another state than the majority. */
   readonly onErrant?: (subjects: readonly string[], detail: string) => void;
 }
 
-/** Differing hashes may be a member that was caught mid-batch; the same three times is divergence. */
+/** Hashes may differ once if a member was caught in the middle of a batch. Three times is divergence. */
 const WRONG_MAX = 3;
 
 export async function verify(
@@ -66,7 +60,7 @@ export async function verify(
 }
 
 export interface VerificationRequest {
-  /** In this order; one may stand more than once. */
+  /** The checks run in this order, and one may appear more than once. */
   readonly checks: readonly Check[];
   readonly context: CheckContext;
   readonly options: VerificationOptions;
@@ -98,7 +92,7 @@ interface Repetition {
   readonly retryMs: Millis;
 }
 
-/** Undefined once the check is good. */
+/** Returns undefined once the check passes. */
 async function repeat(
   clock: Clock,
   { check, ask, subject, deadline, retryMs }: Repetition,
@@ -121,7 +115,7 @@ async function repeat(
   }
 }
 
-/** What another one holds says nothing against the subject, which is with the majority: that one is told of, and it passes. */
+/** If another member differs and the subject agrees with the majority, that member is reported and the subject passes. */
 function isAnothers(
   { errant = [], detail }: Extract<Answer, { kind: 'wrong' }>,
   subject: string,
@@ -136,4 +130,25 @@ const asWaiting = (error: unknown): Answer => ({ kind: 'wait', detail: error ins
 async function soak(clock: Clock, soakMs: Millis): Promise<Answer> {
   await sleep(clock, soakMs);
   return { kind: 'good', detail: `${soakMs} ms without recurrence` };
+}
+
+// Selects the checks that a repair has to pass: those of the verdict's class that the driver finds sensible for the
+// subject, and those that the subject declares itself.
+
+
+
+/** Declared checks run in this order, before the soak and the last identity check. */
+const DECLARED: readonly Check[] = ['probe', 'own'];
+/** These run after the soak, because a metric needs a while to settle and an error a while to recur. */
+const SETTLED: readonly Check[] = ['metrics'];
+
+/** @param sensible undefined means all checks */
+export function checksFor(verdict: Verdict | undefined, sensible: ReadonlySet<Check> | undefined): readonly Check[] {
+  const makesSense = (check: Check): boolean => sensible === undefined || sensible.has(check);
+  const ofClass = checksOf(verdict).filter(makesSense);
+  const missing = (checks: readonly Check[]): readonly Check[] =>
+    checks.filter((check) => sensible?.has(check) === true && !ofClass.includes(check));
+  const soak = ofClass.indexOf('soak');
+  if (soak < 0) return [...ofClass, ...missing(DECLARED), ...missing(SETTLED)];
+  return [...ofClass.slice(0, soak), ...missing(DECLARED), 'soak', ...missing(SETTLED), ...ofClass.slice(soak + 1)];
 }

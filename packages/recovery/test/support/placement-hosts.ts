@@ -1,22 +1,22 @@
 // The placement side of several agents, without engines: what each is told to run is a set, so that a test can change what a host
 // declares at any moment.
 import type { Runtime } from '@reknit/runtime';
-import { Candidacy } from '../../src/controller/candidacy.js';
+import { ControllerElection } from '../../src/controller/election.js';
 import { type Incident, Journal, type Place, type StoreClient } from '../../src/index.js';
 import { Dispatcher } from '../../src/placement/dispatcher.js';
 import { decodePlace, type Movable, placeKey } from '../../src/placement/place.js';
-import { Places } from '../../src/placement/places.js';
+import { HostPlacement } from '../../src/placement/host-placement.js';
 import { agentStore } from './agent-store.js';
 import { type Agent, World } from './world.js';
 
 export interface PlacementHost {
-  readonly places: Places;
+  readonly places: HostPlacement;
   readonly running: Set<string>;
   /** Supervised here, though not movable. */
   readonly pinned: Set<string>;
   readonly told: string[];
-  /** What its leash holds. */
-  leashed: readonly string[];
+  /** The subjects that its fencing watchdog holds. */
+  fenced: readonly string[];
   /** As the engine does it: what is removed is stopped first. */
   declare(movables: readonly Movable[]): void;
   lose(): void;
@@ -63,26 +63,26 @@ export class PlacementHosts {
     const common = { clock, store, observer: host, agentId: host, callTimeoutMs: 900, stamp: clock.wall };
     const random = { next: () => 0.5, bytes: (length: number) => new Uint8Array(length) };
     const journal = Journal.open({ clock, random, disk: world.disk } as Partial<Runtime> as Runtime, `/agent-${host}`);
-    const places = new Places(
+    const places = new HostPlacement(
       { ...common, host, movables, journal, ownRestraints: () => [] },
       {
         onHere: (subject) => void running.add(subject),
         onAway: (subject) => void running.delete(subject),
         onHold: (subjects) => {
-          self.leashed = subjects;
+          self.fenced = subjects;
         },
         roomFor: () => Promise.resolve(undefined),
         supervises: (subject) => pinned.has(subject),
         tell,
       },
     );
-    const candidacy = new Candidacy(
+    const election = new ControllerElection(
       { ...common, host, subjects: [] },
       { onOutdated: () => undefined, onElected: (epoch) => dispatcher.term.begin(epoch), onDeposed: () => dispatcher.term.end() },
     );
     const dispatcher: Dispatcher = new Dispatcher({
       ...common,
-      candidacy,
+      election,
       tell,
       policyOf: () => undefined,
       answers: () => Promise.resolve(false),
@@ -95,7 +95,7 @@ export class PlacementHosts {
       running,
       pinned,
       told,
-      leashed: [],
+      fenced: [],
       declare: (next) => {
         for (const subject of running) if (!next.some((each) => each.subject === subject)) running.delete(subject);
         places.declare(next);
@@ -107,7 +107,7 @@ export class PlacementHosts {
     };
     this.#hosts.set(host, self);
     places.begin();
-    candidacy.begin();
+    election.begin();
     return self;
   }
 

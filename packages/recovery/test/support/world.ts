@@ -11,7 +11,7 @@ import {
   Journal,
   type KeyValue,
   type LeaseId,
-  type Leash,
+  type FencingWatchdog,
   type PageChannel,
   type ProcessEnd,
   type StartConditions,
@@ -123,7 +123,7 @@ export class World {
   /** Agents whose questions for lists get no answer. */
   readonly unlisted: Set<string> = new Set();
   /** By host. */
-  readonly leashes: Map<string, Timer> = new Map();
+  readonly fencingWatchdogs: Map<string, Timer> = new Map();
   #nextLease = 1;
   #nextPid = 100;
   readonly #watchers: Map<number, Set<(end: ProcessEnd) => void>> = new Map();
@@ -280,7 +280,7 @@ export class Agent {
         path: '/agent/kill-switch',
         read: () => (killSwitch !== undefined && (killSwitch.onlyOn ?? name) === name ? killSwitch.state : 'absent'),
       },
-      ...(world.options.isFleet === true ? { host: name, leash: leashOf(world, name) } : {}),
+      ...(world.options.isFleet === true ? { host: name, fencingWatchdog: fencingWatchdogOf(world, name) } : {}),
       settings: { ...SETTINGS, ...world.options.settings },
       onEvent: (event) => void world.events.push(event),
       onStep: (trace) => (this.alive ? world.onStep?.(name, trace) : undefined),
@@ -307,8 +307,8 @@ export class Agent {
 }
 
 /** Lives on when the agent is dead. */
-function leashOf(world: World, host: string): Leash {
-  const release = (): void => world.leashes.get(host)?.cancel();
+function fencingWatchdogOf(world: World, host: string): FencingWatchdog {
+  const release = (): void => world.fencingWatchdogs.get(host)?.cancel();
   return {
     hold: (subjects, until) => {
       release();
@@ -316,7 +316,7 @@ function leashOf(world: World, host: string): Leash {
         for (const { identity, subject, host: where } of [...world.processes.values()])
           if (where === host && subjects.includes(subject)) world.end(identity.pid, { signal: 'SIGKILL' });
       };
-      world.leashes.set(host, world.clock.after(until - world.clock.now(), end));
+      world.fencingWatchdogs.set(host, world.clock.after(until - world.clock.now(), end));
     },
     release,
   };

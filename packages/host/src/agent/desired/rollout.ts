@@ -1,7 +1,7 @@
 // The record of one change of the declaration, as plain data. It is kept in the agent's configuration, so that the next agent goes on
 // with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
 import type { ProcessComponent } from '@reknit/drivers';
-import type { PageSpec } from '../page-spec.js';
+import type { PageSpec } from '../pages.js';
 
 /** The part of reknit.yaml that can change while the agent runs. */
 export interface Declaration {

@@ -1,8 +1,9 @@
 // Gauges for the agent's state, computed on each scrape: who is controller, what is held back, and each component's
 // state.
-import type { EngineStatus } from '@reknit/recovery';
-import type { Registry } from 'prom-client';
-import { gauge, gauges } from './read-gauges.js';
+import { type EngineStatus, isBadSignal, type Signal, signalKey } from '@reknit/recovery';
+import { type Registry, Gauge } from 'prom-client';
+
+
 
 const MS_PER_SECOND = 1000;
 const US_PER_SECOND = 1_000_000;
@@ -68,4 +69,74 @@ export function addStateGauges(registry: Registry, status: () => EngineStatus): 
   gauges(registry, 'reknit_component_restarts', 'Restarts of a component since the agent began.', ['subject'], () =>
     status().subjects.map(({ subject, restarts }) => [{ subject }, restarts]),
   );
+}
+
+// Gauges for the signals of the components' detectors, computed on each scrape.
+
+
+
+const MS_PER_SECOND = 1000;
+
+export interface SignalSource {
+  readonly subjects: () => readonly string[];
+  readonly signals: (subject: string) => readonly Signal[];
+}
+
+export function addSignalGauges(registry: Registry, { subjects, signals }: SignalSource): void {
+  const each = <Sample>(sampleOf: (subject: string, signal: Signal) => readonly Sample[]): readonly Sample[] =>
+    subjects().flatMap((subject) => signals(subject).flatMap((signal) => sampleOf(subject, signal)));
+  gauges(
+    registry,
+    'reknit_signal_bad',
+    'What a detector has concluded of a component: 1 when it is ill.',
+    ['subject', 'signal'],
+    () => each((subject, signal) => [[{ subject, signal: signalKey(signal) }, isBadSignal(signal) ? 1 : 0] as const]),
+  );
+  gauges(registry, 'reknit_probe_duration_seconds', 'How long the last answer took.', ['subject', 'probe'], () =>
+    each((subject, signal) =>
+      signal.kind === 'probe' ? [[{ subject, probe: signal.name }, signal.tookMs / MS_PER_SECOND] as const] : [],
+    ),
+  );
+  gauges(registry, 'reknit_probe_failures_in_a_row', 'Since the last good answer.', ['subject', 'probe'], () =>
+    each((subject, signal) =>
+      signal.kind === 'probe' ? [[{ subject, probe: signal.name }, signal.failuresInARow] as const] : [],
+    ),
+  );
+}
+
+// Gauges that are read when somebody asks, and hold nothing in between.
+
+
+
+export function gauge(registry: Registry, name: string, help: string, read: () => number): void {
+  new Gauge({
+    name,
+    help,
+    registers: [registry],
+    collect() {
+      this.set(read());
+    },
+  });
+}
+
+type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
+
+/** Label sets that no longer apply disappear at the next read. */
+export function gauges(
+  registry: Registry,
+  name: string,
+  help: string,
+  labelNames: string[],
+  read: () => readonly Sample[],
+): void {
+  new Gauge({
+    name,
+    help,
+    labelNames,
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const [labels, value] of read()) this.set({ ...labels }, value);
+    },
+  });
 }

@@ -45,7 +45,7 @@ export function startTraces(events: EventLog, observer: string, clock: Clock): T
   });
   const tracer = provider.getTracer('@reknit/recovery');
   const unfollow = events.follow(0, ({ about }) => {
-    if (about.kind === 'phase' && isClosed(about.incident)) tellIncident(tracer, ids, about.incident);
+    if (about.kind === 'phase' && isClosed(about.incident)) exportIncident(tracer, ids, about.incident);
   });
   return {
     end: async (withinMs) => {
@@ -87,9 +87,9 @@ export const traceIdOf = (incident: string): string => digest(incident).slice(0,
 const spanIdOf = (incident: string, path: string): string => digest(`${incident}|${path}`).slice(0, 16);
 const pathOf = (chapter: number): string => `chapter ${chapter}`;
 
-function tellIncident(tracer: Tracer, ids: ComputedIds, incident: Incident): void {
+function exportIncident(tracer: Tracer, ids: ComputedIds, incident: Incident): void {
   const chapter = chapterOf(incident);
-  tellSpan({ tracer, ids, incident: incident.id }, chapter, pathOf(chapter.number), parentOf(incident.id, chapter));
+  exportSpan({ tracer, ids, incident: incident.id }, chapter, pathOf(chapter.number), parentOf(incident.id, chapter));
 }
 
 /** Later chapters belong to the first, which was sent long ago. */
@@ -103,20 +103,20 @@ function parentOf(incident: string, { number }: Chapter): Context {
   });
 }
 
-interface Telling {
+interface SpanContext {
   readonly tracer: Tracer;
   readonly ids: ComputedIds;
   readonly incident: string;
 }
 
-function tellSpan(telling: Telling, span: Span, path: string, parent: Context): void {
+function exportSpan(telling: SpanContext, span: Span, path: string, parent: Context): void {
   const { tracer, ids, incident } = telling;
   ids.next(incident, path);
   const told = tracer.startSpan(span.name, { startTime: span.startAt, attributes: prefixed(span.attributes) }, parent);
   for (const { name, at, attributes } of span.marks) told.addEvent(name, prefixed(attributes), at);
   if (span.failure !== undefined) told.setStatus({ code: SpanStatusCode.ERROR, message: span.failure });
   const within = trace.setSpan(parent, told);
-  for (const [at, child] of span.children.entries()) tellSpan(telling, child, `${path}/${at}`, within);
+  for (const [at, child] of span.children.entries()) exportSpan(telling, child, `${path}/${at}`, within);
   told.end(span.endAt);
 }
 

@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { Gossip } from '../../../src/agent/gossip/gossip.js';
 import type { GossipMessage, OutsideProbe } from '../../../src/agent/gossip/gossip-message.js';
 import { PeerSessions } from '../../../src/agent/gossip/peer-sessions.js';
-import { spokenSolitude, spokenVotes } from '../../../src/agent/gossip/votes-in-words.js';
+import { describeIsolation, describeVotes } from '../../../src/agent/gossip/describe-votes.js';
 
 const SECRET = Buffer.from('the secret of the test cluster');
 const PORT = 7400;
@@ -207,7 +207,7 @@ describe('votes on a subject', () => {
     const alone = agents.all.get('a')!;
     expect(alone.isAlone).toBe(true);
     expect(alone.votesOn('n-b')).toMatchObject({ verdict: 'undecided', stale: 3, down: 0 });
-    expect(spokenSolitude(alone)).toHaveLength(1);
+    expect(describeIsolation(alone)).toHaveLength(1);
     const other = agents.all.get('b')!;
     expect(other.isAlone).toBe(false);
     expect(other.votesOn('n-b')).toMatchObject({ verdict: 'up', up: 2, stale: 1 });
@@ -236,7 +236,7 @@ describe('votes on a subject', () => {
     const lonely = agents.all.get('a')!;
     expect(lonely.votesOn('n-a')).toMatchObject({ verdict: 'undecided', up: 1, stale: 2, needed: 2 });
     expect(lonely.isAlone).toBe(false);
-    expect(spokenVotes(lonely, 'n-a')).toBeUndefined();
+    expect(describeVotes(lonely, 'n-a')).toBeUndefined();
   });
 
   test('a machine that was replaced by one of another name is not missed for ever', async () => {
@@ -283,7 +283,7 @@ describe('votes on a subject', () => {
     const owner = agents.all.get('c')!;
     expect(owner.votesOn('n-c')).toMatchObject({ verdict: 'up', up: 3 });
     expect(owner.signals('n-c')).toEqual([]);
-    expect(spokenVotes(owner, 'n-c')).toContain('up');
+    expect(describeVotes(owner, 'n-c')).toContain('up');
     agents.deaf.add('a c').add('b c');
     await agents.advance(6000);
     expect(owner.signals('n-c').map(({ vote }) => vote)).toEqual(['down', 'down']);
@@ -334,7 +334,7 @@ describe('votes on a subject', () => {
     await startAll('a', 'b', 'c');
     agents.deaf.add('a c').add('b c');
     await agents.advance(6000);
-    expect(spokenVotes(agents.all.get('a')!, 'n-c')).toMatch(
+    expect(describeVotes(agents.all.get('a')!, 'n-c')).toMatch(
       /^n-c: seen from outside: down: 1 of 3 hosts say up, 2 down, 0 nothing lately: agent a on a: down, \d+ ms ago; /,
     );
   });

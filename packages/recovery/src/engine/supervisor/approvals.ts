@@ -4,9 +4,9 @@
 // more. If the facts have changed, the approval is refused with what has changed, and asked for anew.
 import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { fingerprintOf, whatChanged } from '../../recover/fingerprint.js';
-import { spokenPlan } from '../../recover/plan.js';
+import { describePlan } from '../../recover/plan.js';
 import { approveCommand } from '../../recover/why-not.js';
-import { spokenSeconds } from '../words.js';
+import { formatSeconds } from '../format.js';
 import { type Answering, type Approval, type Pending, patientOf, processOf, type Response } from './contract.js';
 import { IRREVERSIBLE } from './gate.js';
 import * as record from './incident-record.js';
@@ -58,13 +58,13 @@ export function acknowledge(step: Step, id: string, by: string): Response {
 function whyNotApproved({ incident }: Step, { fingerprint }: Answering, diagnosis: Diagnosis): string | undefined {
   const { id, plan = { steps: [] } } = incident;
   if (fingerprint === undefined)
-    return `say which plan is approved. This one waits: ${spokenPlan(plan)}. To approve it:  ${approveCommand(incident)}`;
+    return `say which plan is approved. This one waits: ${describePlan(plan)}. To approve it:  ${approveCommand(incident)}`;
   const changes = incident.diagnosis === undefined ? [] : whatChanged(incident.diagnosis, diagnosis);
   if (changes.length === 0) return undefined;
   return `the plan of ${id} is not approved: ${changes.join('; ')}. It is made anew: look at it with  reknit incident ${id}`;
 }
 
-/** Undefined if what the operator has seen is what would be done. */
+/** Returns undefined if the plan that the operator has seen is the one that would be carried out. */
 function whyNotAnswerable({ subject, open, now }: Step, id: string, { fingerprint }: Answering): string | undefined {
   if (open === undefined) return `nothing of ${subject} waits for an approval`;
   const { phase, plan } = open;
@@ -72,9 +72,9 @@ function whyNotAnswerable({ subject, open, now }: Step, id: string, { fingerprin
     return `incident ${id} is over: ${subject} has another one now, look at it with  reknit incident ${open.id}`;
   if (phase.kind !== 'awaiting-approval') return `nothing of ${subject} waits for an approval: incident ${id} is ${phase.kind}`;
   if (now >= phase.expiresAt)
-    return `too late: the plan of ${id} was good until ${spokenSeconds(now - phase.expiresAt)} ago; it is made anew from what is seen now`;
+    return `too late: the plan of ${id} was good until ${formatSeconds(now - phase.expiresAt)} ago; it is made anew from what is seen now`;
   if (fingerprint !== undefined && fingerprint !== phase.fingerprint)
-    return `the plan is another one now (${phase.fingerprint}, not ${fingerprint}): ${plan === undefined ? 'none' : spokenPlan(plan)}`;
+    return `the plan is another one now (${phase.fingerprint}, not ${fingerprint}): ${plan === undefined ? 'none' : describePlan(plan)}`;
   const current = fingerprintOf(open);
   if (current === phase.fingerprint) return undefined;
   return `what the plan of ${id} would come to has changed since it was asked about (${current}, not ${phase.fingerprint}): look at it with  reknit incident ${id}`;

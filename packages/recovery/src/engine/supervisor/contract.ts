@@ -12,7 +12,7 @@ import type { Action, ActOutcome, Foresight, Hook, Policy } from '../../recover/
 import type { StepMove } from '../../recover/ladder.js';
 import type { Asker, HostView, ReasonKind } from '../../recover/why-not.js';
 import type { Check } from '../../verify/check.js';
-import type { Answer } from '../../verify/checks.js';
+import type { Answer } from '../../verify/check.js';
 import type { VerificationOutcome } from '../../verify/verification.js';
 import type { EngineSettings } from '../settings.js';
 
@@ -38,7 +38,7 @@ export type State =
   /** This agent no longer supervises it. */
   | { readonly kind: 'released' };
 
-/** The intent to start is durable. Hooks run, and the driver is asked once more whether somebody else has started it. */
+/** The intent to start is durable. Hooks run now, and the driver is asked once more whether somebody else has started it. */
 export interface Launching {
   readonly kind: 'launching';
   readonly token: string;
@@ -55,7 +55,7 @@ export interface Starting {
   readonly since: number;
   /** Whether it is ended and started again when it exceeds its start limit. */
   readonly mayEnd: boolean;
-  /** What a human was told when it exceeded the limit. */
+  /** The text that a human was told when it exceeded the limit. */
   readonly overdue?: string;
 }
 
@@ -72,10 +72,13 @@ export interface Living {
 
 /** It is down and left so. It is looked at now and then, because somebody may start it by hand. */
 export interface Down {
-  /** Stopped on purpose; forbidden to start; given up after a page; removed from its cluster; on another host; exited for good. */
+  /**
+   * In order, the kinds mean: stopped on purpose, forbidden to start, given up after a page, removed from its cluster,
+   * running on another host, and exited for good.
+   */
   readonly kind: 'parked' | 'held' | 'halted' | 'retired' | 'elsewhere' | 'finished';
   readonly reason: string;
-  /** When a halted subject is started again. */
+  /** The time at which a halted subject is started again. */
   readonly until?: number;
   /** Present if a step of the ladder is held back, and not a start. It is decided anew when its first reason changes. */
   readonly heldStep?: { readonly wanted: WantedStep; readonly firstReason: ReasonKind | undefined };
@@ -111,7 +114,7 @@ export type Input =
   /** The agent ends, and the process lives on. */
   | { readonly kind: 'release' };
 
-/** The health monitor's word on a living process. */
+/** The health monitor's judgement of a living process. */
 export type Judgement =
   /** It was heard, and nothing is held against it. */
   | { readonly kind: 'well'; readonly wasSuspected: boolean }
@@ -165,7 +168,7 @@ export type Effect =
   | { readonly kind: 'publish'; readonly incident: Incident; readonly change: 'phase' | 'progress'; readonly text: string }
   /** A decision, kept for `why`. */
   | { readonly kind: 'tell'; readonly text: string }
-  /** Of one incident, each `turn` is paged once. */
+  /** Each `turn` of an incident is paged once. */
   | { readonly kind: 'page'; readonly incident: Incident; readonly text: string; readonly turn: string; readonly next?: string }
   | { readonly kind: 'withdraw-pages'; readonly incident: string }
   | { readonly kind: 'respond'; readonly request: number; readonly response: Response }
@@ -180,7 +183,7 @@ export type Effect =
 /** `for` and the fields beside it tell the supervisor what the answer is for. The executor does not read them. */
 export type Command = Change | Question;
 
-/** What each of these rests on is durable before it is carried out. */
+/** The records that each of these commands rests on are durable before it is carried out. */
 export type Change =
   | { readonly kind: 'start'; readonly token: string }
   | { readonly kind: 'stop' | 'fence'; readonly process: ProcessIdentity; readonly for: 'step' | 'move' | 'nothing' }
@@ -232,7 +235,7 @@ export type Opening = Pick<IncidentOpening, 'onset' | 'onsetSource' | 'evidence'
 
 export interface Found {
   readonly process: ProcessIdentity;
-  /** Whose start it was. */
+  /** Says who started it. */
   readonly by: Mender;
   /** Present if it is the boot that the journal knows, and it does not answer. */
   readonly silentBoot?: Boot;
@@ -264,7 +267,7 @@ export type Answered<Kind extends keyof Results = keyof Results> = {
   [Each in Kind]: Command & { readonly kind: Each; readonly result: Results[Each] };
 }[Kind];
 
-/** What a supervisor may read. It is made anew for each step and changes nothing. */
+/** The data that a supervisor may read. It is made anew for each step and changes nothing. */
 export interface SubjectView {
   /** The agent's stamp, which advances with the monotonic clock. */
   readonly now: number;
@@ -272,7 +275,7 @@ export interface SubjectView {
   readonly observer: string;
   readonly settings: EngineSettings;
   readonly policy: Policy;
-  /** What the journal knew of it before this step. */
+  /** The journal's memory of the subject before this step. */
   readonly memory: SubjectMemory;
   readonly endpoint: string;
   /** It is a member of the store. */
@@ -293,17 +296,17 @@ export interface SubjectView {
   isGone(process: ProcessIdentity): boolean;
   look(process: ProcessIdentity): readonly Seen[];
   retired(): string | undefined;
-  /** When this process ended, if it has left an exit mark. */
+  /** Returns when this process ended, if it has left an exit mark. */
   exitedAt(process: ProcessIdentity): number | undefined;
   lastWords(): string | undefined;
   lastLines(): readonly string[];
   whyNotReady(): string | undefined;
   inherited(): readonly Signal[];
-  /** Undefined if all checks apply. */
+  /** Returns undefined if all checks apply. */
   checks(): ReadonlySet<Check> | undefined;
   driverCan(action: Action): boolean;
 
-  /** The health monitor's word on the living process. */
+  /** This and `isIll` give the health monitor's judgement of the living process. */
   lastHeardAt(): number;
   isIll(): boolean;
   silence(): Silence | undefined;

@@ -4,14 +4,14 @@ import { describeExit } from '../../detect/facts.js';
 import { isBadSignal } from '../../detect/signal.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { classOf, ladderOf } from '../../faults/catalogue.js';
-import type { Verdict } from '../../faults/fault-class.js';
-import { endsAlike } from '../../faults/shared/ends.js';
+import type { Verdict } from '../../faults/fault-names.js';
+import { repeatedExitCount } from '../../faults/shared/repeated-exits.js';
 import type { Incident, Plan } from '../../incidents/incident.js';
 import type { Action, Ladder } from '../../recover/actions.js';
 import { afterFutile, afterSuccess, firstMove, lastRun, type Move, underWay } from '../../recover/ladder.js';
 import { planFor } from '../../recover/plan.js';
 import { reasonOf } from '../../recover/why-not.js';
-import { withLastWords } from '../words.js';
+import { withLastWords } from '../format.js';
 import type { Step } from './step.js';
 
 /** The engine does these itself. For the rest it asks the driver. */
@@ -42,7 +42,7 @@ function ladderAgainst(step: Step, verdict: Verdict): Ladder {
   return restart === 'never' ? ladder.filter((rung) => !rung.some((action) => TAKES_DOWN.has(action))) : ladder;
 }
 
-/** What does not help at its address is tried on another host, if it may run there, before a human is asked. */
+/** If a replacement at its address does not help and it may run on another host, a move is tried before a human is paged. */
 export function withMove({ view }: Step, ladder: Ladder): Ladder {
   const isWorthIt = view.isMovable() && ladder.flat().includes('replace');
   return isWorthIt ? [...ladder.slice(0, -1), ['relocate'], ...ladder.slice(-1)] : ladder;
@@ -115,6 +115,6 @@ export function whyHumanIsNeeded({ state, policy }: Step, diagnosis: Diagnosis |
   if (state.kind === 'living') return `${verdict}: a human has to look`;
   const exit = describeExit(facts.exits.at(-1)?.exit);
   if (policy.restart === 'never') return withLastWords(`${exit}, and it is declared with restart: never`, facts.lastWords);
-  const loop = `crash loop: ${endsAlike(facts)} times ${exit} without a healthy soak`;
+  const loop = `crash loop: ${repeatedExitCount(facts)} times ${exit} without a healthy soak`;
   return withLastWords(verdict === 'crash-loop' ? loop : `down, and diagnosed as ${verdict}`, facts.lastWords);
 }

@@ -11,11 +11,11 @@ import * as starts from './starts.js';
 import type { Step } from './step.js';
 import { endForStep } from './stops.js';
 
-/** A soft failure is tried so often in all. */
+/** An action with a soft failure is tried this many times in all. */
 const TRIES_MAX = 3;
 /** The pause before the next try, times the tries so far. */
 const PAUSE_MS: Millis = 1000;
-/** A change of members takes a second or two, and longer with much to copy. */
+/** A membership change takes a second or two, and longer if there is much to copy. */
 const BUSY_MS: Millis = 5000;
 
 /** Nothing of a subject is touched while a process of it lives. */

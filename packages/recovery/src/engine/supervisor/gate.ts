@@ -3,7 +3,7 @@
 import type { Millis } from '@reknit/base';
 import type { Action, Foresight } from '../../recover/actions.js';
 import { fingerprintOf, isApproved } from '../../recover/fingerprint.js';
-import { type Reason, reasonOf, reasonsBut, spokenReasons } from '../../recover/why-not.js';
+import { type Reason, reasonOf, reasonsBut, describeReasons } from '../../recover/why-not.js';
 import type { WantedStep } from './contract.js';
 import * as record from './incident-record.js';
 import type { Step } from './step.js';
@@ -15,7 +15,7 @@ const FORESEE_EVERY_MS: Millis = 10_000;
 /** These cannot be undone. Their cost stands in the plan before anybody is asked, and an approval is bound to it. */
 export const IRREVERSIBLE: ReadonlySet<Action> = new Set<Action>(['unsafe-recover', 'revoke-lock']);
 
-/** Empty: the step may begin. */
+/** An empty result means that the step may begin. */
 export function ask(step: Step, wanted: WantedStep): readonly Reason[] {
   refreshCost(step, wanted.action);
   const reasons = whyNotStep(step, wanted);
@@ -39,10 +39,10 @@ export function wait(step: Step, wanted: WantedStep, reasons: readonly Reason[])
   step.self.waitingStep = { wanted, incident: incident.id };
   const isByChoice = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval', 'unforeseen') !== undefined;
   if (first === undefined || isByChoice || Math.abs(now - (incident.moments.detected ?? now)) < HELD_LONG_MS) return;
-  step.emit({ kind: 'page', incident, text: `not acted on: ${spokenReasons(reasons)}`, turn: 'held', next: first.next });
+  step.emit({ kind: 'page', incident, text: `not acted on: ${describeReasons(reasons)}`, turn: 'held', next: first.next });
 }
 
-/** Undefined when no step waits. It has no effects. */
+/** Returns undefined if no step waits. It has no effects. */
 export function whyStepWaits(step: Step): readonly Reason[] | undefined {
   const { waitingStep } = step.self;
   return waitingStep !== undefined && waitingStep.incident === step.open?.id ? whyNotStep(step, waitingStep.wanted) : undefined;

@@ -1,8 +1,8 @@
-// What follows from the health monitor's judgements of a living process. A suspicion is investigated at each round, until the
+// Handles the health monitor's judgements of a living process. A suspicion is investigated at each round, until the
 // subject is well again or what is wrong with it is known.
 import type { Millis } from '@reknit/base';
 import type { Facts, Silence } from '../../detect/facts.js';
-import { onsetOf, spokenSickness } from '../../detect/symptoms.js';
+import { onsetOf, describeSickness } from '../../detect/symptoms.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import { classOf, ladderOf } from '../../faults/catalogue.js';
@@ -41,7 +41,7 @@ function suspect(step: Step, state: Living, facts: Facts): void {
   step.update({ ...state, isUnwell: true, investigatedAt: now });
   if (open === undefined && handedOver === undefined) {
     const phi = silence === undefined ? '' : ` (phi ${silence.phi.toFixed(1)})`;
-    const evidence = `${spokenSickness(facts)}${phi}, process ${boot.process.pid} lives`;
+    const evidence = `${describeSickness(facts)}${phi}, process ${boot.process.pid} lives`;
     record.suspect(step, { ...onsetOf(facts, step.view.lastHeardAt()), evidence, patient });
   }
   // An order that overtakes the incident has a plan of its own, which this diagnosis must not replace.
@@ -66,7 +66,7 @@ export function diagnosed(step: Step, state: Living, silence: Silence | undefine
 function recordSickness(step: Step, { boot }: Living, diagnosis: Diagnosis): void {
   const { facts, verdict } = diagnosis;
   if (step.open === undefined || step.open.phase.kind === 'suspected') {
-    const evidence = `${step.subject}: detected: ${spokenSickness(facts)}`;
+    const evidence = `${step.subject}: detected: ${describeSickness(facts)}`;
     record.detect(step, { ...onsetOf(facts, step.view.lastHeardAt()), evidence, patient: { process: boot.process, boot } });
   }
   const { incident } = step;

@@ -2,7 +2,8 @@
 import { assert } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ExitStatus } from '../../detect/facts.js';
-import { type Diagnosis, diagnose, explain } from '../../diagnose/diagnose.js';
+import { type Diagnosis, diagnose } from '../../diagnose/diagnose.js';
+import { explain } from '../../diagnose/explain.js';
 import {
   type Amendment,
   amend,
@@ -24,10 +25,10 @@ import {
 import { incidentId } from '../../incidents/incident-id.js';
 import type { Action, Foresight } from '../../recover/actions.js';
 import { lastRun, underWay } from '../../recover/ladder.js';
-import { spokenPlan } from '../../recover/plan.js';
+import { describePlan } from '../../recover/plan.js';
 import type { Check } from '../../verify/check.js';
-import type { Answer } from '../../verify/checks.js';
-import { spokenMoments, spokenSeconds } from '../words.js';
+import type { Answer } from '../../verify/check.js';
+import { describeMoments, formatSeconds } from '../format.js';
 import type { Opening, Patient } from './contract.js';
 import { runHook } from './hooks.js';
 import type { Step } from './step.js';
@@ -86,8 +87,8 @@ export function handOver(step: Step): void {
 }
 
 /**
- * The controller has closed it, and the first closing stands. What this agent is doing about it goes on under a new id. Where it
- * does nothing, whatever is still wrong will be detected again.
+ * The controller has closed it, and the first closing stands. Any work of this agent on it continues under a new id. If
+ * there is none, a remaining fault will be detected again.
  */
 export function heedFurther(step: Step, further: Incident): void {
   const own = step.open;
@@ -149,7 +150,7 @@ export function keepLook(step: Step, process: ProcessIdentity): void {
 /** The steps of an earlier plan count no more. */
 export function planned(step: Step, plan: Plan): void {
   const { attempt, phase, plan: earlier } = step.incident;
-  const text = `plan: ${spokenPlan(plan)}`;
+  const text = `plan: ${describePlan(plan)}`;
   step.endScope('plan');
   change(step, { plan: { ...plan, since: attempt, number: earlier === undefined ? 1 : (earlier.number ?? 1) + 1 } });
   if (phase.kind === 'diagnosed') advance(step, { kind: 'planned', at: step.now }, text);
@@ -163,14 +164,14 @@ export function foreseen(step: Step, { blastRadius, expectedLoss, grounds }: Ext
   change(step, { plan: { ...plan, blastRadius, expectedLoss, grounds } }, `${blastRadius}; may be lost: ${expectedLoss}`);
 }
 
-// What operators say.
+// The answers of operators.
 
 export function awaitApproval(step: Step, fingerprint: string): void {
   const { approvalMs } = step.view.settings;
   advance(
     step,
     { kind: 'awaiting-approval', at: step.now, fingerprint, expiresAt: step.now + approvalMs },
-    `the plan waits for an approval, for ${spokenSeconds(approvalMs)}: reknit approve ${step.incident.id} --plan ${fingerprint}`,
+    `the plan waits for an approval, for ${formatSeconds(approvalMs)}: reknit approve ${step.incident.id} --plan ${fingerprint}`,
   );
 }
 
@@ -237,7 +238,7 @@ export function endRun(step: Step, outcome: StepOutcome, detail: string): void {
 
 /** A check that waits changes its words often. Once a second is enough for the record. */
 const WAIT_READING_EVERY_MS = 1000;
-/** What is asked of a component itself, the strongest proof first. */
+/** The checks of a component itself, the strongest proof first. */
 const PROOFS: readonly Check[] = ['own', 'probe', 'identity'];
 
 export function verifying(step: Step, boot: Boot, by: Mender): void {
@@ -277,14 +278,14 @@ const HOW_RESOLVED: Readonly<Record<Mender, string>> = {
 export function resolve(step: Step): void {
   const { phase, diagnosis } = step.incident;
   assert(phase.kind === 'verifying', 'only what was verified is resolved', () => phase);
-  // The next life may have found out more about how the last one ended, for example a torn log.
+  // The next process may have found out more about how the last one ended, for example a torn log.
   const inherited = diagnosis?.facts.processState === 'gone' ? step.view.inherited() : [];
   if (diagnosis !== undefined && inherited.length > 0) {
     const again = diagnose({ ...diagnosis.facts, signals: [...diagnosis.facts.signals, ...inherited] });
     if (again.verdict !== diagnosis.verdict) diagnosed(step, again);
   }
   const { by, boot } = phase;
-  close(step, { kind: 'resolved', at: step.now, by, boot }, `${HOW_RESOLVED[by]}: ${spokenMoments(step.incident)}`);
+  close(step, { kind: 'resolved', at: step.now, by, boot }, `${HOW_RESOLVED[by]}: ${describeMoments(step.incident)}`);
 }
 
 /** The page comes first: the next agent takes a human for told if the record says so. */

@@ -1,4 +1,4 @@
-// What happens to a subject's process, and what follows: an agent finds it, it exits, it is diagnosed, the next one is ready. The
+// Handles the events of a subject's process: an agent finds it, it exits, it is diagnosed, and the next one is ready. The
 // first repair of a dead child is a reflex, which needs only the kernel's word and the local journal.
 import type { ProcessIdentity } from '@reknit/runtime';
 import { describeExit } from '../../detect/facts.js';
@@ -300,7 +300,7 @@ export function isUntouched(incident: Incident, boot: Boot): boolean {
 export function goOnUntouched(step: Step, { process }: Boot): void {
   const { request } = step.incident;
   const run = underWay(step.incident);
-  // The order was admitted, so only what binds every operator can hold it back now.
+  // The order was admitted, so only a reason that binds every operator can hold it back now.
   if (request?.action === 'restart' && step.whyNot('restart', {}, 'operator-with-force').length === 0)
     return stopForRestart(step, process);
   if (step.awaits(repair.isOfAction)) return;

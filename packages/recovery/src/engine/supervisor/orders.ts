@@ -4,7 +4,7 @@ import type { HookOutcome } from '../../driver.js';
 import type { Action } from '../../recover/actions.js';
 import { FULL_BUDGET } from '../../recover/back-off.js';
 import { planFor } from '../../recover/plan.js';
-import { type Intent, reasonOf, reasonsBut, spokenReasons, whyNot } from '../../recover/why-not.js';
+import { type Intent, reasonOf, reasonsBut, describeReasons, whyNot } from '../../recover/why-not.js';
 import { type Pending, patientOf, processOf, type RepairOrder, type State } from './contract.js';
 import { withMove } from './course.js';
 import * as record from './incident-record.js';
@@ -20,7 +20,7 @@ const CANNOT = {
   reload: 'nothing is declared under reload: for it',
 } as const;
 
-/** What comes of these would overtake an order. */
+/** The outcome of these states would overtake an order. */
 const IN_PASSING: ReadonlySet<State['kind']> = new Set<State['kind']>(['new', 'looking', 'diagnosing', 'launching']);
 const STARTABLE: ReadonlySet<State['kind']> = new Set<State['kind']>(['waiting', 'parked', 'held', 'halted', 'finished']);
 
@@ -68,13 +68,13 @@ function whyRefused(step: Step, order: RepairOrder, majorityRisk: string | undef
   const { subject, state, view } = step;
   const action = actionFor(step, order);
   const intent: Intent = action === 'restart' && processOf(state) === undefined ? 'start' : (action ?? 'replace');
-  // An order overtakes the open incident, so what holds that one back does not count.
+  // An order overtakes the open incident, so the reasons that hold that one back do not count.
   const asker = order.force ? 'operator-with-force' : 'operator';
   const reasons = whyNot(intent, { subject, asker, view: { ...view.hostView(state, step.memory), majorityRisk } });
   const majority = reasonOf(reasons, 'majority');
   // The text about the majority names the command itself.
-  if (majority !== undefined) return spokenReasons([majority, ...reasonsBut(reasons, 'majority')]);
-  if (reasons.length > 0) return `${refusalOf(step, order)}: ${spokenReasons(reasons)}`;
+  if (majority !== undefined) return describeReasons([majority, ...reasonsBut(reasons, 'majority')]);
+  if (reasons.length > 0) return `${refusalOf(step, order)}: ${describeReasons(reasons)}`;
   if (order.kind === 'restart') return whyNotRestartedNow(step);
   return action === undefined ? `${refusalOf(step, order)}: ${CANNOT[order.kind]}` : whyNotMendedNow(step, order);
 }

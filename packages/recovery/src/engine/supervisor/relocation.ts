@@ -1,7 +1,7 @@
-// A subject that may run on several hosts, but on one at a time: what happens when it is to run here, and when it is not.
+// Handles the arrival and departure of a subject that may run on several hosts, but only on one at a time.
 //
-// An instance that has to leave is ended although it is well, and no pause, mode or brake holds that back. Another host runs it, or
-// soon may.
+// An instance that has to leave is ended although it is well, and no pause, mode or brake holds that back. Another host
+// runs it, or soon may.
 import { type Incident, isFinal } from '../../incidents/incident.js';
 import { underWay } from '../../recover/ladder.js';
 import type { State } from './contract.js';

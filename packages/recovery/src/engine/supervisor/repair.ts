@@ -1,14 +1,15 @@
 // Climbs the ladder of one incident: chooses the next step, asks whether anything holds it back, and begins it. A rung that helps
 // ends in a verification, one that does not leads to the next, and the last one pages a human.
 import { type Millis, unreachable } from '@reknit/base';
-import { type Diagnosis, explain } from '../../diagnose/diagnose.js';
+import { type Diagnosis } from '../../diagnose/diagnose.js';
+import { explain } from '../../diagnose/explain.js';
 import { ladderOf } from '../../faults/catalogue.js';
 import { type Boot, type Mender, type StepRun, sameBoot } from '../../incidents/incident.js';
 import type { Action } from '../../recover/actions.js';
 import { afterFutile, afterSuccess, type Futility, lastRun, type Move, type StepMove, underWay } from '../../recover/ladder.js';
-import { COORDINATED, type Reason, reasonOf, reasonsBut, spokenReasons } from '../../recover/why-not.js';
+import { COORDINATED, type Reason, reasonOf, reasonsBut, describeReasons } from '../../recover/why-not.js';
 import type { VerificationOutcome } from '../../verify/verification.js';
-import { spokenSeconds, withLastWords } from '../words.js';
+import { formatSeconds, withLastWords } from '../format.js';
 import { type Command, type Living, patientOf, processOf, type WantedStep } from './contract.js';
 import * as course from './course.js';
 import * as gate from './gate.js';
@@ -19,7 +20,7 @@ import { endForStep } from './stops.js';
 
 /** After so many exits in a row, what the last one left may tell more than the first diagnosis. */
 const AGAIN_EXITS = 2;
-/** This is longer than an observer's own trouble usually lasts. What the kernel shows is acted upon all the same. */
+/** This is longer than an observer's own trouble usually lasts. Faults that the kernel proves are still acted upon. */
 const SUSPEND_MS: Millis = 30_000;
 /** A human may take hours, and what was missing may come back meanwhile. */
 const VERIFY_AGAIN_MS: Millis = 60_000;
@@ -90,7 +91,7 @@ export function futile(step: Step, reason: string, futility: Futility = 'rung', 
   take(step, afterFutile(inForce, index, futility), diagnosis, reason);
 }
 
-/** The last rung. What is down stays down, and what lives is watched. */
+/** Runs the last rung. A subject that is down stays down, and a living one is still watched. */
 export function page(step: Step, reason: string): void {
   step.self.waitingStep = undefined;
   if (processOf(step.state) !== undefined) record.escalate(step, reason);
@@ -141,18 +142,18 @@ const needsCheck = (step: Step, action: Action): boolean =>
   !course.isSilent(step) &&
   step.asker === 'engine';
 
-export function epochRead(step: Step, move: StepMove, epoch: number | 'no-quorum'): void {
+export function controllerEpochRead(step: Step, move: StepMove, epoch: number | 'no-quorum'): void {
   const wanted = { action: move.action, diagnosis: step.incident.diagnosis, lacksQuorum: epoch === 'no-quorum' };
   // Another repair may have begun meanwhile.
   const reasons = gate.ask(step, wanted);
   if (reasonsBut(reasons, 'quorum').length > 0) return holdBack(step, wanted, reasons);
   if (epoch !== 'no-quorum') return begin(step, move, epoch);
   const next = step.incident.plan === undefined ? undefined : afterFutile(step.incident.plan, move.step);
-  if (next?.kind === 'step' && next.action !== 'page') return fail(step, move, spokenReasons(reasons));
+  if (next?.kind === 'step' && next.action !== 'page') return fail(step, move, describeReasons(reasons));
   // The step waits, because a human could not do more either. But a move that waits must not keep it from being started here.
   const needsNewData = ladderOf(wanted.diagnosis?.verdict ?? 'crash').some((rung) => rung.includes('replace'));
   if (processOf(step.state) === undefined && move.action === 'relocate' && !needsNewData && starts.mayRetry(step))
-    return page(step, `${spokenReasons(reasons)}; ${course.whyHumanIsNeeded(step, wanted.diagnosis)}`);
+    return page(step, `${describeReasons(reasons)}; ${course.whyHumanIsNeeded(step, wanted.diagnosis)}`);
   holdBack(step, wanted, reasons);
 }
 
@@ -169,7 +170,7 @@ function holdBack(step: Step, wanted: WantedStep, reasons: readonly Reason[]): v
   if (gate.isRefusal(step, reasons))
     return page(step, reasonOf(reasons, 'repair-budget')?.text ?? starts.whyOrderFailed(step, reasons));
   gate.wait(step, wanted, reasons);
-  const text = spokenReasons(reasons);
+  const text = describeReasons(reasons);
   if (processOf(step.state) !== undefined) {
     askAgainForOrder(step);
     const held = `${step.incident.diagnosis?.verdict ?? 'its repair'}, not acted on`;
@@ -240,14 +241,14 @@ function beginWait(step: Step, move: StepMove): void {
   record.beginRun(step, move);
   const { blockedPatienceMs, patienceMs } = step.view.settings;
   const leftMs = isSilent ? blockedPatienceMs - (step.now - step.view.lastHeardAt()) : patienceMs;
-  step.tellOnce(`given another ${spokenSeconds(leftMs)} to come back by itself`, 'waiting');
+  step.tellOnce(`given another ${formatSeconds(leftMs)} to come back by itself`, 'waiting');
 }
 
 function suspendAccusations(step: Step, move: StepMove): void {
   const { diagnosis } = step.incident;
   record.beginRun(step, move);
   step.emit({ kind: 'suspend-accusations', until: step.now + SUSPEND_MS });
-  step.tell(`nobody is accused for ${spokenSeconds(SUSPEND_MS)}: ${diagnosis === undefined ? '' : explain(diagnosis)}`);
+  step.tell(`nobody is accused for ${formatSeconds(SUSPEND_MS)}: ${diagnosis === undefined ? '' : explain(diagnosis)}`);
   stepDone(step, 'this observer suspects itself');
 }
 
@@ -293,7 +294,10 @@ export function verified(step: Step, { boot }: Living, outcome: VerificationOutc
   step.send({ kind: 'investigate', for: 'failed-verification', reason, patient }, ['state', 'phase']);
 }
 
-/** The engine's own repair has not helped. If the subject is still sick the next rung follows; what nobody understands is paged. */
+/**
+ * The engine's own repair has not helped. If the subject is still sick the next rung follows, and without a verdict a
+ * human is paged.
+ */
 export function diagnosedAfterVerification(step: Step, reason: string, diagnosis: Diagnosis): void {
   if (diagnosis.verdict === 'not-enough-evidence') return leaveToHuman(step, reason);
   const before = step.incident.diagnosis?.verdict;

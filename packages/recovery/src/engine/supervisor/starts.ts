@@ -6,14 +6,14 @@ import { type Millis, unreachable } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ExitStatus } from '../../detect/facts.js';
 import type { HookOutcome } from '../../driver.js';
-import type { Verdict } from '../../faults/fault-class.js';
+import type { Verdict } from '../../faults/fault-names.js';
 import { type Boot, type Mender, sameProcess } from '../../incidents/incident.js';
 import type { Halt } from '../../journal/entries.js';
 import type { Action } from '../../recover/actions.js';
 import { restartDelay, spend } from '../../recover/back-off.js';
 import { underWay } from '../../recover/ladder.js';
-import { type Asker, noQuorumFor, type Reason, reasonOf, spokenReasons } from '../../recover/why-not.js';
-import { spokenSeconds, withLastWords } from '../words.js';
+import { type Asker, noQuorumFor, type Reason, reasonOf, describeReasons } from '../../recover/why-not.js';
+import { formatSeconds, withLastWords } from '../format.js';
 import type { Down, Launching, Starting } from './contract.js';
 import { isAfterStop, runHook } from './hooks.js';
 import * as record from './incident-record.js';
@@ -76,7 +76,7 @@ export function started(step: Step, { token, by, mayEnd }: Launching, process: P
 }
 
 export function adopt(step: Step, process: ProcessIdentity, by: Mender): void {
-  // What somebody else has started is never ended for being slow.
+  // A process that somebody else has started is never ended for being slow.
   const mayEnd = by === 'engine' && mayEndUnready(step);
   step.journal({ kind: 'launched', at: step.now, subject: step.subject, token: '', process });
   step.tell(`living process ${process.pid} found: adopting it`);
@@ -136,7 +136,7 @@ export function readyBoot(step: Step, state: Starting, boot: Boot | undefined): 
   return undefined;
 }
 
-/** What took long once may take long again, under the next agent too. */
+/** A start that was slow once may be slow again, so its duration is kept for the next agent too. */
 function noteReady(step: Step, tookMs: Millis): void {
   const { budget, slowestStartMs } = step.memory;
   step.self.hasBeenReady = true;
@@ -149,7 +149,7 @@ function startLimitMs({ memory, policy, view }: Step): Millis {
   return policy.startWithinMs ?? Math.max(view.settings.readyTimeoutMs, 2 * longestMs);
 }
 
-/** What follows begins with the kernel's notice of its end. */
+/** The next decision follows from the kernel's notice of its exit. */
 function endUnready(step: Step, process: ProcessIdentity, reason: string): void {
   const halt = step.memory.halt ?? { at: step.now, reason, retries: true };
   step.commit({ kind: 'halt', subject: step.subject, halt: { ...halt, exceededLimitMs: startLimitMs(step) } });
@@ -160,7 +160,7 @@ function endUnready(step: Step, process: ProcessIdentity, reason: string): void 
 /** Pages a human, unless one knows already. */
 function reportOverdue(step: Step, { process, by, since }: Starting): string {
   const why = step.view.whyNotReady();
-  const lacks = `has not ${step.policy.oneShot === true ? 'finished' : 'answered'} for ${spokenSeconds(step.now - since)}`;
+  const lacks = `has not ${step.policy.oneShot === true ? 'finished' : 'answered'} for ${formatSeconds(step.now - since)}`;
   const text = withLastWords(
     `pid ${process.pid} lives but ${lacks}${why === undefined ? '' : ` (${why})`}`,
     step.view.lastWords(),
@@ -178,7 +178,7 @@ function reportOverdue(step: Step, { process, by, since }: Starting): string {
 
 // Staying down.
 
-/** Only ends that nobody asked for speak of a crash loop. */
+/** Only exits that nobody asked for count towards a crash loop. */
 export function noteGone(step: Step, process: ProcessIdentity, exit: ExitStatus | undefined, how: 'asked for' | 'unasked'): void {
   const entry = { kind: 'gone', at: step.now, subject: step.subject, process, planned: how === 'asked for' } as const;
   step.journal(exit === undefined ? entry : { ...entry, exit });
@@ -223,7 +223,7 @@ export function isWaitOver(step: Step, { kind }: Down): boolean {
 }
 
 function holdBack(step: Step, reasons: readonly Reason[]): void {
-  const text = spokenReasons(reasons);
+  const text = describeReasons(reasons);
   if (step.isRetryOfOrder && underWay(step.incident)?.action === 'restart') {
     record.endRun(step, 'interrupted', text);
     return giveUp(step, whyOrderFailed(step, reasons));
@@ -233,7 +233,7 @@ function holdBack(step: Step, reasons: readonly Reason[]): void {
 }
 
 export const whyOrderFailed = ({ view }: Step, reasons: readonly Reason[]): string =>
-  withLastWords(`it has failed and is not tried again: ${spokenReasons(reasons)}`, view.lastWords());
+  withLastWords(`it has failed and is not tried again: ${describeReasons(reasons)}`, view.lastWords());
 
 /** True if it runs on another host or was removed from its cluster. Then it stays down until that is over. */
 export function leaveIfMisplaced(step: Step): boolean {
@@ -286,7 +286,7 @@ export function halt(step: Step, wanted: Halt): void {
   const forbidden = retries ? whyNoRetry(step) : undefined;
   if (forbidden !== undefined) {
     const text = `${forbidden}, so it is no longer started; ${reason}`;
-    // Whoever got the first page may be counting on the retries, so their end is paged too.
+    // The person who got the first page may be counting on the retries, so their end is paged too.
     if (step.handedOver !== undefined) step.emit({ kind: 'page', incident: step.handedOver, text, turn: 'retries-ended' });
     return halt(step, { at: step.now, reason: text });
   }
@@ -305,7 +305,7 @@ export function mayRetry(step: Step): boolean {
   return whyNoRetry(step) === undefined;
 }
 
-/** Undefined if what is declared for the subject allows another automatic start. */
+/** Returns undefined if the subject's policy allows another automatic start. */
 function whyNoRetry(step: Step): string | undefined {
   const { ladder, budget, restart } = step.policy;
   if (ladder !== undefined && !ladder.flat().includes('restart')) return 'its ladder has no restart';

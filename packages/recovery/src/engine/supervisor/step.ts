@@ -8,8 +8,9 @@ import { type Asker, type HostView, type Intent, type Reason, whyNot } from '../
 import type { Command, Effect, Response, State, SubjectView, WantedStep } from './contract.js';
 
 /**
- * What makes an answer late. `state`: the subject has entered another state. `phase`: the incident has entered a phase, or a step
- * of its plan has ended. `plan`: it has another plan. `incident`: it is closed, or has gone to another host.
+ * The events that make an answer late. `state`: the subject has entered another state. `phase`: the incident has entered
+ * a phase, or a step of its plan has ended. `plan`: it has another plan. `incident`: it is closed, or has gone to another
+ * host.
  */
 export type Scope = 'state' | 'phase' | 'plan' | 'incident';
 
@@ -18,7 +19,7 @@ export interface Awaited {
   readonly scopes: readonly Scope[];
 }
 
-/** All that a supervisor keeps between steps. The journal holds what the next agent needs of it. */
+/** Everything that a supervisor keeps between steps. The journal holds the part that the next agent needs. */
 export interface SupervisorState {
   state: State;
   /** The newest incident, whatever became of it. */
@@ -111,7 +112,7 @@ export class Step {
     return this.policy.hooks?.includes(hook) === true;
   }
 
-  /** What was asked in the state before is no longer awaited. */
+  /** Answers that were requested in the previous state are no longer awaited. */
   enter(state: State): void {
     this.endScope('state');
     this.self.state = state;

@@ -4,7 +4,7 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import { describeExit } from '../../detect/facts.js';
 import type { ProcessEnd } from '../../driver.js';
 import type { PlannedStopMark } from '../../journal/entries.js';
-import { spokenSeconds } from '../words.js';
+import { formatSeconds } from '../format.js';
 import { type Answered, patientOf, processOf } from './contract.js';
 import * as record from './incident-record.js';
 import { noteGone, stayDown } from './starts.js';
@@ -31,7 +31,7 @@ export function stopAnswered(step: Step, answer: Answered<'stop' | 'fence' | 'ev
     return record.escalate(step, `pid ${pid} was asked to end, then killed, and is still there: it is stuck in the kernel`);
   }
   record.endRun(step, 'failed', `the kernel has not ended pid ${pid}`);
-  const waited = spokenSeconds(step.view.settings.fenceTimeoutMs);
+  const waited = formatSeconds(step.view.settings.fenceTimeoutMs);
   record.escalate(
     step,
     `pid ${pid} was killed and is still there after ${waited}: it is stuck in the kernel, and nothing is started beside it`,
@@ -63,7 +63,7 @@ const ALREADY_GONE = { kind: 'stopped', outcome: 'already-gone' } as const;
 /** It is diagnosed all the same, so that `why` can say why nothing was done. */
 export function exitedAsPlanned(step: Step, process: ProcessIdentity, { exit }: ProcessEnd): void {
   const { boot, mark } = step.memory;
-  const end = mark?.endsWithAgent ? 'until an agent starts again' : `for another ${spokenSeconds((mark?.until ?? 0) - step.now)}`;
+  const end = mark?.endsWithAgent ? 'until an agent starts again' : `for another ${formatSeconds((mark?.until ?? 0) - step.now)}`;
   const text = `${describeExit(exit)} with planned stop mark ${mark === undefined ? '' : `by ${mark.by} ${end}`}`;
   noteGone(step, process, exit, 'asked for');
   park(step);

@@ -1,5 +1,5 @@
-// The signals that count now. An older word is no word, and what was said of an earlier life of the subject is not about
-// this one: after a restart the log line that led to it must not lead to the next.
+// Selects the signals that count now. Old signals do not count, and neither do those about an earlier process of the
+// subject: the log line that led to one restart must not lead to the next.
 import type { Facts } from '../../detect/facts.js';
 import type { LogSignal, MetricSignal, ProbeSignal, Signal, StoreAlarm, StoreSignal } from '../../detect/signal.js';
 
@@ -19,11 +19,14 @@ export const failingProbes = (facts: Facts): readonly ProbeSignal[] => current(f
 export const breached = (facts: Facts): readonly MetricSignal[] => current(facts, 'metric').filter((signal) => signal.breached);
 export const alarmingLogs = (facts: Facts): readonly LogSignal[] => current(facts, 'log').filter(({ alarming }) => alarming);
 
-/** An alarm of the store stands as long as its detector repeats it, or, of who has ended, as its last word. */
+/** A store alarm counts for as long as its detector repeats it, or as the last report of a member that has exited. */
 export const storeAlarm = (facts: Facts, ...alarms: readonly StoreAlarm[]): StoreSignal | undefined =>
   current(facts, 'store').find(({ alarm }) => alarms.includes(alarm));
 
-/** Where its own last words or its log say so. Of a living process the last line is only its newest, whatever it says. */
+/**
+ * Searches its last words and its log for the pattern. The last line of a living process is ignored, as it is merely the
+ * newest.
+ */
 export function saying(facts: Facts, pattern: RegExp): string | undefined {
   const ended = facts.processState === 'gone' ? [facts.exitMark?.reason, facts.lastWords] : [];
   const said = [...ended, ...alarmingLogs(facts).map(({ line }) => line)];

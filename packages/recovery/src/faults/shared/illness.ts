@@ -1,10 +1,10 @@
-// Whether anything is wrong with the subject itself, by whomever. Classes that blame something else ask this first: who is
-// well is not a victim of anything.
+// Checks whether any source finds something wrong with the subject itself. Classes that blame something else ask this
+// first, because a healthy subject is no victim.
 import type { Facts } from '../../detect/facts.js';
 import { alarmingLogs, breached, failingProbes } from './current-signals.js';
-import { endsAlike, LOOP_EXITS } from './ends.js';
+import { repeatedExitCount, LOOP_EXITS } from './repeated-exits.js';
 
-/** In words, undefined when nothing is. */
+/** Describes the illness, or returns undefined if there is none. */
 export function illnessOf(facts: Facts): string | undefined {
   const [probe] = failingProbes(facts);
   const [metric] = breached(facts);
@@ -14,5 +14,5 @@ export function illnessOf(facts: Facts): string | undefined {
   if (facts.health === 'bad') return 'its health probe says bad';
   if (metric !== undefined) return `${metric.threshold} for ${metric.forMs} ms`;
   if (log !== undefined) return `its log says "${log.line}"`;
-  return endsAlike(facts) >= LOOP_EXITS ? `${endsAlike(facts)} ends alike` : undefined;
+  return repeatedExitCount(facts) >= LOOP_EXITS ? `${repeatedExitCount(facts)} ends alike` : undefined;
 }

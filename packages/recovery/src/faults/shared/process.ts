@@ -1,7 +1,7 @@
-// What the kernel and the operator say of a process: proofs, which several classes weigh alike.
+// The kernel's and the operator's statements about a process. They are proofs, which several classes weigh alike.
 import { describeExit, endedInOrder, type Facts } from '../../detect/facts.js';
 import type { EvidenceRule } from '../fault-class.js';
-import { endsAlike, LOOP_EXITS } from './ends.js';
+import { repeatedExitCount, LOOP_EXITS } from './repeated-exits.js';
 
 export const PROCESS_GONE: EvidenceRule = {
   id: 'process-gone',
@@ -27,7 +27,7 @@ export const STOPPED: EvidenceRule = {
   finding: (f) => (f.processState === 'stopped' ? 'it is stopped (state T) and runs nothing' : undefined),
 };
 
-/** Nothing is done to a process of which nobody knows whether it lives. */
+/** Nothing is done to a process while it is unknown whether it is alive. */
 export const KERNEL_NOT_ASKED: EvidenceRule = {
   id: 'kernel-not-asked',
   from: 'kernel',
@@ -36,14 +36,14 @@ export const KERNEL_NOT_ASKED: EvidenceRule = {
   finding: (f) => (f.processState === 'unknown' ? 'no process is known that the kernel could be asked about' : undefined),
 };
 
-/** Whoever is dead is started; only what makes every start futile comes before that. */
+/** A dead process is started. Only a fault that makes every start futile comes before that. */
 export const DEAD_AND_NOT_LOOPING: EvidenceRule = {
   id: 'dead-and-not-looping',
   from: 'kernel',
   means: 'its process is gone, and was not yet started in vain again and again: a start comes first',
   weight: 'rules-out',
   finding: (f) =>
-    f.processState === 'gone' && endsAlike(f) < LOOP_EXITS ? 'its process is gone, and a start may be all it needs' : undefined,
+    f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS ? 'its process is gone, and a start may be all it needs' : undefined,
 };
 
 export const ANNOUNCED: EvidenceRule = {

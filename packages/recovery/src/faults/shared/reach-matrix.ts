@@ -1,11 +1,11 @@
-// Who sees whom, as far as both ends say it. A link whose one end says nothing is unknown: its silence may be a death, a hang
-// or a cut, and the matrix must not tell these apart by guessing.
+// Judges the links between members by the reports of both ends. A link is unknown if one end reports nothing, because
+// that silence may be a death, a hang or a cut, and the matrix must not guess.
 //
-// Surprising: what has been said for a moment only counts as not said. Members that are late suspect each other by turns, and that
-// looks one-way at every look.
+// A report that has lasted only a moment is ignored. Members that run late suspect each other by turns, which would look
+// like a one-way link every time.
 import type { Reach } from '../../detect/facts.js';
 
-/** Several times what a suspicion lasts that a late pulse ends. */
+/** This is several times as long as a suspicion that a late heartbeat causes. */
 export const LASTING_MS = 5000;
 
 export type Link = 'good' | 'one-way' | 'cut' | 'unknown';
@@ -23,14 +23,14 @@ function word(reach: readonly Reach[], from: string, to: string): boolean | unde
   return said === undefined || said.forMs < LASTING_MS ? undefined : said.ok;
 }
 
-/** Members that say something; only they can be in a block. */
+/** Returns the members that report anything. Only they can be in a block. */
 export const speakersOf = (reach: readonly Reach[]): readonly string[] => [...new Set(reach.map(({ from }) => from))].sort();
 
-/** All that are named, also those that say nothing. */
+/** Returns all members that are named, including those that report nothing. */
 export const membersOf = (reach: readonly Reach[]): readonly string[] =>
   [...new Set(reach.flatMap(({ from, to }) => [from, to]))].sort();
 
-/** Speakers, together as long as any link between them is not known to be cut. Largest first. */
+/** Groups the reporting members that are joined by any link that is not known to be cut. The largest block comes first. */
 export function blocksOf(reach: readonly Reach[]): readonly (readonly string[])[] {
   const left = new Set(speakersOf(reach));
   const blocks: string[][] = [];
@@ -53,11 +53,11 @@ export const isMajority = (block: readonly string[], members: readonly string[])
 export interface BadLink {
   readonly other: string;
   readonly link: 'one-way' | 'cut';
-  /** Who hears both ends of a cut link. */
+  /** A member that hears both ends of the cut link. */
   readonly through: string | undefined;
 }
 
-/** Of the subject: one-way, or cut although a third member has good links to both ends. */
+/** Finds a link of the subject that is one-way, or cut although a third member has good links to both ends. */
 export function badLinkOf(reach: readonly Reach[], subject: string): BadLink | undefined {
   const others = speakersOf(reach).filter((name) => name !== subject);
   for (const other of others) {

@@ -11,7 +11,7 @@ export const ANSWERS: EvidenceRule = {
   finding: (f) => (f.health === 'good' || f.health === 'bad' ? `it answers its health probe (${f.health})` : undefined),
 };
 
-/** A single question without an answer is a moment; a silence is what its rhythm does not explain. */
+/** One unanswered probe is not enough. A silence is a gap that the usual rhythm of heartbeats does not explain. */
 export const NOT_SILENT: EvidenceRule = {
   id: 'not-silent',
   from: 'health probe',
@@ -28,7 +28,10 @@ export const acceptsButSilent = (weight: number): EvidenceRule => ({
   finding: (f) => (f.connect === 'accepted' && f.health === 'silent' ? 'its port accepts, the application is silent' : undefined),
 });
 
-/** An answer takes a millisecond. Who has run for so long within one silence would have given it, had its loop turned. */
+/**
+ * An answer takes a millisecond. A process that has run this long within one silence would have answered if its loop had
+ * turned.
+ */
 const RAN_LONG_MS = 1500;
 
 const shareOf = (silence: Silence, ms: number | undefined): number => (ms === undefined ? 0 : ms / Math.max(1, silence.ms));
@@ -44,7 +47,7 @@ export const isIdle = ({ silence }: Facts): boolean =>
   shareOf(silence, silence.ranMs) < 0.1 &&
   shareOf(silence, silence.queuedMs) < 0.1;
 
-/** It would speak if it were let. */
+/** True if it is silent because it does not get a processor. */
 export const isStarved = (f: Facts): boolean =>
   f.silence !== undefined && shareOf(f.silence, f.silence.queuedMs) >= 0.5 && (f.silence.ranMs ?? 0) < RAN_LONG_MS;
 
@@ -56,7 +59,7 @@ export const STARVED: EvidenceRule = {
   finding: (f) => (isStarved(f) ? 'it waits for a processor: the machine is overloaded, not this process sick' : undefined),
 };
 
-/** The doubt is about the observer, not about what it sees: Lifeguard. */
+/** As in Lifeguard, an observer that was this late doubts itself instead of the subject. */
 const OWN_LATENESS_MS = 500;
 
 export const OBSERVER_LATE: EvidenceRule = {
@@ -87,7 +90,7 @@ export const PEERS_SUSPECT: EvidenceRule = {
       : undefined,
 };
 
-/** A gray failure: sick for this observer, well for others. */
+/** This indicates a gray failure: the subject is sick for this observer and well for others. */
 export const PEERS_HEAR: EvidenceRule = {
   id: 'peers-hear',
   from: 'peers',
@@ -100,14 +103,14 @@ export const PEERS_HEAR: EvidenceRule = {
   },
 };
 
-/** Collections of garbage and large requests stay below. */
+/** Garbage collections and large requests stay below this delay. */
 export const LATE_LOOP_MS = 200;
 
-/** Its worst of late, by its own word. */
+/** Returns the worst recent delay that the subject has reported. */
 export const loopDelayOf = (f: Facts): number =>
   Math.max(f.vitals?.loopDelayMs ?? 0, ...current(f, 'loop').map(({ delayMs }) => delayMs));
 
-/** Whoever comes late to its own loop answers late, to everybody. */
+/** A process whose own loop runs late answers everybody late. */
 export const OWN_LOOP_LATE: EvidenceRule = {
   id: 'own-loop-late',
   from: 'own word',

@@ -1,0 +1,92 @@
+// Sends GETs to one member over a keep-alive connection. At four requests a second, a new connection each time would cost
+// both sides more than the answer does. A broken connection does not show whether anybody still listens, and the
+// diagnosis needs to know that, so the request is then repeated over a new connection.
+//
+// This file parses the answers itself, because the streams of `node:http` cost three times as much and would be most of
+// an idle agent's work. Any answer that is not as simple as a member's is left to `httpGet`.
+import { connect, type Socket } from 'node:net';
+import { assert, type Millis } from '@reknit/base';
+import { answerTimeout } from '../answer-timeout.js';
+import { type HttpOutcome, httpGet } from './http-get.js';
+import { type SimpleResponse, parseSimpleResponse } from './simple-response.js';
+
+/** The result of a request over one particular connection. */
+type Answer = HttpOutcome | { readonly kind: 'broken' } | { readonly kind: 'not-plain' };
+
+export class KeepAliveGetter {
+  readonly #url: URL;
+  readonly #question: string;
+  #kept: Connection | undefined;
+
+  /** @param url an `http:` URL */
+  constructor(url: string) {
+    this.#url = new URL(url);
+    this.#question = `GET ${this.#url.pathname}${this.#url.search} HTTP/1.1\r\nHost: ${this.#url.host}\r\n\r\n`;
+  }
+
+  /** Only one request may be in flight at a time. */
+  async get(timeoutMs: Millis): Promise<HttpOutcome> {
+    const deadline = performance.now() + timeoutMs;
+    const kept = this.#kept?.isOpen === true ? this.#kept : undefined;
+    this.#kept = kept ?? new Connection(this.#url);
+    const answer = await this.#kept.ask(this.#question, timeoutMs);
+    if (answer.kind === 'broken' && kept === undefined) return { kind: 'silent' };
+    if (answer.kind !== 'broken' && answer.kind !== 'not-plain') return answer;
+    return httpGet(this.#url.href, Math.max(1, deadline - performance.now()));
+  }
+}
+
+class Connection {
+  readonly #socket: Socket;
+  #connected = false;
+  #received: Buffer = Buffer.alloc(0);
+  #settle: ((answer: Answer) => void) | undefined;
+
+  constructor({ hostname, port }: URL) {
+    // An IPv6 address stands in brackets.
+    this.#socket = connect({ host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? 80 : Number(port), noDelay: true });
+    this.#socket.on('connect', () => {
+      this.#connected = true;
+    });
+    this.#socket.on('data', (chunk) => this.#receive(chunk));
+    this.#socket.on('error', (error) => this.#end(this.#connected ? { kind: 'broken' } : failedToConnect(error)));
+    this.#socket.on('close', () => this.#end({ kind: 'broken' }));
+  }
+
+  get isOpen(): boolean {
+    return this.#socket.writable;
+  }
+
+  ask(question: string, timeoutMs: Millis): Promise<Answer> {
+    assert(this.#settle === undefined, 'one question at a time', () => question);
+    return new Promise((resolve) => {
+      const timer = answerTimeout(timeoutMs, () => this.#end({ kind: this.#connected ? 'silent' : 'no-answer' }));
+      this.#settle = (answer) => {
+        this.#settle = undefined;
+        timer.cancel();
+        // An idle connection must not keep the process alive.
+        this.#socket.unref();
+        resolve(answer);
+      };
+      this.#socket.ref();
+      this.#socket.write(question);
+    });
+  }
+
+  #receive(chunk: Buffer): void {
+    this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
+    const answer: SimpleResponse = parseSimpleResponse(this.#received);
+    if (answer.kind === 'incomplete') return;
+    this.#received = Buffer.alloc(0);
+    if (answer.kind !== 'answered' || this.#settle === undefined) this.#end(answer);
+    else this.#settle(answer);
+  }
+
+  #end(answer: Answer): void {
+    this.#settle?.(answer);
+    this.#socket.destroy();
+  }
+}
+
+const failedToConnect = (error: Error): HttpOutcome =>
+  'code' in error && error.code === 'ECONNREFUSED' ? { kind: 'refused' } : { kind: 'no-answer' };

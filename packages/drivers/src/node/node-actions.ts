@@ -1,0 +1,199 @@
+// The repair actions for a store member, apart from starting and stopping it. They use the store's own calls and never
+// delete anything. Each action first checks the current state, so that a repeated order is carried out once.
+//
+// A rebuilt member is a new member. Its data directory is set aside and kept, the old member leaves the configuration,
+// and the process that starts with the empty directory joins as a learner with a new identity.
+import type { Millis } from '@reknit/base';
+import type { Client, ConfiguredMember } from '@reknit/client';
+import type { Action, ActOutcome, Foresight, Order } from '@reknit/recovery';
+import type { Disk } from '@reknit/runtime';
+import type { LockWatch } from '../etcd/lock-watch.js';
+import { asidePath, setAside, wasSetAside } from './set-aside-data.js';
+import type { MemberAddress, WithClient } from './clients.js';
+import type { UnsafeRecovery } from './unsafe-recovery.js';
+
+export interface ActingNode {
+  readonly name: string;
+  readonly clientUrl: string;
+  readonly dataDir: string;
+  readonly args: readonly string[];
+}
+
+export interface NodeActionsOptions {
+  readonly disk: Disk;
+  readonly wall: () => number;
+  /** All members of the cluster that this agent knows. */
+  readonly members: readonly MemberAddress[];
+  readonly isGone: (process: Order['process']) => boolean;
+  readonly withClient: WithClient;
+  readonly locks: LockWatch;
+  readonly unsafeRecovery: UnsafeRecovery | undefined;
+}
+
+/** A leadership transfer, a compaction or the clearing of an alarm takes a round trip or two. */
+const CALL_TIMEOUT_MS: Millis = 5000;
+/** A membership change is answered once it is in force in both keyspaces, one after the other. */
+const CHANGE_TIMEOUT_MS: Millis = 30_000;
+
+const KEYSPACES = ['_system', 'default'] as const;
+/** A single member has no peer that could take over the lead or supply data. */
+const ACTIONS_ALONE: ReadonlySet<Action> = new Set<Action>(['compact', 'alarm', 'revoke-lock']);
+const ACTIONS: ReadonlySet<Action> = new Set<Action>([...ACTIONS_ALONE, 'step-down', 'hand-over', 'rebuild', 'replace']);
+const ACTIONS_WITH_UNSAFE_RECOVERY: ReadonlySet<Action> = new Set<Action>([...ACTIONS, 'unsafe-recover']);
+
+const done = (detail: string): ActOutcome => ({ kind: 'done', detail });
+
+export class NodeActions {
+  readonly #options: NodeActionsOptions;
+
+  constructor(options: NodeActionsOptions) {
+    this.#options = options;
+  }
+
+  actions(): ReadonlySet<Action> {
+    const { members, unsafeRecovery } = this.#options;
+    if (members.length === 1) return ACTIONS_ALONE;
+    return unsafeRecovery === undefined ? ACTIONS : ACTIONS_WITH_UNSAFE_RECOVERY;
+  }
+
+  async act(node: ActingNode, action: Action, order: Order): Promise<ActOutcome> {
+    try {
+      switch (action) {
+        case 'step-down':
+        case 'hand-over':
+          return await this.#handOver(node);
+        case 'compact':
+          return await this.#compact();
+        case 'alarm':
+          return await this.#options.withClient('default', (client) =>
+            client.maintenance.disarmNoSpace({ timeoutMs: CALL_TIMEOUT_MS }).then(() => done('writes are taken again')),
+          );
+        // Without spares both actions mean the same: a new replica starts at the old address.
+        case 'rebuild':
+        case 'replace':
+          return await this.#rebuild(node, order);
+        case 'revoke-lock':
+          return await this.#revokeLocks(order);
+        case 'unsafe-recover':
+          return await this.#unsafeRecover(node, order);
+        default:
+          return { kind: 'nowhere', detail: `a member of the store cannot ${action}` };
+      }
+    } catch (error) {
+      const detail = error instanceof Error ? error.message : String(error);
+      return { kind: detail.includes('a reconfiguration is under way') ? 'busy' : 'retry', detail };
+    }
+  }
+
+  /** Returns the flags that make a rebuilt member join the running cluster. */
+  joining(dataDir: string): readonly string[] {
+    return wasSetAside(this.#options.disk, dataDir) ? ['--initial-cluster-state=existing'] : [];
+  }
+
+  async #handOver({ clientUrl }: ActingNode): Promise<ActOutcome> {
+    const given: string[] = [];
+    for (const keyspace of KEYSPACES)
+      await this.#options.withClient(keyspace, async (client) => {
+        const own = await client.maintenance.status(clientUrl, { timeoutMs: CALL_TIMEOUT_MS });
+        const id = own.header?.memberId ?? 0n;
+        if (own.leader !== id || id === 0n) return;
+        const heir = await this.#transferTarget(client, clientUrl);
+        if (heir === undefined) throw new Error(`nobody else answers who could lead ${keyspace}`);
+        await client.maintenance.moveLeader(heir.id, clientUrl, { timeoutMs: CALL_TIMEOUT_MS });
+        given.push(`${keyspace} to ${heir.name}`);
+      });
+    return done(given.length === 0 ? 'it leads nothing' : `it gave the lead of ${given.join(', ')}`);
+  }
+
+  async foresee(node: ActingNode, action: Action): Promise<Foresight | undefined> {
+    if (action === 'revoke-lock') return await this.#options.locks.foresee();
+    return action === 'unsafe-recover' ? await this.#options.unsafeRecovery?.foresee(node) : undefined;
+  }
+
+  async #revokeLocks({ grounds = '' }: Order): Promise<ActOutcome> {
+    const taken = await this.#options.locks.revoke(grounds);
+    return done(taken.length === 0 ? 'no lock has a holder that is gone' : `taken: ${taken.join(', ')}`);
+  }
+
+  async #unsafeRecover(node: ActingNode, order: Order): Promise<ActOutcome> {
+    const { unsafeRecovery, isGone } = this.#options;
+    if (unsafeRecovery === undefined) return { kind: 'nowhere', detail: 'this driver knows no last resort' };
+    return unsafeRecovery.carryOut(node, order, isGone(order.process));
+  }
+
+  /** Returns the member that has applied the most, among those that answer. */
+  async #transferTarget(client: Client, from: string): Promise<{ readonly id: bigint; readonly name: string } | undefined> {
+    const others = this.#options.members.filter(({ clientUrl }) => clientUrl !== from);
+    const answers = await Promise.all(
+      others.map(async ({ name, clientUrl }) => {
+        const status = await client.maintenance.status(clientUrl, { timeoutMs: CALL_TIMEOUT_MS }).catch(() => undefined);
+        const isLearner = status?.isLearner === true;
+        return status === undefined || isLearner
+          ? undefined
+          : { name, id: status.header?.memberId ?? 0n, applied: status.raftAppliedIndex };
+      }),
+    );
+    return answers.filter((answer) => answer !== undefined).sort((a, b) => b.applied - a.applied)[0];
+  }
+
+  /** Compacts up to the newest revision. As after any compaction, reads of older revisions then fail. */
+  async #compact(): Promise<ActOutcome> {
+    return this.#options.withClient('default', async (client) => {
+      const { header } = await client.kv.range({ key: 'reknit/canary' }, { timeoutMs: CALL_TIMEOUT_MS });
+      const revision = header?.revision ?? 0;
+      try {
+        await client.kv.compact(revision, { timeoutMs: CALL_TIMEOUT_MS });
+      } catch (error) {
+        if (!String(error).includes('required revision has been compacted')) throw error;
+      }
+      return done(`the history before revision ${revision} is compacted`);
+    });
+  }
+
+  async #rebuild(node: ActingNode, order: Order): Promise<ActOutcome> {
+    const { incident, step, attempt, expiresAt } = order;
+    const peerUrl = flagOf(node, 'initial-advertise-peer-urls');
+    if (peerUrl === undefined) return { kind: 'nowhere', detail: 'its peer URL is not among its flags' };
+    const aside = asidePath(node.dataDir, order);
+    const key = `${incident}/${step}/${attempt}`;
+    if (!this.#options.disk.exists(aside)) {
+      if (this.#options.wall() > expiresAt)
+        return { kind: 'retry', detail: 'the order is too old: what it rests on may have changed' };
+      await this.#options.withClient('_system', (client) => replaceMember(client, { name: node.name, peerUrl, key }));
+      setAside(this.#options.disk, node.dataDir, aside);
+    }
+    return done(`its data are set aside in ${aside}; it joins anew, and has them from its peers`);
+  }
+}
+
+interface Announcement {
+  readonly name: string;
+  readonly peerUrl: string;
+  /** The idempotency key of the order. A change that is repeated with the same key is applied once. */
+  readonly key: string;
+}
+
+/** Removes the old member and adds one with the same address. Each change is applied once, even if it is repeated. */
+async function replaceMember(client: Client, { name, peerUrl, key }: Announcement): Promise<void> {
+  const isIt = (member: ConfiguredMember): boolean => member.peerUrls.includes(peerUrl);
+  const now = (await client.configuration.show({ timeoutMs: CALL_TIMEOUT_MS })).members;
+  const before = now.find(isIt);
+  if (before !== undefined && !before.started) return;
+  // Use the answer to the change, because the member that is asked next may not have heard of it yet.
+  const { members } =
+    before === undefined
+      ? { members: now }
+      : await client.configuration.change(
+          { kind: 'remove', member: before.id },
+          { id: `${key}/out`, timeoutMs: CHANGE_TIMEOUT_MS },
+        );
+  if (members.some((member) => isIt(member) && member.started)) throw new Error(`${name} has not left the configuration yet`);
+  if (!members.some(isIt))
+    await client.configuration.change({ kind: 'add', peerUrls: [peerUrl] }, { id: `${key}/in`, timeoutMs: CHANGE_TIMEOUT_MS });
+}
+
+export function flagOf({ args }: ActingNode, flag: string): string | undefined {
+  const at = args.indexOf(`--${flag}`);
+  const joined = args.find((arg) => arg.startsWith(`--${flag}=`));
+  return joined?.slice(flag.length + 3) ?? (at < 0 ? undefined : args[at + 1]);
+}

@@ -1,0 +1,137 @@
+// Remembers when a component last changed and how it ran before, across restarts of the agent. The diagnosis recognises a
+// configuration error by this, and a roll-back returns to it.
+//
+// Only settings that have once been ready are kept as a target. A declaration that never ran well is forgotten at the
+// next one, so that a roll-back after two mistakes in a row still ends at what worked.
+import { createHash } from 'node:crypto';
+import { steadyStamp, wallSkew } from '@reknit/recovery';
+import type { Clock, Disk } from '@reknit/runtime';
+import type { ProcessComponent } from './component.js';
+import { keep, readStateFile } from './state-file.js';
+import type { ProcessPlatform } from './process-platform.js';
+
+/** The settings that decide how the program runs. Ports, probes and policies are left out: a roll-back must not undo them. */
+type RunSettings = Pick<ProcessComponent, 'command' | 'cwd' | 'env'>;
+
+interface Kept {
+  /** The digest of the declaration that is in force. */
+  readonly declared: string;
+  /** The time of the last change in wall-clock milliseconds. It is absent if no change was ever seen. */
+  readonly changedAt?: number;
+  /** The modification time of each file when it was first seen. Older writes do not count as changes. */
+  readonly files: Readonly<Record<string, number>>;
+  /** The newest settings with which an instance has been ready. */
+  readonly sound?: RunSettings;
+  /** The declaration was undone: `sound` runs in its place until it changes again. */
+  readonly isRolledBack?: true;
+}
+
+export interface ChangeHistoryOptions {
+  readonly disk: Disk;
+  /** The file in which the history is kept. */
+  readonly file: string;
+  readonly modifiedAt: ProcessPlatform['modifiedAt'];
+  readonly clock: Clock;
+}
+
+export class ChangeHistory {
+  readonly #component: ProcessComponent;
+  readonly #options: ChangeHistoryOptions;
+  /** The last write of each path, by the wall clock and as the stamp that the engine compares with. */
+  readonly #writes: Map<string, { readonly wall: number; readonly stamp: number }> = new Map();
+  #kept: Kept;
+
+  constructor(component: ProcessComponent, options: ChangeHistoryOptions) {
+    const { disk, file, modifiedAt, clock } = options;
+    this.#component = component;
+    this.#options = options;
+    const declared = digestOf(component);
+    const kept = keptIn(readStateFile(disk, file));
+    if (kept?.declared === declared) {
+      this.#kept = kept;
+      return;
+    }
+    const sound = kept?.sound === undefined ? {} : { sound: kept.sound };
+    const files = Object.fromEntries(filesReadBy(component).map((path) => [path, modifiedAt(path)]));
+    this.#kept = { declared, files, ...sound, ...(kept === undefined ? {} : { changedAt: steadyStamp(clock)() }) };
+    keep(disk, file, this.#kept);
+  }
+
+  /** The component as its file declares it. */
+  get declared(): ProcessComponent {
+    return this.#component;
+  }
+
+  /** The component as it is to be run now, which differs after a roll-back. */
+  get component(): ProcessComponent {
+    return this.inForce(this.#component);
+  }
+
+  /** How this declaration would be run: a roll-back lasts until the command, the directory or the environment changes. */
+  inForce(component: ProcessComponent): ProcessComponent {
+    const { isRolledBack, sound, declared } = this.#kept;
+    return isRolledBack === true && sound !== undefined && component.rollBack !== false && digestOf(component) === declared
+      ? { ...component, ...sound }
+      : component;
+  }
+
+  /** The time of the last change of its settings or of a file that it was declared to read. */
+  get changedAt(): number | undefined {
+    const { modifiedAt } = this.#options;
+    const { changedAt, files } = this.#kept;
+    const written = filesReadBy(this.#component)
+      .filter((path) => modifiedAt(path) !== files[path])
+      .map((path) => this.#writtenAt(path));
+    const moments = changedAt === undefined ? written : [changedAt, ...written];
+    return moments.length === 0 ? undefined : Math.max(...moments);
+  }
+
+  /** The time is converted when it is first seen, because the wall clock may be set later. */
+  #writtenAt(path: string): number {
+    const { modifiedAt, clock } = this.#options;
+    const wall = modifiedAt(path);
+    const known = this.#writes.get(path);
+    const stamp = known?.wall === wall ? known.stamp : wall - wallSkew(clock);
+    this.#writes.set(path, { wall, stamp });
+    return stamp;
+  }
+
+  get canRollBack(): boolean {
+    const { sound, isRolledBack, declared } = this.#kept;
+    return this.#component.rollBack !== false && isRolledBack !== true && sound !== undefined && digestOf(sound) !== declared;
+  }
+
+  /** The digest of the settings with which it is to be run now. */
+  get settingsDigest(): string {
+    return digestOf(this.component);
+  }
+
+  /** Records that an instance with these settings has become ready. Throws DiskError. */
+  ready(settingsDigest: string | undefined): void {
+    const { sound } = this.#kept;
+    if (settingsDigest !== this.settingsDigest || (sound !== undefined && digestOf(sound) === settingsDigest)) return;
+    this.#write({ ...this.#kept, sound: wayOf(this.component) });
+  }
+
+  /** Calling this again has no further effect. */
+  rollBack(): void {
+    this.#write({ ...this.#kept, isRolledBack: true });
+  }
+
+  #write(kept: Kept): void {
+    keep(this.#options.disk, this.#options.file, kept);
+    this.#kept = kept;
+  }
+}
+
+const filesReadBy = ({ config, envFiles = [] }: ProcessComponent): readonly string[] => [...config, ...envFiles];
+
+const wayOf = ({ command, cwd, env }: RunSettings): RunSettings => ({ command, cwd, env });
+export const digestOf = (way: RunSettings): string =>
+  createHash('sha256')
+    .update(JSON.stringify(wayOf(way)))
+    .digest('hex');
+
+/** Only this file writes the record, and it does so atomically. */
+const keptIn = (value: unknown): Kept | undefined =>
+  typeof value === 'object' && value !== null && 'declared' in value ? (value as Kept) : undefined;

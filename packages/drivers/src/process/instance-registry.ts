@@ -1,0 +1,227 @@
+// The instances of all components, and how they follow a new declaration. An instance keeps the declaration that it was started with
+// until its next start, unless only the agent reads what has changed. A file for each instance carries that over the agent's end.
+//
+// Surprising: a running instance without such a file, as version 0.1 leaves them, is taken to run what is declared now.
+import { join } from 'node:path';
+import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
+import { changedFields } from './changed-fields.js';
+import { ChangeHistory } from './change-history.js';
+import { type ProcessComponent, subjectsOf } from './component.js';
+import type { InstanceSlot } from './instantiate.js';
+import { keep, readStateFile } from './state-file.js';
+import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration } from './managed-instance.js';
+import { PortAssignments } from './port-assignments.js';
+import type { ProcessPlatform } from './process-platform.js';
+
+/** The difference between one instance and a declaration. */
+export interface InstanceDrift {
+  readonly subject: string;
+  readonly component: string;
+  /** `added`: only the declaration has it. `surplus`: only the driver has it. */
+  readonly presence: 'added' | 'kept' | 'surplus';
+  /** The fields that it takes up only by a restart. */
+  readonly outdatedFields: readonly string[];
+  /** The `config` files that have changed since it has read them. */
+  readonly outdatedFiles: readonly string[];
+  /** The env files that have changed since its start. No reload takes them up. */
+  readonly outdatedEnvFiles: readonly string[];
+  /** The port of its current or last incarnation. */
+  readonly port: number | undefined;
+  /** The port of its next start. */
+  readonly nextPort: number | undefined;
+  /** The engine has undone the declared command, and an earlier one runs in its place. */
+  readonly isRolledBack: boolean;
+}
+
+export interface InstanceRegistryOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log' | 'processes'>;
+  readonly platform: Pick<ProcessPlatform, 'modifiedAt' | 'digestOf'>;
+  /** The directory for port assignments, change histories and start records. */
+  readonly directory: string;
+}
+
+type StartRecord = Pick<ManagedInstance, 'component' | 'place'> & NonNullable<ManagedInstance['started']>;
+
+export class InstanceRegistry {
+  readonly #options: InstanceRegistryOptions;
+  readonly #registry: Map<string, ManagedInstance> = new Map();
+  #subjects: readonly string[] = [];
+
+  /** @param surplus subjects that are declared no more; those that still run are held until they are forgotten */
+  constructor(options: InstanceRegistryOptions, components: readonly ProcessComponent[], surplus: readonly string[]) {
+    this.#options = options;
+    this.declare(components);
+    for (const subject of surplus) if (!this.#registry.has(subject)) this.#addSurplus(subject);
+    this.#subjects = [...this.#registry.keys()];
+  }
+
+  get bySubject(): ReadonlyMap<string, ManagedInstance> {
+    return this.#registry;
+  }
+
+  /** Each change creates a new array. */
+  get subjects(): readonly string[] {
+    return this.#subjects;
+  }
+
+  /** @throws DiskError, and then no instance has changed */
+  declare(components: readonly ProcessComponent[]): void {
+    const declared = components.map((component) => ({ component, shared: this.#sharedBy(component) }));
+    for (const managed of this.#registry.values()) managed.isSurplus = true;
+    for (const { component, shared } of declared)
+      for (const subject of subjectsOf(component)) {
+        const managed = this.#registry.get(subject) ?? this.#add(subject, shared);
+        Object.assign(managed, shared, { isSurplus: false });
+        const next = nextDeclaration(managed);
+        if (managed.started === undefined || outdatedFields(managed, next).length === 0) Object.assign(managed, next);
+        this.#record(managed);
+      }
+    this.#subjects = [...this.#registry.keys()];
+  }
+
+  /** Drops those of these subjects that are declared no more. */
+  forget(subjects: readonly string[]): void {
+    const { disk } = this.#options.runtime;
+    for (const subject of subjects.filter((each) => this.#registry.get(each)?.isSurplus)) {
+      this.#registry.delete(subject);
+      const path = this.#recordPath(subject);
+      this.#bestEffort(subject, () => disk.exists(path) && disk.remove(path));
+    }
+    this.#subjects = [...this.#registry.keys()];
+  }
+
+  /** Returns the drift of every instance that the driver holds or that these components declare. It changes nothing. */
+  drift(components: readonly ProcessComponent[]): readonly InstanceDrift[] {
+    const declared = components.flatMap((component) => this.#driftOf(component));
+    const surplus = [...this.#registry]
+      .filter(([subject]) => !declared.some((each) => each.subject === subject))
+      .map(([subject, { component, place }]): InstanceDrift => {
+        return { ...NO_DRIFT, subject, component: component.name, presence: 'surplus', port: place.port };
+      });
+    return [...declared, ...surplus];
+  }
+
+  /** The digests of its `config` files as they are now, by path. */
+  filesOf({ config }: Pick<ProcessComponent, 'config'>): Readonly<Record<string, string>> {
+    const { digestOf, modifiedAt } = this.#options.platform;
+    return Object.fromEntries(config.map((path) => [path, digestOf?.(path) ?? `${modifiedAt(path)}`]));
+  }
+
+  /** Records that this process runs the instance's declaration and has read these files. */
+  noteStarted(managed: ManagedInstance, process: ProcessIdentity, files: StartRecord['files'] = this.filesOf(managed.component)): void {
+    const { started, instance } = managed;
+    const isSame = started?.process.pid === process.pid && started.process.startTime === process.startTime;
+    managed.started = { process, files, envFiles: isSame ? started.envFiles : this.filesOf({ config: instance.envFiles ?? [] }) };
+    this.#record(managed);
+  }
+
+  #driftOf(component: ProcessComponent): readonly InstanceDrift[] {
+    const assignments = this.#placesOf(component);
+    const files = this.filesOf(component);
+    return subjectsOf(component).map((subject): InstanceDrift => {
+      const managed = this.#registry.get(subject);
+      const place = assignments.of(subject);
+      const names = { subject, component: component.name, nextPort: place.port };
+      if (managed === undefined) return { ...NO_DRIFT, ...names, presence: 'added' };
+      const next = managed.changes.inForce(component);
+      const read = managed.started?.files ?? {};
+      return {
+        ...names,
+        presence: 'kept',
+        outdatedFields: outdatedFields(managed, { component: next, place }),
+        // A file that was not listed at its start counts as read.
+        outdatedFiles: component.config.filter((path) => (read[path] ?? files[path]) !== files[path]),
+        outdatedEnvFiles: this.#outdatedEnvFiles(managed),
+        port: managed.place.port,
+        isRolledBack: next !== component,
+      };
+    });
+  }
+
+  #outdatedEnvFiles({ started }: ManagedInstance): readonly string[] {
+    const read = started?.envFiles ?? {};
+    const now = this.filesOf({ config: Object.keys(read) });
+    return Object.keys(read).filter((path) => read[path] !== now[path]);
+  }
+
+  #placesOf(component: ProcessComponent): PortAssignments {
+    const { runtime, directory } = this.#options;
+    return new PortAssignments(component, runtime.disk, join(directory, `${component.name}.places.json`));
+  }
+
+  #sharedBy(component: ProcessComponent): Pick<ManagedInstance, 'changes' | 'places'> {
+    const { runtime, platform, directory } = this.#options;
+    const { disk, clock } = runtime;
+    const file = join(directory, `${component.name}.changes.json`);
+    const assignments = this.#placesOf(component);
+    return { assignments, changes: new ChangeHistory(component, { disk, file, modifiedAt: platform.modifiedAt, clock }) };
+  }
+
+  #add(subject: string, shared: Pick<ManagedInstance, 'changes' | 'places'>, record = this.#livingRecord(subject)): ManagedInstance {
+    const managed: ManagedInstance = {
+      ...shared,
+      ...declarationAt(record?.component ?? shared.changes.component, record?.place ?? shared.assignments.of(subject)),
+      ...(record === undefined ? {} : { started: { process: record.process, files: record.files, envFiles: record.envFiles } }),
+      isSurplus: false,
+      watched: undefined,
+      outputFrom: undefined,
+    };
+    this.#registry.set(subject, managed);
+    return managed;
+  }
+
+  #addSurplus(subject: string): void {
+    const record = this.#livingRecord(subject);
+    if (record === undefined) return;
+    const sibling = [...this.#registry.values()].find(({ component }) => component.name === record.component.name);
+    const { changes, assignments } = sibling ?? this.#sharedBy(record.component);
+    this.#add(subject, { changes, assignments }, record).isSurplus = true;
+  }
+
+  #recordPath(subject: string): string {
+    return join(this.#options.directory, `${subject}.started.json`);
+  }
+
+  #livingRecord(subject: string): StartRecord | undefined {
+    const { disk, processes } = this.#options.runtime;
+    const record = readStateFile(disk, this.#recordPath(subject));
+    return isStartRecord(record) && processes.state(record.process) !== 'gone' ? record : undefined;
+  }
+
+  #record(managed: ManagedInstance): void {
+    const { started, component, place, instance } = managed;
+    if (started === undefined) return;
+    const unlisted = component.config.filter((path) => started.files[path] === undefined);
+    managed.started = { ...started, files: { ...this.filesOf({ ...component, config: unlisted }), ...started.files } };
+    const record: StartRecord = { ...managed.started, component, place };
+    this.#bestEffort(instance.subject, () => keep(this.#options.runtime.disk, this.#recordPath(instance.subject), record));
+  }
+
+  /** A full disk must not prevent a start. */
+  #bestEffort(subject: string, write: () => unknown): void {
+    try {
+      write();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#options.runtime.log.log('debug', `the declaration that ${subject} runs cannot be written down: ${error.message}`);
+    }
+  }
+}
+
+const NO_DRIFT = {
+  outdatedFields: [],
+  outdatedFiles: [],
+  outdatedEnvFiles: [],
+  port: undefined,
+  nextPort: undefined,
+  isRolledBack: false,
+} as const;
+
+function outdatedFields(managed: ManagedInstance, next: Pick<Declaration, 'component'> & { readonly place: InstanceSlot }): readonly string[] {
+  const fields = changedFields(managed.component, next.component).flatMap(({ name, cost }) => (cost === 'restart' ? [name] : []));
+  return managed.place.port === next.place.port ? fields : [...fields, 'ports'];
+}
+
+/** Only this file writes the record, and it does so atomically. */
+const isStartRecord = (value: unknown): value is StartRecord =>
+  typeof value === 'object' && value !== null && ['component', 'place', 'process', 'files'].every((key) => key in value);

@@ -1,0 +1,34 @@
+// The driver keeps its state across restarts of the agent in small JSON files, each replaced atomically.
+//
+// An unreadable file counts as missing. Its content is then found out again, or the instance returns to its default port.
+import { dirname } from 'node:path';
+import { utf8Encode } from '@reknit/base';
+import type { Disk } from '@reknit/runtime';
+import { readEnd } from '../node/exit-files.js';
+
+export function readStateFile(disk: Disk, path: string): unknown {
+  try {
+    return JSON.parse(readEnd(disk, path, Number.POSITIVE_INFINITY) ?? 'null');
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * A `cached` file survives the agent, and a `synced` one a power failure too. Only this user can read it, as it may hold
+ * secrets.
+ */
+export function keep(disk: Disk, path: string, value: object, durability: 'cached' | 'synced' = 'cached'): void {
+  const draft = `${path}.new`;
+  disk.makeDirectory(dirname(path));
+  if (disk.exists(draft)) disk.remove(draft);
+  const file = disk.open(draft, 'create');
+  try {
+    file.write(0, utf8Encode(`${JSON.stringify(value)}\n`));
+    if (durability === 'synced') file.sync();
+  } finally {
+    file.close();
+  }
+  disk.rename(draft, path);
+  if (durability === 'synced') disk.syncDirectory(dirname(path));
+}

@@ -1,0 +1,82 @@
+import type { DetectSpec, Probe, ProbeSpec } from '@reknit/recovery';
+import { createWorld } from '@reknit/runtime/simulated';
+import { describe, expect, test } from 'vitest';
+import { Heartbeat, type PacedProbe, heartbeatProbe } from '../src/process/heartbeat.js';
+
+const declared = (probe: ProbeSpec): DetectSpec => ({ kind: 'probe', probe, everyMs: 1000, timeoutMs: 500, failures: 3 });
+const tcp = declared({ kind: 'tcp', name: 'tcp', address: '127.0.0.1:80' });
+const http = declared({
+  kind: 'http',
+  name: 'http',
+  url: 'http://127.0.0.1:80/health',
+  method: 'GET',
+  headers: {},
+  expectStatus: [{ from: 200, to: 399 }],
+});
+const command = declared({ kind: 'command', name: 'command', command: 'true', args: [], env: {} });
+
+test('the sign of life is the application’s answer, before the kernel’s, before one that costs a process', () => {
+  expect(heartbeatProbe([command, tcp, http])).toBe(http);
+  expect(heartbeatProbe([command, tcp])).toBe(tcp);
+  expect(heartbeatProbe([command])).toBe(command);
+  expect(heartbeatProbe([])).toBeUndefined();
+});
+
+describe('the pulse of a component', () => {
+  const world = createWorld({ seed: 'pulse' });
+  const { clock } = world.machine('a').boot();
+  const seldom: PacedProbe = {
+    kind: 'probe',
+    probe: { kind: 'command', name: 'check', command: 'true', args: [], env: {} },
+    everyMs: 10_000,
+    timeoutMs: 5000,
+    failures: 3,
+  };
+  const asked: { at: number; timeoutMs: number }[] = [];
+  const heartbeat = new Heartbeat(clock, {
+    ask: (_probe, timeoutMs) => {
+      asked.push({ at: clock.now(), timeoutMs });
+      return Promise.resolve({ outcome: 'good', detail: '' });
+    },
+  });
+  const pulse = async (): Promise<Probe> => {
+    const answers: Probe[] = [];
+    void heartbeat.ask('web', seldom).then((answer) => answers.push(answer));
+    for (let turn = 0; turn < 10; turn++) await Promise.resolve();
+    for (; answers.length === 0; world.run(world.now + 10)) for (let turn = 0; turn < 10; turn++) await Promise.resolve();
+    return answers[0]!;
+  };
+
+  test('is felt once a second, though its probe is asked at its own pace and with all of its time', async () => {
+    let longest = 0;
+    for (let last = clock.now(); last < 30_000; last = clock.now()) {
+      expect((await pulse()).health).toBe('good');
+      longest = Math.max(longest, clock.now() - last);
+    }
+    expect(longest).toBeLessThan(1100);
+    expect(asked.length).toBeLessThanOrEqual(4);
+    expect(asked.every(({ timeoutMs }) => timeoutMs === 5000)).toBe(true);
+  });
+});
+
+test('a probe that a detector asks is not asked again for the pulse, until the detector gets no good answer in time', async () => {
+  const world = createWorld({ seed: 'shared' });
+  const { clock } = world.machine('a').boot();
+  let asked = 0;
+  let stallsAt = Number.POSITIVE_INFINITY;
+  const heartbeat = new Heartbeat(clock, {
+    ask: () => Promise.resolve({ outcome: ++asked === 1 ? 'good' : 'bad', detail: '' }),
+  });
+  const detectedAt = () => Math.floor(Math.min(clock.now(), stallsAt) / 1000) * 1000;
+  const pulse = async (): Promise<Probe> => {
+    const answers: Probe[] = [];
+    void heartbeat.ask('web', http as PacedProbe, detectedAt).then((answer) => answers.push(answer));
+    for (; answers.length === 0; world.run(world.now + 10)) for (let turn = 0; turn < 10; turn++) await Promise.resolve();
+    return answers[0]!;
+  };
+  while (clock.now() < 20_000) expect((await pulse()).health).toBe('good');
+  expect(asked).toBe(1);
+  stallsAt = clock.now();
+  while ((await pulse()).health === 'good') expect(clock.now() - stallsAt).toBeLessThan(1100);
+  expect(asked).toBe(2);
+});

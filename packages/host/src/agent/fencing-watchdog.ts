@@ -1,0 +1,86 @@
+// The fencing watchdog ends singletons when their agent is dead or hung and another host may soon start them. It is a
+// shell that only waits, so it survives whatever brings down an agent. It reads its deadline and its instances from a
+// file that the agent rewrites every second.
+//
+// The deadline is counted in time since boot, including suspend, and is rounded down, so it comes early rather than late.
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { uptime } from 'node:os';
+import { dirname, join } from 'node:path';
+import type { Millis } from '@reknit/base';
+import { ownerTag } from '@reknit/drivers';
+import type { FencingWatchdog } from '@reknit/recovery';
+import { MARKER_DESCRIPTOR, type ProcessIdentity, type Runtime } from '@reknit/runtime';
+
+/**
+ * $1 is the file. It holds the deadline and then two lines for each instance: the mark in the environment of its
+ * processes, and the tag in the name of their cgroup or marker file, for programs that overwrite their environment. The
+ * shell that is named in `$1.holder` is the current watchdog, and an older one exits. It also exits when nothing is left
+ * to end.
+ */
+const SCRIPT = `
+file=$1
+end() {
+  found=yes
+  echo "no word from the agent in time: ending pid $1"
+  kill -9 "$1"
+}
+echo $$ > "$file.holder"
+while sleep 1; do
+  read -r holder < "$file.holder" && [ "$holder" = $$ ] || exit 0
+  read -r until < "$file" || exit 0
+  read -r now _ < /proc/uptime
+  [ "\${now%%.*}" -lt "$until" ] && continue
+  sed 1d "$file" > "$file.marks"
+  grep -v = "$file.marks" > "$file.tags"
+  found=
+  for process in $({
+    grep -lFf "$file.tags" /proc/[0-9]*/cgroup | cut -d/ -f3
+    ls -l /proc/[0-9]*/fd/${MARKER_DESCRIPTOR} | grep -Ff "$file.tags" | grep -F '(deleted)' | cut -d/ -f3
+  } 2> /dev/null); do
+    grep -qs '^State:.Z' "/proc/$process/status" || end "$process"
+  done
+  for process in /proc/[0-9]*; do
+    { tr '\\0' '\\n' < "$process/environ" | grep -qxFf "$file.marks"; } 2> /dev/null && end "\${process#/proc/}"
+  done
+  [ -n "$found" ] || exit 0
+done`;
+
+export interface FencingWatchdogOptions {
+  readonly runtime: Runtime;
+  readonly directory: string;
+  /** Returns the `NAME=value` that is in the environment of all processes of a subject. */
+  readonly markOf: (subject: string) => string;
+}
+
+export function createFencingWatchdog({ runtime, directory, markOf }: FencingWatchdogOptions): FencingWatchdog {
+  // The file's name must stay the same across versions: a new agent takes over from the previous watchdog through it.
+  const file = join(directory, 'leash');
+  let holder: ProcessIdentity | undefined;
+  const start = (): ProcessIdentity =>
+    runtime.processes.spawn({ command: '/bin/sh', args: ['-c', SCRIPT, 'reknit-leash', file], logFile: `${file}.log` }, () => {
+      holder = undefined;
+    });
+  return {
+    hold: (subjects, until) => {
+      if (subjects.length === 0 && holder === undefined) return;
+      write(file, [
+        `${deadlineOf(until - runtime.clock.now())}`,
+        ...subjects.map(markOf).flatMap((mark) => [mark, ownerTag(mark)]),
+      ]);
+      holder ??= start();
+    },
+    release: () => {
+      rmSync(file, { force: true });
+      if (holder !== undefined) runtime.processes.signal(holder, 'SIGKILL');
+    },
+  };
+}
+
+const deadlineOf = (leftMs: Millis): number => Math.floor(uptime() + leftMs / 1000);
+
+/** Replaces the file atomically. */
+function write(file: string, lines: readonly string[]): void {
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  writeFileSync(`${file}.new`, `${lines.join('\n')}\n`, { mode: 0o600 });
+  renameSync(`${file}.new`, file);
+}

@@ -1,0 +1,25 @@
+// The earlier names of renamed exports. Reknit's own code uses the new names.
+import { ControllerElection, type ControllerElectionCallbacks, type ControllerElectionOptions } from './controller/election.js';
+import { type ContextFacts, NO_CONTEXT_FACTS } from './detect/facts.js';
+import type { ProbeTiming } from './detect/spec.js';
+import type { FencingWatchdog } from './placement/fencing-watchdog.js';
+import { describePlan } from './recover/plan.js';
+
+/** @deprecated Use `ControllerElection`. */
+export const Candidacy: typeof ControllerElection = ControllerElection;
+/** @deprecated Use `ControllerElection`. */
+export type Candidacy = ControllerElection;
+/** @deprecated Use `ControllerElectionCallbacks`. */
+export type CandidacyCallbacks = ControllerElectionCallbacks;
+/** @deprecated Use `ControllerElectionOptions`. */
+export type CandidacyOptions = ControllerElectionOptions;
+/** @deprecated Use `ProbeTiming`. */
+export type Cadence = ProbeTiming;
+/** @deprecated Use `FencingWatchdog`. */
+export type Leash = FencingWatchdog;
+/** @deprecated Use `ContextFacts`. */
+export type Surroundings = ContextFacts;
+/** @deprecated Use `NO_CONTEXT_FACTS`. */
+export const NO_SURROUNDINGS: ContextFacts = NO_CONTEXT_FACTS;
+/** @deprecated Use `describePlan`. */
+export const spokenPlan: typeof describePlan = describePlan;

@@ -1,0 +1,32 @@
+// The names of all fault classes. Facts refer to classes by name, and classes read facts, so the names have their own file.
+export const FAULT_NAMES = [
+  'crash',
+  'crash-loop',
+  'config-error',
+  'hang',
+  'blocked-loop',
+  'gray',
+  'slow-disk',
+  'disk-full',
+  'corruption',
+  'torn-tail',
+  'lost-write',
+  'disk-lost',
+  'clock-jump',
+  'full-partition',
+  'partial-partition',
+  'overload',
+  'split-brain',
+  'quorum-lost',
+  'lagging',
+  'diverged',
+  'leaked-lock',
+  'dependency-down',
+  'correlated',
+  'flapping',
+  'observer-fault',
+  'planned-stop',
+  'unhealthy',
+] as const;
+export type FaultName = (typeof FAULT_NAMES)[number];
+export type Verdict = FaultName | 'not-enough-evidence';

@@ -1,0 +1,137 @@
+// Reads and writes the placement records in the store for one agent. Each round lists the keys and reads the records that
+// have changed. Each write wins or loses as a whole against concurrent writers.
+import type { CallOptions, Condition, LeaseId, StoreClient, Write } from '../store-client.js';
+import { type Declarations, declarationsAmong } from './declarations.js';
+import type { HostHold } from './host-hold.js';
+import { type HostRestraint, restraintsAmong } from './host-restraint.js';
+import {
+  decodeHost,
+  decodePlace,
+  encodePlace,
+  type HostRecord,
+  hostKey,
+  PLACEMENT_PREFIX,
+  type Place,
+  placeKey,
+} from './place.js';
+import { type Records, readRecords } from './read-records.js';
+
+export interface KnownPlace {
+  readonly place: Place;
+  readonly modRevision: number;
+  /** The host's session under which it was last read. Under another session it has to be read again. */
+  readonly session: LeaseId | undefined;
+}
+
+export interface PlacementStoreOptions {
+  readonly store: StoreClient;
+  readonly callTimeoutMs: number;
+}
+
+export class PlacementStore {
+  readonly #options: PlacementStoreOptions;
+  readonly #hold: HostHold;
+  readonly #known: Map<string, KnownPlace> = new Map();
+  /** The revisions of the keys at the last poll. */
+  #revisions: ReadonlyMap<string, number> = new Map();
+  /** The records of hosts and their restraints at the last poll. */
+  records: Records = new Map();
+  restraints: readonly HostRestraint[] = [];
+  declarations: Declarations = new Map();
+  #left: ReadonlyMap<string, HostRecord['left']> = new Map();
+
+  constructor(options: PlacementStoreOptions, hold: HostHold) {
+    this.#options = options;
+    this.#hold = hold;
+  }
+
+  get(subject: string): KnownPlace | undefined {
+    return this.#known.get(subject);
+  }
+
+  /** True if the host has its hold, or its agent has shut down gracefully. */
+  isHeld(host: string): boolean {
+    return this.#revisions.has(hostKey(host));
+  }
+
+  /** Returns the instances that its agent left running when it shut down, or undefined if it has not. */
+  leftOn(host: string): HostRecord['left'] {
+    return this.#left.get(hostKey(host));
+  }
+
+  /** True if its agent is running and could take an instance. */
+  isOpen(host: string): boolean {
+    return this.isHeld(host) && this.leftOn(host) === undefined;
+  }
+
+  async look(): Promise<void> {
+    const marks = await this.#options.store.listKeys('_system', PLACEMENT_PREFIX, this.#call());
+    const ofHosts = marks.filter(({ key }) => !key.startsWith(placeKey('')));
+    this.records = await readRecords(this.#options, ofHosts, this.records);
+    this.restraints = restraintsAmong(this.records);
+    this.declarations = declarationsAmong(this.records);
+    this.#left = new Map([...this.records].map(([key, { value }]) => [key, decodeHost(value)?.left]));
+    this.#revisions = new Map(marks.map(({ key, modRevision }) => [key, modRevision]));
+    for (const subject of this.#known.keys()) if (!this.#revisions.has(placeKey(subject))) this.#known.delete(subject);
+  }
+
+  /** The subjects that had a placement record at the last poll. */
+  get subjects(): readonly string[] {
+    const prefix = placeKey('');
+    return [...this.#revisions.keys()].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+  }
+
+  /** Reads the record again. Returns undefined if the subject has not been placed yet. */
+  async refresh(subject: string): Promise<KnownPlace | undefined> {
+    const { session } = this.#hold;
+    const revision = this.#revisions.get(placeKey(subject));
+    const known = this.#known.get(subject);
+    if (revision === undefined) return undefined;
+    if (known !== undefined && known.modRevision >= revision) return this.#keep({ ...known, session });
+    const found = await this.#options.store.get('_system', placeKey(subject), this.#call());
+    const place = found === undefined ? undefined : decodePlace(found.value);
+    return found === undefined || place === undefined
+      ? undefined
+      : this.#keep({ place, modRevision: found.modRevision, session });
+  }
+
+  async hostRecord(host: string): Promise<{ readonly record: HostRecord | undefined; readonly unchanged: Condition }> {
+    const key = hostKey(host);
+    const found = await this.#options.store.get('_system', key, this.#call());
+    return {
+      record: found === undefined ? undefined : decodeHost(found.value),
+      unchanged: { key, modRevision: found?.modRevision ?? 0 },
+    };
+  }
+
+  /** Returns false if another writer was faster. The next poll reads its result. */
+  async write(
+    place: Place,
+    modRevision: number,
+    { when = [], writes = [] }: { readonly when?: readonly Condition[]; readonly writes?: readonly Write[] } = {},
+  ): Promise<boolean> {
+    const key = placeKey(place.subject);
+    const { session } = this.#hold;
+    const put: Write = { kind: 'put', key, value: encodePlace(place) };
+    const transaction = { when: [{ key, modRevision }, ...when], writes: [put, ...writes] };
+    const outcome = await this.#options.store.transact('_system', transaction, this.#call());
+    if (outcome.committed) this.#keep({ place, modRevision: outcome.revision, session });
+    return outcome.committed;
+  }
+
+  /** Does nothing when the place has changed since it was read. */
+  async remove(subject: string, modRevision: number): Promise<void> {
+    const key = placeKey(subject);
+    const transaction = { when: [{ key, modRevision }], writes: [{ kind: 'delete', key } as const] };
+    if ((await this.#options.store.transact('_system', transaction, this.#call())).committed) this.#known.delete(subject);
+  }
+
+  #keep(known: KnownPlace): KnownPlace {
+    this.#known.set(known.place.subject, known);
+    return known;
+  }
+
+  #call(): CallOptions {
+    return { timeoutMs: this.#options.callTimeoutMs };
+  }
+}
