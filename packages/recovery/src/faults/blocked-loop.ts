@@ -44,7 +44,7 @@ export const BLOCKED_LOOP: FaultClass = {
     {
       id: 'idle',
       from: 'effort',
-      means: 'its main thread hardly runs, and does not want to',
+      means: 'its main thread is idle and not waiting for a processor',
       weight: -3,
       finding: (f) => (isIdle(f) ? 'its main thread hardly runs, and does not want to' : undefined),
     },

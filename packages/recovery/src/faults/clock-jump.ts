@@ -18,7 +18,7 @@ export const CLOCK_JUMP: FaultClass = {
     {
       id: 'jumped',
       from: 'detectors',
-      means: 'its wall clock moved otherwise than its monotonic clock',
+      means: 'its wall clock jumped relative to its monotonic clock',
       weight: 2,
       finding: (f) => {
         const jump = current(f, 'clock').find((signal) => signal.off && isStep(signal));
@@ -38,7 +38,7 @@ export const CLOCK_JUMP: FaultClass = {
     {
       id: 'agrees-with-peers',
       from: 'detectors',
-      means: 'its wall clock agrees with the median of its peers: what jumped was set right',
+      means: 'its wall clock agrees with the median of its peers, so the jump was a correction',
       weight: -2,
       finding: (f) => {
         const even = current(f, 'clock').find((signal) => !signal.off && !isStep(signal));

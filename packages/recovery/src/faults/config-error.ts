@@ -48,11 +48,11 @@ export const CONFIG_ERROR: FaultClass = {
         return alarm === undefined ? undefined : `it says: ${alarm.detail}`;
       },
     },
-    lastWordsAbout(4, 'it ended saying that it cannot run with its flags', REFUSES),
+    lastWordsAbout(4, 'it exited with a message that its flags are wrong', REFUSES),
     {
       id: 'ends-since-change',
       from: 'past ends',
-      means: `${ENDS_MIN} ends alike, all since its configuration changed`,
+      means: `it has exited ${ENDS_MIN} times in the same way since its configuration changed`,
       weight: 8,
       finding: (f) =>
         endsSinceChange(f) >= ENDS_MIN
@@ -72,7 +72,7 @@ export const CONFIG_ERROR: FaultClass = {
     {
       id: 'ended-by-signal',
       from: 'exit status',
-      means: 'a signal ended it: it did not end by itself',
+      means: 'a signal ended it, so it did not exit by itself',
       weight: -6,
       finding: (f) => (f.exit?.signal === undefined ? undefined : lastEnd(f)),
     },

@@ -52,7 +52,7 @@ export const CORRELATED: FaultClass = {
     {
       id: 'at-once',
       from: 'neighbours',
-      means: `${UNWELL_MIN} or more fell ill within ${AT_ONCE_MS / 1000} s`,
+      means: `${UNWELL_MIN} or more subjects fell ill within ${AT_ONCE_MS / 1000} s`,
       weight: 1,
       finding: (f) =>
         enoughAtOnce(f)
@@ -64,7 +64,7 @@ export const CORRELATED: FaultClass = {
     {
       id: 'diagnosed',
       from: 'neighbours',
-      means: 'at least one of them is diagnosed: they are not only suspected',
+      means: 'at least one of the unwell subjects has a diagnosis',
       weight: 3,
       finding: (f) => {
         const [first] = diagnosed(f);
@@ -101,7 +101,7 @@ export const CORRELATED: FaultClass = {
     {
       id: 'others-see-it-well',
       from: 'peers',
-      means: 'other observers find it well: it is this observer that sees everybody ill',
+      means: 'other observers find it well, so this observer is probably at fault',
       weight: -4,
       finding: (f) => {
         const up = votesOn(f).filter(({ vote }) => vote === 'up');

@@ -14,12 +14,12 @@ export const CORRUPTION: FaultClass = {
   severity: 60,
   scope: 'process',
   evidence: [
-    alarmed(7, 'a checksum failed in what was acknowledged', 'rot', 'corrupt'),
-    lastWordsAbout(4, 'it ended saying that its log or its state is damaged', DAMAGED),
+    alarmed(7, 'a checksum failed in acknowledged data', 'rot', 'corrupt'),
+    lastWordsAbout(4, 'it exited with a message that its log or its state is damaged', DAMAGED),
     {
       id: 'peers-damaged-too',
       from: 'neighbours',
-      means: 'the data of another member are damaged too: there may be no good copy',
+      means: 'the data of another member are damaged too, so there may be no good copy',
       weight: -6,
       finding: ({ neighbours }) => {
         const damaged = neighbours.filter(({ sameGroup, verdict }) => sameGroup === true && verdict === 'corruption');

@@ -16,7 +16,7 @@ export const CRASH_LOOP: FaultClass = {
     {
       id: 'too-few-ends',
       from: 'past ends',
-      means: `fewer than ${LOOP_EXITS} ends alike since it last held`,
+      means: `it has exited in the same way fewer than ${LOOP_EXITS} times since its last healthy soak`,
       weight: 'rules-out',
       finding: (f) =>
         repeatedExitCount(f) < LOOP_EXITS ? `${repeatedExitCount(f)} ends alike since it last held, not ${LOOP_EXITS}` : undefined,
@@ -24,7 +24,7 @@ export const CRASH_LOOP: FaultClass = {
     {
       id: 'ends-alike',
       from: 'past ends',
-      means: `${LOOP_EXITS} ends by the same code or signal within ${LOOP_WITHIN_MS / 1000} s, without a healthy soak between`,
+      means: `it exited ${LOOP_EXITS} times with the same code or signal within ${LOOP_WITHIN_MS / 1000} s, with no healthy soak between`,
       weight: 8,
       finding: (f) =>
         repeatedExitCount(f) < LOOP_EXITS

@@ -23,7 +23,7 @@ export const CRASH: FaultClass = {
     {
       id: 'kernel-not-asked',
       from: 'kernel',
-      means: 'nobody knows a process whose end the kernel could confirm',
+      means: 'its process is unknown, so the kernel cannot confirm its exit',
       weight: -4,
       finding: (f) => (f.processState === 'unknown' ? 'no process is known whose end the kernel could confirm' : undefined),
     },

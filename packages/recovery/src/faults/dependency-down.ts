@@ -34,7 +34,7 @@ export const DEPENDENCY_DOWN: FaultClass = {
     {
       id: 'dependency-diagnosed',
       from: 'neighbours',
-      means: 'what it depends on fell ill before it, and is diagnosed',
+      means: 'its dependency fell ill before it and is diagnosed',
       weight: 6,
       finding: (f) => {
         const [sick] = earlier(f).filter(({ verdict }) => verdict !== undefined);
@@ -44,7 +44,7 @@ export const DEPENDENCY_DOWN: FaultClass = {
     {
       id: 'dependency-suspected',
       from: 'neighbours',
-      means: 'what it depends on fell ill before it, and is not diagnosed yet',
+      means: 'its dependency fell ill before it and is not diagnosed yet',
       weight: 2,
       finding: (f) => {
         const [sick] = earlier(f).filter(({ verdict }) => verdict === undefined);
@@ -54,7 +54,7 @@ export const DEPENDENCY_DOWN: FaultClass = {
     {
       id: 'dependency-later',
       from: 'neighbours',
-      means: 'what it depends on fell ill after it',
+      means: 'its dependency fell ill after it',
       weight: -2,
       finding: (f) => {
         const later = sickDependencies(f).find(({ since }) => f.onset !== undefined && since > f.onset);
@@ -64,7 +64,7 @@ export const DEPENDENCY_DOWN: FaultClass = {
     {
       id: 'other-dependants',
       from: 'neighbours',
-      means: 'others that depend on something are ill for the same reason',
+      means: 'other dependants are ill for the same reason',
       weight: 1,
       finding: ({ neighbours }) => {
         const others = neighbours.filter(({ verdict }) => verdict === 'dependency-down');
@@ -74,7 +74,7 @@ export const DEPENDENCY_DOWN: FaultClass = {
     {
       id: 'computes',
       from: 'effort',
-      means: 'its main thread computes: nobody waits like that',
+      means: 'its main thread is computing, not waiting',
       weight: -4,
       finding: (f) => (computes(f) ? 'its main thread computes: it does not wait for anybody' : undefined),
     },

@@ -31,14 +31,14 @@ export const DISK_FULL: FaultClass = {
     {
       id: 'silent',
       from: 'kernel',
-      means: 'it lives and is silent: want of room silences nobody',
+      means: 'it is alive but silent, which a full disk does not cause',
       weight: 'rules-out',
       finding: (f) => (f.silence !== undefined && isAlive(f) ? 'it is silent, which want of room does not explain' : undefined),
     },
     {
       id: 'store-refuses-writes',
       from: 'store alarms',
-      means: 'its store refuses writes for want of room',
+      means: 'its store refuses writes for lack of space',
       weight: 6,
       finding: (f) => {
         const alarm = storeAlarm(f, 'nospace');
@@ -48,7 +48,7 @@ export const DISK_FULL: FaultClass = {
     {
       id: 'words-of-no-space',
       from: 'log',
-      means: 'its last words or an alarming line of its log speak of no space (ENOSPC, a quota)',
+      means: 'its log reports a lack of space (ENOSPC or a quota)',
       weight: 4,
       finding: (f) => {
         const words = saying(f, NO_SPACE);
@@ -76,7 +76,7 @@ export const DISK_FULL: FaultClass = {
     {
       id: 'full-soon',
       from: 'detectors',
-      means: 'at this rate it is full within the hour',
+      means: 'its disk will be full within an hour at this rate',
       weight: 2,
       finding: (f) => {
         const low = lowDisk(f);

@@ -14,7 +14,7 @@ export const DISK_LOST: FaultClass = {
   scope: 'host',
   evidence: [
     alarmed(7, 'the identity in its data directory is not the one that it had', 'wrong-directory'),
-    lastWordsAbout(4, 'it ended saying that its data directory is not its own', FOREIGN),
+    lastWordsAbout(4, 'it exited with a message that its data directory is not its own', FOREIGN),
   ],
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['replace'], ['page']],

@@ -14,14 +14,14 @@ export const DIVERGED: FaultClass = {
     {
       id: 'damaged',
       from: 'store alarms',
-      means: 'a checksum failed as well: the difference is damage of its disk',
+      means: 'a checksum failed as well, so disk damage explains the difference',
       weight: -5,
       finding: (f) => alarmed(0, '', 'rot', 'corrupt').finding(f),
     },
     {
       id: 'others-differ-too',
       from: 'neighbours',
-      means: 'another member is said to differ too: nobody knows who is right',
+      means: 'another member differs too, so the correct state is unknown',
       weight: -5,
       finding: ({ neighbours }) => {
         const others = neighbours.filter(({ sameGroup, verdict }) => sameGroup === true && verdict === 'diverged');

@@ -26,7 +26,7 @@ export const FULL_PARTITION: FaultClass = {
     {
       id: 'on-the-good-side',
       from: 'who sees whom',
-      means: 'it is in the block of the majority',
+      means: "it is on the majority's side of the partition",
       weight: 'rules-out',
       finding: ({ reach, subject }) => {
         const members = membersOf(reach);
@@ -38,7 +38,7 @@ export const FULL_PARTITION: FaultClass = {
     {
       id: 'says-nothing',
       from: 'who sees whom',
-      means: 'it does not say itself whom it sees: it may as well be dead or hung',
+      means: 'it does not report which peers it hears, so it may be dead or hung',
       weight: 'rules-out',
       finding: ({ reach, subject }) =>
         reach.length > 0 && !reach.some(({ from }) => from === subject) ? 'it says nothing itself of whom it sees' : undefined,
@@ -46,7 +46,7 @@ export const FULL_PARTITION: FaultClass = {
     {
       id: 'two-blocks',
       from: 'who sees whom',
-      means: `both ends of every link between two blocks have said for ${LASTING_MS / 1000} s that it is cut, and the other block has the majority`,
+      means: `all links between two groups have been cut for ${LASTING_MS / 1000} s according to both ends, and the other group has the majority`,
       weight: 5,
       finding: (f) =>
         membersOf(f.reach).length >= MEMBERS_MIN && isCutOff(f)
@@ -58,7 +58,7 @@ export const FULL_PARTITION: FaultClass = {
     {
       id: 'well-by-own-word',
       from: 'health probe',
-      means: 'it answers this observer, whose link to it is another one',
+      means: 'it answers this observer, which uses a different link',
       weight: 1,
       finding: (f) => (f.health === 'good' || f.health === 'bad' ? 'it answers here' : undefined),
     },

@@ -34,7 +34,7 @@ export const GRAY: FaultClass = {
     {
       id: 'sick-by-own-word',
       from: 'health probe',
-      means: 'it does not find itself well either',
+      means: 'it reports itself as unhealthy too',
       weight: -4,
       finding: (f) => (f.health === 'bad' || f.health === 'silent' ? `its own health probe says ${f.health}` : undefined),
     },
@@ -56,7 +56,7 @@ export const GRAY: FaultClass = {
     {
       id: 'accuses-them-too',
       from: 'own word',
-      means: 'it does not hear its accusers either: what is bad lies between them',
+      means: 'it does not hear its accusers either, so the link between them is at fault',
       weight: -4,
       finding: (f) => {
         const mutual = accusers(f).filter(({ name }) => f.vitals?.suspectedPeers.includes(name) === true);
@@ -66,7 +66,7 @@ export const GRAY: FaultClass = {
     {
       id: 'one-accuser',
       from: 'peers',
-      means: 'only one of several others does not hear it: a link, or the accuser',
+      means: 'only one of several others does not hear it, so a link or that one may be at fault',
       weight: -2,
       finding: (f) =>
         accusers(f).length === 1 && votesOn(f).length > 1 ? `only ${namesOf(accusers(f))} does not hear it` : undefined,
@@ -74,14 +74,14 @@ export const GRAY: FaultClass = {
     {
       id: 'clients-suffer',
       from: 'detectors',
-      means: 'it answers its health probe, and a client waits in vain or a declared metric is out of band',
+      means: 'it answers its health probe, but a client probe times out or a declared metric is beyond its threshold',
       weight: 1,
       finding: (f) => (f.health === 'good' ? clientsSay(f) : undefined),
     },
     {
       id: 'a-link-is-bad',
       from: 'who sees whom',
-      means: 'the matrix shows the bad link that explains it',
+      means: "the members' reports show a bad link that explains it",
       weight: -4,
       finding: (f) => {
         const bad = badLinkOf(f.reach, f.subject);

@@ -55,7 +55,7 @@ export const HANG: FaultClass = {
     {
       id: 'idle',
       from: 'effort',
-      means: `its main thread neither ran nor wanted to, through ${LONG_SILENCE_MS / 1000} s of silence`,
+      means: `its main thread was idle during ${LONG_SILENCE_MS / 1000} s of silence`,
       weight: 1,
       finding: (f) =>
         isIdle(f) && isLong(f.silence)
@@ -65,14 +65,14 @@ export const HANG: FaultClass = {
     {
       id: 'computes',
       from: 'effort',
-      means: 'its main thread runs: it is busy, not hung',
+      means: 'its main thread runs, so it is busy and not hung',
       weight: -4,
       finding: (f) => (computes(f) ? 'its main thread runs: it is busy, not hung' : undefined),
     },
     {
       id: 'log-was-slow',
       from: 'own word',
-      means: `state D, and syncs of its log took ${SLOW_SYNC_MS} ms before it fell silent`,
+      means: `it is in state D, and syncs of its log took ${SLOW_SYNC_MS} ms before it fell silent`,
       weight: 1,
       finding: ({ vitals, processState }) =>
         processState === 'blocked' && (vitals?.logSyncMs ?? 0) >= SLOW_SYNC_MS

@@ -18,14 +18,14 @@ export const LAGGING: FaultClass = {
     {
       id: 'stands-still',
       from: 'lag',
-      means: 'it applies nothing: that is no lag',
+      means: 'it applies no entries, so it is stuck and not lagging',
       weight: 'rules-out',
       finding: ({ lag }) => (lag !== undefined && lag.entries > 0 && lag.appliesPerSecond <= 0 ? 'it stands still' : undefined),
     },
     {
       id: 'far-behind',
       from: 'lag',
-      means: `it was behind for ${LASTING_MS / 1000} s, by what it needs ${BEHIND_MS / 1000} s to apply`,
+      means: `it has been behind for ${LASTING_MS / 1000} s, and needs ${BEHIND_MS / 1000} s to apply the backlog`,
       weight: 4,
       opens: true,
       finding: ({ lag }) => {
@@ -39,7 +39,7 @@ export const LAGGING: FaultClass = {
     {
       id: 'silent',
       from: 'kernel',
-      means: 'it is silent: it does not move',
+      means: 'it is silent, so it makes no progress',
       weight: -4,
       finding: (f) => (f.silence === undefined ? undefined : 'it is silent'),
     },

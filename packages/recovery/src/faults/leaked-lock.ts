@@ -26,7 +26,7 @@ export const LEAKED_LOCK: FaultClass = {
     {
       id: 'holder-works',
       from: 'locks',
-      means: 'the holder of the lock works',
+      means: 'the holder of the lock is active',
       weight: 'rules-out',
       finding: ({ locks }) =>
         locks.length > 0 && locks.every(({ holderState }) => holderState === 'busy') ? 'its holder works' : undefined,

@@ -15,7 +15,7 @@ export const LOST_WRITE: FaultClass = {
   scope: 'process',
   evidence: [
     alarmed(7, 'its log is behind what it acknowledged', 'lost-write'),
-    lastWordsAbout(4, 'it ended saying that an acknowledged write is lost', LOST),
+    lastWordsAbout(4, 'it exited with a message that an acknowledged write is lost', LOST),
   ],
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['rebuild'], ['replace'], ['page']],

@@ -30,7 +30,7 @@ export const OBSERVER_FAULT: FaultClass = {
     {
       id: 'accuses-nobody',
       from: 'own clock',
-      means: 'this observer hears it: there is no accusation to doubt',
+      means: 'this observer hears it, so there is no accusation to doubt',
       weight: 'rules-out',
       finding: (f) => (f.silence === undefined ? 'this observer accuses it of no silence' : undefined),
     },
@@ -63,7 +63,7 @@ export const OBSERVER_FAULT: FaultClass = {
     {
       id: 'everybody-silent',
       from: 'neighbours',
-      means: `all that this observer watches, ${FLEET_MIN} or more, are unwell at once`,
+      means: `all of this observer's subjects, ${FLEET_MIN} or more, are unwell at once`,
       weight: 2,
       finding: ({ fleet }) =>
         fleet !== undefined && fleet.total >= FLEET_MIN && fleet.unwell >= fleet.total
@@ -73,7 +73,7 @@ export const OBSERVER_FAULT: FaultClass = {
     {
       id: 'hears-nobody',
       from: 'neighbours',
-      means: 'this observer hears none of the other agents: that it was cut off is likelier than that all of them died',
+      means: 'this observer hears none of the other agents, so it is probably cut off itself',
       weight: 2,
       finding: ({ isAlone }) => (isAlone === true ? 'this observer hears none of the other agents' : undefined),
     },
@@ -87,7 +87,7 @@ export const OBSERVER_FAULT: FaultClass = {
     {
       id: 'kernel-shows-it',
       from: 'effort',
-      means: 'the kernel shows that its main thread computes, or waits for a disk: that is no matter of views',
+      means: 'the kernel shows that its main thread computes or waits for a disk, whoever observes it',
       weight: -3,
       finding: (f) =>
         computes(f) || (isAlive(f) && f.processState === 'blocked')

@@ -39,7 +39,7 @@ export const OVERLOAD: FaultClass = {
     {
       id: 'clients-suffer',
       from: 'detectors',
-      means: `a declared metric is out of band for ${LASTING_MS / 1000} s, or a declared probe waits in vain`,
+      means: `a declared metric is beyond its threshold for ${LASTING_MS / 1000} s, or a declared probe times out`,
       weight: 2,
       finding: clientsSuffer,
     },
@@ -53,7 +53,7 @@ export const OVERLOAD: FaultClass = {
     {
       id: 'late-loop',
       from: 'detectors',
-      means: 'its event loop turns late, and turns',
+      means: 'its event loop is delayed but still runs',
       weight: 2,
       finding: (f) => {
         const late = lateLoop(f);
@@ -75,7 +75,7 @@ export const OVERLOAD: FaultClass = {
     {
       id: 'idle',
       from: 'effort',
-      means: 'its main thread hardly runs, and does not want to',
+      means: 'its main thread is idle and not waiting for a processor',
       weight: -4,
       finding: (f) => (isIdle(f) ? 'its main thread hardly runs, and does not want to' : undefined),
     },

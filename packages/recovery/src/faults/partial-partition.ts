@@ -17,7 +17,7 @@ export const PARTIAL_PARTITION: FaultClass = {
     {
       id: 'one-way',
       from: 'who sees whom',
-      means: `of one link its two ends say different things, for ${LASTING_MS / 1000} s`,
+      means: `a link has worked in one direction only for ${LASTING_MS / 1000} s`,
       weight: 5,
       finding: ({ reach, subject }) => {
         const bad = badLinkOf(reach, subject);
@@ -37,7 +37,7 @@ export const PARTIAL_PARTITION: FaultClass = {
     {
       id: 'silent',
       from: 'health probe',
-      means: 'it is silent here too: what is wrong is more than a link between members',
+      means: 'it does not answer this observer either, so more than a link is at fault',
       weight: -4,
       finding: (f) => (f.silence !== undefined || f.health === 'silent' ? 'it is silent here too' : undefined),
     },
@@ -45,7 +45,7 @@ export const PARTIAL_PARTITION: FaultClass = {
     {
       id: 'other-end-late',
       from: 'own word',
-      means: `the event loop at the other end was ${LATE_LOOP_MS} ms late of late`,
+      means: `the event loop at the other end was recently ${LATE_LOOP_MS} ms late`,
       weight: -4,
       finding: ({ reach, subject, peers }) => {
         const bad = badLinkOf(reach, subject);

@@ -13,7 +13,7 @@ export const PLANNED_STOP: FaultClass = {
     {
       id: 'no-mark',
       from: 'marks',
-      means: 'no valid announcement of a stop',
+      means: 'no valid stop was announced',
       weight: 'rules-out',
       finding: (f) => (f.plannedStop === undefined ? 'no valid planned-stop mark' : undefined),
     },

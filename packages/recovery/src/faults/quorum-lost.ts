@@ -24,7 +24,7 @@ export const QUORUM_LOST: FaultClass = {
     {
       id: 'silent-itself',
       from: 'kernel',
-      means: 'it is silent itself: its own fault comes first, and may be the one that is missing',
+      means: 'it is silent itself, so it may be the missing voter and its own fault comes first',
       weight: 'rules-out',
       finding: (f) => (f.silence === undefined ? undefined : 'it is silent itself'),
     },
@@ -52,7 +52,7 @@ export const QUORUM_LOST: FaultClass = {
     {
       id: 'no-large-block',
       from: 'who sees whom',
-      means: 'every member speaks, and no block of those that see each other is a majority',
+      means: 'all members report, and no connected group of them is a majority',
       weight: 2,
       finding: ({ reach }) => {
         const [largest] = blocksOf(reach);
@@ -64,7 +64,7 @@ export const QUORUM_LOST: FaultClass = {
     {
       id: 'majority-elsewhere',
       from: 'who sees whom',
-      means: 'the other members have a majority without it: it is cut off',
+      means: 'the other members have a majority without it, so it is merely cut off',
       weight: -6,
       finding: ({ reach, subject }) => {
         const [largest] = blocksOf(reach);
@@ -76,7 +76,7 @@ export const QUORUM_LOST: FaultClass = {
     {
       id: 'being-restarted',
       from: 'neighbours',
-      means: 'voters are being started again: they may be all that is missing',
+      means: 'voters are being restarted, which may restore the majority',
       weight: -3,
       finding: ({ neighbours }) => {
         const restarting = neighbours.filter(

@@ -42,7 +42,7 @@ export const SLOW_DISK: FaultClass = {
     {
       id: 'slow-syncs',
       from: 'detectors',
-      means: 'syncs of its log are slow, by its detector',
+      means: 'its detector reports slow syncs of its log',
       weight: 2,
       finding: (f) => {
         const slow = current(f, 'disk-latency').find((signal) => signal.slow);
@@ -64,7 +64,7 @@ export const SLOW_DISK: FaultClass = {
     {
       id: 'as-slow-as-peers',
       from: 'detectors',
-      means: 'the disks of its peers are about as slow: it is the load, or what they share',
+      means: 'the disks of its peers are about as slow, so the load or shared hardware is the cause',
       weight: -4,
       finding: (f) => {
         const found = comparisonOf(f);
@@ -76,7 +76,7 @@ export const SLOW_DISK: FaultClass = {
     {
       id: 'blocked',
       from: 'kernel',
-      means: 'it is silent, and its process is in uninterruptible sleep (state D); at work every process is, for moments',
+      means: 'it is silent while its process is in uninterruptible sleep (state D)',
       weight: 2,
       finding: (f) =>
         f.silence !== undefined && f.processState === 'blocked' ? 'it is silent, in uninterruptible sleep (state D)' : undefined,

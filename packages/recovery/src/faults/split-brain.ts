@@ -39,14 +39,14 @@ export const SPLIT_BRAIN: FaultClass = {
     {
       id: 'no-newer-claim',
       from: 'claims',
-      means: 'nobody else claims the same by a higher epoch',
+      means: 'nobody else claims the same role with a higher epoch',
       weight: 'rules-out',
       finding: (f) => (rivalryOf(f) === undefined ? 'nobody claims what it claims by a higher epoch' : undefined),
     },
     {
       id: 'goes-on',
       from: 'claims',
-      means: `it went on claiming for ${GOES_ON_MS / 1000} s after another had it by a higher epoch`,
+      means: `it kept claiming its role for ${GOES_ON_MS / 1000} s after another had it with a higher epoch`,
       weight: 6,
       opens: true,
       finding: (f) => {

@@ -15,8 +15,8 @@ export const TORN_TAIL: FaultClass = {
   scope: 'process',
   evidence: [
     PROCESS_LIVES,
-    alarmed(7, 'its log ends in a torn write, above all that was acknowledged', 'torn'),
-    lastWordsAbout(4, 'its last words speak of a torn end of the log', /torn (tail|end|write)/i),
+    alarmed(7, 'its log ends in a torn write after the last acknowledged entry', 'torn'),
+    lastWordsAbout(4, 'its last log line reports a torn tail', /torn (tail|end|write)/i),
     ANNOUNCED,
   ],
   experiments: ['read-exit-journal', 'read-log'],

@@ -33,7 +33,7 @@ export const UNHEALTHY: FaultClass = {
     {
       id: 'metric-out-of-band',
       from: 'detectors',
-      means: 'a declared metric is out of band, for as long as declared',
+      means: 'a declared metric has been beyond its threshold for the declared time',
       weight: 3,
       finding: (f) => {
         const [metric] = breached(f);
@@ -43,7 +43,7 @@ export const UNHEALTHY: FaultClass = {
     {
       id: 'log-says-so',
       from: 'detectors',
-      means: 'a declared pattern stands in its log, as often as declared',
+      means: 'a declared pattern has appeared in its log as often as declared',
       weight: 3,
       finding: (f) => {
         const [log] = alarmingLogs(f);

@@ -22,7 +22,7 @@ export const PROCESS_LIVES: EvidenceRule = {
 export const STOPPED: EvidenceRule = {
   id: 'stopped',
   from: 'kernel',
-  means: 'its process is stopped (state T): that is proven, and explains what is seen',
+  means: 'its process is stopped (state T), which explains the symptoms',
   weight: 'rules-out',
   finding: (f) => (f.processState === 'stopped' ? 'it is stopped (state T) and runs nothing' : undefined),
 };
@@ -31,7 +31,7 @@ export const STOPPED: EvidenceRule = {
 export const KERNEL_NOT_ASKED: EvidenceRule = {
   id: 'kernel-not-asked',
   from: 'kernel',
-  means: 'nobody knows a process that the kernel could be asked about',
+  means: 'its process is unknown, so the kernel cannot be asked about it',
   weight: 'rules-out',
   finding: (f) => (f.processState === 'unknown' ? 'no process is known that the kernel could be asked about' : undefined),
 };
@@ -40,7 +40,7 @@ export const KERNEL_NOT_ASKED: EvidenceRule = {
 export const DEAD_AND_NOT_LOOPING: EvidenceRule = {
   id: 'dead-and-not-looping',
   from: 'kernel',
-  means: 'its process is gone, and was not yet started in vain again and again: a start comes first',
+  means: 'its process is gone and not in a crash loop, so a start comes first',
   weight: 'rules-out',
   finding: (f) =>
     f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS ? 'its process is gone, and a start may be all it needs' : undefined,
@@ -65,7 +65,7 @@ export const FATAL_MARK: EvidenceRule = {
 export const ORDERLY_EXIT: EvidenceRule = {
   id: 'orderly-exit',
   from: 'exit journal',
-  means: 'it ended in order, as a signal had asked it to',
+  means: 'it shut down gracefully after a signal',
   weight: -2,
   finding: (f) => (endedInOrder(f) ? `it ended in order (${f.exitMark?.reason})` : undefined),
 };

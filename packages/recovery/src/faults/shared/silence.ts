@@ -6,7 +6,7 @@ import { current } from './current-signals.js';
 export const ANSWERS: EvidenceRule = {
   id: 'answers-health',
   from: 'health probe',
-  means: 'it answers its health probe, well or ill',
+  means: 'it answers its health probe, whatever the result',
   weight: 'rules-out',
   finding: (f) => (f.health === 'good' || f.health === 'bad' ? `it answers its health probe (${f.health})` : undefined),
 };
@@ -15,7 +15,7 @@ export const ANSWERS: EvidenceRule = {
 export const NOT_SILENT: EvidenceRule = {
   id: 'not-silent',
   from: 'health probe',
-  means: 'it was heard, and misses nothing of its rhythm',
+  means: 'its heartbeats arrive as usual',
   weight: 'rules-out',
   finding: (f) => (f.silence === undefined && f.processState !== 'stopped' ? 'it was heard a moment ago' : undefined),
 };
@@ -23,7 +23,7 @@ export const NOT_SILENT: EvidenceRule = {
 export const acceptsButSilent = (weight: number): EvidenceRule => ({
   id: 'accepts-but-silent',
   from: 'port',
-  means: 'its port accepts connections, and the application says nothing',
+  means: 'its port accepts connections, but the application does not answer',
   weight,
   finding: (f) => (f.connect === 'accepted' && f.health === 'silent' ? 'its port accepts, the application is silent' : undefined),
 });
@@ -74,7 +74,7 @@ export const OBSERVER_LATE: EvidenceRule = {
 export const PORT_REFUSES: EvidenceRule = {
   id: 'port-refuses',
   from: 'port',
-  means: 'its port refuses: who is silent keeps its socket',
+  means: 'its port refuses connections, which that of a hung process would not',
   weight: -3,
   finding: (f) => (f.connect === 'refused' ? 'its port refuses connections: a silent process keeps its socket' : undefined),
 };
@@ -114,7 +114,7 @@ export const loopDelayOf = (f: Facts): number =>
 export const OWN_LOOP_LATE: EvidenceRule = {
   id: 'own-loop-late',
   from: 'own word',
-  means: `its own event loop was ${LATE_LOOP_MS} ms late of late: that, and no link, is why others miss it`,
+  means: `its own event loop was recently ${LATE_LOOP_MS} ms late, which explains why others do not hear it`,
   weight: -4,
   finding: (f) => (loopDelayOf(f) >= LATE_LOOP_MS ? `its own event loop was ${Math.round(loopDelayOf(f))} ms late` : undefined),
 };
