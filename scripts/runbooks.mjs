@@ -16,6 +16,9 @@ const links = (names) => names.map((name) => `[${name}](${name}.md)`).join(', ')
 /** @param {number} ms */
 const duration = (ms) => (ms === 0 ? 'none' : ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1000} s`);
 
+/** @param {string} action */
+const actionName = (action) => `\`${action}\`${action === 'throttle' ? ' (if the driver offers it)' : ''}`;
+
 /** Returns the evidence with the highest weight. @param {FaultClass} fault */
 function strongestEvidence({ evidence }) {
   const highest = Math.max(...evidence.map(({ weight }) => (weight === 'rules-out' ? 0 : weight)));
@@ -24,7 +27,7 @@ function strongestEvidence({ evidence }) {
 
 /** Renders the generated part of a runbook, with both marks. @param {FaultClass} fault */
 export function renderClass(fault) {
-  const ladder = fault.ladder.map((rung) => rung.map((action) => `\`${action}\``).join(' and ')).join(', then ');
+  const ladder = fault.ladder.map((rung) => rung.map(actionName).join(' and ')).join(', then ');
   const source = `../../packages/recovery/src/faults/${fault.name}.ts`;
   return [
     BEGIN,

@@ -55,6 +55,18 @@ describe('a rung that does not help', () => {
     expect(steps(incident)).toEqual(['restart succeeded']);
   });
 
+  it.each([
+    { offered: [], planned: ['restart', 'page'], effects: [] },
+    { offered: ['throttle'], planned: ['throttle', 'restart', 'page'], effects: ['n2 throttle'] },
+  ] as const)('is planned as throttle only if the driver offers that: $planned', async ({ offered, planned, effects }) => {
+    const ladder = [['throttle'], ['restart'], ['page']] as const;
+    const ill = await components({ actions: offered, policy: () => ({ group: 'web', ladder }) }, (_, by) => by === 'restart');
+    ill.ill.add('n2');
+    const incident = only(await resolved(ill));
+    expect(incident.plan?.steps.map(({ action, rung }) => [rung, action])).toEqual([...planned.entries()]);
+    expect(ill.skills.effects).toEqual(effects);
+  });
+
   it('as the last but one asks a human, once; and when it is mended by hand, that is recognised and verified', async () => {
     const ill = await components({ actions: [] }, () => false);
     ill.ill.add('n2');

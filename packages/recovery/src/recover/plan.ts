@@ -53,7 +53,9 @@ export interface PlanRequest {
 }
 
 export function planFor({ subject, ladder, policy = {}, cannot = () => false }: PlanRequest): Plan {
-  const steps = ladder.flatMap((actions, rung) =>
+  // No built-in driver can throttle, so showing that rung as skipped would only clutter nearly every plan that has it.
+  const rungs = ladder.filter((actions) => !actions.every((action) => action === 'throttle' && cannot(action)));
+  const steps = rungs.flatMap((actions, rung) =>
     actions.map((action, at) => ({
       ...stepOf(subject, action, { rung, actions, cannot }),
       ...(action === 'run' ? { command: runsBefore(policy.ladder ?? ladder, actions, at) } : {}),
