@@ -1,5 +1,5 @@
-// How the engine reaches what it heals. A driver acts on named subjects and knows nothing of incidents; it never
-// decides. One driver instance serves all its subjects on one machine.
+// The interface through which the engine reaches its subjects. A driver acts on named subjects and knows nothing of
+// incidents; it never decides. One driver instance serves all its subjects on one machine.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
 import type { ConnectOutcome, Effort, ExitMark, ExitStatus, HealthOutcome, ContextFacts, Vitals } from './detect/facts.js';
@@ -19,7 +19,7 @@ export interface Probe {
 }
 
 export interface Seen {
-  /** Where it was read, e.g. `wchan`. */
+  /** The source that it was read from, e.g. `wchan`. */
   readonly source: string;
   readonly text: string;
 }

@@ -43,7 +43,7 @@ export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe
         clearTimeout(rest);
         settle(answerOf(code, signal, said.lastLine));
       };
-      // What it wrote last may arrive after its end; a grandchild that holds the other end must not keep us waiting.
+      // Its last output may arrive after its exit, but a grandchild that holds the pipe must not keep us waiting.
       const rest = setTimeout(ended, LAST_WORDS_MS);
       child.once('close', ended);
     });

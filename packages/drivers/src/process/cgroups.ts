@@ -1,7 +1,7 @@
 // Each incarnation of an instance gets one cgroup (version 2) below the agent's own. It records membership, and carries
 // its limits.
 //
-// Surprising: the agent enters the cgroup itself while it starts the program. Node.js cannot start a child in another
+// The agent enters the cgroup itself while it starts the program. Node.js cannot start a child in another
 // cgroup, and a child that is moved afterwards may have forked already.
 import { mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';

@@ -67,7 +67,10 @@ export class ChangeHistory {
     return this.inForce(this.#component);
   }
 
-  /** How this declaration would be run: a roll-back lasts until the command, the directory or the environment changes. */
+  /**
+   * Returns the declaration as it would be run. A roll-back lasts until the command, the directory or the environment
+   * changes.
+   */
   inForce(component: ProcessComponent): ProcessComponent {
     const { isRolledBack, sound, declared } = this.#kept;
     return isRolledBack === true && sound !== undefined && component.rollBack !== false && digestOf(component) === declared

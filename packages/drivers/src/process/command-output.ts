@@ -1,6 +1,6 @@
 // The output of one command: a file that is emptied whenever it grows too large, and the last lines that it held.
 //
-// Surprising: it is no pipe, because a command that writes to a pipe dies of SIGPIPE once its agent is killed.
+// It is no pipe, because a command that writes to a pipe dies of SIGPIPE once its agent is killed.
 import { closeSync, openSync, statSync, truncateSync } from 'node:fs';
 import { devNull } from 'node:os';
 import type { Disk } from '@reknit/runtime';

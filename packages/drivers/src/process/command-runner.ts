@@ -1,7 +1,7 @@
 // Runs declared commands, each in a process group of its own that is killed when the command exits or its time is up. Commands of one
 // slot run one after the other. One that a killed agent has left running keeps its slot and its time limit.
 //
-// Surprising: an order is written down before its command starts, so it runs at most once. If the agent is killed in between, it
+// An order is written down before its command starts, so it runs at most once. If the agent is killed in between, it
 // does not run at all.
 import { randomUUID } from 'node:crypto';
 import { uptime } from 'node:os';

@@ -73,7 +73,7 @@ export interface ProcessComponent extends ProcessOptions {
   readonly rollBack?: false;
 }
 
-/** Where an instance's output goes. */
+/** The location and rotation of an instance's output. */
 export interface OutputLog {
   /** An absolute path. By default the log lies in the agent's directory. */
   readonly file?: string;

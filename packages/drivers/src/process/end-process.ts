@@ -51,7 +51,7 @@ export async function endInOrder(
 const groupGoneWithin = ({ clock, groups }: GroupHost, group: Group, timeoutMs: Millis): Promise<boolean> =>
   goneWithin(clock, timeoutMs, () => !groups.isAlive(group));
 
-/** As a shell or npm reports a child that got SIGKILL. */
+/** A shell or npm exits with this code if its child got SIGKILL. */
 const KILLED_CHILD_CODE = 128 + 9;
 
 /** Whether SIGKILL may have caused this exit. The exit status of an adopted process is unknown. */

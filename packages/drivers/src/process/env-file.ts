@@ -1,6 +1,6 @@
 // Reads an `envFile`. Errors name the file and the line, and never show a value.
 //
-// Surprising: `parseEnv` of Node.js gets one checked value at a time. Given a whole file it makes a byte order mark, an indented
+// `parseEnv` of Node.js gets one checked value at a time. Given a whole file it makes a byte order mark, an indented
 // comment or a line without `=` part of the next name, and says nothing.
 import { readFileSync, statSync } from 'node:fs';
 import { parseEnv } from 'node:util';

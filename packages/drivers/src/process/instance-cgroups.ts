@@ -1,6 +1,6 @@
 // The cgroups of one start. This process enters them, starts the program, and leaves them again.
 //
-// Surprising: the limits are written only after that, while the program is held by SIGSTOP. Written before, they would hold for the
+// The limits are written only after that, while the program is held by SIGSTOP. Written before, they would hold for the
 // agent too, and the kernel might kill it for lack of memory.
 import type { ProcessIdentity } from '@reknit/runtime';
 import { type CgroupVersion, controllersOf, enableController, findController, notEnforced, writeLimit } from './cgroup-limits.js';

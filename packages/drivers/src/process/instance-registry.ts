@@ -1,7 +1,7 @@
 // The instances of all components, and how they follow a new declaration. An instance keeps the declaration that it was started with
 // until its next start, unless only the agent reads what has changed. A file for each instance carries that over the agent's end.
 //
-// Surprising: a running instance without such a file, as version 0.1 leaves them, is taken to run what is declared now.
+// A running instance without such a file, as version 0.1 leaves them, is taken to run what is declared now.
 import { join } from 'node:path';
 import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
 import { changedFields } from './changed-fields.js';

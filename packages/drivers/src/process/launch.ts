@@ -29,7 +29,7 @@ export function prepareLaunch(instance: ProcessInstance, envFiles: 'required' | 
   };
 }
 
-/** Why its user or its env files would keep it from starting on this machine now. */
+/** Returns why its user or its env files would keep it from starting on this machine now. */
 export function launchObstacle(instance: ProcessInstance): string | undefined {
   try {
     prepareLaunch(instance, instance.hooks?.['before-start'] === undefined ? 'required' : 'if present');

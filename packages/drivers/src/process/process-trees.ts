@@ -1,7 +1,7 @@
 // Tracks everything that an instance starts, including daemons that leave its process group, and ends it. A cgroup does this exactly.
 // Where none can be created, the program inherits a marker descriptor and new processes are looked at once a second.
 //
-// Surprising: in an orderly stop a process is not signalled while its parent lives. PostgreSQL, for one, stops its own children in a
+// In an orderly stop a process is not signalled while its parent lives. PostgreSQL, for one, stops its own children in a
 // particular order, and the same signal means something else to them.
 import { basename, join } from 'node:path';
 import type { Millis } from '@reknit/base';

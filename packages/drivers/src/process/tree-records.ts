@@ -1,6 +1,6 @@
 // The process tree of each instance as a file, so that the next agent finds programs that have overwritten their environment.
 //
-// Surprising: a record from before a reboot, or in a copy of the directory, is ignored. Its pids belong to somebody else.
+// A record from before a reboot, or in a copy of the directory, is ignored. Its pids belong to somebody else.
 import { join } from 'node:path';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
 import { keep, readStateFile } from './state-file.js';

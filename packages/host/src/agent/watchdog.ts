@@ -1,7 +1,7 @@
 // Replaces an agent whose event loop has stopped. The watchdog is a shell beside the agent: it kills the agent and then becomes its
 // successor, which adopts everything that runs. An agent that dies is left to whoever started it.
 //
-// Surprising: the heartbeat is SIGCONT, so it needs no disk and harms nobody, and the watchdog reads no clock. It counts its own rounds,
+// The heartbeat is SIGCONT, so it needs no disk and harms nobody, and the watchdog reads no clock. It counts its own rounds,
 // which stand still while the machine is suspended, and charges a runnable agent only for the processor time that it really got.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

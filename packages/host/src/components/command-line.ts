@@ -41,7 +41,7 @@ export function parseCommandLine(text: string): CommandLine {
   };
 }
 
-/** Why the first word of a command names no program, where a shell would understand it. */
+/** Returns why the first word of a command names no program, if only a shell would understand it. */
 export function shellOnlyProgram(word: string): string | undefined {
   const variable = /^([A-Za-z_]\w*)=/.exec(word)?.[1];
   if (variable !== undefined)

@@ -194,7 +194,7 @@ function readSize(field: Field): number | undefined {
 // The digest by which the hosts of a fleet tell whether they declare a component alike. It is taken from what the file says, before
 // paths are resolved and defaults filled in, so it depends neither on where the file lies nor on the version of Reknit.
 //
-// Surprising: it is computed with scrypt. The digest goes into the store, and a fast hash would let a reader try passwords against it.
+// It is computed with scrypt. The digest goes into the store, and a fast hash would let a reader try passwords against it.
 
 
 

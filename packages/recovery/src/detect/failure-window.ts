@@ -1,6 +1,6 @@
 // Calls a probe failing when a share of a window of time has failed, so that a few bad answers are no illness.
 //
-// Surprising: answers are weighed by the time that they stand for. A probe that times out is asked far less often than one that is
+// Answers are weighed by the time that they stand for. A probe that times out is asked far less often than one that is
 // refused at once, and counting answers would find a hang much later than an error.
 import { assert, type Millis } from '@reknit/base';
 import type { FailureShare } from './spec.js';

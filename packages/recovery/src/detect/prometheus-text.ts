@@ -2,7 +2,7 @@
 // A line that is damaged is skipped and counted; it never spoils the others. OpenMetrics pages can be read too: what follows
 // a value (a timestamp, an exemplar) is ignored.
 //
-// Surprising: only lines that begin with the wanted name are parsed. A page may have tens of thousands, and one is asked for.
+// Only lines that begin with the wanted name are parsed. A page may have tens of thousands, and one is asked for.
 import { ownValue } from '@reknit/base';
 
 export interface Sample {

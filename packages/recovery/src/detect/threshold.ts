@@ -6,7 +6,7 @@
 // Units are part of the number: kB, MB, GB, TB (powers of 1000), KiB to TiB, `%` (of 1), and times, which become seconds as
 // Prometheus wants them. A rate is per second; a counter that fell was reset, and has counted from 0 since.
 //
-// Surprising: a reading that could not be had interrupts the run. What was not read is not known to have been beyond the limit.
+// A reading that could not be had interrupts the run. What was not read is not known to have been beyond the limit.
 import { type Millis, parseLenientDuration } from '@reknit/base';
 import type { MetricSignal } from './signal.js';
 import type { Comparison } from './spec.js';

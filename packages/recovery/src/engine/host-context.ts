@@ -1,7 +1,7 @@
 // The context that all supervisors of one agent share: the driver, the journal, the store, and the state of the other
 // subjects.
 //
-// Surprising: moments look like wall-clock times, but advance with the monotonic clock from the agent's start, so that
+// Moments look like wall-clock times, but advance with the monotonic clock from the agent's start, so that
 // setting the clock cannot make a repair look shorter than it was.
 import { FailureDetector } from '@reknit/failure-detector';
 import type { Runtime } from '@reknit/runtime';

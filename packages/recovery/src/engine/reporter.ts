@@ -1,4 +1,4 @@
-// How the engine's records reach others: the journal, whoever follows its events, the store, and humans.
+// Passes the engine's records on to the journal, the subscribers of its events, the store, and humans.
 import { SKEW_MIN_MS } from '../detect/stamp.js';
 import { commandByHand, lastWordsOf } from '../incidents/advice.js';
 import { type Incident, isClosed, isFinal } from '../incidents/incident.js';

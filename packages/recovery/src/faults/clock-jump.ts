@@ -1,7 +1,7 @@
 // Its wall clock is not where it should be. Nothing of Reknit decides by wall clocks, so nothing is done to it; but leases
 // of others, certificates and logs do, and a human sets clocks right.
 //
-// Surprising: a jump alone may be the correction of an older error. It counts where the clock differs from its peers' now.
+// A jump alone may be the correction of an older error. It counts where the clock differs from its peers' now.
 import { isStep } from '../detect/signal.js';
 import type { FaultClass } from './fault-class.js';
 import { current } from './shared/current-signals.js';

@@ -1,7 +1,7 @@
 // Writes fail for lack of space, while reads still work. What helps is room: the history is compacted, a reserve is given
 // back, the lead goes to a member that can write. A restart needs room too, and finds none.
 //
-// Surprising: little free space alone is no fault. Many disks are 95 % full for years; it counts when writes fail, or
+// Little free space alone is no fault. Many disks are 95 % full for years; it counts when writes fail, or
 // when it will be used up within the hour.
 import type { Facts } from '../detect/facts.js';
 import type { DiskSpaceSignal } from '../detect/signal.js';

@@ -45,7 +45,7 @@ export interface EvidenceRule {
   readonly from: Source;
   /** The evidence that the class weighs. Its runbook quotes the strongest. */
   readonly means: string;
-  /** In log-odds: +2 makes the class about seven times as likely. */
+  /** The weight is in log-odds, so +2 makes the class about seven times as likely. */
   readonly weight: number | 'rules-out';
   /** Returns the finding in words if the rule holds, and otherwise undefined. */
   readonly finding: (facts: Facts) => string | undefined;

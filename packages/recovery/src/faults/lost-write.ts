@@ -1,7 +1,7 @@
 // Its log ends before what it had acknowledged: the disk said "stored" and had not. Its vote counts for nothing any more, since
 // a majority may have rested on it; it comes back as a new replica, learner first.
 //
-// Surprising: a sync that failed is no lost write. It ends the process at once, and what was not synced was not acknowledged.
+// A sync that failed is no lost write. It ends the process at once, and what was not synced was not acknowledged.
 import type { FaultClass } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 import { FULL_VERIFICATION } from '../verify/check.js';

@@ -1,7 +1,7 @@
 // Its disk takes ten or a hundred times what those of its peers take. It still serves, as fast as its disk, so a restart
 // would only add a replay from that very disk: its leadership goes to a peer.
 //
-// Surprising: slow is a comparison. Where all disks are slow together it is the load, or a machine that they share.
+// Slow is a comparison. Where all disks are slow together it is the load, or a machine that they share.
 import type { Facts } from '../detect/facts.js';
 import type { FaultClass } from './fault-class.js';
 import { current } from './shared/current-signals.js';

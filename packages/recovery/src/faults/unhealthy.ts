@@ -1,7 +1,7 @@
 // A declared probe, metric or log pattern says that the subject is ill, and no other class explains it. It is restarted
 // because the operator asked for it by declaring so.
 //
-// Surprising: its own health endpoint is not enough. It may say "bad" because of somebody else (no leader, no database),
+// Its own health endpoint is not enough. It may say "bad" because of somebody else (no leader, no database),
 // and a restart would take away what still answers.
 
 import { describeSignal } from '../detect/signal.js';

@@ -109,7 +109,7 @@ export interface Reading {
 /** Evidence that was captured from a living process before it was ended, and that would be lost otherwise. */
 export interface KeptEvidence {
   readonly at: number;
-  /** Where it was read, e.g. `wchan`. */
+  /** The source that it was read from, e.g. `wchan`. */
   readonly source: string;
   readonly text: string;
 }

@@ -2,7 +2,7 @@
 // the clock was set the next agent would find a pause over too early or a budget spent for too long. The running agent notes how far
 // the clock was set, and the next one shifts what its decisions read by as much.
 //
-// Surprising: a clock that is set forward while no agent runs cannot be told from time that has passed, and counts as that.
+// A clock that is set forward while no agent runs cannot be told from time that has passed, and counts as that.
 import type { Millis } from '@reknit/base';
 import type { Incident } from '../incidents/incident.js';
 import type { Memory } from './entries.js';

@@ -4,7 +4,7 @@
 // does not write and passes over. Lines are applied once each and in the order of their numbers, wherever the disk has put them.
 // The file is preallocated, so that a full disk does not stop the healing, and rotated before it is full.
 //
-// Surprising: the tail of the file is zeroes.
+// The tail of the file is zeroes.
 import { crc32c, utf8Decode, utf8Encode } from '@reknit/base';
 import { DiskError, type DiskFile, type Runtime } from '@reknit/runtime';
 import { condense, emptyMemory, isJournalEntry, type JournalEntry, type Memory, remember } from './entries.js';

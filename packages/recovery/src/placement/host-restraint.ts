@@ -73,13 +73,19 @@ function whyNotOn(action: Intent, { subject, asker, host, facts }: Question, all
   return whyNot(action, { subject, asker, view }).map((reason) => ({ ...reason, text: `on host ${host}: ${reason.text}` }));
 }
 
-/** Why this host would not start the instance. The controller asks before it orders, and the host before it takes the order. */
+/**
+ * Returns why this host would not start the instance. The controller asks before it orders, and the host before it takes
+ * the order.
+ */
 export function whyNotTake(place: Place, { host, asker }: Pick<Question, 'host' | 'asker'>, hosts: Hosts): readonly Reason[] {
   const facts = { mismatch: mismatchOf(place, hosts.declarations.get(host)) };
   return whyNotOn('start', { subject: place.subject, asker, host, facts }, hosts.restraints);
 }
 
-/** Why the controller must not take an instance from its lost host. One that is on its way already is down, and must arrive. */
+/**
+ * Returns why the controller must not take an instance from its lost host. One that is on its way already is down, and
+ * must arrive.
+ */
 export function whyNotLeave({ subject, where, moves }: Place, all: readonly HostRestraint[]): readonly Reason[] {
   if (where.kind !== 'at' || where.resumedBy !== undefined) return [];
   const binding = all.filter(({ host, scope }) => host === where.host || scope === subject);

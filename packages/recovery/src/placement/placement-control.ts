@@ -9,13 +9,13 @@ export interface PlacementControl {
   isMovable(subject: string): boolean;
   /** Returns where it runs if that is another host. The result is also undefined while that is unknown. */
   elsewhere(subject: string): string | undefined;
-  /** Why it must not be started here now, though it may be soon. */
+  /** Returns why it must not be started here now, though it may be soon. */
   objectionTo(subject: string): string | undefined;
   /** The incident that it was last moved for. */
   movedFor(subject: string): string | undefined;
   /** True if another living host would start it and has not failed to do so for this incident. */
   canMove(subject: string, incident: string | undefined, asker: Asker): boolean;
-  /** Why the controller leaves an instance that runs nowhere as it is. */
+  /** Returns why the controller leaves an instance that runs nowhere as it is. */
   whyNotMoved(subject: string): readonly Reason[];
   /** Lets the controller choose another host, after its end here is proven. A repeated order gives it up only once. */
   giveUp(subject: string, order: MoveOrder, incident: Incident): Promise<ActOutcome>;

@@ -151,7 +151,7 @@ export type Foresight =
   /** It cannot be done now, because something milder may help or another agent has to do it. */
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** How an order ended; OCF's severities decide what comes next. */
+/** The outcome of an order. As with OCF's severities, the kind of failure decides what comes next. */
 export type ActOutcome =
   | { readonly kind: 'done'; readonly detail: string }
   /** A soft failure: it may succeed when tried again here. */

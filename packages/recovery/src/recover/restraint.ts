@@ -1,6 +1,6 @@
 // A limit that an operator has put on the engine. `reknit pause` and `reknit mode maintenance` set the same one.
 //
-// Surprising: the journal still has a kind of line for each command. Older agents read those, and a pause must not erase a
+// The journal still has a kind of line for each command. Older agents read those, and a pause must not erase a
 // `mode passive` that is to hold again after it.
 import { EVERYTHING, type JournalEntry, type Memory, type PauseMark } from '../journal/entries.js';
 import { type Policy } from './actions.js';

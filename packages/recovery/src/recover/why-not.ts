@@ -1,7 +1,7 @@
 // The only answer to why something may not be done now, for the engine, the controller and an operator's order. It is pure: it
 // reads a view and returns every reason that holds, in the order of `RULES`. The answer is never stored.
 //
-// Surprising: a reflex (starting what died on this host) meets no rule about a quorum, a lock or a brake. Those apply only to actions
+// A reflex (starting what died on this host) meets no rule about a quorum, a lock or a brake. Those apply only to actions
 // beyond this host and to subjects that still serve. The exception is an instance that must not run twice: its place needs a quorum.
 import type { Millis } from '@reknit/base';
 import { classOf, waitsFor } from '../faults/catalogue.js';

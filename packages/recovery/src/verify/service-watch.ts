@@ -2,7 +2,7 @@
 // write in `_system` to every member at once, until the first member grants both. One watch serves all open incidents, so
 // that a cluster that dies as a whole is not probed once per member.
 //
-// Surprising: it starts at detection and does not wait for the repair. With a majority left, the store serves again by
+// It starts at detection and does not wait for the repair. With a majority left, the store serves again by
 // itself, long before the dead member is back: that difference is MTTM against MTTR.
 import type { Millis } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';

@@ -1,6 +1,6 @@
 // Takes a new declaration and works towards it, one step at a time. A step that fails leads back to the previous declaration.
 //
-// Surprising: the command that asked for the change only watches. The agent needs nobody to finish it, and the next agent goes on at the
+// The command that asked for the change only watches. The agent needs nobody to finish it, and the next agent goes on at the
 // step that is recorded as the current one.
 import type { Millis } from '@reknit/base';
 import { changedFields, type InstanceDrift, type ProcessDriver } from '@reknit/drivers';

@@ -1,7 +1,7 @@
 // Computes, without side effects, the changes that lead from what runs to a declaration. Pure. Which field costs a
 // restart is stated once, beside `ProcessComponent`.
 //
-// Surprising: restarts follow from what each instance really runs, not from the last declaration. So the same file can be
+// Restarts follow from what each instance really runs, not from the last declaration. So the same file can be
 // applied again to finish a change that was left half done.
 import { changedFields, type InstanceDrift, type ProcessComponent } from '@reknit/drivers';
 import type { Change, Declaration } from './rollout.js';

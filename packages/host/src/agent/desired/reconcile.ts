@@ -1,6 +1,6 @@
 // Decides the next action for the current step of a rollout. Pure: it compares the step with a view of its instance.
 //
-// Surprising: nothing here depends on what an earlier agent has done about the step. An instance that is outdated is
+// Nothing here depends on what an earlier agent has done about the step. An instance that is outdated is
 // restarted, and one that is not is verified, so a new agent simply begins the step again.
 import type { Millis } from '@reknit/base';
 import type { SubjectStatus } from '@reknit/recovery';

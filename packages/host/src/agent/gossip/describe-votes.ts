@@ -1,4 +1,4 @@
-// How the agents of other machines see a subject, in a sentence for `why`.
+// Describes for `why` how the agents of other machines see a subject.
 import type { VoteCount } from '@reknit/failure-detector';
 import type { Why } from '@reknit/recovery';
 import type { Gossip } from './gossip.js';

@@ -1,6 +1,6 @@
 // Counters and histograms of what the engine does, fed by its events while they happen.
 //
-// Surprising: an incident that was escalated to a human and then resolved counts under both outcomes.
+// An incident that was escalated to a human and then resolved counts under both outcomes.
 import { type EngineEvent, type Incident, isClosed, isFinal, type PhaseKind, type Times } from '@reknit/recovery';
 import { Counter, exponentialBuckets, Histogram, type Registry } from 'prom-client';
 

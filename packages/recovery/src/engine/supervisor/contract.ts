@@ -213,7 +213,7 @@ export type Question =
   | { readonly kind: 'verify'; readonly boot: Boot; readonly incident: Incident }
   /** Answered once the store serves its clients. */
   | { readonly kind: 'await-service' }
-  /** What would an irreversible action cost? */
+  /** Predicts the cost of an irreversible action. */
   | { readonly kind: 'foresee'; readonly action: Action; readonly for: 'plan' }
   | ({ readonly kind: 'foresee'; readonly action: Action; readonly for: 'approval' } & Pending<Approval>)
   /** Takes the repair lock, and asks whether the other voters can spare this one. */

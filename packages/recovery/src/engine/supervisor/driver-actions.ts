@@ -1,4 +1,4 @@
-// What follows from the outcome of a step that the driver carries out.
+// Handles the outcome of a step that the driver carries out.
 import { type Millis, unreachable } from '@reknit/base';
 import type { StepRun } from '../../incidents/incident.js';
 import type { ActOutcome } from '../../recover/actions.js';

@@ -10,7 +10,7 @@ import * as record from './incident-record.js';
 import { noteGone, stayDown } from './starts.js';
 import type { Step } from './step.js';
 
-/** For the step that is under way. It goes on when the exit is noticed. */
+/** Ends the process for the step that is under way. The step goes on when the exit is noticed. */
 export function endForStep(step: Step, process: ProcessIdentity, how: 'fence' | 'stop'): void {
   step.enter(how === 'fence' ? { kind: 'fencing', process } : { kind: 'stopping', process, next: 'go-on' });
   if (how === 'fence') record.keepLook(step, process);
