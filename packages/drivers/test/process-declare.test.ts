@@ -5,105 +5,10 @@ import type { Boot, DetectSpec, ProcessEnd } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../../tests/support/ports.js';
 import { createInstruments, LOG_DEFAULTS, type ProcessComponent, ProcessDriver } from '../src/index.js';
-import { type Scratch, scratchDirectory } from './support/scratch.js';
+import { runtime, scratch, ports, drivers, HEALTH, componentOf, driverOf, start, ready, useFakeComponents } from './support/fake-components.js';
 
-const PROGRAM = fileURLToPath(new URL('./support/fake-component.mjs', import.meta.url));
-const runtime = createNodeRuntime({ log: { log: () => undefined } });
-
-let scratch: Scratch;
-let ports: readonly number[];
-const started: ProcessIdentity[] = [];
-const drivers: ProcessDriver[] = [];
-
-beforeEach(async () => {
-  scratch = scratchDirectory();
-  ports = await freePorts(3);
-});
-afterEach(() => {
-  for (const driver of drivers.splice(0)) driver.end();
-  for (const process of started.splice(0)) endGroup(process.pid);
-  scratch.remove();
-});
-
-function endGroup(pid: number): void {
-  try {
-    process.kill(-pid, 'SIGKILL');
-  } catch {
-    // Gone already.
-  }
-}
-
-const HEALTH: DetectSpec = {
-  kind: 'probe',
-  probe: {
-    kind: 'http',
-    name: 'health',
-    url: 'http://127.0.0.1:${port}/health',
-    method: 'GET',
-    headers: {},
-    expectStatus: [{ from: 200, to: 299 }],
-  },
-  everyMs: 50,
-  timeoutMs: 500,
-  failures: 2,
-};
-
-function componentOf(changed: Partial<ProcessComponent> = {}): ProcessComponent {
-  return {
-    driver: 'process',
-    name: 'web',
-    instances: 2,
-    command: [process.execPath, PROGRAM, '--port', '${port}'],
-    cwd: scratch.path,
-    env: { GREETING: 'I am ${subject}' },
-    ports,
-    stop: { signal: 'SIGTERM', graceMs: 5000 },
-    log: LOG_DEFAULTS,
-    config: [],
-    detect: [HEALTH],
-    verify: { probes: [] },
-    policy: { mode: 'active', dependsOn: [], maxConcurrent: 1, group: 'web' },
-    ...changed,
-  };
-}
-
-function driverOf(component: ProcessComponent): ProcessDriver {
-  const driver = new ProcessDriver({
-    runtime,
-    components: [component],
-    directory: `${scratch.path}/agent`,
-    instruments: createInstruments(),
-  });
-  drivers.push(driver);
-  return driver;
-}
-
-let lives = 0;
-
-function start(
-  driver: ProcessDriver,
-  subject = 'web-1',
-  token = `life ${++lives}`,
-): { process: ProcessIdentity; ended: Promise<ProcessEnd> } {
-  let end: (end: ProcessEnd) => void = () => undefined;
-  const ended = new Promise<ProcessEnd>((resolve) => (end = resolve));
-  const process = driver.start(subject, token, end);
-  started.push(process);
-  return { process, ended };
-}
-
-const READY_WITHIN_MS = 180_000;
-
-async function ready(driver: ProcessDriver, subject = 'web-1'): Promise<Boot> {
-  for (const end = Date.now() + READY_WITHIN_MS; Date.now() < end; ) {
-    const boot = await driver.identify(subject, 500);
-    if (boot !== undefined) return boot;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  throw new Error(`${subject} did not become ready: ${driver.lastWords(subject)}`);
-}
+useFakeComponents();
 
 describe('the process driver, given a new declaration,', () => {
   it('keeps the declaration of a running instance until its next start, also over the end of the agent', async () => {

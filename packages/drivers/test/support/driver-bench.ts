@@ -12,6 +12,24 @@ export const SUBJECT = 'web-1';
 
 export const shell = (script: string, timeoutMs = 600_000): DeclaredCommand => ({ command: ['sh', '-c', script], timeoutMs });
 
+export function defaultComponent(cwd: string): ProcessComponent {
+    return {
+      driver: 'process',
+      name: 'web',
+      instances: 1,
+      command: ['sleep', '600'],
+      cwd,
+      env: {},
+      ports: [],
+      stop: { signal: 'SIGTERM' },
+      log: LOG_DEFAULTS,
+      config: [],
+      detect: [],
+      verify: { probes: [] },
+      policy: { mode: 'active', dependsOn: [], maxConcurrent: 1, group: 'web' },
+    };
+}
+
 export interface Started {
   readonly process: ProcessIdentity;
   readonly ended: Promise<ProcessEnd>;
@@ -30,22 +48,7 @@ export class DriverBench {
   }
 
   component(declared: Partial<ProcessComponent>): ProcessComponent {
-    return {
-      driver: 'process',
-      name: 'web',
-      instances: 1,
-      command: ['sleep', '600'],
-      cwd: this.directory,
-      env: {},
-      ports: [],
-      stop: { signal: 'SIGTERM' },
-      log: LOG_DEFAULTS,
-      config: [],
-      detect: [],
-      verify: { probes: [] },
-      policy: { mode: 'active', dependsOn: [], maxConcurrent: 1, group: 'web' },
-      ...declared,
-    };
+    return { ...defaultComponent(this.directory), ...declared };
   }
 
   driver(declared: Partial<ProcessComponent>, runtime: Runtime = this.runtime): ProcessDriver {
