@@ -2,12 +2,12 @@ export { combineDrivers } from './combine.js';
 export { createExistingEtcdClient, type ExistingEtcd, levelIn } from './etcd/existing-etcd.js';
 export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
 export { isLinear } from './expressions/is-linear.js';
+export { readRemoval } from './node/exit-files.js';
 export { LAUNCH_VARIABLE } from './node/find-launched.js';
 export { proofOf } from './node/handshake.js';
 export { type HttpOutcome, httpGet } from './node/http-get.js';
 export { createNodeDriver, type NodeDriverOptions, type NodeSpec } from './node/node-driver.js';
 export type { NodePlatform } from './node/node-platform.js';
-export { readRemoval } from './node/exit-files.js';
 export type { Holdings, LastResort } from './node/unsafe-recovery.js';
 export { askProbe } from './probes/ask-probe.js';
 export type { HttpAnswer, HttpQuestion } from './probes/http-ask.js';
@@ -25,11 +25,11 @@ export {
   subjectsOf,
   VARIABLES,
 } from './process/component.js';
+export type { InstanceDrift } from './process/instance-registry.js';
 export { fillIn, instantiate, type ProcessInstance, variablesIn } from './process/instantiate.js';
 export { envFileEntries, launchObstacle, limitWarnings } from './process/launch.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/owner-variables.js';
-export type { InstanceDrift } from './process/instance-registry.js';
 export { ProcessDriver, type ProcessDriverOptions } from './process/process-driver.js';
 export type { Group, MarkedProcess, ProcessGroups } from './process/process-group.js';
 export { ownerOfProcess, type ProcessPlatform } from './process/process-platform.js';

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ControllerElection, CONTROLLER_KEY } from '@reknit/recovery';
+import { CONTROLLER_KEY, ControllerElection } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createEtcdStoreClient, type EtcdStoreClient } from '../src/index.js';

@@ -1,7 +1,7 @@
 import type { DetectSpec, Probe, ProbeSpec } from '@reknit/recovery';
 import { createWorld } from '@reknit/runtime/simulated';
 import { describe, expect, test } from 'vitest';
-import { Heartbeat, type PacedProbe, heartbeatProbe } from '../src/process/heartbeat.js';
+import { Heartbeat, heartbeatProbe, type PacedProbe } from '../src/process/heartbeat.js';
 
 const declared = (probe: ProbeSpec): DetectSpec => ({ kind: 'probe', probe, everyMs: 1000, timeoutMs: 500, failures: 3 });
 const tcp = declared({ kind: 'tcp', name: 'tcp', address: '127.0.0.1:80' });

@@ -1,12 +1,19 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a declaration
 import { utimesSync, writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import type { Boot, DetectSpec, ProcessEnd } from '@reknit/recovery';
-import type { ProcessIdentity } from '@reknit/runtime';
-import { createNodeRuntime } from '@reknit/runtime/node';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createInstruments, LOG_DEFAULTS, type ProcessComponent, ProcessDriver } from '../src/index.js';
-import { runtime, scratch, ports, drivers, HEALTH, componentOf, driverOf, start, ready, useFakeComponents } from './support/fake-components.js';
+import { describe, expect, it } from 'vitest';
+import { createInstruments, ProcessDriver } from '../src/index.js';
+import {
+  componentOf,
+  driverOf,
+  drivers,
+  HEALTH,
+  ports,
+  ready,
+  runtime,
+  scratch,
+  start,
+  useFakeComponents,
+} from './support/fake-components.js';
 
 useFakeComponents();
 

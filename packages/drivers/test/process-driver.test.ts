@@ -1,12 +1,22 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a declaration
 import { existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import type { Boot, DetectSpec, Order, ProcessEnd } from '@reknit/recovery';
+import type { Order, ProcessEnd } from '@reknit/recovery';
 import { type Disk, DiskError, type ProcessIdentity } from '@reknit/runtime';
-import { createNodeRuntime } from '@reknit/runtime/node';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createInstruments, LOG_DEFAULTS, type ProcessComponent, ProcessDriver } from '../src/index.js';
-import { PROGRAM, runtime, scratch, ports, started, drivers, componentOf, driverOf, start, ready, useFakeComponents } from './support/fake-components.js';
+import { describe, expect, it } from 'vitest';
+import { createInstruments, type ProcessComponent, ProcessDriver } from '../src/index.js';
+import {
+  componentOf,
+  driverOf,
+  drivers,
+  PROGRAM,
+  ports,
+  ready,
+  runtime,
+  scratch,
+  start,
+  started,
+  useFakeComponents,
+} from './support/fake-components.js';
 
 useFakeComponents();
 

@@ -14,7 +14,11 @@ const replica = (known: Partial<Replica>): Replica => ({
 const EVERY_MS = 5000;
 
 /** The leader decides `rate` entries a second; the follower applies as many as `applied` says at each look. */
-function watched(seconds: number, rate: number, applied: (decided: number) => number): { replicaStates: ReplicaStates; now: number } {
+function watched(
+  seconds: number,
+  rate: number,
+  applied: (decided: number) => number,
+): { replicaStates: ReplicaStates; now: number } {
   const replicaStates = new ReplicaStates();
   let now = 0;
   for (; now <= seconds * 1000; now += EVERY_MS) {

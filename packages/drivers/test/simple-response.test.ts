@@ -6,7 +6,8 @@ const WHOLE =
 
 it('a plain answer is read once it is whole, however it is cut', () => {
   const bytes = Buffer.from(`${WHOLE}`);
-  for (let cut = 0; cut < bytes.length; cut++) expect(parseSimpleResponse(bytes.subarray(0, cut))).toEqual({ kind: 'incomplete' });
+  for (let cut = 0; cut < bytes.length; cut++)
+    expect(parseSimpleResponse(bytes.subarray(0, cut))).toEqual({ kind: 'incomplete' });
   expect(parseSimpleResponse(bytes)).toEqual({ kind: 'answered', status: 503, body: '{"ü":1' });
 });
 

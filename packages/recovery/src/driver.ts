@@ -2,12 +2,11 @@
 // incidents; it never decides. One driver instance serves all its subjects on one machine.
 import type { Millis } from '@reknit/base';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
-import type { ConnectOutcome, Effort, ExitMark, ExitStatus, HealthOutcome, ContextFacts, Vitals } from './detect/facts.js';
+import type { ConnectOutcome, ContextFacts, Effort, ExitMark, ExitStatus, HealthOutcome, Vitals } from './detect/facts.js';
 import type { Signal } from './detect/signal.js';
 import type { Boot, Incident } from './incidents/incident.js';
 import type { Action, ActOutcome, Foresight, Hook, Order, Policy } from './recover/actions.js';
-import type { Check } from './verify/check.js';
-import type { Answer } from './verify/check.js';
+import type { Answer, Check } from './verify/check.js';
 
 export interface Probe {
   readonly connect: ConnectOutcome;

@@ -6,6 +6,7 @@ export {
   type KnownController,
 } from './controller/election.js';
 export { agentKey, CONTROLLER_KEY, LEVEL_KEY } from './controller/keys.js';
+export * from './deprecated.js';
 export { againstMedian, CLOCK_OFF_MS, type ClockReading, WallStep } from './detect/clock-offset.js';
 export { Detectors, type DetectorsOptions, type Watch } from './detect/detectors.js';
 export { DiskSpaceJudge, type DiskSpaceLimits, type Room } from './detect/disk-space.js';
@@ -13,6 +14,7 @@ export type {
   Claim,
   ConnectOutcome,
   ContendedLock,
+  ContextFacts,
   Effort,
   ExitMark,
   ExitStatus,
@@ -29,7 +31,6 @@ export type {
   QuorumView,
   Reach,
   Silence,
-  ContextFacts,
   Vitals,
 } from './detect/facts.js';
 export { bareFacts, describeExit, endedInOrder, NO_CONTEXT_FACTS } from './detect/facts.js';
@@ -63,14 +64,14 @@ export type {
   VoteSignal,
 } from './detect/signal.js';
 export { badAmong, describeSignal, isBadSignal, signalKey } from './detect/signal.js';
-export type { ProbeTiming, Comparison, DetectSpec, FailureShare, ProbeSpec, TlsSpec, VerifySpec } from './detect/spec.js';
+export type { Comparison, DetectSpec, FailureShare, ProbeSpec, ProbeTiming, TlsSpec, VerifySpec } from './detect/spec.js';
 export { steadyStamp, wallSkew } from './detect/stamp.js';
 export { describeThreshold, MetricJudge, type ParsedThreshold, parseThreshold, type Threshold } from './detect/threshold.js';
 export type { Cause } from './diagnose/cause.js';
 export type { Diagnosis } from './diagnose/diagnose.js';
-export type { Finding, Hypothesis } from './diagnose/hypothesis.js';
 export { diagnose } from './diagnose/diagnose.js';
 export { explain } from './diagnose/explain.js';
+export type { Finding, Hypothesis } from './diagnose/hypothesis.js';
 export type { Missing } from './diagnose/missing.js';
 export type {
   Actions,
@@ -102,11 +103,20 @@ export * from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './incidents/merge.js';
 export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './incidents/timeline.js';
-export type { Decision, Halt, JournalEntry, Memory, PauseMark, PlannedStopMark, SubjectMemory } from './journal/entries.js';
+export type {
+  Decision,
+  Halt,
+  JournalEntry,
+  Memory,
+  Page as HumanPage,
+  PauseMark,
+  PlannedStopMark,
+  SubjectMemory,
+} from './journal/entries.js';
 export { Journal } from './journal/journal.js';
 export { NO_STORE } from './no-store.js';
-export { HOLD_MS, HostHold, type HostHoldOptions } from './placement/host-hold.js';
 export type { FencingWatchdog } from './placement/fencing-watchdog.js';
+export { HOLD_MS, HostHold, type HostHoldOptions } from './placement/host-hold.js';
 export type { MoveOrder, Place, Whereabouts } from './placement/place.js';
 export { type MovesQuestion, type PlannedMove, planMoves } from './placement/plan-moves.js';
 export * from './recover/actions.js';
@@ -125,8 +135,7 @@ export type { KillSwitchReader, SwitchState } from './recover/kill-switch.js';
 export { afterFutile, afterSuccess, type Futility, firstMove, type Move } from './recover/ladder.js';
 export { type EffectiveMode, effectiveMode, type ModeMark, type ModeQuestion } from './recover/modes.js';
 export type { PageChannel } from './recover/pager.js';
-export type { Page as HumanPage } from './journal/entries.js';
-export { type PlanRequest, planFor, describePlan } from './recover/plan.js';
+export { describePlan, type PlanRequest, planFor } from './recover/plan.js';
 export type { Pause, Restraint } from './recover/restraint.js';
 export {
   type Asker,
@@ -155,8 +164,6 @@ export {
   type Transaction,
   type Write,
 } from './store-client.js';
-export type { Check } from './verify/check.js';
-export type { Answer } from './verify/check.js';
+export type { Answer, Check } from './verify/check.js';
 export { type ComparisonRequest, compareReplicas, type ReplicaComparison, type ReplicaHash } from './verify/compare.js';
 export { VERIFICATION_DEFAULTS, type VerificationOptions } from './verify/verification.js';
-export * from './deprecated.js';

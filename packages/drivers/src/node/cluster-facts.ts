@@ -4,11 +4,11 @@ import type { Millis } from '@reknit/base';
 import type { ContextFacts } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import { type LockClient, LockWatch } from '../etcd/lock-watch.js';
+import type { MemberAddress } from './clients.js';
 import type { NodePlatform } from './node-platform.js';
 import type { NodeVitals } from './node-vitals.js';
-import { ReplicaPoller } from './replica-poller.js';
 import { QuorumViews } from './quorum-views.js';
-import type { MemberAddress } from './clients.js';
+import { ReplicaPoller } from './replica-poller.js';
 
 export interface ClusterFactsOptions {
   readonly clock: Pick<Clock, 'now'>;

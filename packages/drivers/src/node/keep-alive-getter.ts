@@ -8,7 +8,7 @@ import { connect, type Socket } from 'node:net';
 import { assert, type Millis } from '@reknit/base';
 import { answerTimeout } from '../answer-timeout.js';
 import { type HttpOutcome, httpGet } from './http-get.js';
-import { type SimpleResponse, parseSimpleResponse } from './simple-response.js';
+import { parseSimpleResponse, type SimpleResponse } from './simple-response.js';
 
 /** The result of a request over one particular connection. */
 type Answer = HttpOutcome | { readonly kind: 'broken' } | { readonly kind: 'not-plain' };

@@ -8,8 +8,8 @@ import type { Client, ConfiguredMember } from '@reknit/client';
 import type { Action, ActOutcome, Foresight, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
 import type { LockWatch } from '../etcd/lock-watch.js';
-import { asidePath, setAside, wasSetAside } from './set-aside-data.js';
 import type { MemberAddress, WithClient } from './clients.js';
+import { asidePath, setAside, wasSetAside } from './set-aside-data.js';
 import type { UnsafeRecovery } from './unsafe-recovery.js';
 
 export interface ActingNode {

@@ -16,8 +16,9 @@ import {
 } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
-import { ClusterFacts } from './cluster-facts.js';
 import { clientsOf } from './clients.js';
+import { ClusterFacts } from './cluster-facts.js';
+import { readExitMark, readLastWords, readRefusal, readRemoval } from './exit-files.js';
 import { LAUNCH_VARIABLE } from './find-launched.js';
 import { CHALLENGE_BYTES, verifiedBoot } from './handshake.js';
 import type { HttpOutcome } from './http-get.js';
@@ -27,7 +28,6 @@ import { createNodePlatform, type NodePlatform } from './node-platform.js';
 import { NodeSignals } from './node-signals.js';
 import { type NodeVitals, parseVitals } from './node-vitals.js';
 import { lackWithout } from './remaining-majority.js';
-import { readExitMark, readLastWords, readRefusal, readRemoval } from './exit-files.js';
 import { type LastResort, UnsafeRecovery } from './unsafe-recovery.js';
 
 export interface NodeSpec {

@@ -2,9 +2,9 @@
 // must last half a minute to be a fault.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
-import type { PolledConnection, NodePlatform } from './node-platform.js';
-import { type Replica, ReplicaStates } from './replica-states.js';
 import type { MemberAddress } from './clients.js';
+import type { NodePlatform, PolledConnection } from './node-platform.js';
+import { type Replica, ReplicaStates } from './replica-states.js';
 
 const LOOK_EVERY_MS: Millis = 5000;
 const ANSWER_WITHIN_MS: Millis = 2000;

@@ -8,8 +8,8 @@ import type { Millis } from '@reknit/base';
 import type { ActOutcome, Foresight, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
 import type { MemberAddress } from './clients.js';
-import type { NodePlatform } from './node-platform.js';
 import { readEnd } from './exit-files.js';
+import type { NodePlatform } from './node-platform.js';
 
 /** The part of a member's report that the driver reads. */
 export interface Holdings {
@@ -41,7 +41,6 @@ const PATH = '/reknit/unsafe-recovery';
 const TIMEOUT_MS: Millis = 2000;
 const BODY_BYTES_MAX = 256 * 1024;
 const NOTE_BYTES_MAX = 64 * 1024;
-
 
 interface Asked extends MemberAddress {
   readonly report: Holdings | undefined;
@@ -81,7 +80,11 @@ export class UnsafeRecovery {
     };
   }
 
-  async carryOut(node: MemberAddress & { readonly dataDir: string }, { grounds, expiresAt }: Order, isGone: boolean): Promise<ActOutcome> {
+  async carryOut(
+    node: MemberAddress & { readonly dataDir: string },
+    { grounds, expiresAt }: Order,
+    isGone: boolean,
+  ): Promise<ActOutcome> {
     const { name, clientUrl, dataDir } = node;
     if (grounds === undefined) return { kind: 'nowhere', detail: 'nobody has seen what it would cost' };
     // The member's own note quotes what the order rests on.

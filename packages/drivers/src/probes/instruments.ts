@@ -1,11 +1,11 @@
 // Implements the detectors' `Instruments` on Node.js.
-import { type Instruments, type Room } from '@reknit/recovery';
+
+import { statfs } from 'node:fs/promises';
+import type { Instruments, Room } from '@reknit/recovery';
 import { createLogReader } from '../expressions/expression-host.js';
 import { askProbe } from './ask-probe.js';
 import { createLogTail } from './log-tail.js';
 import { scrape } from './scrape.js';
-import { statfs } from 'node:fs/promises';
-
 
 export function createInstruments(): Instruments {
   const rooms = new DiskRoom();
@@ -14,8 +14,6 @@ export function createInstruments(): Instruments {
 
 // Measures the free space of a file system. A call that hangs, as on a dead network file system, holds one of libuv's
 // four threads, so it is never repeated while it lasts.
-
-
 
 export class DiskRoom {
   /** The paths with a call in flight. */

@@ -7,8 +7,8 @@ import { createHash } from 'node:crypto';
 import { steadyStamp, wallSkew } from '@reknit/recovery';
 import type { Clock, Disk } from '@reknit/runtime';
 import type { ProcessComponent } from './component.js';
-import { keep, readStateFile } from './state-file.js';
 import type { ProcessPlatform } from './process-platform.js';
+import { keep, readStateFile } from './state-file.js';
 
 /** The settings that decide how the program runs. Ports, probes and policies are left out: a roll-back must not undo them. */
 type RunSettings = Pick<ProcessComponent, 'command' | 'cwd' | 'env'>;

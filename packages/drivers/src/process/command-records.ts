@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import type { HookOutcome } from '@reknit/recovery';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
-import { keep, readStateFile } from './state-file.js';
 import { listDirectory, machineBoot } from './proc-table.js';
+import { keep, readStateFile } from './state-file.js';
 
 const SUFFIX = '.command.json';
 /** The engine repeats only the order that was under way, so a few are plenty. */

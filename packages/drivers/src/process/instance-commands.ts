@@ -116,7 +116,8 @@ export class InstanceCommands {
 
 const HOOKS: readonly Hook[] = ['before-start', 'after-stop', 'on-incident', 'check'];
 
-const newest = (managed: ManagedInstance): ManagedInstance['component'] => (managed.isSurplus ? managed.component : managed.changes.component);
+const newest = (managed: ManagedInstance): ManagedInstance['component'] =>
+  managed.isSurplus ? managed.component : managed.changes.component;
 
 /**
  * A command that prepares or checks a start comes from the declaration that will be started, and one that cleans up from

@@ -4,14 +4,14 @@
 // A running instance without such a file, as version 0.1 leaves them, is taken to run what is declared now.
 import { join } from 'node:path';
 import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
-import { changedFields } from './changed-fields.js';
 import { ChangeHistory } from './change-history.js';
+import { changedFields } from './changed-fields.js';
 import { type ProcessComponent, subjectsOf } from './component.js';
 import type { InstanceSlot } from './instantiate.js';
-import { keep, readStateFile } from './state-file.js';
 import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration } from './managed-instance.js';
 import { PortAssignments } from './port-assignments.js';
 import type { ProcessPlatform } from './process-platform.js';
+import { keep, readStateFile } from './state-file.js';
 
 /** The difference between one instance and a declaration. */
 export interface InstanceDrift {
@@ -108,7 +108,11 @@ export class InstanceRegistry {
   }
 
   /** Records that this process runs the instance's declaration and has read these files. */
-  noteStarted(managed: ManagedInstance, process: ProcessIdentity, files: StartRecord['files'] = this.filesOf(managed.component)): void {
+  noteStarted(
+    managed: ManagedInstance,
+    process: ProcessIdentity,
+    files: StartRecord['files'] = this.filesOf(managed.component),
+  ): void {
     const { started, instance } = managed;
     const isSame = started?.process.pid === process.pid && started.process.startTime === process.startTime;
     managed.started = { process, files, envFiles: isSame ? started.envFiles : this.filesOf({ config: instance.envFiles ?? [] }) };
@@ -149,7 +153,7 @@ export class InstanceRegistry {
     return new PortAssignments(component, runtime.disk, join(directory, `${component.name}.places.json`));
   }
 
-  #sharedBy(component: ProcessComponent): Pick<ManagedInstance, 'changes' | 'places'> {
+  #sharedBy(component: ProcessComponent): Pick<ManagedInstance, 'changes' | 'assignments'> {
     const { runtime, platform, directory } = this.#options;
     const { disk, clock } = runtime;
     const file = join(directory, `${component.name}.changes.json`);
@@ -157,7 +161,11 @@ export class InstanceRegistry {
     return { assignments, changes: new ChangeHistory(component, { disk, file, modifiedAt: platform.modifiedAt, clock }) };
   }
 
-  #add(subject: string, shared: Pick<ManagedInstance, 'changes' | 'places'>, record = this.#livingRecord(subject)): ManagedInstance {
+  #add(
+    subject: string,
+    shared: Pick<ManagedInstance, 'changes' | 'assignments'>,
+    record = this.#livingRecord(subject),
+  ): ManagedInstance {
     const managed: ManagedInstance = {
       ...shared,
       ...declarationAt(record?.component ?? shared.changes.component, record?.place ?? shared.assignments.of(subject)),
@@ -217,7 +225,10 @@ const NO_DRIFT = {
   isRolledBack: false,
 } as const;
 
-function outdatedFields(managed: ManagedInstance, next: Pick<Declaration, 'component'> & { readonly place: InstanceSlot }): readonly string[] {
+function outdatedFields(
+  managed: ManagedInstance,
+  next: Pick<Declaration, 'component'> & { readonly place: InstanceSlot },
+): readonly string[] {
   const fields = changedFields(managed.component, next.component).flatMap(({ name, cost }) => (cost === 'restart' ? [name] : []));
   return managed.place.port === next.place.port ? fields : [...fields, 'ports'];
 }

@@ -1,13 +1,12 @@
 // Resolves the directory, user and environment for an instance and its commands, as they are on this machine right now.
 import { existsSync } from 'node:fs';
-import { type ProcessExit, type Processes, type ProcessIdentity, type SpawnOptions } from '@reknit/runtime';
+import type { ProcessExit, Processes, ProcessIdentity, SpawnOptions } from '@reknit/runtime';
 import { resolveAccount } from './accounts.js';
 import { controllersOf, findController, notEnforced } from './cgroup-limits.js';
-import { type Limits } from './component.js';
+import type { Limits } from './component.js';
 import { readEnvFile, type Variables } from './env-file.js';
-import { type ProcessInstance } from './instantiate.js';
+import type { ProcessInstance } from './instantiate.js';
 import { attempt, readText } from './proc-table.js';
-
 
 export interface Launch {
   readonly options: Required<Pick<SpawnOptions, 'cwd' | 'env'>> & Pick<SpawnOptions, 'ids'>;
@@ -67,8 +66,6 @@ export function limitWarnings(limits: Limits = {}): readonly string[] {
 }
 
 // The limit on open files. Node.js cannot set it for a child, so a small program sets it and then becomes the child.
-
-
 
 /** This is preferred to a shell, which drops variables with names such as `discovery.type`. */
 const PRLIMIT = '/usr/bin/prlimit';

@@ -4,7 +4,7 @@ import type { TailPosition } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ChangeHistory } from './change-history.js';
 import type { ProcessComponent } from './component.js';
-import { instantiate, type InstanceSlot, type ProcessInstance } from './instantiate.js';
+import { type InstanceSlot, instantiate, type ProcessInstance } from './instantiate.js';
 import type { PortAssignments } from './port-assignments.js';
 
 export interface ManagedInstance {

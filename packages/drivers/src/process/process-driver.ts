@@ -10,6 +10,7 @@ import type {
   Answer,
   Boot,
   Check,
+  ContextFacts,
   Detectors,
   Driver,
   Effort,
@@ -26,26 +27,24 @@ import type {
   Seen,
   Signal,
   StopOutcome,
-  ContextFacts,
 } from '@reknit/recovery';
 import { sameProcess } from '@reknit/recovery';
 import { DiskError, type ProcessIdentity, type ProcessState, type Runtime, type SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
-import { changedFields } from './changed-fields.js';
 import { digestOf } from './change-history.js';
+import { changedFields } from './changed-fields.js';
 import type { ProcessComponent } from './component.js';
 import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
-import { fileLimitWarning, withFileLimit } from './launch.js';
-import { Heartbeat, probedPort, heartbeatProbe, toleratedSilence, withoutProbe } from './heartbeat.js';
-import { lastLines, tellingLine } from './last-output.js';
-import { launchObstacle, prepareLaunch, spawnAs } from './launch.js';
+import { Heartbeat, heartbeatProbe, probedPort, toleratedSilence, withoutProbe } from './heartbeat.js';
 import { type Incarnation, Incarnations } from './incarnations.js';
-import { Logs } from './logs.js';
-import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
-import { type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
 import { type InstanceDrift, InstanceRegistry } from './instance-registry.js';
+import { lastLines, tellingLine } from './last-output.js';
+import { fileLimitWarning, launchObstacle, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
+import { Logs } from './logs.js';
+import { type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
+import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
 import { createProcessPlatform, type ProcessPlatform } from './process-platform.js';
 import { Secrets } from './secrets.js';
 import { Servers } from './servers.js';
@@ -108,7 +107,9 @@ export class ProcessDriver implements Driver {
         }),
     });
     this.#heartbeat = new Heartbeat(runtime.clock, instruments);
-    this.#acts = new InstanceActions(bySubject, instruments, (subject, process, withinMs) => this.fence(subject, process, withinMs));
+    this.#acts = new InstanceActions(bySubject, instruments, (subject, process, withinMs) =>
+      this.fence(subject, process, withinMs),
+    );
     const instances = () => [...bySubject.values()].map(({ instance }) => instance);
     const pidOf = (subject: string): number | undefined => this.#incarnations.current(subject)?.process.pid;
     const processOf = (subject: string): ProcessIdentity | undefined => this.#incarnations.current(subject)?.process;

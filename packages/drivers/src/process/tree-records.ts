@@ -3,9 +3,9 @@
 // A record from before a reboot, or in a copy of the directory, is ignored. Its pids belong to somebody else.
 import { join } from 'node:path';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
-import { keep, readStateFile } from './state-file.js';
 import { ownerMark } from './owner-variables.js';
 import { attempt, listDirectory, machineBoot } from './proc-table.js';
+import { keep, readStateFile } from './state-file.js';
 import { ownerTag, type Tree } from './tree-processes.js';
 
 const SUFFIX = '.processes.json';

@@ -13,21 +13,21 @@ export const SUBJECT = 'web-1';
 export const shell = (script: string, timeoutMs = 600_000): DeclaredCommand => ({ command: ['sh', '-c', script], timeoutMs });
 
 export function defaultComponent(cwd: string): ProcessComponent {
-    return {
-      driver: 'process',
-      name: 'web',
-      instances: 1,
-      command: ['sleep', '600'],
-      cwd,
-      env: {},
-      ports: [],
-      stop: { signal: 'SIGTERM' },
-      log: LOG_DEFAULTS,
-      config: [],
-      detect: [],
-      verify: { probes: [] },
-      policy: { mode: 'active', dependsOn: [], maxConcurrent: 1, group: 'web' },
-    };
+  return {
+    driver: 'process',
+    name: 'web',
+    instances: 1,
+    command: ['sleep', '600'],
+    cwd,
+    env: {},
+    ports: [],
+    stop: { signal: 'SIGTERM' },
+    log: LOG_DEFAULTS,
+    config: [],
+    detect: [],
+    verify: { probes: [] },
+    policy: { mode: 'active', dependsOn: [], maxConcurrent: 1, group: 'web' },
+  };
 }
 
 export interface Started {

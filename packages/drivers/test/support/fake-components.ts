@@ -20,15 +20,15 @@ export const drivers: ProcessDriver[] = [];
 
 /** Gives each test of the calling file a fresh `scratch` and `ports`, and ends what the test has started. */
 export function useFakeComponents(): void {
-beforeEach(async () => {
-  scratch = scratchDirectory();
-  ports = await freePorts(3);
-});
-afterEach(() => {
-  for (const driver of drivers.splice(0)) driver.end();
-  for (const process of started.splice(0)) endGroup(process.pid);
-  scratch.remove();
-});
+  beforeEach(async () => {
+    scratch = scratchDirectory();
+    ports = await freePorts(3);
+  });
+  afterEach(() => {
+    for (const driver of drivers.splice(0)) driver.end();
+    for (const process of started.splice(0)) endGroup(process.pid);
+    scratch.remove();
+  });
 }
 
 function endGroup(pid: number): void {

@@ -9,9 +9,9 @@ import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { componentsDirectory } from './agent-files.js';
 import { leavingSubjects } from './desired/rollout.js';
+import { createFencingWatchdog } from './fencing-watchdog.js';
 import { Gossip } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
-import { createFencingWatchdog } from './fencing-watchdog.js';
 
 export interface AgentDriver {
   readonly driver: Driver;
@@ -33,7 +33,10 @@ export interface AgentDriverContext {
 }
 
 /** @throws AgentError if the gossip address cannot be bound */
-export async function createAgentDriver(config: AgentConfig, { runtime, secret, runsHere }: AgentDriverContext): Promise<AgentDriver> {
+export async function createAgentDriver(
+  config: AgentConfig,
+  { runtime, secret, runsHere }: AgentDriverContext,
+): Promise<AgentDriver> {
   const { nodes, components = [], dataDir } = config;
   const instruments = createInstruments();
   const otherClocks = (): Gossip['clocks'] => gossip?.clocks ?? [];

@@ -1,12 +1,11 @@
 // The paths of an agent's files. `agent.json` names the control address of the running agent.
 import { createHash } from 'node:crypto';
-import { readFileSync, renameSync, writeFileSync, lstatSync } from 'node:fs';
+import { lstatSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { type ProcessIdentity } from '@reknit/runtime';
+import type { KillSwitchReader } from '@reknit/recovery';
+import type { ProcessIdentity } from '@reknit/runtime';
 import { AgentError } from './agent-error.js';
-import { type KillSwitchReader } from '@reknit/recovery';
-
 
 export interface AgentFile {
   readonly process: ProcessIdentity;
@@ -78,8 +77,6 @@ export function readSecret(secretFile: string): Uint8Array {
 
 // The kill switch is a file: `touch DIR/agent/kill-switch` sets it, and removing the file releases it. Any entry of that
 // name sets it, even a directory or a dangling link. It counts as released only if its absence is certain.
-
-
 
 export const killSwitchFile = (path: string): KillSwitchReader => ({
   path,

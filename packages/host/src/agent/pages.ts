@@ -1,8 +1,7 @@
 // Pages a human through a webhook or a command. Both get the same JSON and a key for dropping duplicates.
 import { spawn } from 'node:child_process';
-import { type Millis } from '@reknit/base';
-import { type HumanPage, type PageChannel } from '@reknit/recovery';
-
+import type { Millis } from '@reknit/base';
+import type { HumanPage, PageChannel } from '@reknit/recovery';
 
 /** A pager service that takes longer is asked again. */
 const WEBHOOK_TIMEOUT_MS: Millis = 10_000;

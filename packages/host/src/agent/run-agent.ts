@@ -13,6 +13,7 @@ import {
   agentDirectory,
   controlAddress,
   journalDirectory,
+  killSwitchFile,
   killSwitchPath,
   readAgentFile,
   readSecret,
@@ -27,9 +28,8 @@ import { reportingExits } from './desired/exits.js';
 import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
 import { executeCommand } from './execute-command.js';
-import type { Gossip } from './gossip/gossip.js';
 import { withVotes } from './gossip/describe-votes.js';
-import { killSwitchFile } from './agent-files.js';
+import type { Gossip } from './gossip/gossip.js';
 import { fieldsOf, levelOf } from './observe/event-line.js';
 import { startObservation } from './observe/observation.js';
 import { rotateOwnLogs } from './own-logs.js';

@@ -1,6 +1,7 @@
 // Reads `cluster:`, the store's own nodes. A file without components may have these settings at the top level instead.
-import type { Field, Fields } from './yaml-reader.js';
+
 import { PORT_MAX } from './units.js';
+import type { Field, Fields } from './yaml-reader.js';
 
 const PROTOCOLS = ['raft', 'paxos', 'zab'] as const;
 

@@ -3,8 +3,8 @@ import type { Millis } from '@reknit/base';
 import type { DeclaredCommand, ProcessOptions, ReloadSignal } from '@reknit/drivers';
 import type { Hook } from '@reknit/recovery';
 import { readWords } from './probes.js';
-import type { Field, Fields } from './yaml-reader.js';
 import type { Scope } from './templates.js';
+import type { Field, Fields } from './yaml-reader.js';
 
 /** This is enough for a check or a clean-up. A repair waits for the command, so one that hangs must not hold it up for long. */
 const TIMEOUT_DEFAULT_MS: Millis = 30_000;

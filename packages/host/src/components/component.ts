@@ -1,4 +1,6 @@
 // Reads one entry of `components:`.
+
+import { scryptSync } from 'node:crypto';
 import { resolve } from 'node:path';
 import { LOG_DEFAULTS, type OutputLog, type ProcessComponent, type StopSignal } from '@reknit/drivers';
 import { readCommands } from './commands.js';
@@ -8,11 +10,9 @@ import { type Fleet, readComponentHosts } from './fleet.js';
 import { readPorts } from './ports.js';
 import { readTexts, readWords } from './probes.js';
 import { type DeclaredPolicy, readPolicy } from './recover.js';
-import { type Field, type Fields } from './yaml-reader.js';
 import { type Scope, template } from './templates.js';
 import { parseBytes } from './units.js';
-import { scryptSync } from 'node:crypto';
-
+import type { Field, Fields } from './yaml-reader.js';
 
 /** The drivers that this version knows. */
 const DRIVERS = ['process'] as const;
@@ -195,8 +195,6 @@ function readSize(field: Field): number | undefined {
 // paths are resolved and defaults filled in, so it depends neither on where the file lies nor on the version of Reknit.
 //
 // It is computed with scrypt. The digest goes into the store, and a fast hash would let a reader try passwords against it.
-
-
 
 const DIGEST_BYTES = 8;
 /** These parameters cost 16 MiB and about 50 ms for each component, and so for each guess. */

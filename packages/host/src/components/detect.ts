@@ -2,10 +2,10 @@
 import { type DetectSpec, parseThreshold, type VerifySpec } from '@reknit/recovery';
 import { EVERY_MS, readProbeTiming, TIMEOUT_MS } from './probe-timing.js';
 import { PROBE_KINDS, readPattern, readProbe, readUrl } from './probes.js';
-import type { Field, Fields } from './yaml-reader.js';
 import { PORT, type Scope, template } from './templates.js';
 import { readTls } from './tls.js';
 import { parseBytes, parseShare } from './units.js';
+import type { Field, Fields } from './yaml-reader.js';
 
 const DETECT_KINDS = [...PROBE_KINDS, 'metric', 'log', 'disk'] as const;
 const VERIFY_KINDS = [...PROBE_KINDS, 'soak'] as const;

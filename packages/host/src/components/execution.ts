@@ -1,9 +1,9 @@
 // Reads how the processes of a component are executed: `user:`, `group:`, `envFile:` and `limits:`.
 import { resolve } from 'node:path';
 import type { Limits, ProcessOptions } from '@reknit/drivers';
-import type { Field, Fields } from './yaml-reader.js';
 import { type Scope, template, templateOf } from './templates.js';
 import { parseBytes } from './units.js';
+import type { Field, Fields } from './yaml-reader.js';
 
 /** Hardly a program starts with less, and `memory: 512` has lost its unit. */
 const MEMORY_BYTES_MIN = 4 * 1000 * 1000;

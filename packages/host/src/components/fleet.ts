@@ -2,8 +2,8 @@
 // their shared store. The command line says which of them this machine is.
 import { resolve } from 'node:path';
 import { isLoopback } from '../member/loopback.js';
-import type { Field } from './yaml-reader.js';
 import { isAddress } from './units.js';
+import type { Field } from './yaml-reader.js';
 
 export interface Fleet {
   /** The name keeps its records apart from those of other fleets in the same store. */

@@ -1,7 +1,8 @@
 // Reads `ports:` in one of three forms: the first port (8001), a range ({ from: 8001, step: 1, spare: 1 }), or a list
 // ([8001, 8002, 8010]). Instance i starts on the i-th port, and the remaining ones are spares to move to.
-import type { Field } from './yaml-reader.js';
+
 import { PORT_MAX } from './units.js';
+import type { Field } from './yaml-reader.js';
 
 const STEP_MAX = 1000;
 const SPARE_MAX = 100;

@@ -2,8 +2,8 @@
 import { type Millis, parseLenientDuration } from '@reknit/base';
 import type { ProbeTiming } from '@reknit/recovery';
 import type { ProbeKind } from './probes.js';
-import type { Field, Fields } from './yaml-reader.js';
 import { parseShare } from './units.js';
+import type { Field, Fields } from './yaml-reader.js';
 
 export const EVERY_MS: Millis = 1000;
 /** A busy program answers within seconds. An exit or a stop is told by the kernel, and does not wait for this. */

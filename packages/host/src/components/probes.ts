@@ -1,10 +1,10 @@
 // Reads one probe of `detect` or `verify`. Its kind is given by the field that it has.
 import type { ProbeSpec } from '@reknit/recovery';
 import { parseCommandLine, shellOnlyProgram } from './command-line.js';
-import type { Field, Fields } from './yaml-reader.js';
 import { PORT, type Scope, sampleOf, template, templateOf } from './templates.js';
 import { readTls } from './tls.js';
 import { isAddress } from './units.js';
+import type { Field, Fields } from './yaml-reader.js';
 
 export const PROBE_KINDS = ['http', 'tcp', 'grpc', 'command'] as const;
 export type ProbeKind = (typeof PROBE_KINDS)[number];

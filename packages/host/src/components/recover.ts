@@ -3,10 +3,10 @@
 import { parseLenientDuration } from '@reknit/base';
 import type { DeclaredCommand } from '@reknit/drivers';
 import { ACTIONS, type Action, type Ladder, type Policy, type Rung } from '@reknit/recovery';
-import { readCommand } from './commands.js';
 import { closestWord } from './closest-word.js';
-import type { Field, Fields } from './yaml-reader.js';
+import { readCommand } from './commands.js';
 import type { Scope } from './templates.js';
+import type { Field, Fields } from './yaml-reader.js';
 
 const MODES = ['observe', 'passive', 'active'] as const;
 /** The actions that apply to declared processes. The others are for a store. */

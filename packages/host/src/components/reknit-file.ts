@@ -6,7 +6,7 @@ import { dirname, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { PageSpec } from '../agent/agent-config.js';
 import { type ClusterSettings, readCluster } from './cluster.js';
-import { type DeclaredComponent, readComponent, type FileContext } from './component.js';
+import { type DeclaredComponent, type FileContext, readComponent } from './component.js';
 import { type Fleet, readFleet } from './fleet.js';
 import { readPage } from './pages.js';
 import { type Field, type Fields, type Problem, YamlReader } from './yaml-reader.js';

@@ -1,8 +1,8 @@
 // Reads `tls:` beside an https URL.
 import { resolve } from 'node:path';
 import type { TlsSpec } from '@reknit/recovery';
-import type { Field } from './yaml-reader.js';
 import { type Scope, template } from './templates.js';
+import type { Field } from './yaml-reader.js';
 
 export function readTls(field: Field, url: string | undefined, scope: Scope): { readonly tls?: TlsSpec } {
   const fields = field.isPresent ? field.fields('a map such as { ca: ca.pem } or { insecure: true }') : undefined;

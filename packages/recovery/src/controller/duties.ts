@@ -49,7 +49,8 @@ export class ControllerDuties {
     if (this.#options.objection() !== undefined) return;
     const { open, final } = await this.#archive.look();
     await this.#forget(controllerEpoch, final.slice(0, Math.min(DELETES_MAX, Math.max(0, final.length - FINAL_MAX))));
-    for (const record of await this.#orphansAmong(open)) if (this.#underWay.size < ORPHANS_MAX) void this.#finish(controllerEpoch, record);
+    for (const record of await this.#orphansAmong(open))
+      if (this.#underWay.size < ORPHANS_MAX) void this.#finish(controllerEpoch, record);
   }
 
   /** Incidents that wait for a human come last, because they may do so for days. */

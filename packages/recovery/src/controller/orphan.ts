@@ -19,9 +19,8 @@ import {
 import { incidentKey } from '../incidents/incident-id.js';
 import { encodeIncident } from '../incidents/merge.js';
 import type { Condition, StoreClient, Write } from '../store-client.js';
-import type { Check } from '../verify/check.js';
+import type { Answer, Check } from '../verify/check.js';
 import type { CheckContext } from '../verify/checks.js';
-import type { Answer } from '../verify/check.js';
 import { type VerificationOptions, verify } from '../verify/verification.js';
 import { agentKey } from './keys.js';
 

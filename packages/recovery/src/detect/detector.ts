@@ -10,7 +10,7 @@ import { FailureWindow } from './failure-window.js';
 import { Hysteresis, type HysteresisOptions } from './hysteresis.js';
 import { logRound } from './log-round.js';
 import { SERIES_MAX, samplesNamed } from './prometheus-text.js';
-import type { RoundContext, OutputLog, Round } from './round.js';
+import type { OutputLog, Round, RoundContext } from './round.js';
 import { SeriesJudge } from './series-judge.js';
 import type { Signal } from './signal.js';
 import type { DetectSpec } from './spec.js';

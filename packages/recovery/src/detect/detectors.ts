@@ -5,10 +5,10 @@
 // has to call `watch` again after each start.
 import { assert, createRedactor, type Millis } from '@reknit/base';
 import type { Runtime } from '@reknit/runtime';
+import { ConcurrencyLimiter } from './concurrency-limiter.js';
 import { Detector, roundOf } from './detector.js';
 import type { Instruments } from './instruments.js';
-import { ConcurrencyLimiter } from './concurrency-limiter.js';
-import type { RoundContext, OutputLog } from './round.js';
+import type { OutputLog, RoundContext } from './round.js';
 import { SelfWatch } from './self-watch.js';
 import { isBadSignal, type Signal, signalKey } from './signal.js';
 import type { DetectSpec, ProbeSpec } from './spec.js';

@@ -3,7 +3,7 @@
 // for good.
 import type { Millis } from '@reknit/base';
 import { LINE_CHARACTERS_MAX, LogPattern } from './log-pattern.js';
-import type { RoundContext, OutputLog, Round } from './round.js';
+import type { OutputLog, Round, RoundContext } from './round.js';
 import type { Signal } from './signal.js';
 import type { DetectSpec } from './spec.js';
 
@@ -25,7 +25,12 @@ export function logRound(spec: LogSpec, context: RoundContext, output: OutputLog
   return { everyMs: LOG_EVERY_MS, run: () => Promise.resolve(undefined), end: () => undefined };
 }
 
-function readElsewhere({ name, pattern }: LogSpec, context: RoundContext, log: OutputLog, matcher: LogPattern): Round | undefined {
+function readElsewhere(
+  { name, pattern }: LogSpec,
+  context: RoundContext,
+  log: OutputLog,
+  matcher: LogPattern,
+): Round | undefined {
   const reader = context.instruments.readLog?.({ ...log, pattern, lineCharactersMax: LINE_CHARACTERS_MAX });
   if (reader === undefined) return undefined;
   let warned = false;

@@ -8,6 +8,7 @@ import type { Experiment } from '../faults/fault-class.js';
 import type { Boot } from '../incidents/incident.js';
 import {
   bareFacts,
+  type ContextFacts,
   type ExitMark,
   type ExitStatus,
   type Facts,
@@ -15,7 +16,6 @@ import {
   type PeerVote,
   type PlannedStop,
   type Silence,
-  type ContextFacts,
   type Vitals,
 } from './facts.js';
 

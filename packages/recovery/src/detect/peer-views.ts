@@ -106,7 +106,11 @@ export class PeerViews {
   }
 }
 
-function reportsAfter(before: ReadonlyMap<string, Report>, suspected: readonly string[], at: Millis): ReadonlyMap<string, Report> {
+function reportsAfter(
+  before: ReadonlyMap<string, Report>,
+  suspected: readonly string[],
+  at: Millis,
+): ReadonlyMap<string, Report> {
   const named = new Set([...before.keys(), ...suspected]);
   return new Map(
     [...named].map((name) => {

@@ -8,16 +8,14 @@ import { investigate } from '../diagnose/investigate.js';
 import { type Boot, sameProcess } from '../incidents/incident.js';
 import { encodeIncident } from '../incidents/merge.js';
 import type { ActOutcome, Order } from '../recover/actions.js';
-import type { Check } from '../verify/check.js';
-import type { Answer } from '../verify/check.js';
-import { checksFor } from '../verify/verification.js';
-import { type VerificationOutcome, verify } from '../verify/verification.js';
+import type { Answer, Check } from '../verify/check.js';
+import { checksFor, type VerificationOutcome, verify } from '../verify/verification.js';
+import { contextFactsOf } from './context-facts.js';
+import { messageOf } from './format.js';
 import type { HostContext } from './host-context.js';
 import { findMajorityRisk } from './majority-risk.js';
 import type { Command, Found, Results } from './supervisor/contract.js';
 import type { Supervisor } from './supervisor.js';
-import { contextFactsOf } from './context-facts.js';
-import { messageOf } from './format.js';
 
 const IDENTIFY_TIMEOUT_MS: Millis = 500;
 /** A leader or a controller that is being elected is worth waiting for. */

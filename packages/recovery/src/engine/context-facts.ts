@@ -1,6 +1,6 @@
 // Gathers the facts beyond a subject's own process: the agent's other subjects, the members' reports on each other, and
 // earlier repairs. Unknown facts are left out.
-import type { Neighbour, PastIncident, PeerVitals, QuorumView, ContextFacts } from '../detect/facts.js';
+import type { ContextFacts, Neighbour, PastIncident, PeerVitals, QuorumView } from '../detect/facts.js';
 import { type Incident, isClosed, isFinal } from '../incidents/incident.js';
 import { closedAt } from '../journal/clock-shift.js';
 import { illDependencies } from './dependencies.js';

@@ -2,15 +2,15 @@
 // remembers and can be stopped at any step, because the next engine over the same journal goes on from there.
 import { assert } from '@reknit/base';
 import type { Timer } from '@reknit/runtime';
-import { ControllerElection } from '../controller/election.js';
 import { ControllerDuties } from '../controller/duties.js';
+import { ControllerElection } from '../controller/election.js';
 import type { StopOutcome } from '../driver.js';
 import { type Incident, isFinal } from '../incidents/incident.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
 import type { Mode } from '../recover/actions.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
-import { reasonsBut, describeMaintenance, whyNot } from '../recover/why-not.js';
+import { describeMaintenance, reasonsBut, whyNot } from '../recover/why-not.js';
 import { Executor } from './executor.js';
 import { CHECK_EVERY_MS, HostContext } from './host-context.js';
 import { agentView } from './host-view.js';

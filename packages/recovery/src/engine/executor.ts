@@ -5,6 +5,7 @@ import type { ProcessIdentity, Timer } from '@reknit/runtime';
 import type { ProcessEnd } from '../driver.js';
 import { sameProcess } from '../incidents/incident.js';
 import { carryOut, type Task } from './commands.js';
+import { messageOf } from './format.js';
 import { HealthMonitor } from './health-monitor.js';
 import type { HostContext } from './host-context.js';
 import { LiveView } from './host-view.js';
@@ -22,7 +23,6 @@ import {
   type SubjectView,
 } from './supervisor/contract.js';
 import { Supervisor } from './supervisor.js';
-import { messageOf } from './format.js';
 
 /** The executor's state for one supervisor. */
 interface Slot {

@@ -11,10 +11,10 @@ import { circumstantial } from '../detect/symptoms.js';
 import { diagnose } from '../diagnose/diagnose.js';
 import type { Probe } from '../driver.js';
 import { badLinkOf } from '../faults/shared/reach-matrix.js';
+import { clusterFactsOf, contextFactsOf, groupOf } from './context-facts.js';
 import { DependencyDoubt } from './dependency-doubt.js';
 import type { HostContext } from './host-context.js';
 import type { Judgement } from './supervisor/contract.js';
-import { clusterFactsOf, groupOf, contextFactsOf } from './context-facts.js';
 
 const STOPPED_LOOKS = 2;
 /** Most peers have to call it down for a second, because elections and pauses are shorter. */

@@ -5,9 +5,9 @@ import { sleep } from '@reknit/runtime';
 import { type Incident, isClosed } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { compareProgress, decodeIncident } from '../incidents/merge.js';
+import { formatSeconds } from './format.js';
 import type { HostContext } from './host-context.js';
 import type { Reporter } from './reporter.js';
-import { formatSeconds } from './format.js';
 
 /** A person at a terminal does not notice the delay. */
 const LOOK_EVERY_MS: Millis = 250;

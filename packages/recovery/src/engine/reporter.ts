@@ -5,12 +5,12 @@ import { type Incident, isClosed, isFinal } from '../incidents/incident.js';
 import { compareProgress } from '../incidents/merge.js';
 import { Publisher } from '../incidents/publisher.js';
 import { shiftAtStart } from '../journal/clock-shift.js';
+import type { Page } from '../journal/entries.js';
 import { Pager } from '../recover/pager.js';
-import { type Page } from '../journal/entries.js';
 import type { EngineEvent, EventAbout } from './events.js';
+import { formatSeconds } from './format.js';
 import type { HostContext } from './host-context.js';
 import type { EngineOptions } from './options.js';
-import { formatSeconds } from './format.js';
 
 /** This is enough for weeks of trouble. Beyond it a page may come twice, with the same key. */
 const PAGED_MAX = 1000;

@@ -6,7 +6,7 @@ import type { Incident } from '../incidents/incident.js';
 import type { SwitchState } from '../recover/kill-switch.js';
 import type { ModeMark } from '../recover/modes.js';
 import type { Pause } from '../recover/restraint.js';
-import { type Reason, describeReasons } from '../recover/why-not.js';
+import { describeReasons, type Reason } from '../recover/why-not.js';
 import type { HostContext } from './host-context.js';
 import { processOf, type State, type SubjectView } from './supervisor/contract.js';
 import type { Supervisor } from './supervisor.js';

@@ -4,8 +4,8 @@ import type { Incident } from '../incidents/incident.js';
 import { type Decision, EVERYTHING, type Memory } from '../journal/entries.js';
 import { restraintsIn } from '../recover/restraint.js';
 import { describeMaintenance } from '../recover/why-not.js';
-import type { EngineStatus, SubjectStatus } from './status.js';
 import { formatSeconds } from './format.js';
+import type { EngineStatus, SubjectStatus } from './status.js';
 
 export interface Why {
   readonly at: number;

@@ -1,6 +1,8 @@
 // The main thread computes and does not return to its event loop, so nobody is served and no heartbeat leaves, although
 // the process is busy. This may end by itself (a large range, a garbage collection), so it gets some time before it is
 // fenced. If it was the leader, its peers have deposed it long before.
+
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE, STOPPED } from './shared/process.js';
 import {
@@ -17,7 +19,6 @@ import {
   PORT_REFUSES,
   STARVED,
 } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const BLOCKED_LOOP: FaultClass = {
   name: 'blocked-loop',

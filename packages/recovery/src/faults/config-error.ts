@@ -4,12 +4,12 @@
 // A change alone is no evidence. It counts only if every exit in the series came after it and was the process's own:
 // being killed says nothing about its configuration.
 import type { Facts } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { saying, storeAlarm } from './shared/current-signals.js';
-import { repeatedExits } from './shared/repeated-exits.js';
 import { lastWordsAbout } from './shared/member-reports.js';
 import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
+import { repeatedExits } from './shared/repeated-exits.js';
 
 /** Two equal exits may be chance, but a third one is not. */
 const ENDS_MIN = 3;

@@ -4,11 +4,11 @@
 //
 // This does not apply to dead processes. Those that the kernel reports gone are started by reflex, however many they are.
 import type { Facts, Neighbour } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { illnessOf } from './shared/illness.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 import { namesOf, votesOn } from './shared/votes.js';
 
 const UNWELL_MIN = 3;

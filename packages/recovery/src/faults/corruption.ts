@@ -1,8 +1,9 @@
 // Acknowledged data are damaged on this disk: a checksum failed in the middle of the log or in a stored record. Its peers
 // have good copies, so its data are set aside and fetched again. The log is never truncated.
+
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 /** Matches the store members' messages, by text or by code. It must stay narrow, because a match leads to a rebuild. */
 const DAMAGED =

@@ -1,10 +1,11 @@
 // It ends again and again in the same way: the cause is still there, and one more start at once would only meet it again. So
 // a human is asked unless it can run elsewhere, and it is started again with pauses of up to a minute. A healthy soak between
 // two ends starts the count anew: a process that is killed once an hour crashes, it does not loop.
-import type { FaultClass } from './fault-class.js';
-import { repeatedExitCount, LOOP_EXITS, LOOP_WITHIN_MS } from './shared/repeated-exits.js';
-import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
+
 import { FULL_VERIFICATION } from '../verify/check.js';
+import type { FaultClass } from './fault-class.js';
+import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
+import { LOOP_EXITS, LOOP_WITHIN_MS, repeatedExitCount } from './shared/repeated-exits.js';
 
 export const CRASH_LOOP: FaultClass = {
   name: 'crash-loop',
@@ -19,7 +20,9 @@ export const CRASH_LOOP: FaultClass = {
       means: `it has exited in the same way fewer than ${LOOP_EXITS} times since its last healthy soak`,
       weight: 'rules-out',
       finding: (f) =>
-        repeatedExitCount(f) < LOOP_EXITS ? `${repeatedExitCount(f)} ends alike since it last held, not ${LOOP_EXITS}` : undefined,
+        repeatedExitCount(f) < LOOP_EXITS
+          ? `${repeatedExitCount(f)} ends alike since it last held, not ${LOOP_EXITS}`
+          : undefined,
     },
     {
       id: 'ends-alike',

@@ -2,9 +2,9 @@
 // needs no vote. An orderly exit without an announcement is still treated here: the subject is down and nothing
 // promises that it comes back; only the confidence is lower.
 import { describeExit } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { ANNOUNCED, FATAL_MARK, ORDERLY_EXIT, PROCESS_LIVES } from './shared/process.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const CRASH: FaultClass = {
   name: 'crash',

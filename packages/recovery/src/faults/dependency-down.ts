@@ -4,11 +4,11 @@
 //
 // The dependency must have fallen ill first, judged by its onset and not by the time of detection.
 import type { Facts, Neighbour } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { illnessOf } from './shared/illness.js';
 import { DEAD_AND_NOT_LOOPING, KERNEL_NOT_ASKED, STOPPED } from './shared/process.js';
 import { computes } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 const sickDependencies = ({ neighbours }: Facts): readonly Neighbour[] =>
   neighbours.filter(({ dependsOn, verdict }) => dependsOn && verdict !== 'planned-stop' && verdict !== 'dependency-down');

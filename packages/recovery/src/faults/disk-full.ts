@@ -5,10 +5,10 @@
 // when it will be used up within the hour.
 import type { Facts } from '../detect/facts.js';
 import type { DiskSpaceSignal } from '../detect/signal.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { current, saying, storeAlarm } from './shared/current-signals.js';
 import { DEAD_AND_NOT_LOOPING, isAlive } from './shared/process.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 /** This leaves time for a human to react and for a compaction to help. */
 const SOON_MS = 3_600_000;

@@ -1,8 +1,9 @@
 // A known member has an empty data directory, or somebody else's, because a disk was swapped, not mounted, or wiped. It
 // is a new replica whatever its name, and replaces the old one: it joins as a learner, catches up and becomes a voter.
+
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 const FOREIGN =
   /"code":"(data-directory-foreign|cluster-already-initialised|not-admitted)"|data directory .+ (belongs to (cluster|member)|holds .+ but no identity)|already initialised with other data/;

@@ -1,8 +1,9 @@
 // Two replicas hold different states at the same index, because of a bug, flipped memory, or a write that bypassed the
 // log. The majority's state counts. The differing copy is kept for finding the cause.
+
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { alarmed } from './shared/member-reports.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const DIVERGED: FaultClass = {
   name: 'diverged',

@@ -2,11 +2,11 @@
 // is not in the larger block. The majority continues and the minority has stepped down by itself, so a restart would not
 // help and could do harm.
 import type { Facts } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { blocksOf, isMajority, LASTING_MS, membersOf } from './shared/reach-matrix.js';
 import { OWN_LOOP_LATE } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 const MEMBERS_MIN = 3;
 

@@ -4,12 +4,12 @@
 //
 // One accuser is not enough. If a single peer does not hear it, the link or that peer may be at fault.
 import type { Facts } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { breached, failingProbes } from './shared/current-signals.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { badLinkOf, LASTING_MS } from './shared/reach-matrix.js';
 import { OBSERVER_LATE, OWN_LOOP_LATE, STARVED } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 import { lastingVotesOn, namesOf, votesOn } from './shared/votes.js';
 
 const ACCUSERS_MIN = 2;

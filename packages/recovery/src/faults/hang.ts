@@ -2,6 +2,7 @@
 // stopped (SIGSTOP), in uninterruptible sleep, or waiting for what never comes. It may wake up at any moment and go on as
 // if nothing had happened, so it is fenced before it is replaced.
 import type { Silence } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE } from './shared/process.js';
 import {
@@ -16,7 +17,6 @@ import {
   PORT_REFUSES,
   STARVED,
 } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 /** A process that is idle or waits for a disk, and is silent for this long, has missed every turn of its event loop. */
 const LONG_SILENCE_MS = 2000;

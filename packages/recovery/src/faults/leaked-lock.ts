@@ -4,8 +4,8 @@
 // This needs an approval. The holder of an unexpired lease may wake up and continue, and is refused only where the lock's
 // token is checked. Somebody who knows the work under the lock has to confirm that it is over.
 import type { ContendedLock, Facts } from '../detect/facts.js';
-import type { FaultClass } from './fault-class.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
+import type { FaultClass } from './fault-class.js';
 
 /** A lease ends within this time by itself; the lock of a holder that is gone and has none never does. */
 const GONE_MS = 10_000;

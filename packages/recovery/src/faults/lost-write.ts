@@ -2,9 +2,10 @@
 // a majority may have rested on it; it comes back as a new replica, learner first.
 //
 // A sync that failed is no lost write. It ends the process at once, and what was not synced was not acknowledged.
+
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 const LOST = /"code":"lost-write"|disk lost an acknowledged write|lost writes that this member had acknowledged/;
 

@@ -1,10 +1,11 @@
 // A link is one-way, or is cut although a third member has good links to both ends. Each end may think the other dead,
 // and a leader that some do not hear may be deposed again and again: so the leadership goes to the best connected member.
+
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { badLinkOf, LASTING_MS } from './shared/reach-matrix.js';
 import { LATE_LOOP_MS, OWN_LOOP_LATE } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const PARTIAL_PARTITION: FaultClass = {
   name: 'partial-partition',

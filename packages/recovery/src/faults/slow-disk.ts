@@ -3,11 +3,11 @@
 //
 // Slow is a comparison. Where all disks are slow together it is the load, or a machine that they share.
 import type { Facts } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { current } from './shared/current-signals.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { isStarved } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 /** A sync on a disk that is well takes a few milliseconds, on a busy one some tens. */
 const SLOW_SYNC_MS = 200;

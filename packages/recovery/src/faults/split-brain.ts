@@ -4,9 +4,9 @@
 // Every change of leaders has two claimants for a moment. It counts once the older one has continued for longer than any
 // member needs to hear of the newer.
 import type { Claim, Facts } from '../detect/facts.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE } from './shared/process.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 /** Check-quorum ends a deposed leader's claim within an election time-out, a second or two. */
 const GOES_ON_MS = 5000;

@@ -3,10 +3,11 @@
 // is corruption.
 //
 // This applies only to a dead process. One that serves has already cut the tail.
+
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 import { ANNOUNCED, PROCESS_LIVES } from './shared/process.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const TORN_TAIL: FaultClass = {
   name: 'torn-tail',

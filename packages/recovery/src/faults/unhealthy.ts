@@ -5,11 +5,11 @@
 // and a restart would take away what still answers.
 
 import { describeSignal } from '../detect/signal.js';
+import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
 import { alarmingLogs, breached, failingProbes } from './shared/current-signals.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';
-import { FULL_VERIFICATION } from '../verify/check.js';
 
 export const UNHEALTHY: FaultClass = {
   name: 'unhealthy',

@@ -28,8 +28,8 @@ import {
   sameOrder,
   type Whereabouts,
 } from './place.js';
-import { type KnownPlace, PlacementStore } from './placement-store.js';
 import type { PlacementControl } from './placement-control.js';
+import { type KnownPlace, PlacementStore } from './placement-store.js';
 import { RestraintPublisher, type RestraintPublisherOptions } from './restraint-publisher.js';
 
 /** A change is noticed within this time. */

@@ -3,10 +3,9 @@
 // The journal still has a kind of line for each command. Older agents read those, and a pause must not erase a
 // `mode passive` that is to hold again after it.
 import { EVERYTHING, type JournalEntry, type Memory, type PauseMark } from '../journal/entries.js';
-import { type Policy } from './actions.js';
-import { type ModeMark } from './modes.js';
-import { type Journal } from '../journal/journal.js';
-
+import type { Journal } from '../journal/journal.js';
+import type { Policy } from './actions.js';
+import type { ModeMark } from './modes.js';
 
 export interface Restraint {
   /** A subject, or `EVERYTHING` on the host where it was set. */
@@ -56,8 +55,6 @@ export const entryToLift = ({ scope, command }: Restraint, at: number): JournalE
 export const subjectOf = (scope: string): { readonly subject?: string } => (scope === EVERYTHING ? {} : { subject: scope });
 
 // The restraints of one agent: set and lifted by operators, and durable before the command returns.
-
-
 
 interface Time {
   stamp(): number;

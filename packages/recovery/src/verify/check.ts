@@ -1,4 +1,3 @@
-
 /** The checks that follow a repair. The driver says which of them make sense for a subject. */
 export type Check =
   /** The process that was verified is the one that runs. */
@@ -24,8 +23,6 @@ export type Answer =
   | { readonly kind: 'wait'; readonly detail: string }
   /** `errant` names the members at fault, if they are known. */
   | { readonly kind: 'wrong'; readonly detail: string; readonly errant?: readonly string[] };
-
-
 
 /**
  * The full verification that follows a repair: the repaired process's identity, a client's view, the cluster's redundancy

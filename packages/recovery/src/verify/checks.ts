@@ -133,7 +133,12 @@ export async function checkHashes(context: CheckContext): Promise<Answer> {
 }
 
 /** If a majority of all members has the same hash, the others are errant. Otherwise it is unknown who is right. */
-function differing(context: CheckContext, members: readonly MemberEndpoint[], hashes: readonly StateHash[], where: string): Answer {
+function differing(
+  context: CheckContext,
+  members: readonly MemberEndpoint[],
+  hashes: readonly StateHash[],
+  where: string,
+): Answer {
   const holding = (hash: StateHash): number => hashes.filter((other) => other.hash === hash.hash).length;
   const right = hashes.find((hash) => holding(hash) * 2 > context.members().length);
   const errant = members.filter((_, at) => hashes[at]?.hash !== right?.hash).map(({ subject }) => subject);

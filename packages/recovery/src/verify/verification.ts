@@ -3,13 +3,23 @@
 // has no say.
 //
 // It does not watch for the subject's exit. The caller cancels it then, because the kernel's notice comes sooner.
-import { type Millis } from '@reknit/base';
+import type { Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
-import { type Check, type Answer } from './check.js';
-import { type CheckContext, checkCanary, checkHashes, checkIdentity, checkLag, checkMetrics, checkOwn, checkProbe, checkRedundancy, type LagTargets } from './checks.js';
 import { checksOf } from '../faults/catalogue.js';
-import { type Verdict } from '../faults/fault-names.js';
-
+import type { Verdict } from '../faults/fault-names.js';
+import type { Answer, Check } from './check.js';
+import {
+  type CheckContext,
+  checkCanary,
+  checkHashes,
+  checkIdentity,
+  checkLag,
+  checkMetrics,
+  checkOwn,
+  checkProbe,
+  checkRedundancy,
+  type LagTargets,
+} from './checks.js';
 
 export interface VerificationOptions {
   /** The default is 3 s. A longer soak catches slower recurrences and delays `resolved`. */
@@ -134,8 +144,6 @@ async function soak(clock: Clock, soakMs: Millis): Promise<Answer> {
 
 // Selects the checks that a repair has to pass: those of the verdict's class that the driver finds sensible for the
 // subject, and those that the subject declares itself.
-
-
 
 /** Declared checks run in this order, before the soak and the last identity check. */
 const DECLARED: readonly Check[] = ['probe', 'own'];

@@ -4,8 +4,8 @@ import type { Runtime } from '@reknit/runtime';
 import { ControllerElection } from '../../src/controller/election.js';
 import { type Incident, Journal, type Place, type StoreClient } from '../../src/index.js';
 import { Dispatcher } from '../../src/placement/dispatcher.js';
-import { decodePlace, type Movable, placeKey } from '../../src/placement/place.js';
 import { HostPlacement } from '../../src/placement/host-placement.js';
+import { decodePlace, type Movable, placeKey } from '../../src/placement/place.js';
 import { agentStore } from './agent-store.js';
 import { type Agent, World } from './world.js';
 

@@ -3,8 +3,7 @@ import type { EngineStatus } from '@reknit/recovery';
 import { Registry } from 'prom-client';
 import type { EventLog } from '../event-log.js';
 import { IncidentMeters } from './incident-meters.js';
-import { addSignalGauges, type SignalSource } from './state-gauges.js';
-import { addStateGauges } from './state-gauges.js';
+import { addSignalGauges, addStateGauges, type SignalSource } from './state-gauges.js';
 
 export interface MetricsSource extends SignalSource {
   readonly events: EventLog;

@@ -1,9 +1,7 @@
 // Gauges for the agent's state, computed on each scrape: who is controller, what is held back, and each component's
 // state.
 import { type EngineStatus, isBadSignal, type Signal, signalKey } from '@reknit/recovery';
-import { type Registry, Gauge } from 'prom-client';
-
-
+import { Gauge, type Registry } from 'prom-client';
 
 const MS_PER_SECOND = 1000;
 const US_PER_SECOND = 1_000_000;
@@ -73,10 +71,6 @@ export function addStateGauges(registry: Registry, status: () => EngineStatus): 
 
 // Gauges for the signals of the components' detectors, computed on each scrape.
 
-
-
-const MS_PER_SECOND = 1000;
-
 export interface SignalSource {
   readonly subjects: () => readonly string[];
   readonly signals: (subject: string) => readonly Signal[];
@@ -105,8 +99,6 @@ export function addSignalGauges(registry: Registry, { subjects, signals }: Signa
 }
 
 // Gauges that are read when somebody asks, and hold nothing in between.
-
-
 
 export function gauge(registry: Registry, name: string, help: string, read: () => number): void {
   new Gauge({

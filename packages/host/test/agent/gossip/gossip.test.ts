@@ -2,10 +2,10 @@
 import type { Instruments, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { createWorld, type World } from '@reknit/runtime/simulated';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { describeIsolation, describeVotes } from '../../../src/agent/gossip/describe-votes.js';
 import { Gossip } from '../../../src/agent/gossip/gossip.js';
 import type { GossipMessage, OutsideProbe } from '../../../src/agent/gossip/gossip-message.js';
 import { PeerSessions } from '../../../src/agent/gossip/peer-sessions.js';
-import { describeIsolation, describeVotes } from '../../../src/agent/gossip/describe-votes.js';
 
 const SECRET = Buffer.from('the secret of the test cluster');
 const PORT = 7400;

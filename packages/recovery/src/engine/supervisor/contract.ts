@@ -11,8 +11,7 @@ import type { PlannedStopMark, SubjectEntry, SubjectMemory } from '../../journal
 import type { Action, ActOutcome, Foresight, Hook, Policy } from '../../recover/actions.js';
 import type { StepMove } from '../../recover/ladder.js';
 import type { Asker, HostView, ReasonKind } from '../../recover/why-not.js';
-import type { Check } from '../../verify/check.js';
-import type { Answer } from '../../verify/check.js';
+import type { Answer, Check } from '../../verify/check.js';
 import type { VerificationOutcome } from '../../verify/verification.js';
 import type { EngineSettings } from '../settings.js';
 

@@ -3,7 +3,7 @@
 import type { Millis } from '@reknit/base';
 import type { Action, Foresight } from '../../recover/actions.js';
 import { fingerprintOf, isApproved } from '../../recover/fingerprint.js';
-import { type Reason, reasonOf, reasonsBut, describeReasons } from '../../recover/why-not.js';
+import { describeReasons, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
 import type { WantedStep } from './contract.js';
 import * as record from './incident-record.js';
 import type { Step } from './step.js';

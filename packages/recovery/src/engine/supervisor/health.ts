@@ -2,7 +2,7 @@
 // subject is well again or what is wrong with it is known.
 import type { Millis } from '@reknit/base';
 import type { Facts, Silence } from '../../detect/facts.js';
-import { onsetOf, describeSickness } from '../../detect/symptoms.js';
+import { describeSickness, onsetOf } from '../../detect/symptoms.js';
 import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import { classOf, ladderOf } from '../../faults/catalogue.js';

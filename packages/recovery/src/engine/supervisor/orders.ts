@@ -4,7 +4,7 @@ import type { HookOutcome } from '../../driver.js';
 import type { Action } from '../../recover/actions.js';
 import { FULL_BUDGET } from '../../recover/back-off.js';
 import { planFor } from '../../recover/plan.js';
-import { type Intent, reasonOf, reasonsBut, describeReasons, whyNot } from '../../recover/why-not.js';
+import { describeReasons, type Intent, reasonOf, reasonsBut, whyNot } from '../../recover/why-not.js';
 import { type Pending, patientOf, processOf, type RepairOrder, type State } from './contract.js';
 import { withMove } from './course.js';
 import * as record from './incident-record.js';

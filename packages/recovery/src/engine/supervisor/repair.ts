@@ -1,13 +1,13 @@
 // Climbs the ladder of one incident: chooses the next step, asks whether anything holds it back, and begins it. A rung that helps
 // ends in a verification, one that does not leads to the next, and the last one pages a human.
 import { type Millis, unreachable } from '@reknit/base';
-import { type Diagnosis } from '../../diagnose/diagnose.js';
+import type { Diagnosis } from '../../diagnose/diagnose.js';
 import { explain } from '../../diagnose/explain.js';
 import { ladderOf } from '../../faults/catalogue.js';
 import { type Boot, type Mender, type StepRun, sameBoot } from '../../incidents/incident.js';
 import type { Action } from '../../recover/actions.js';
 import { afterFutile, afterSuccess, type Futility, lastRun, type Move, type StepMove, underWay } from '../../recover/ladder.js';
-import { COORDINATED, type Reason, reasonOf, reasonsBut, describeReasons } from '../../recover/why-not.js';
+import { COORDINATED, describeReasons, type Reason, reasonOf, reasonsBut } from '../../recover/why-not.js';
 import type { VerificationOutcome } from '../../verify/verification.js';
 import { formatSeconds, withLastWords } from '../format.js';
 import { type Command, type Living, patientOf, processOf, type WantedStep } from './contract.js';

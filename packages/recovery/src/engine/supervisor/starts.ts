@@ -12,7 +12,7 @@ import type { Halt } from '../../journal/entries.js';
 import type { Action } from '../../recover/actions.js';
 import { restartDelay, spend } from '../../recover/back-off.js';
 import { underWay } from '../../recover/ladder.js';
-import { type Asker, noQuorumFor, type Reason, reasonOf, describeReasons } from '../../recover/why-not.js';
+import { type Asker, describeReasons, noQuorumFor, type Reason, reasonOf } from '../../recover/why-not.js';
 import { formatSeconds, withLastWords } from '../format.js';
 import type { Down, Launching, Starting } from './contract.js';
 import { isAfterStop, runHook } from './hooks.js';

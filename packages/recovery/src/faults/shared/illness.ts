@@ -2,7 +2,7 @@
 // first, because a healthy subject is no victim.
 import type { Facts } from '../../detect/facts.js';
 import { alarmingLogs, breached, failingProbes } from './current-signals.js';
-import { repeatedExitCount, LOOP_EXITS } from './repeated-exits.js';
+import { LOOP_EXITS, repeatedExitCount } from './repeated-exits.js';
 
 /** Describes the illness, or returns undefined if there is none. */
 export function illnessOf(facts: Facts): string | undefined {

@@ -1,7 +1,7 @@
 // The kernel's and the operator's statements about a process. They are proofs, which several classes weigh alike.
 import { describeExit, endedInOrder, type Facts } from '../../detect/facts.js';
 import type { EvidenceRule } from '../fault-class.js';
-import { repeatedExitCount, LOOP_EXITS } from './repeated-exits.js';
+import { LOOP_EXITS, repeatedExitCount } from './repeated-exits.js';
 
 export const PROCESS_GONE: EvidenceRule = {
   id: 'process-gone',
@@ -43,7 +43,9 @@ export const DEAD_AND_NOT_LOOPING: EvidenceRule = {
   means: 'its process is gone and not in a crash loop, so a start comes first',
   weight: 'rules-out',
   finding: (f) =>
-    f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS ? 'its process is gone, and a start may be all it needs' : undefined,
+    f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS
+      ? 'its process is gone, and a start may be all it needs'
+      : undefined,
 };
 
 export const ANNOUNCED: EvidenceRule = {
