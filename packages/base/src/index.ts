@@ -12,6 +12,7 @@ export {
   utf8Decode,
   utf8Encode,
 } from './bytes.js';
+export { checkOptions, type OptionRule, type OptionRules, optionRule } from './check-options.js';
 export { crc32c, crc32cOf } from './crc32c.js';
 export { formatDuration, parseDuration, parseLenientDuration } from './duration.js';
 export {
