@@ -1,15 +1,18 @@
-// Sends a call until it has an answer, its time is up, or repeating it could do harm. A read may be repeated after any
-// failure that another member or another moment may not have; a write only when the last attempt provably reached nobody
-// who could do it, unless doing it twice is the same as doing it once.
+// Sends a call until it has an answer, its time is up, or repeating it could do harm. A read is repeated after any failure that may
+// not occur on another member or later. A write is repeated only if it is idempotent, or if the last attempt provably had no effect.
 import { unreachable } from '@reknit/base';
+import { onAbort } from './abort.js';
+import { AuthToken, type Credentials, isStaleToken, TOKEN_RENEWALS_MAX } from './auth-token.js';
 import { type Balance, Endpoints } from './endpoints.js';
-import { abortedError, Code, closedError, EtcdError, type FailedOutcome, isIndefinite, isLearnersRefusal } from './errors.js';
-import type { CallOutcome, OpenStream, StreamHandlers, Timer, Transport } from './transport.js';
+import { abortedError, Code, closedError, EtcdError, isIndefinite, isLearnersRefusal } from './errors.js';
+import { SuspendDetector } from './lease/suspend-detector.js';
+import { type Metadata, type MetadataHook, metadataFrom } from './metadata.js';
+import type { CallOutcome, OpenStream, StreamHandlers, StreamRequest, Timer, Transport } from './transport.js';
 
 export interface CallOptions {
-  /** Only this endpoint, and one attempt. */
+  /** The call goes to this endpoint only, and is attempted once. */
   readonly endpoint?: string | undefined;
-  /** Over all attempts. */
+  /** The time for all attempts together. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -22,34 +25,53 @@ export interface Operation {
 export interface CallerOptions {
   readonly endpoints: readonly string[];
   readonly balance: Balance;
-  readonly metadata: Readonly<Record<string, string>>;
+  readonly metadata: Metadata;
+  readonly metadataHook: MetadataHook | undefined;
+  readonly auth: Credentials | undefined;
   readonly timeoutMs: number;
   readonly retry: 'reads' | 'none';
   readonly transport: Transport;
 }
 
 export interface Exchange {
-  /** The response. */
   readonly message: Uint8Array;
-  /** When the attempt began that was answered: the server acted no earlier. */
+  /** The time at which the answered attempt began. The server acted no earlier. */
   readonly sentAt: number;
 }
 
-/** Beside the transport's outcomes: what the client ended itself. */
+interface AttemptRequest {
+  readonly endpoint: string;
+  readonly operation: Operation;
+  readonly message: Uint8Array;
+  readonly token: string | undefined;
+}
+
+/** An attempt ends with an outcome of the transport, or because the client has ended it. */
 type Attempt = CallOutcome | { readonly kind: 'ended'; readonly why: 'expired' | 'aborted'; readonly reached: 'unsent' | 'sent' };
 
-/** A quorum read across a slow network still fits. */
+/** An attempt gets at least this time, which is enough for a quorum read across a slow network. */
 const ATTEMPT_MS_MIN = 200;
 
+/** A log-in changes no data, so it is repeated like a read. */
+const AUTHENTICATE: Operation = { path: '/etcdserverpb.Auth/Authenticate', effect: 'read' };
+
 export class Caller {
+  /** It is undefined for a client without a user. */
+  readonly token: AuthToken | undefined;
+  readonly suspensions: SuspendDetector;
   readonly #options: CallerOptions;
   readonly #endpoints: Endpoints;
   readonly #closing: Set<() => void> = new Set();
   #closed = false;
+  /** Why a connection last failed, until a member answers again. A call whose time is up while it connects reports this. */
+  #connectFailure: string | undefined;
 
   constructor(options: CallerOptions) {
     this.#options = options;
     this.#endpoints = new Endpoints(options.endpoints, options.balance);
+    this.suspensions = new SuspendDetector(options.transport);
+    this.token =
+      options.auth && new AuthToken(options.auth, (request, timeoutMs) => this.call(AUTHENTICATE, request, { timeoutMs }));
   }
 
   async call(operation: Operation, message: Uint8Array, options: CallOptions): Promise<Uint8Array> {
@@ -60,24 +82,38 @@ export class Caller {
     const { transport, timeoutMs } = this.#options;
     const deadline = transport.now() + (options.timeoutMs ?? timeoutMs);
     let endpoint = options.endpoint ?? this.#endpoints.pick(transport.now()).endpoint;
+    const auth = operation === AUTHENTICATE ? undefined : this.token;
     let reached = false;
-    for (;;) {
-      const sentAt = transport.now();
-      const attempt = await this.#attempt(endpoint, operation, message, deadline, options);
-      this.#learn(endpoint, attempt, transport.now() - sentAt);
-      if (attempt.kind === 'response') return { message: attempt.message, sentAt };
-      reached ||= mayHaveReached(attempt);
-      const next = this.#mayRepeat(operation, attempt, options) ? this.#endpoints.pick(transport.now()) : undefined;
-      if (next === undefined || transport.now() + next.waitMs >= deadline) {
-        throw this.#closed && !reached ? closedError() : failure(endpoint, attempt, reached && operation.effect !== 'read');
+    let tokenRenewals = 0;
+    try {
+      for (;;) {
+        const token = auth?.current ?? (auth && (await this.#waitForToken(auth, deadline, options.signal)));
+        const sentAt = transport.now();
+        const attempt = await this.#attempt({ endpoint, operation, message, token }, deadline, options);
+        this.#learn(endpoint, attempt, transport.now() - sentAt);
+        if (attempt.kind === 'response') return { message: attempt.message, sentAt };
+        reached ||= mayHaveReached(attempt);
+        if (auth !== undefined && needsNewToken(attempt, token) && tokenRenewals++ < TOKEN_RENEWALS_MAX) {
+          auth.invalidate(token);
+          continue;
+        }
+        const next = this.#mayRepeat(operation, attempt, options) ? this.#pickBefore(deadline) : undefined;
+        if (next === undefined) throw this.#failure(endpoint, attempt, reached);
+        if (next.waitMs > 0) await this.sleep(next.waitMs, options.signal);
+        endpoint = next.endpoint;
       }
-      if (next.waitMs > 0) await this.#sleep(next.waitMs, options.signal);
-      endpoint = next.endpoint;
+    } catch (error) {
+      throw withOutcome(error, operation, reached);
     }
   }
 
   get closed(): boolean {
     return this.#closed;
+  }
+
+  /** The time of a call that names none. */
+  get timeoutMs(): number {
+    return this.#options.timeoutMs;
   }
 
   now(): number {
@@ -88,14 +124,15 @@ export class Caller {
     return this.#options.transport.after(delayMs, callback);
   }
 
-  /** Where to open the next stream, and how long to wait before. */
+  /** Returns the endpoint for the next stream, and how long to wait before opening it. */
   nextEndpoint(): { readonly endpoint: string; readonly waitMs: number } {
     return this.#endpoints.pick(this.now());
   }
 
-  /** The opener says how it went: `succeeded` or `failed`. */
-  stream(endpoint: string, path: string, metadata: Readonly<Record<string, string>>, handlers: StreamHandlers): OpenStream {
-    return this.#options.transport.stream({ endpoint, path, metadata: { ...this.#options.metadata, ...metadata } }, handlers);
+  /** The opener reports how it went, by `succeeded` or `failed`. Throws an EtcdError if the metadata hook fails. */
+  stream({ endpoint, path, metadata }: StreamRequest, token: string | undefined, handlers: StreamHandlers): OpenStream {
+    const request = { endpoint, path, metadata: { ...this.#metadata(endpoint, path, token), ...metadata } };
+    return this.#options.transport.stream(request, handlers);
   }
 
   succeeded(endpoint: string): void {
@@ -106,7 +143,7 @@ export class Caller {
     this.#endpoints.failed(endpoint, this.now(), 0);
   }
 
-  /** @returns what forgets it */
+  /** Returns a function that removes the callback. */
   onClose(callback: () => void): () => void {
     this.#closing.add(callback);
     return () => this.#closing.delete(callback);
@@ -119,105 +156,166 @@ export class Caller {
     this.#options.transport.close();
   }
 
+  /** Returns undefined if the wait for the next endpoint would outlast the deadline. */
+  #pickBefore(deadline: number): ReturnType<Endpoints['pick']> | undefined {
+    const next = this.nextEndpoint();
+    return this.now() + next.waitMs < deadline ? next : undefined;
+  }
+
+  #failure(endpoint: string, attempt: Exclude<Attempt, { kind: 'response' }>, reached: boolean): EtcdError {
+    return this.#closed && !reached ? closedError() : failure(endpoint, attempt, this.#connectFailure);
+  }
+
+  #metadata(endpoint: string, path: string, token: string | undefined): Metadata {
+    const { metadata, metadataHook } = this.#options;
+    const added = metadataHook === undefined ? metadata : { ...metadataFrom(metadataHook, endpoint, path), ...metadata };
+    return token === undefined || token === '' ? added : { ...added, token };
+  }
+
+  /** Other calls may wait for the same log-in, so it goes on when this call's time is up or its signal is aborted. */
+  #waitForToken(auth: AuthToken, deadline: number, signal: AbortSignal | undefined): Promise<string> {
+    if (signal?.aborted) return Promise.reject(abortedError('refused'));
+    const remainingMs = Math.max(deadline - this.now(), 0);
+    return new Promise((resolve, reject) => {
+      const stopWaiting = (): void => {
+        timer.cancel();
+        forgetAbort();
+      };
+      const fail = (error: unknown): void => {
+        stopWaiting();
+        reject(error);
+      };
+      auth.obtain(Math.max(remainingMs, this.timeoutMs)).then((token) => {
+        stopWaiting();
+        resolve(token);
+      }, fail);
+      const timer = this.after(remainingMs, () => {
+        const cause = this.#connectFailure === undefined ? '' : ` (${this.#connectFailure})`;
+        fail(new EtcdError(Code.deadlineExceeded, `the log-in got no answer in time${cause}`, 'refused', 'timeout'));
+      });
+      const forgetAbort = onAbort(signal, () => fail(abortedError('refused')));
+    });
+  }
+
   #attempt(
-    endpoint: string,
-    operation: Operation,
-    message: Uint8Array,
+    { endpoint, operation, message, token }: AttemptRequest,
     deadline: number,
     { signal, endpoint: pinned }: CallOptions,
   ): Promise<Attempt> {
-    const { transport, metadata } = this.#options;
+    const { transport } = this.#options;
     if (this.#closed) return Promise.resolve({ kind: 'unsent', cause: 'the client is closed' });
     if (signal?.aborted) return Promise.resolve({ kind: 'ended', why: 'aborted', reached: 'unsent' });
     const timeoutMs = this.#attemptTimeout(operation, Math.max(deadline - transport.now(), 0), pinned);
+    const metadata = this.#metadata(endpoint, operation.path, token);
     return new Promise((resolve) => {
       const settle = (attempt: Attempt): void => {
         timer.cancel();
-        signal?.removeEventListener('abort', abort);
+        forgetAbort();
         resolve(attempt);
       };
       const end = (why: 'expired' | 'aborted'): void => settle({ kind: 'ended', why, reached: pending.cancel(why) });
-      const abort = (): void => end('aborted');
-      const connectWithinMs = this.#isAlone(pinned) ? undefined : timeoutMs / 2;
+      const connectWithinMs = this.#hasNoAlternative(pinned) ? undefined : timeoutMs / 2;
       const request = { endpoint, path: operation.path, message, metadata, timeoutMs, connectWithinMs };
       const pending = transport.call(request, settle);
       const timer = transport.after(timeoutMs, () => end('expired'));
-      signal?.addEventListener('abort', abort);
+      const forgetAbort = onAbort(signal, () => end('aborted'));
     });
   }
 
   /** A member that hangs gives no sign, so a call that could go elsewhere spends only half of its time on one. */
   #attemptTimeout({ effect }: Operation, remainingMs: number, pinned: string | undefined): number {
-    if (effect === 'write' || this.#isAlone(pinned)) return remainingMs;
+    if (effect === 'write' || this.#hasNoAlternative(pinned)) return remainingMs;
     return Math.min(remainingMs, Math.max(remainingMs / 2, ATTEMPT_MS_MIN));
   }
 
-  /** The call can go nowhere else. */
-  #isAlone(pinned: string | undefined): boolean {
+  /** Whether the call has no other endpoint to go to. */
+  #hasNoAlternative(pinned: string | undefined): boolean {
     return pinned !== undefined || this.#options.retry === 'none' || this.#options.endpoints.length === 1;
   }
 
   #learn(endpoint: string, attempt: Attempt, tookMs: number): void {
+    if (attempt.kind !== 'ended') this.#connectFailure = attempt.kind === 'unsent' ? `${endpoint}: ${attempt.cause}` : undefined;
     if (isEndpointFault(attempt)) this.#endpoints.failed(endpoint, this.now(), tookMs);
     else if (attempt.kind !== 'ended') this.#endpoints.succeeded(endpoint);
   }
 
   #mayRepeat({ effect }: Operation, attempt: Attempt, { endpoint }: CallOptions): boolean {
     if (this.#closed || endpoint !== undefined || this.#options.retry === 'none') return false;
-    if (isUndone(attempt)) return true;
+    if (hadNoEffect(attempt)) return true;
     return effect !== 'write' && isEndpointFault(attempt);
   }
 
-  /** Or until the caller gives up, or the client is closed: the next attempt says so. */
-  #sleep(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  /** Ends early if the signal is aborted or the client is closed, which the next attempt then reports. */
+  sleep(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
     if (signal?.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const wake = (): void => {
         timer.cancel();
         forget();
-        signal?.removeEventListener('abort', wake);
+        forgetAbort();
         resolve();
       };
       const timer = this.after(delayMs, wake);
       const forget = this.onClose(wake);
-      signal?.addEventListener('abort', wake);
+      const forgetAbort = onAbort(signal, wake);
     });
   }
 }
 
-/** Provably nobody has acted on it. */
-const isUndone = (attempt: Attempt): boolean =>
+/** Whether it is certain that no member has acted on the attempt. */
+const hadNoEffect = (attempt: Attempt): boolean =>
   attempt.kind === 'unsent' || (attempt.kind === 'status' && isLearnersRefusal(attempt));
 
-/** Another member may do better. */
+/** Once authentication is turned on, a call without a token counts as one of the certificate's user, who may have no permissions. */
+const needsNewToken = (attempt: Attempt, token: string | undefined): boolean =>
+  attempt.kind === 'status' &&
+  !isIndefinite(attempt.code) &&
+  (isStaleToken(attempt.message) || (token === '' && attempt.code === Code.permissionDenied));
+
+/** Whether another member may do better. */
 const isEndpointFault = (attempt: Attempt): boolean =>
-  isUndone(attempt) ||
+  hadNoEffect(attempt) ||
   attempt.kind === 'lost' ||
-  // A member that was told its part of the time may answer when it is over.
+  // The member knows the attempt's time-out, and may report it before the client's own timer fires.
   (attempt.kind === 'status' && (attempt.code === Code.unavailable || attempt.code === Code.deadlineExceeded)) ||
   (attempt.kind === 'ended' && attempt.why === 'expired');
 
-/** Also by a refusal whose code says nothing. */
+/** This includes a status whose code does not say whether the request took effect. */
 const mayHaveReached = (attempt: Attempt): boolean =>
   attempt.kind === 'lost' ||
-  (attempt.kind === 'status' && isIndefinite(attempt.code) && !isUndone(attempt)) ||
+  (attempt.kind === 'status' && isIndefinite(attempt.code) && !hadNoEffect(attempt)) ||
   (attempt.kind === 'ended' && attempt.reached === 'sent');
 
-/** etcd has no code of its own for it. */
+/** However a call ends, a write may have taken effect if any of its attempts may have reached a member. */
+function withOutcome(error: unknown, { effect }: Operation, reached: boolean): unknown {
+  if (!reached || effect === 'read' || !(error instanceof EtcdError)) return error;
+  return new EtcdError(error.code, error.message, 'unknown', error.reason);
+}
+
+/** A compaction is recognised by its text, because etcd has no separate code for it. */
 const COMPACTED = 'required revision has been compacted';
 
-/** @param effect whether this or an earlier attempt may have had one */
-function failure(endpoint: string, attempt: Exclude<Attempt, { kind: 'response' }>, effect: boolean): EtcdError {
-  const outcome: FailedOutcome = effect ? 'unknown' : 'refused';
+function failure(
+  endpoint: string,
+  attempt: Exclude<Attempt, { kind: 'response' }>,
+  connectFailure: string | undefined,
+): EtcdError {
   switch (attempt.kind) {
     case 'status':
-      return new EtcdError(attempt.code, attempt.message, outcome, attempt.message.includes(COMPACTED) ? 'compacted' : 'status');
+      return new EtcdError(
+        attempt.code,
+        attempt.message,
+        'refused',
+        attempt.message.includes(COMPACTED) ? 'compacted' : 'status',
+      );
     case 'unsent':
     case 'lost':
-      return new EtcdError(Code.unavailable, `${endpoint}: ${attempt.cause}`, outcome, 'unreachable');
-    case 'ended':
-      if (attempt.why === 'aborted') return abortedError(outcome);
-      return new EtcdError(Code.deadlineExceeded, `${endpoint}: no answer in time`, outcome, 'timeout');
+      return new EtcdError(Code.unavailable, `${endpoint}: ${attempt.cause}`, 'refused', 'unreachable');
+    case 'ended': {
+      if (attempt.why === 'aborted') return abortedError('refused');
+      const cause = attempt.reached === 'unsent' && connectFailure !== undefined ? ` (${connectFailure})` : '';
+      return new EtcdError(Code.deadlineExceeded, `${endpoint}: no answer in time${cause}`, 'refused', 'timeout');
+    }
     default:
       return unreachable(attempt);
   }

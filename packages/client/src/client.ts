@@ -1,107 +1,60 @@
-// The client's surface: each call is an encoder, a path, a decoder, and whether it has an effect.
-import {
-  AlarmAction,
-  type AlarmRequest,
-  AlarmType,
-  createAlarmRequest,
-  createHashKVRequest,
-  createMemberListRequest,
-  createMoveLeaderRequest,
-  createStatusRequest,
-  decodeAlarmResponse,
-  decodeHashKVResponse,
-  decodeMemberListResponse,
-  decodeStatusResponse,
-  encodeAlarmRequest,
-  encodeHashKVRequest,
-  encodeMemberListRequest,
-  encodeMoveLeaderRequest,
-  encodeStatusRequest,
-  type HashKVResponse,
-  type MemberListResponse,
-  type StatusResponse,
-} from '@reknit/etcd-api';
-import { Caller, type CallOptions, type Operation } from './caller.js';
+// The client as applications see it, put together from its parts.
+import { checkOptions, optionRule } from '@reknit/base';
+import { Caller } from './caller.js';
 import { type ConfigurationClient, configurationClient } from './configuration.js';
+import type { ClientContext } from './context.js';
 import { type Election, electionOf } from './coordination/election.js';
 import { acquireLock, type Lock } from './coordination/lock.js';
-import type { PlaceOptions } from './coordination/place.js';
-import type { Balance } from './endpoints.js';
-import { type KvClient, kvClient, type ReadOptions } from './kv.js';
-import { KeptLease, type Lease, type LeaseOptions } from './lease/kept-lease.js';
+import type { LockOptions } from './coordination/queue.js';
+import { type KvClient, kvClient } from './kv.js';
+import { KeepAliveLease, type Lease, type LeaseOptions } from './lease/keep-alive-lease.js';
 import { type LeaseCalls, leaseCalls } from './lease/lease-calls.js';
-import { checkEndpoint } from './node/connect.js';
+import { type ClusterClient, clusterClient, type MaintenanceClient, maintenanceClient } from './maintenance.js';
+import { parseEndpoint } from './node/connect.js';
 import { createNodeTransport } from './node/transport.js';
-import type { Transport } from './transport.js';
+import { type ClientOptions, resolveOptions } from './options.js';
+import { prefixedContext } from './prefix.js';
+import type { ConnectionEvent } from './transport.js';
+import type { Codec } from './values/codecs.js';
+import { type TextValues, textValuesOf, type Values, valuesOf } from './values/values.js';
 import type { WatchInput } from './watch/events.js';
+import { StreamPool } from './watch/stream-pool.js';
 import { BufferedWatch, type Watch, type WatchOptions } from './watch/watch.js';
 import { type Subscription, Watcher, type WatchHandlers } from './watch/watcher.js';
 
-export interface ClientOptions {
-  /** `host:port` or `http://host:port`, tried by turns. */
-  readonly endpoints: readonly string[];
-  /** Default: the server's own, `default`. */
-  readonly keyspace?: string;
-  /** Per call, over all attempts. Default 5000. */
-  readonly timeoutMs?: number;
-  /** Default `reads`. `none`: one attempt for every call. */
-  readonly retry?: 'reads' | 'none';
-  /** Default `round-robin`; `sticky` stays with an endpoint until it fails. */
-  readonly balance?: Balance;
-  /** Default: HTTP/2 on Node. */
-  readonly transport?: Transport;
-}
-
-/**
- * What operators ask.
- *
- * @example
- * ```ts
- * import { startCluster } from 'reknit';
- *
- * await using cluster = await startCluster({ nodes: 1 });
- * const { maintenance } = cluster.client();
- * const { version, leader } = await maintenance.status(cluster.endpoints[0]);
- * const { hash } = await maintenance.hashKV(0);
- * console.log(version, leader.toString(16), hash);
- * ```
- */
-export interface MaintenanceClient {
-  /** Of one member: the given one, or whichever is asked. */
-  status(endpoint?: string, options?: CallOptions): Promise<StatusResponse>;
-  /** @param revision 0 for the member's newest */
-  hashKV(revision: number, endpoint?: string, options?: CallOptions): Promise<HashKVResponse>;
-  /**
-   * The member that is asked gives its lead of the keyspace to this one; refused by one that does not lead.
-   * @param endpoint the leader's
-   */
-  moveLeader(targetId: bigint, endpoint: string, options?: CallOptions): Promise<void>;
-  /** Writes are taken again, once there is room: the alarm of every member that ran out of it is lifted. */
-  disarmNoSpace(options?: CallOptions): Promise<void>;
-}
-
-/**
- * Who belongs to the cluster.
- *
- * @example
- * ```ts
- * import { startCluster } from 'reknit';
- *
- * await using cluster = await startCluster({ nodes: 1 });
- * const { members } = await cluster.client().cluster.memberList();
- * console.log(members.map(({ name }) => name));
- * ```
- */
-export interface ClusterClient {
-  memberList(options?: ReadOptions): Promise<MemberListResponse>;
-}
-
-export interface Client extends AsyncDisposable {
+/** The part of a client that works with keys: with all of them, or with those below a prefix. */
+export interface KeyClient extends TextValues {
+  /** The calls of etcd's KV service, with all their fields. */
   readonly kv: KvClient;
-  readonly leases: LeaseCalls;
-  readonly maintenance: MaintenanceClient;
-  readonly cluster: ClusterClient;
-  readonly configuration: ConfigurationClient;
+  /**
+   * Returns a view that adds the prefix to keys and to the names of locks and elections, and removes it from the keys of reads and
+   * watches. The `name` and `key` of a lock or leader stay whole. The view shares this client's connections.
+   *
+   * @example
+   * ```ts
+   * import { startCluster } from 'reknit';
+   *
+   * await using cluster = await startCluster({ nodes: 1 });
+   * const client = cluster.client();
+   * await client.prefixed('tenant/').put('plan', 'free');
+   * console.log(await client.get('tenant/plan'));
+   * ```
+   */
+  prefixed(prefix: string): KeyClient;
+  /**
+   * Returns the values below the prefix, read and written through the codec.
+   *
+   * @example
+   * ```ts
+   * import { jsonCodec, startCluster } from 'reknit';
+   *
+   * await using cluster = await startCluster({ nodes: 1 });
+   * const users = cluster.client().prefixed('users/', jsonCodec<{ age: number }>());
+   * await users.put('ada', { age: 36 });
+   * console.log((await users.get('ada'))?.age);
+   * ```
+   */
+  prefixed<Value, Input = Value>(prefix: string, codec: Codec<Value, Input>): Values<Value, Input>;
   /**
    * Grants a lease and keeps it alive until it is revoked. It knows how long it certainly holds.
    *
@@ -119,7 +72,7 @@ export interface Client extends AsyncDisposable {
   lease(options?: LeaseOptions): Promise<Lease>;
   /**
    * Waits until this client holds the name. Write under `fence`, so that a holder that lost the lock without knowing is refused.
-   * As with etcd the queue is all keys below `name/`, so one name must not lie below another.
+   * It shares its queue with `etcdctl lock`. Other keys and locks below `name/` do not delay it.
    *
    * @example
    * ```ts
@@ -135,9 +88,9 @@ export interface Client extends AsyncDisposable {
    * console.log(succeeded);
    * ```
    */
-  lock(name: string, options?: PlaceOptions): Promise<Lock>;
+  lock(name: string, options?: LockOptions): Promise<Lock>;
   /**
-   * Leader election for a name.
+   * Returns the leader election of this name.
    *
    * @example
    * ```ts
@@ -151,8 +104,8 @@ export interface Client extends AsyncDisposable {
    */
   election(name: string): Election;
   /**
-   * Batches of events, a revision each, over the loss of connections and members: none is left out, none comes twice.
-   * A compacted start ends it with a CompactedError.
+   * Delivers one batch of events for each revision, exactly once, even when connections or members fail.
+   * It ends with a CompactedError if its next revision has been compacted.
    *
    * @example
    * ```ts
@@ -171,7 +124,7 @@ export interface Client extends AsyncDisposable {
    */
   watch(input: WatchInput, options?: WatchOptions): Watch;
   /**
-   * As `watch`, by callbacks and without promises; they must not throw. Nothing is buffered: `pause` makes the server wait.
+   * Watches with callbacks, which must not throw. Nothing is buffered, and `pause` makes the server wait.
    *
    * @example
    * ```ts
@@ -191,22 +144,26 @@ export interface Client extends AsyncDisposable {
    * ```
    */
   subscribe(input: WatchInput, handlers: WatchHandlers): Subscription;
+}
+
+export interface Client extends KeyClient, AsyncDisposable {
+  readonly leases: LeaseCalls;
+  readonly maintenance: MaintenanceClient;
+  readonly cluster: ClusterClient;
+  readonly configuration: ConfigurationClient;
+  /**
+   * Calls the listener when the connection to an endpoint is made, or is lost or cannot be made. The client connects when a call
+   * needs it, and moves to other endpoints by itself. Returns a function that removes the listener.
+   */
+  on(type: ConnectionEvent['type'], listener: (event: ConnectionEvent) => void): () => void;
   /** Ends open calls, watches and connections; the client cannot be used again. */
   close(): void;
 }
 
-const read = (path: string): Operation => ({ path, effect: 'read' });
-
-const STATUS = read('/etcdserverpb.Maintenance/Status');
-const HASH_KV = read('/etcdserverpb.Maintenance/HashKV');
-const MOVE_LEADER: Operation = { path: '/etcdserverpb.Maintenance/MoveLeader', effect: 'idempotent-write' };
-const ALARM: Operation = { path: '/etcdserverpb.Maintenance/Alarm', effect: 'idempotent-write' };
-const MEMBER_LIST = read('/etcdserverpb.Cluster/MemberList');
-
 const DEFAULT_TIMEOUT_MS = 5000;
 
 /**
- * Connects when it is first used. Dispose of it or close it: what it holds open keeps a process alive.
+ * The client connects when it is first used. Close it, because its connections keep the process alive. A wrong option throws a TypeError.
  *
  * @example
  * ```ts
@@ -217,64 +174,66 @@ const DEFAULT_TIMEOUT_MS = 5000;
  * await client.kv.put({ key: 'k', value: 'v' });
  * ```
  */
-export function createClient(options: ClientOptions): Client {
-  if (options.endpoints.length === 0) throw new TypeError('endpoints: name at least one, as host:port');
-  if (options.transport === undefined) options.endpoints.forEach(checkEndpoint);
+export function createClient(given: ClientOptions = {}): Client {
+  const options = resolveOptions(given, process.env);
+  if (options.transport === undefined) options.endpoints.forEach(parseEndpoint);
+  const transport = options.transport ?? createNodeTransport(undefined, undefined, options.tls);
   const caller = new Caller({
     endpoints: options.endpoints,
     balance: options.balance ?? 'round-robin',
     metadata: options.keyspace === undefined ? {} : { 'reknit-keyspace': options.keyspace },
+    metadataHook: options.metadata,
+    auth: options.auth,
     timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS,
     retry: options.retry ?? 'reads',
-    transport: options.transport ?? createNodeTransport(),
+    transport,
   });
-  const kv = kvClient(caller);
-  const ground = { caller, kv };
+  const streams = new StreamPool(caller);
+  const root: ClientContext = {
+    caller,
+    kv: kvClient(caller),
+    subscribe: (input, handlers) => new Watcher(caller, streams, input, handlers),
+  };
   return {
-    kv,
+    ...keyClient(root, root, ''),
     leases: leaseCalls(caller),
-    lease: (leaseOptions = {}) => KeptLease.grant(caller, leaseOptions),
-    lock: (name, lockOptions = {}) => acquireLock(ground, name, lockOptions),
-    election: (name) => electionOf(ground, name),
     maintenance: maintenanceClient(caller),
     cluster: clusterClient(caller),
     configuration: configurationClient(caller),
-    watch: (input, watchOptions = {}) => new BufferedWatch(caller, input, watchOptions),
-    subscribe: (input, handlers) => new Watcher(caller, input, handlers),
+    on(type, listener) {
+      checkOptions('on', { type, listener }, LISTENER_RULES);
+      return transport.onConnectionEvent?.((event) => event.type === type && listener(event)) ?? (() => undefined);
+    },
     close: () => caller.close(),
     [Symbol.asyncDispose]: async () => caller.close(),
   };
 }
 
-function maintenanceClient(caller: Caller): MaintenanceClient {
-  return {
-    async status(endpoint, options = {}) {
-      const message = encodeStatusRequest(createStatusRequest());
-      return decodeStatusResponse(await caller.call(STATUS, message, { ...options, endpoint: endpoint ?? options.endpoint }));
-    },
-    async hashKV(revision, endpoint, options = {}) {
-      const message = encodeHashKVRequest(createHashKVRequest({ revision }));
-      return decodeHashKVResponse(await caller.call(HASH_KV, message, { ...options, endpoint: endpoint ?? options.endpoint }));
-    },
-    async moveLeader(targetId, endpoint, options = {}) {
-      const message = encodeMoveLeaderRequest(createMoveLeaderRequest({ targetID: targetId }));
-      await caller.call(MOVE_LEADER, message, { ...options, endpoint });
-    },
-    async disarmNoSpace(options = {}) {
-      const ask = (request: Partial<AlarmRequest>): Promise<Uint8Array> =>
-        caller.call(ALARM, encodeAlarmRequest(createAlarmRequest({ alarm: AlarmType.NOSPACE, ...request })), options);
-      const { alarms } = decodeAlarmResponse(await ask({ action: AlarmAction.GET }));
-      // An alarm is raised for a member, and only that member's is disarmed by a request.
-      for (const { memberID } of alarms) await ask({ action: AlarmAction.DEACTIVATE, memberID });
-    },
-  };
-}
+const LISTENER_RULES = {
+  type: { ...optionRule.oneOf(['connected', 'disconnected']), required: true },
+  listener: { ...optionRule.function, required: true },
+};
+const CODEC_RULES = {
+  codec: optionRule.withMethods('an object with encode and decode, such as jsonCodec()', ['encode', 'decode']),
+};
 
-function clusterClient(caller: Caller): ClusterClient {
+/** Locks and elections use the root context with their whole names, so that their fences are valid in every view. */
+function keyClient(root: ClientContext, context: ClientContext, prefix: string): KeyClient {
+  function prefixed(more: string): KeyClient;
+  function prefixed<Value, Input>(more: string, codec: Codec<Value, Input>): Values<Value, Input>;
+  function prefixed<Value, Input>(more: string, codec?: Codec<Value, Input>): KeyClient | Values<Value, Input> {
+    checkOptions('prefixed', { codec }, CODEC_RULES);
+    const inner = prefixedContext(context, more);
+    return codec === undefined ? keyClient(root, inner, prefix + more) : valuesOf(inner, codec);
+  }
   return {
-    async memberList(options = {}) {
-      const message = encodeMemberListRequest(createMemberListRequest({ linearizable: options.linearizable ?? true }));
-      return decodeMemberListResponse(await caller.call(MEMBER_LIST, message, options));
-    },
+    ...textValuesOf(context),
+    kv: context.kv,
+    prefixed,
+    lease: (options = {}) => KeepAliveLease.grant(root.caller, options),
+    lock: (name, options = {}) => acquireLock(root, prefix + name, options),
+    election: (name) => electionOf(root, prefix + name),
+    watch: (input, options = {}) => new BufferedWatch(context.subscribe, input, options),
+    subscribe: context.subscribe,
   };
 }

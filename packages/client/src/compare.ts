@@ -1,4 +1,4 @@
-// What a transaction may ask of a key before it chooses its branch.
+// The conditions by which a transaction chooses its branch.
 import { CompareResult, CompareTarget } from '@reknit/etcd-api';
 import type { Bytes, CompareInput } from './inputs.js';
 
@@ -11,10 +11,10 @@ const RESULTS: Readonly<Record<Comparison, number>> = {
   '>': CompareResult.GREATER,
 };
 
-/** A key that is absent counts as one whose numbers are 0; its value equals nothing. */
+/** The numbers of an absent key count as 0, and every comparison of its value fails. */
 export interface Comparisons {
   value(key: Bytes, comparison: Comparison, value: Bytes): CompareInput;
-  /** Number of writes since the key was created. */
+  /** The version is the number of writes since the key was created. */
   version(key: Bytes, comparison: Comparison, version: number): CompareInput;
   createRevision(key: Bytes, comparison: Comparison, revision: number): CompareInput;
   modRevision(key: Bytes, comparison: Comparison, revision: number): CompareInput;

@@ -1,33 +1,33 @@
-// The cluster's members and protocol, and their changes: Reknit's own calls, as JSON. A change carries an id, so it may be sent
-// again until its outcome is known, and is one change all the same.
+// Reads and changes the cluster's members and protocol. These calls are Reknit's own and use JSON. A change carries an id, so it
+// takes effect once, however often it is sent.
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Caller, CallOptions, Operation } from './caller.js';
 
 export type ProtocolName = 'raft' | 'paxos' | 'zab';
 
 export interface ConfiguredMember {
-  /** 16 hex digits. */
+  /** The id has 16 hexadecimal digits. */
   readonly id: string;
-  /** Empty until its first start. */
+  /** The name is empty until the member's first start. */
   readonly name: string;
   readonly peerUrls: readonly string[];
-  /** `pending`: is to vote once it is up and caught up. */
+  /** A `pending` member becomes a voter once it runs and has caught up. */
   readonly role: 'voter' | 'learner' | 'pending';
   readonly started: boolean;
 }
 
 export interface PlanUnderWay {
   readonly id: string;
-  /** For people. */
+  /** A description for people. */
   readonly what: string;
   /** While it is `stopping` it may be too late to cancel it. */
   readonly phase: 'planned' | 'catching up' | 'stopping';
-  /** What is waited for, if the member that answers knows. */
+  /** What the plan waits for, if the member that answers knows it. */
   readonly missing: readonly string[];
 }
 
 export interface ClusterConfiguration {
-  /** Rises by one with each change of members or protocol that is carried out. */
+  /** The configuration epoch rises by one with each change of members or protocol that is carried out. */
   readonly epoch: number;
   readonly protocol: ProtocolName;
   readonly members: readonly ConfiguredMember[];
@@ -36,21 +36,21 @@ export interface ClusterConfiguration {
     readonly name: string;
     readonly epoch: number;
     readonly protocol: ProtocolName;
-    /** Of the change from one configuration to the next. */
+    /** The phase of the change from one configuration to the next. */
     readonly phase: string;
     readonly leader?: string;
     readonly voters: readonly string[];
   }[];
-  /** Of formats and features that the cluster uses; absent from members of versions that do not tell. */
+  /** The level of the formats and features that the cluster uses. Older members do not report it. */
   readonly level?: number;
-  /** An upgrade that is not finished: somebody speaks a higher level. */
+  /** It is present while a member or agent supports a higher level than the cluster uses. */
   readonly upgrade?: UpgradeUnderWay;
 }
 
 export interface UpgradeUnderWay {
   /** The level that the cluster has once it is finished. */
   readonly to: number;
-  /** Who runs an older version, or cannot be reached (without a level); empty: it can be finished. */
+  /** Those that run an older version, or have no level because they cannot be reached. If there are none, the upgrade can finish. */
   readonly waitsFor: readonly { readonly kind: 'member' | 'agent'; readonly name: string; readonly level?: number }[];
 }
 
@@ -63,9 +63,9 @@ export type ConfigurationChange =
   | { readonly kind: 'finish-upgrade' };
 
 export interface ChangeOptions extends CallOptions {
-  /** The same one for each attempt at the same change. */
+  /** Use the same id for each attempt at the same change. */
   readonly id: string;
-  /** Refused in any other configuration. */
+  /** The change is refused unless the configuration has this epoch. */
   readonly epoch?: number;
 }
 
@@ -84,9 +84,9 @@ export interface ChangeOptions extends CallOptions {
  * ```
  */
 export interface ConfigurationClient {
-  /** As the member that answers has applied it. */
+  /** Returns the configuration that the answering member has applied. */
   show(options?: CallOptions): Promise<ClusterConfiguration>;
-  /** Answered when the change is in force; one that needs a member to be started, when it is announced. */
+  /** Resolves when the change is in force. A change that needs a member to be started resolves when it is announced. */
   change(change: ConfigurationChange, options: ChangeOptions): Promise<ClusterConfiguration>;
 }
 

@@ -1,6 +1,6 @@
-// What a call can end with besides its response.
+// The errors with which a call can end.
 
-/** google.rpc.Code, as etcd uses it. */
+/** The status codes of gRPC. */
 export const Code = {
   canceled: 1,
   unknown: 2,
@@ -20,7 +20,7 @@ export const Code = {
   unauthenticated: 16,
 } as const;
 
-/** Codes that say nothing about whether the request took effect. */
+/** These codes say nothing about whether the request took effect. */
 const INDEFINITE: ReadonlySet<number> = new Set([
   Code.canceled,
   Code.unknown,
@@ -30,7 +30,7 @@ const INDEFINITE: ReadonlySet<number> = new Set([
   Code.dataLoss,
 ]);
 
-/** In etcd's words, for its code differs from version to version. Nothing was done, and a member that votes will do it. */
+/** A learner's refusal is recognised by its text, because etcd's code differs between versions. A voter will accept the call. */
 export const isLearnersRefusal = ({ message }: { readonly message: string }): boolean =>
   message.includes('rpc not supported for learner');
 
@@ -42,14 +42,14 @@ export const isIndefinite = (code: number): boolean => INDEFINITE.has(code);
  */
 export type FailedOutcome = 'refused' | 'unknown';
 
-/** Why, in words that stay: what a program may decide by. */
+/** Why a call failed. These values are stable, so programs can rely on them. */
 export type FailureReason =
   /** The server refused it: see `code` and `message`. */
   | 'status'
   /** No endpoint could be reached, or the connection broke. */
   | 'unreachable'
   | 'timeout'
-  /** The caller's AbortSignal. */
+  /** The caller's AbortSignal was aborted. */
   | 'aborted'
   /** The client was closed. */
   | 'closed'
@@ -96,6 +96,16 @@ export class LeaseLostError extends EtcdError {
     this.lease = lease;
   }
 }
+
+/** The pause between attempts of something that waits for as long as no member answers. */
+export const RETRY_PAUSE_MS = 100;
+
+/** Whether the same call may succeed later, because it failed for want of a member that serves. */
+export const isTransient = (error: unknown): boolean =>
+  error instanceof EtcdError &&
+  (error.reason === 'unreachable' ||
+    error.reason === 'timeout' ||
+    (error.reason === 'status' && (error.code === Code.unavailable || isLearnersRefusal(error))));
 
 export const closedError = (): EtcdError => new EtcdError(Code.canceled, 'the client is closed', 'refused', 'closed');
 

@@ -1,20 +1,25 @@
 export {
+  type CompactionResponse,
   type DeleteRangeResponse,
+  type HashKVResponse,
   type KeyValue,
+  type LeaseGrantResponse,
+  type LeaseKeepAliveResponse,
+  type LeaseLeasesResponse,
+  type LeaseRevokeResponse,
+  type LeaseTimeToLiveResponse,
+  type MemberListResponse,
   type PutResponse,
   type RangeResponse,
+  type ResponseHeader,
   SortOrder,
   SortTarget,
+  type StatusResponse,
   type TxnResponse,
 } from '@reknit/etcd-api';
+export type { Credentials } from './auth-token.js';
 export type { CallOptions } from './caller.js';
-export {
-  type Client,
-  type ClientOptions,
-  type ClusterClient,
-  createClient,
-  type MaintenanceClient,
-} from './client.js';
+export { type Client, createClient, type KeyClient } from './client.js';
 export { type Comparison, type Comparisons, compare } from './compare.js';
 export type {
   ChangeOptions,
@@ -24,16 +29,19 @@ export type {
   ConfiguredMember,
   PlanUnderWay,
   ProtocolName,
+  UpgradeUnderWay,
 } from './configuration.js';
 export type { Election, Leader, Leadership } from './coordination/election.js';
 export type { Lock } from './coordination/lock.js';
-export type { PlaceOptions } from './coordination/place.js';
+export type { LockOptions } from './coordination/queue.js';
+export type { PlaceOptions } from './deprecated.js';
 export type { Balance } from './endpoints.js';
 export { Code, CompactedError, EtcdError, type FailedOutcome, type FailureReason, LeaseLostError } from './errors.js';
 export {
   type Bytes,
   type CompareInput,
   type DeleteRangeInput,
+  type KeyInput,
   type OperationInput,
   type PutInput,
   prefixEnd,
@@ -41,12 +49,17 @@ export {
   type TxnInput,
 } from './inputs.js';
 export type { KvClient, ReadOptions } from './kv.js';
-export type { Lease, LeaseOptions } from './lease/kept-lease.js';
+export type { Lease, LeaseOptions } from './lease/keep-alive-lease.js';
 export type { LeaseCalls, LeaseGrantInput } from './lease/lease-calls.js';
+export type { ClusterClient, MaintenanceClient } from './maintenance.js';
+export type { Metadata, MetadataHook } from './metadata.js';
+export type { TlsOptions } from './node/tls.js';
 export { createNodeTransport } from './node/transport.js';
+export { type ClientOptions, optionsFromEnvironment } from './options.js';
 export type {
   CallOutcome,
   CallRequest,
+  ConnectionEvent,
   OpenStream,
   PendingCall,
   StreamEnd,
@@ -55,6 +68,9 @@ export type {
   Timer,
   Transport,
 } from './transport.js';
+export { bytesCodec, type Codec, DecodeError, jsonCodec, textCodec } from './values/codecs.js';
+export type { TxnBuilder, TxnResult } from './values/txn-builder.js';
+export type { Entry, PendingValue, PutOptions, TextValues, Values } from './values/values.js';
 export type { WatchBatch, WatchEvent, WatchInput } from './watch/events.js';
 export type { Watch, WatchOptions } from './watch/watch.js';
 export type { Subscription, WatchHandlers } from './watch/watcher.js';

@@ -1,4 +1,4 @@
-// What callers write, turned into the API's messages: strings where it wants bytes, and only the fields that matter.
+// Turns the callers' inputs into the API's messages. An input may use strings for bytes and leave fields out.
 import { EMPTY_BYTES, utf8Encode } from '@reknit/base';
 import {
   type Compare,
@@ -21,14 +21,19 @@ export type Bytes = Uint8Array | string;
 export interface KeyInput {
   readonly key: Bytes;
   readonly rangeEnd?: Bytes;
-  /** All keys that begin with `key`; instead of `rangeEnd`. */
+  /** Selects all keys that begin with `key`, and replaces `rangeEnd`. */
   readonly prefix?: boolean;
 }
 
 export type RangeInput = KeyInput & Partial<Omit<RangeRequest, 'key' | 'rangeEnd'>>;
 export type PutInput = { readonly key: Bytes; readonly value?: Bytes } & Partial<Omit<PutRequest, 'key' | 'value'>>;
 export type DeleteRangeInput = KeyInput & Partial<Omit<DeleteRangeRequest, 'key' | 'rangeEnd'>>;
-export type CompareInput = { readonly key: Bytes; readonly value?: Bytes } & Partial<Omit<Compare, 'key' | 'value'>>;
+export type CompareInput = {
+  readonly key: Bytes;
+  readonly value?: Bytes;
+  /** A prefixed client does not add its prefix to this key. Fences are marked so, and therefore work with every client. */
+  readonly absolute?: boolean;
+} & Partial<Omit<Compare, 'key' | 'value'>>;
 
 interface Operations {
   readonly range: RangeInput;
@@ -37,7 +42,7 @@ interface Operations {
   readonly txn: TxnInput;
 }
 
-/** Exactly one of them. */
+/** An operation has exactly one of these fields. */
 export type OperationInput = {
   [Kind in keyof Operations]: Pick<Operations, Kind> & { readonly [Other in Exclude<keyof Operations, Kind>]?: never };
 }[keyof Operations];
@@ -48,8 +53,8 @@ export interface TxnInput {
   readonly failure?: readonly OperationInput[];
 }
 
-/** Throws TypeError: what `JSON.parse` gave may be anything. */
-function toBytes(value: Bytes): Uint8Array {
+/** Throws a TypeError for anything else, because callers in plain JavaScript can pass any value. */
+export function toBytes(value: Bytes): Uint8Array {
   if (typeof value === 'string') return utf8Encode(value);
   if (ArrayBuffer.isView(value)) return value;
   throw new TypeError(`keys and values are strings or Uint8Arrays, not ${typeof value} ${String(value)}`);
@@ -71,10 +76,14 @@ const toCompare = (input: CompareInput): Compare =>
 
 const KINDS: ReadonlySet<string> = new Set<keyof Operations>(['range', 'put', 'deleteRange', 'txn']);
 
-function toOperation(input: OperationInput): RequestOp {
+export function checkOperation(input: OperationInput): void {
   const kinds = Object.entries(input).flatMap(([kind, request]) => (request === undefined ? [] : [kind]));
   if (kinds.length !== 1 || !KINDS.has(kinds[0]!))
     throw new TypeError(`an operation is one of range, put, deleteRange and txn, not ${kinds.join(' and ') || 'nothing'}`);
+}
+
+function toOperation(input: OperationInput): RequestOp {
+  checkOperation(input);
   if (input.range !== undefined) return createRequestOp({ requestRange: toRange(input.range) });
   if (input.put !== undefined) return createRequestOp({ requestPut: toPut(input.put) });
   if (input.deleteRange !== undefined) return createRequestOp({ requestDeleteRange: toDeleteRange(input.deleteRange) });
@@ -88,12 +97,13 @@ export function keyRange({ key, rangeEnd = EMPTY_BYTES, prefix = false }: KeyInp
   return { key: bytes.length === 0 ? Uint8Array.of(0) : bytes, rangeEnd: prefixEnd(bytes) };
 }
 
-/** The first key after all that begin with `prefix`; a zero byte, "to the end", when there is none. */
+/** Returns the first key after all that begin with `prefix`. If there is none it returns a zero byte, which means "to the end". */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length--;
   if (length === 0) return Uint8Array.of(0);
-  const end = prefix.slice(0, length);
+  // The bytes are copied explicitly, because `slice` of a Buffer shares them with the caller.
+  const end = Uint8Array.from(prefix.subarray(0, length));
   end[length - 1] = end[length - 1]! + 1;
   return end;
 }

@@ -1,4 +1,4 @@
-// Keys and values: each call is an encoder, a path, a decoder, and whether it has an effect.
+// The calls of etcd's KV service.
 import {
   type CompactionResponse,
   createCompactionRequest,
@@ -30,7 +30,7 @@ import {
 } from './inputs.js';
 
 export interface ReadOptions extends CallOptions {
-  /** Default true. False: whatever the asked member has, perhaps stale, without a quorum. */
+  /** The default is true. If it is false, the member answers without a quorum, and its data may be stale. */
   readonly linearizable?: boolean | undefined;
 }
 

@@ -1,4 +1,4 @@
-// What the client needs of the world: calls to and streams with one endpoint, and time. `node/` has the real one; a simulator brings its own.
+// The client's interface to the network and the clock. `node/` implements it for Node.js, and the simulator has its own.
 
 export type CallOutcome =
   | { readonly kind: 'response'; readonly message: Uint8Array }
@@ -10,27 +10,27 @@ export type CallOutcome =
   | { readonly kind: 'lost'; readonly cause: string };
 
 export interface CallRequest {
-  /** As given to `createClient`. */
+  /** The endpoint as it was given to `createClient`. */
   readonly endpoint: string;
-  /** `/etcdserverpb.KV/Put` */
+  /** The method, for example `/etcdserverpb.KV/Put`. */
   readonly path: string;
   readonly message: Uint8Array;
   readonly metadata: Readonly<Record<string, string>>;
-  /** Told to the server; the client keeps it itself. */
+  /** The transport passes it on to the server. The caller enforces it. */
   readonly timeoutMs: number;
-  /** Where no connection stands by then the call ends as unsent: another endpoint may have one. */
+  /** If there is no connection by then, the call ends as unsent, so that it can try another endpoint. */
   readonly connectWithinMs?: number | undefined;
 }
 
 export interface PendingCall {
-  /** Ends it without calling back. Whether a server may have seen it. */
+  /** Ends the call without calling back, and returns whether a server may have seen it. */
   cancel(reason: 'expired' | 'aborted'): 'unsent' | 'sent';
 }
 
 export interface StreamRequest {
-  /** As given to `createClient`. */
+  /** The endpoint as it was given to `createClient`. */
   readonly endpoint: string;
-  /** `/etcdserverpb.Watch/Watch` */
+  /** The method, for example `/etcdserverpb.Watch/Watch`. */
   readonly path: string;
   readonly metadata: Readonly<Record<string, string>>;
 }
@@ -39,15 +39,15 @@ export interface StreamRequest {
 export type StreamEnd = Exclude<CallOutcome, { readonly kind: 'response' }>;
 
 export interface StreamHandlers {
-  /** In order. None comes while the stream is paused, but for those that had arrived before. */
+  /** Messages come in order. While the stream is paused, only those come that had arrived before. */
   onMessage(message: Uint8Array): void;
-  /** Once, and nothing after it. Not called after `cancel`. */
+  /** It is the last call, and is not made after `cancel`. */
   onEnd(end: StreamEnd): void;
 }
 
 /** A bidirectional stream. No handler is called from within one of these, nor from within the call that opened it. */
 export interface OpenStream {
-  /** In order; what is sent before the connection stands waits for it. Ignored once the stream has ended. */
+  /** Messages are sent in order, once there is a connection. They are ignored after the stream has ended. */
   send(message: Uint8Array): void;
   /** Nothing more is taken from the connection, so that the server stops sending. */
   pause(): void;
@@ -60,6 +60,14 @@ export interface Timer {
   cancel(): void;
 }
 
+/** A change of the connection to one endpoint. A first attempt that fails counts as `disconnected`. */
+export interface ConnectionEvent {
+  readonly type: 'connected' | 'disconnected';
+  readonly endpoint: string;
+  /** Why the connection was lost or could not be made. */
+  readonly cause?: string;
+}
+
 export interface Transport {
   /**
    * Calls back once, later, unless cancelled. The path may be that of a bidirectional method: one message, then the end of the
@@ -67,8 +75,12 @@ export interface Transport {
    */
   call(request: CallRequest, done: (outcome: CallOutcome) => void): PendingCall;
   stream(request: StreamRequest, handlers: StreamHandlers): OpenStream;
-  /** Monotonic milliseconds. */
+  /** The monotonic clock in milliseconds. */
   now(): number;
+  /** The wall clock in milliseconds. Without it, leases do not notice that the machine was suspended. */
+  wallNow?(): number;
+  /** Returns a function that removes the listener. */
+  onConnectionEvent?(listener: (event: ConnectionEvent) => void): () => void;
   after(delayMs: number, callback: () => void): Timer;
   /** Open calls and streams end as lost or unsent. */
   close(): void;

@@ -375,19 +375,23 @@ describe('failures', () => {
 });
 
 describe('bad input', () => {
-  test.each(['', 'localhost', 'https://localhost:2379', 'http://a:1/path', 'a b:1', 'a:port', ':2379'])(
+  test.each(['', 'localhost', 'ftp://localhost:2379', 'unix://', 'a:70000', 'http://a:1/path', 'a b:1', 'a:port', ':2379'])(
     'the endpoint %j is refused at once',
     (endpoint) => {
       expect(() => createClient({ endpoints: ['127.0.0.1:2379', endpoint] })).toThrow(TypeError);
     },
   );
 
-  test.each(['127.0.0.1:2379', 'http://localhost:2379', 'http://localhost:2379/', '[::1]:2379'])(
-    'the endpoint %j is taken',
-    (endpoint) => {
-      expect(newClient([endpoint]).close).toBeTypeOf('function');
-    },
-  );
+  test.each([
+    '127.0.0.1:2379',
+    'http://localhost:2379',
+    'http://localhost:2379/',
+    '[::1]:2379',
+    'https://localhost:2379',
+    'unix:///a b',
+  ])('the endpoint %j is taken', (endpoint) => {
+    expect(newClient([endpoint]).close).toBeTypeOf('function');
+  });
 
   test('no endpoint, half a second of lease and a negative revision are refused', async () => {
     expect(() => createClient({ endpoints: [] })).toThrow('name at least one');

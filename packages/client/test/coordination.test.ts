@@ -25,7 +25,8 @@ const GRANT = '/etcdserverpb.Lease/LeaseGrant';
 const OWN = 'name/5eed';
 
 const header = createResponseHeader({ revision: 40 });
-const kv = (key: string, createRevision: number): KeyValue => createKeyValue({ key: utf8Encode(key), createRevision });
+const kv = (key: string, createRevision: number): KeyValue =>
+  createKeyValue({ key: utf8Encode(key), createRevision, lease: BigInt(`0x${key.split('/')[1]}`) });
 const found = (...kvs: KeyValue[]) => ok(encodeRangeResponse(createRangeResponse({ header, kvs })));
 const enqueued = ok(encodeTxnResponse(createTxnResponse({ header, succeeded: true })));
 const enqueuedBefore = ok(
@@ -68,7 +69,7 @@ describe('a lock', () => {
     await scene.answer(RANGE, found(kv(OWN, 40)));
     const lock = await locked;
     expect([lock.token, utf8Decode(lock.key)]).toEqual([40, OWN]);
-    expect(lock.fence).toEqual(compare.createRevision(lock.key, '=', 40));
+    expect(lock.fence).toEqual({ ...compare.createRevision(lock.key, '=', 40), absolute: true });
   });
 
   test('whose request was lost finds its own place when it asks again', async () => {
@@ -92,6 +93,7 @@ describe('a lock', () => {
     const stream = scene.transport.streams[0]!;
     const { key, startRevision, filters } = decodeWatchRequest(stream.sent[0]!).createRequest!;
     expect([utf8Decode(key), startRevision, filters]).toEqual(['name/1', 41, [0]]);
+    stream.say(encodeWatchResponse(createWatchResponse({ header, created: true })));
     stream.say(encodeWatchResponse(createWatchResponse({ canceled: true, compactRevision: 50 })));
     await scene.answer(RANGE, found());
     await scene.answer(RANGE, found(kv(OWN, 40)));

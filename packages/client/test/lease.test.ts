@@ -33,8 +33,7 @@ interface Scene {
 }
 
 /** A lease of ten seconds, whose grant was answered a second after it was sent. */
-async function holding(endpoints: readonly string[] = ['a:1']): Promise<Scene> {
-  const transport = new ScriptedTransport();
+async function holding(endpoints: readonly string[] = ['a:1'], transport = new ScriptedTransport()): Promise<Scene> {
   const client = createClient({ endpoints, transport });
   const asked = client.lease({ ttl: 10 });
   await settled();
@@ -228,5 +227,62 @@ describe('a grant', () => {
       await transport.pass(20);
     }
     await failure;
+  });
+});
+
+describe('a lease on a machine that is suspended', () => {
+  /** Its wall clock can go on while its monotonic clock and its timers stand still. */
+  class SuspendingTransport extends ScriptedTransport {
+    suspendedMs = 0;
+    wallNow = (): number => 1_700_000_000_000 + this.now() + this.suspendedMs;
+  }
+  const suspendable = async () => {
+    const transport = new SuspendingTransport();
+    return { ...(await holding(['a:1'], transport)), transport };
+  };
+
+  test.each<[string, (lease: Lease) => boolean]>([
+    ['remaining time', (lease) => lease.remainingMs === 0],
+    ['signal', (lease) => lease.signal.aborted],
+  ])('is lost at the first look at its %s', async (_title, isLost) => {
+    const { lease, transport } = await suspendable();
+    transport.suspendedMs = 8000;
+    expect(isLost(lease)).toBe(true);
+    expect((await lease.lost).message).toContain('suspended');
+    expect(transport.timers).toBe(0);
+  });
+
+  test('is lost soon, even if nobody looks', async () => {
+    const { transport, lostAfter } = await suspendable();
+    transport.suspendedMs = 60_000;
+    await transport.pass(100);
+    expect(lostAfter()).toBeLessThanOrEqual(1100);
+  });
+
+  test('for a short time is shortened, and renewed at once', async () => {
+    const { lease, transport, pending } = await suspendable();
+    transport.suspendedMs = 5000;
+    expect(lease.remainingMs).toBe(3000);
+    await transport.pass(0);
+    pending(KEEP_ALIVE)?.answer(alive(10));
+    await settled();
+    expect(lease.remainingMs).toBe(9000);
+  });
+
+  test('during a renewal counts the suspension against that renewal', async () => {
+    const { lease, transport, pending } = await suspendable();
+    await transport.pass(2334);
+    transport.suspendedMs = 4000;
+    pending(KEEP_ALIVE)?.answer(alive(10));
+    await settled();
+    expect(lease.remainingMs).toBeCloseTo(5000, -1);
+  });
+
+  test('gains nothing from a clock that is set back', async () => {
+    const { lease, transport } = await suspendable();
+    transport.suspendedMs = -3_600_000;
+    expect(lease.remainingMs).toBe(8000);
+    transport.suspendedMs += 8000;
+    expect(lease.remainingMs).toBe(0);
   });
 });

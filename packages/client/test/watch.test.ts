@@ -137,12 +137,15 @@ describe('a stream that breaks', () => {
   });
 
   test('is followed by one to a member that lags, whose word of its progress takes nothing back', async () => {
-    const scene = await watching({ progressNotify: true });
+    const scene = new Scene();
+    const subscription = scene.subscribe({ key: 'k', progressNotify: true });
+    await scene.transport.pass(0);
     scene.stream.say(created(4));
     scene.stream.say(events(put('k', 9)));
     scene.stream.end();
     scene.stream.say(created(6));
     scene.stream.say(response(header(6)));
+    subscription.requestProgress();
     scene.stream.say(response({ ...header(7), watchId: -1n }));
     scene.stream.say(response(header(10)));
     expect(scene.revisions).toEqual(['ready', 9, 9, 9, 10]);
@@ -244,6 +247,99 @@ describe('the end', () => {
   });
 });
 
+describe('watches that share a stream', () => {
+  /** Each watch records the revisions of its batches, and the message of its error. */
+  async function sharing(count: number) {
+    const scene = new Scene();
+    const watches = Array.from({ length: count }, (_, at) => {
+      const seen: (number | string)[] = [];
+      const subscription = scene.client.subscribe(
+        { key: `k${at}`, progressNotify: true },
+        {
+          onReady: () => undefined,
+          onBatch: ({ revision }) => seen.push(revision),
+          onError: ({ message }) => seen.push(message),
+        },
+      );
+      return { seen, subscription };
+    });
+    await scene.transport.pass(0);
+    const confirm = (watchId: bigint): void => scene.stream.say(response({ ...header(4), created: true, watchId }));
+    const change = (watchId: bigint, revision: number): void =>
+      scene.stream.say(response({ watchId, events: [put('k', revision)] }));
+    const seen = () => watches.map((watch) => watch.seen);
+    return { scene, subscriptions: watches.map(({ subscription }) => subscription), confirm, change, seen };
+  }
+
+  test('each get their own events, and each resume at their own revision', async () => {
+    const { scene, confirm, change, seen } = await sharing(2);
+    expect(scene.transport.streams).toHaveLength(1);
+    confirm(0n);
+    confirm(1n);
+    change(1n, 7);
+    scene.stream.end();
+    expect(scene.stream.sent.map((bytes) => decodeWatchRequest(bytes).createRequest?.startRevision)).toEqual([5, 8]);
+    confirm(8n);
+    confirm(9n);
+    change(8n, 6);
+    expect(seen()).toEqual([[6], [7]]);
+  });
+
+  test('go on when one is refused, one is compacted, and one is closed before it has an id', async () => {
+    const { scene, subscriptions, confirm, change, seen } = await sharing(4);
+    subscriptions[2].close();
+    scene.stream.say(response({ created: true, canceled: true, watchId: -1n, cancelReason: 'refused' }));
+    for (const id of [0n, 1n, 2n]) confirm(id);
+    scene.stream.say(response({ watchId: 0n, canceled: true, compactRevision: 9 }));
+    change(1n, 10);
+    change(2n, 10);
+    expect(seen()).toEqual([['refused'], [expect.stringContaining('compacted')], [], [10]]);
+    expect(scene.stream.sent.slice(4).map((bytes) => decodeWatchRequest(bytes).cancelRequest?.watchId)).toEqual([1n]);
+  });
+
+  test('are not held up by one that pauses, which later resumes on a stream of its own', async () => {
+    const { scene, subscriptions, confirm, change, seen } = await sharing(2);
+    const shared = scene.stream;
+    confirm(0n);
+    confirm(1n);
+    change(0n, 5);
+    subscriptions[0].pause();
+    change(0n, 6);
+    change(1n, 6);
+    expect([shared.paused, seen()]).toEqual([false, [[5], [6]]]);
+    subscriptions[0].resume();
+    expect([scene.stream === shared, scene.asked.startRevision]).toEqual([false, 6]);
+    confirm(0n);
+    subscriptions[0].pause();
+    expect([scene.stream.paused, shared.paused]).toEqual([true, false]);
+  });
+
+  test('include one that was paused before the server had it, and that misses nothing', async () => {
+    const { scene, subscriptions, confirm } = await sharing(2);
+    subscriptions[0].pause();
+    confirm(0n);
+    subscriptions[0].resume();
+    expect([scene.transport.streams.length, scene.asked.startRevision]).toEqual([2, 5]);
+  });
+
+  test('hear the answer to a request for progress only if they have asked', async () => {
+    const { scene, subscriptions, confirm, seen } = await sharing(2);
+    confirm(0n);
+    confirm(1n);
+    subscriptions[1].requestProgress();
+    scene.stream.say(response({ ...header(9), watchId: -1n }));
+    expect(seen()).toEqual([[], [9]]);
+  });
+
+  test('use a bounded number of streams, however many are slow', async () => {
+    const { scene, subscriptions, confirm } = await sharing(300);
+    for (let id = 0n; id < 300n; id++) confirm(id);
+    for (const subscription of subscriptions) subscription.pause();
+    for (const subscription of subscriptions) subscription.resume();
+    expect(scene.transport.streams.filter(({ cancelled }) => !cancelled)).toHaveLength(101);
+  });
+});
+
 describe('iteration', () => {
   const iterating = async (input: Partial<WatchInput> = {}, signal?: AbortSignal) => {
     const scene = new Scene();
@@ -280,6 +376,7 @@ describe('iteration', () => {
 
   test('that is left closes the watch', async () => {
     const { scene, watch } = await iterating();
+    scene.stream.say(created(4));
     scene.stream.say(events(put('k', 5), put('k', 6)));
     for await (const { revision } of watch) {
       expect(revision).toBe(5);
@@ -291,11 +388,17 @@ describe('iteration', () => {
 
   test('gets what had arrived before it gets the error, and that once', async () => {
     const { scene, watch } = await iterating();
+    scene.stream.say(created(4));
     scene.stream.say(events(put('k', 5)));
     scene.stream.say(response({ canceled: true, compactRevision: 9 }));
     expect((await watch.next()).value?.revision).toBe(5);
     await expect(watch.next()).rejects.toBeInstanceOf(CompactedError);
     expect((await watch.next()).done).toBe(true);
+  });
+
+  test('that the server refuses is never ready', async () => {
+    const { scene, watch } = await iterating();
+    scene.stream.say(response({ created: true, canceled: true, compactRevision: 9 }));
     await expect(watch.ready).rejects.toBeInstanceOf(CompactedError);
   });
 

@@ -1,34 +1,35 @@
 // Leader election for a name, as etcd's election service does it. Leadership lasts as long as its lease; what the leader writes
 // should carry its fence, so that a deposed one that does not know it yet is refused.
-import type { KeyValue } from '@reknit/etcd-api';
-import { SortOrder, SortTarget } from '@reknit/etcd-api';
+import { toBinaryString } from '@reknit/base';
+import { type KeyValue, SortOrder } from '@reknit/etcd-api';
 import type { CallOptions } from '../caller.js';
-import { abortedError, CompactedError, LeaseLostError } from '../errors.js';
+import type { ClientContext } from '../context.js';
+import { LeaseLostError } from '../errors.js';
 import type { Bytes, CompareInput } from '../inputs.js';
 import type { ReadOptions } from '../kv.js';
-import type { Lease } from '../lease/kept-lease.js';
-import { BufferedWatch, type WatchOptions } from '../watch/watch.js';
-import { Candidates } from './candidates.js';
-import { type Ground, type Place, type PlaceOptions, prefixOf, takeTurn, whileAlive } from './place.js';
+import type { Lease } from '../lease/keep-alive-lease.js';
+import { followRange } from '../watch/follow.js';
+import type { WatchOptions } from '../watch/watch.js';
+import { acquire, findEntry, isEntryOf, type LockOptions, type QueueEntry, queueRange } from './queue.js';
 
 export interface Leader {
   readonly key: Uint8Array;
-  /** What it proclaims. */
+  /** The value that the leader has proclaimed. */
   readonly value: Uint8Array;
-  /** The create revision of its key: rises from leader to leader. */
+  /** The create revision of its key, which rises from leader to leader. */
   readonly token: number;
 }
 
 export interface Leadership extends AsyncDisposable {
   readonly key: Uint8Array;
-  /** The fencing token: higher than that of every leader before. */
+  /** The fencing token, which is higher than that of every earlier leader. */
   readonly token: number;
-  /** For the `compare` of transactions: they are refused once this leadership is over. */
+  /** A transaction with this condition fails once the leadership is over. */
   readonly fence: CompareInput;
-  /** Aborted when the leadership is lost, before anybody else can lead, and when it is resigned. */
+  /** It is aborted when the leadership is lost, before anybody else can lead, and when it is resigned. */
   readonly signal: AbortSignal;
   readonly lease: Lease;
-  /** Tells another value. Rejects with LeaseLostError when the leadership is over. */
+  /** Publishes another value. Rejects with LeaseLostError when the leadership is over. */
   proclaim(value: Bytes, options?: CallOptions): Promise<void>;
   resign(options?: CallOptions): Promise<void>;
 }
@@ -48,9 +49,9 @@ export interface Election {
    * await leadership.proclaim('node 1, busy');
    * ```
    */
-  campaign(value: Bytes, options?: PlaceOptions): Promise<Leadership>;
+  campaign(value: Bytes, options?: LockOptions): Promise<Leadership>;
   /**
-   * Undefined while nobody leads.
+   * Resolves to undefined while nobody leads.
    *
    * @example
    * ```ts
@@ -63,7 +64,7 @@ export interface Election {
    */
   leader(options?: ReadOptions): Promise<Leader | undefined>;
   /**
-   * The present leader, then each new one and each new value; undefined while nobody leads. Passes over what was overtaken.
+   * Yields the present leader, then each new leader or value, and undefined while nobody leads. A compaction may skip some.
    *
    * @example
    * ```ts
@@ -80,29 +81,31 @@ export interface Election {
   observe(options?: WatchOptions): AsyncIterableIterator<Leader | undefined, void>;
 }
 
-export function electionOf(ground: Ground, name: string): Election {
+export function electionOf(context: ClientContext, name: string): Election {
   return {
     name,
-    campaign: async (value, options = {}) => leadershipOf(ground, await takeTurn(ground, name, value, options)),
+    campaign: async (value, options = {}) => leadershipOf(context, await acquire(context, name, value, options)),
     leader: async (options = {}) => {
-      const order = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND, limit: 1 };
-      const [first] = (await ground.kv.range({ key: prefixOf(name), prefix: true, ...order }, options)).kvs;
-      return first === undefined ? undefined : leaderOf(first);
+      const { entry } = await findEntry(context, name, { sortOrder: SortOrder.ASCEND }, options);
+      return entry && leaderOf(entry);
     },
-    observe: (options = {}) => observe(ground, prefixOf(name), options),
+    observe: (options = {}) => observe(context, name, options),
   };
 }
 
-function leadershipOf(ground: Ground, { key, token, fence, lease }: Place): Leadership {
+function leadershipOf(context: ClientContext, { key, token, fence, lease }: QueueEntry): Leadership {
   return {
     key,
     token,
     fence,
     lease,
-    signal: lease.signal,
+    // The lease compares the clocks whenever its signal is read.
+    get signal() {
+      return lease.signal;
+    },
     proclaim: async (value, options) => {
       const success = [{ put: { key, value, lease: lease.id } }];
-      const { succeeded } = await ground.kv.txn({ compare: [fence], success }, options);
+      const { succeeded } = await context.kv.txn({ compare: [fence], success }, options);
       if (!succeeded) throw new LeaseLostError(lease.id, 'its key is gone');
     },
     resign: (options) => lease.revoke(options),
@@ -112,28 +115,29 @@ function leadershipOf(ground: Ground, { key, token, fence, lease }: Place): Lead
 
 const leaderOf = ({ key, value, createRevision }: KeyValue): Leader => ({ key, value, token: createRevision });
 
-async function* observe(ground: Ground, prefix: string, { signal }: WatchOptions): AsyncGenerator<Leader | undefined, void> {
-  let told: KeyValue | 'nothing' | undefined = 'nothing';
-  for (;;) {
-    if (signal?.aborted) throw abortedError('refused');
-    const { header, kvs } = await whileAlive(ground, signal, () => ground.kv.range({ key: prefix, prefix: true }, { signal }));
-    const candidates = new Candidates(kvs);
-    await using watch = new BufferedWatch(
-      ground.caller,
-      { key: prefix, prefix: true, startRevision: (header?.revision ?? 0) + 1 },
-      { signal },
-    );
-    try {
-      do {
-        const first = candidates.first;
-        if (told === 'nothing' || first?.modRevision !== told?.modRevision) {
-          told = first;
-          yield first === undefined ? undefined : leaderOf(first);
-        }
-      } while (candidates.apply(await watch.next()));
-      return;
-    } catch (error) {
-      if (!(error instanceof CompactedError)) throw error;
+async function* observe(
+  context: ClientContext,
+  name: string,
+  { signal }: WatchOptions,
+): AsyncGenerator<Leader | undefined, void> {
+  const candidates = new Map<string, KeyValue>();
+  let lastRevision: number | undefined;
+  for await (const update of followRange(context, queueRange(name), signal)) {
+    if (update.kind === 'state') candidates.clear();
+    for (const kv of update.kind === 'state' ? update.kvs : update.events.map((event) => event.kv)) {
+      // The event of a deletion carries no lease, so it is not an entry.
+      if (isEntryOf(name, kv)) candidates.set(toBinaryString(kv.key), kv);
+      else candidates.delete(toBinaryString(kv.key));
     }
+    const leader = oldestOf(candidates.values());
+    if ((leader?.modRevision ?? 0) === lastRevision) continue;
+    lastRevision = leader?.modRevision ?? 0;
+    yield leader && leaderOf(leader);
   }
+}
+
+function oldestOf(candidates: Iterable<KeyValue>): KeyValue | undefined {
+  let oldest: KeyValue | undefined;
+  for (const kv of candidates) if (oldest === undefined || kv.createRevision < oldest.createRevision) oldest = kv;
+  return oldest;
 }

@@ -1,4 +1,4 @@
-// Leases as the API has them: one call each, nothing kept alive by itself.
+// The calls of etcd's Lease service. They keep nothing alive by themselves.
 import {
   createLeaseGrantRequest,
   createLeaseKeepAliveRequest,
@@ -24,9 +24,9 @@ import {
 import type { Caller, CallOptions, Operation } from '../caller.js';
 
 export interface LeaseGrantInput {
-  /** In seconds. The server raises it to its least: see the answer. */
+  /** The TTL in seconds. The server raises it to its minimum, and answers with the TTL that it granted. */
   readonly ttl: number;
-  /** Default: the server chooses. */
+  /** By default the server chooses the id. */
   readonly id?: bigint;
 }
 
@@ -59,7 +59,7 @@ export interface LeaseCalls {
    */
   revoke(id: bigint, options?: CallOptions): Promise<LeaseRevokeResponse>;
   /**
-   * Starts its time anew. A TTL of 0 in the answer: there is no such lease any more.
+   * Renews a lease. A TTL of 0 in the answer means that the lease no longer exists.
    *
    * @example
    * ```ts
@@ -74,8 +74,8 @@ export interface LeaseCalls {
    */
   keepAliveOnce(id: bigint, options?: CallOptions): Promise<LeaseKeepAliveResponse>;
   /**
-   * How long it still lasts, in seconds; -1 when there is no such lease.
-   * @param options.keys which keys are attached to it, too
+   * Returns how many seconds the lease still lasts, or -1 when there is no such lease.
+   * @param options.keys also return the keys that are attached to it
    *
    * @example
    * ```ts
@@ -90,7 +90,7 @@ export interface LeaseCalls {
    */
   timeToLive(id: bigint, options?: CallOptions & { readonly keys?: boolean }): Promise<LeaseTimeToLiveResponse>;
   /**
-   * All leases.
+   * Lists all leases.
    *
    * @example
    * ```ts
@@ -109,13 +109,13 @@ const operation = (method: string, effect: Operation['effect']): Operation => ({
   effect,
 });
 
-/** Granted twice, one of the two expires unused. */
+/** If a repeated call grants two leases, one of them expires unused. */
 const GRANT_ANY = operation('LeaseGrant', 'idempotent-write');
-/** The second would be refused, because the first had been granted. */
+/** A repeated call would be refused if the first had been granted. */
 const GRANT_ID = operation('LeaseGrant', 'write');
-/** An id that the caller chose may have been granted anew between two of them. */
+/** An id that the caller chose may have been granted anew between two attempts. */
 const REVOKE = operation('LeaseRevoke', 'write');
-const REVOKE_KEPT = operation('LeaseRevoke', 'idempotent-write');
+const REVOKE_OWN = operation('LeaseRevoke', 'idempotent-write');
 const KEEP_ALIVE = operation('LeaseKeepAlive', 'idempotent-write');
 const TIME_TO_LIVE = operation('LeaseTimeToLive', 'read');
 const LEASES = operation('LeaseLeases', 'read');
@@ -143,9 +143,9 @@ export async function renewLease(caller: Caller, id: bigint, options: CallOption
   return { response: decodeLeaseKeepAliveResponse(message), sentAt };
 }
 
-/** Of a lease whose id the server chose: no other lease ever has it. */
-export async function revokeKeptLease(caller: Caller, id: bigint, options: CallOptions): Promise<void> {
-  await caller.call(REVOKE_KEPT, encodeLeaseRevokeRequest(createLeaseRevokeRequest({ ID: id })), options);
+/** This may be repeated, because the server chose the id and never gives it to another lease. */
+export async function revokeOwnLease(caller: Caller, id: bigint, options: CallOptions): Promise<void> {
+  await caller.call(REVOKE_OWN, encodeLeaseRevokeRequest(createLeaseRevokeRequest({ ID: id })), options);
 }
 
 export function leaseCalls(caller: Caller): LeaseCalls {

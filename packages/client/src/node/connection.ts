@@ -1,30 +1,49 @@
-// One endpoint: connects when it is first needed and again after a loss. What waits for the connection is provably unsent;
+// The connection to one endpoint is made when it is first needed, and again after a loss. A call that waits for it is unsent;
 // a call that was given a stream may have been seen, unless the server said that it refused the stream.
 //
 // Beside a session that has fallen silent the endpoint is dialled anew. New calls wait for whichever of the two answers first.
 // A call that was sent stays on its session, so nothing is sent twice.
 import type { ClientHttp2Session } from 'node:http2';
-import type { CallOutcome, CallRequest, OpenStream, PendingCall, StreamHandlers, StreamRequest, Timer } from '../transport.js';
+import type {
+  CallOutcome,
+  CallRequest,
+  ConnectionEvent,
+  OpenStream,
+  PendingCall,
+  StreamHandlers,
+  StreamRequest,
+  Timer,
+} from '../transport.js';
 import { type DialOutcome, dial } from './dial.js';
 import { OpenSession } from './open-session.js';
 import { NOT_IN_TIME, type Waiting, WaitingCall, WaitingStream } from './waiting.js';
 
 export type WhenSilent = 'redial' | 'keep-sending';
 
+type ConnectionChange = Omit<ConnectionEvent, 'endpoint'>;
+
 export class Connection {
   readonly #connect: () => ClientHttp2Session;
   readonly #connectTimeoutMs: number;
   readonly #whenSilent: WhenSilent;
-  /** Also those that were retired: their calls go on. */
+  readonly #onChange: ((change: ConnectionChange) => void) | undefined;
+  /** This includes retired sessions, whose calls go on. */
   readonly #sessions: Set<OpenSession> = new Set();
   #waiting: Set<Waiting> = new Set();
   #current: OpenSession | undefined;
   #dialling: Timer | undefined;
+  #reported: ConnectionChange['type'] | undefined;
 
-  constructor(connect: () => ClientHttp2Session, connectTimeoutMs: number, whenSilent: WhenSilent = 'redial') {
+  constructor(
+    connect: () => ClientHttp2Session,
+    connectTimeoutMs: number,
+    whenSilent: WhenSilent = 'redial',
+    onChange?: (change: ConnectionChange) => void,
+  ) {
     this.#connect = connect;
     this.#connectTimeoutMs = connectTimeoutMs;
     this.#whenSilent = whenSilent;
+    this.#onChange = onChange;
   }
 
   call(request: CallRequest, done: (outcome: CallOutcome) => void): PendingCall {
@@ -61,14 +80,23 @@ export class Connection {
     if (outcome.kind === 'connected') return this.#adopt(outcome.session);
     // The server may only be stalled: calls wait for it as long as they would have on the session.
     if (outcome.kind === 'timed-out' && this.#current?.state === 'silent' && this.#waiting.size > 0) return this.#dial();
-    for (const one of this.#endDialling()) one.fail(outcome.kind === 'failed' ? outcome.cause : NOT_IN_TIME);
+    const cause = outcome.kind === 'failed' ? outcome.cause : NOT_IN_TIME;
+    this.#report({ type: 'disconnected', cause });
+    for (const one of this.#endDialling()) one.fail(cause);
   }
 
   #adopt(http2: ClientHttp2Session): void {
-    const silence = { onSilent: () => this.#dial(), onHeardAgain: () => this.#proceedOn(session) };
+    const onSilent = (): void => {
+      this.#report({ type: 'disconnected', cause: 'the connection fell silent' });
+      this.#dial();
+    };
+    const silence = { onSilent, onHeardAgain: () => this.#proceedOn(session) };
     const session: OpenSession = new OpenSession(http2, this.#whenSilent === 'redial' ? silence : undefined);
     this.#sessions.add(session);
-    http2.once('close', () => this.#sessions.delete(session));
+    http2.once('close', () => {
+      this.#sessions.delete(session);
+      if (this.#current?.state !== 'ready') this.#report({ type: 'disconnected', cause: 'the connection was closed' });
+    });
     http2.once('goaway', () => {
       if (this.#current === session) this.#current = undefined;
     });
@@ -79,11 +107,19 @@ export class Connection {
 
   #proceedOn(session: OpenSession): void {
     if (session !== this.#current) return;
-    if (session.state === 'ready') for (const one of this.#endDialling()) one.proceed(session);
-    else if (this.#waiting.size > 0) this.#dial();
+    if (session.state === 'ready') {
+      this.#report({ type: 'connected' });
+      for (const one of this.#endDialling()) one.proceed(session);
+    } else if (this.#waiting.size > 0) this.#dial();
   }
 
-  /** @returns what has waited for it */
+  #report(change: ConnectionChange): void {
+    if (change.type === this.#reported) return;
+    this.#reported = change.type;
+    this.#onChange?.(change);
+  }
+
+  /** Returns the calls and streams that have waited for the connection. */
   #endDialling(): ReadonlySet<Waiting> {
     const waiting = this.#waiting;
     this.#waiting = new Set();

@@ -8,7 +8,7 @@ import { after } from './timer.js';
 const DIAL_EVERY_MS = 200;
 /** The interval after an attempt that has connected. The network works, and more attempts would only burden a stalled server. */
 const DIAL_EVERY_CONNECTED_MS = 800;
-/** Attempts under way. Beyond it the second oldest makes room: the first keeps all the time there is. */
+/** Beyond this many open attempts the second oldest is dropped, so that the first one gets the whole time-out. */
 const ATTEMPTS_MAX = 10;
 
 export type DialOutcome =

@@ -1,9 +1,9 @@
-// gRPC's framing: a byte that says "not compressed", four of length, the message.
+// A gRPC frame consists of a byte that says "not compressed", four bytes of length, and the message.
 import { concatBytes } from '@reknit/base';
 
 const PREFIX_BYTES = 5;
 
-/** More than any transaction writes (128 operations of 1.5 MiB), so that only damage exceeds it. */
+/** The limit is more than any transaction writes (128 operations of 1.5 MiB), so that only damage exceeds it. */
 const MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 
 export class FramingError extends Error {
@@ -21,10 +21,10 @@ export function frame(message: Uint8Array): Uint8Array {
 export class MessageFrames {
   #chunks: Uint8Array[] = [];
   #length = 0;
-  /** Bytes from the start of the first chunk until something can be said. */
+  /** How many bytes, from the start of the first chunk, complete the next prefix or message. */
   #wanted = PREFIX_BYTES;
 
-  /** @returns the messages that are complete now; views of what was pushed. Throws FramingError. */
+  /** Returns the messages that are complete now, as views of the pushed bytes. Throws FramingError. */
   push(chunk: Uint8Array): readonly Uint8Array[] {
     this.#chunks.push(chunk);
     this.#length += chunk.length;
@@ -49,7 +49,7 @@ export class MessageFrames {
   }
 }
 
-/** With the prefix; of the prefix alone while it is not complete. */
+/** Returns the length of the frame with its prefix, or that of the prefix while it is incomplete. */
 function frameLength(bytes: Uint8Array, at: number): number {
   if (bytes.length - at < PREFIX_BYTES) return PREFIX_BYTES;
   if (bytes[at] !== 0) throw new FramingError('the server sent a compressed message, which was not asked for');

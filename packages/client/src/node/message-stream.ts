@@ -16,7 +16,7 @@ export class MessageStream implements OpenStream {
   #damage: StreamEnd | undefined;
   #cancelled = false;
 
-  /** @param onClosed once it is over, however it ended */
+  /** @param onClosed is called once when the stream is over, however it ended */
   constructor(session: ClientHttp2Session, request: StreamRequest, handlers: StreamHandlers, onClosed: () => void) {
     this.#handlers = handlers;
     const stream = session.request(
@@ -34,7 +34,7 @@ export class MessageStream implements OpenStream {
     stream.on('error', (error) => {
       this.#cause = error.message;
     });
-    // The server's end is the stream's: without this, ours would stay open after it.
+    // When the server ends its side, the client's side would otherwise stay open.
     stream.on('end', () => stream.end());
     stream.on('close', () => {
       onClosed();

@@ -14,7 +14,7 @@ export class OpenSession {
   #calls = 0;
   #retired = false;
 
-  /** @param silence without them the session is never taken for silent */
+  /** @param silence if it is undefined, the session is not monitored for silence */
   constructor(session: ClientHttp2Session, silence: Omit<SilenceHandlers, 'use'> | undefined) {
     this.#session = session;
     this.#pings = new SessionPings(session);

@@ -1,5 +1,5 @@
-// Pings on a session: now when a call went unanswered, and from time to time while streams are open, for nothing else shows
-// that a server which is silent has gone. A half-open connection looks alive for many minutes.
+// Pings a session when a call went unanswered, and regularly while streams are open. Nothing else shows that a silent server has
+// gone, because a half-open connection looks alive for many minutes.
 import type { ClientHttp2Session } from 'node:http2';
 import type { Timer } from '../transport.js';
 import { after } from './timer.js';
@@ -13,12 +13,12 @@ export class SessionPings {
   readonly #session: ClientHttp2Session;
   #streams = 0;
   #regular: NodeJS.Timeout | undefined;
-  /** While a ping is under way. */
-  #patience: Timer | undefined;
+  /** It is set while a ping is under way. */
+  #timeout: Timer | undefined;
 
   constructor(session: ClientHttp2Session) {
     this.#session = session;
-    session.once('close', () => this.#patience?.cancel());
+    session.once('close', () => this.#timeout?.cancel());
   }
 
   streamOpened(): void {
@@ -31,11 +31,11 @@ export class SessionPings {
 
   ping(): void {
     const session = this.#session;
-    if (this.#patience !== undefined || session.destroyed) return;
-    this.#patience = after(PING_TIMEOUT_MS, () => session.destroy());
+    if (this.#timeout !== undefined || session.destroyed) return;
+    this.#timeout = after(PING_TIMEOUT_MS, () => session.destroy());
     session.ping(() => {
-      this.#patience?.cancel();
-      this.#patience = undefined;
+      this.#timeout?.cancel();
+      this.#timeout = undefined;
     });
   }
 }

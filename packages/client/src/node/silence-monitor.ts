@@ -10,9 +10,9 @@ const CHECK_EVERY_MS = 250;
 const QUIET_CHECKS_OF_STREAMS = 4;
 
 export interface SilenceHandlers {
-  /** What is open on the session. */
+  /** Returns what is open on the session. */
   use(): 'calls' | 'streams' | 'none';
-  /** At each check for as long as it is silent and in use. */
+  /** It is called at each check while the session is silent and in use. */
   onSilent(): void;
   onHeardAgain(): void;
 }

@@ -1,4 +1,4 @@
-// How an HTTP/2 stream that carried gRPC ended, in the client's terms.
+// Translates the end of an HTTP/2 stream into a gRPC status, or into a loss.
 import { constants, type IncomingHttpHeaders } from 'node:http2';
 import { Code } from '../errors.js';
 import type { StreamEnd } from '../transport.js';
@@ -7,11 +7,11 @@ export interface EndedStream {
   readonly headers: IncomingHttpHeaders;
   readonly trailers: IncomingHttpHeaders | undefined;
   readonly rstCode: number | undefined;
-  /** What the connection said, for a stream without a status. */
+  /** The connection's error, which is used if the stream has no status. */
   readonly cause: string;
 }
 
-/** A status of code 0 where the server said that all is well. */
+/** A stream that succeeded ends with a status of code 0. */
 export function endOf({ headers, trailers, rstCode, cause }: EndedStream): StreamEnd {
   const status = headerOf('grpc-status', trailers, headers);
   if (status !== undefined) {
@@ -27,7 +27,7 @@ export function endOf({ headers, trailers, rstCode, cause }: EndedStream): Strea
   return { kind: 'status', code: CODES_BY_HTTP_STATUS[httpStatus] ?? Code.unknown, message: `HTTP status ${httpStatus}` };
 }
 
-/** gRPC's own table, for proxies and servers that answer without speaking gRPC. */
+/** This is gRPC's own table for proxies and servers that answer without speaking gRPC. */
 const CODES_BY_HTTP_STATUS: Readonly<Record<number, number>> = {
   400: Code.internal,
   401: Code.unauthenticated,
@@ -40,8 +40,8 @@ const CODES_BY_HTTP_STATUS: Readonly<Record<number, number>> = {
 };
 
 /** A response of headers alone carries its status there. */
-function headerOf(name: string, ...places: readonly (IncomingHttpHeaders | undefined)[]): string | undefined {
-  for (const headers of places) {
+function headerOf(name: string, ...sources: readonly (IncomingHttpHeaders | undefined)[]): string | undefined {
+  for (const headers of sources) {
     const value = headers?.[name];
     if (value !== undefined) return String(value);
   }

@@ -1,4 +1,4 @@
-// One call on one stream: sends the framed request, gathers the response, and judges at the stream's end.
+// A unary call sends its request on an HTTP/2 stream, collects the response, and has its outcome when the stream closes.
 
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from 'node:http2';
 import { concatBytes } from '@reknit/base';
@@ -9,7 +9,7 @@ import { endOf } from './status.js';
 
 interface CallEvents {
   onExpired(): void;
-  /** Once the call is over, however it ended. */
+  /** It is called once when the call is over, however it ended. */
   onClosed(): void;
 }
 

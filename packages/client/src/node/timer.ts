@@ -1,18 +1,18 @@
-// Timers of time-outs, retries and renewals. One that comes late fires after what lies in the sockets was read: the process has
-// stood still, and the answer that it is about to miss may be there.
+// The timers of time-outs, retries and renewals. A late timer fires only after the sockets have been read, because the process has
+// stalled and the answer that it waits for may have arrived meanwhile.
 import type { Timer } from '../transport.js';
 
-/** Above it `setTimeout` fires at once; longer waits, as of leases of months, are made of several. */
+/** Above this delay `setTimeout` fires at once, so a longer wait, such as for a lease of months, uses several timers. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 /** A timer that is so late was held up: an ordinary turn of the loop is shorter. */
 const HELD_UP_MS = 20;
 
 export function after(delayMs: number, callback: () => void): Timer {
-  const dueAt = performance.now() + delayMs;
+  const deadline = performance.now() + delayMs;
   let timer: NodeJS.Timeout;
   let afterReading: NodeJS.Immediate | undefined;
   const due = (): void => {
-    if (performance.now() - dueAt > HELD_UP_MS) afterReading = setImmediate(callback);
+    if (performance.now() - deadline > HELD_UP_MS) afterReading = setImmediate(callback);
     else callback();
   };
   const wait = (rest: number): void => {

@@ -1,4 +1,4 @@
-// What was asked of a connection that does not stand yet.
+// Calls and streams that wait for their connection.
 import type { CallOutcome, OpenStream, PendingCall, StreamHandlers, Timer } from '../transport.js';
 import type { OpenSession } from './open-session.js';
 import { after } from './timer.js';
@@ -14,38 +14,38 @@ export class WaitingCall implements PendingCall, Waiting {
   readonly #send: (session: OpenSession) => PendingCall;
   readonly #done: (outcome: CallOutcome) => void;
   readonly #queue: Set<Waiting>;
-  readonly #patience: Timer | undefined;
+  readonly #timeout: Timer | undefined;
   #sent: PendingCall | undefined;
 
   constructor(
     send: (session: OpenSession) => PendingCall,
     done: (outcome: CallOutcome) => void,
     queue: Set<Waiting>,
-    patienceMs: number | undefined,
+    timeoutMs: number | undefined,
   ) {
     this.#send = send;
     this.#done = done;
     this.#queue = queue;
-    if (patienceMs === undefined) return;
-    this.#patience = after(patienceMs, () => {
+    if (timeoutMs === undefined) return;
+    this.#timeout = after(timeoutMs, () => {
       queue.delete(this);
       this.fail(NOT_IN_TIME);
     });
   }
 
   proceed(session: OpenSession): void {
-    this.#patience?.cancel();
+    this.#timeout?.cancel();
     this.#sent = this.#send(session);
   }
 
   fail(cause: string): void {
-    this.#patience?.cancel();
+    this.#timeout?.cancel();
     this.#done({ kind: 'unsent', cause });
   }
 
   cancel(reason: 'expired' | 'aborted'): 'unsent' | 'sent' {
     if (this.#sent !== undefined) return this.#sent.cancel(reason);
-    this.#patience?.cancel();
+    this.#timeout?.cancel();
     this.#queue.delete(this);
     return 'unsent';
   }

@@ -1,4 +1,4 @@
-// What a watch is asked for, and what it delivers.
+// The request of a watch, and the events that it delivers.
 import {
   createWatchCreateRequest,
   createWatchRequest,
@@ -10,24 +10,24 @@ import {
 import { type KeyInput, keyRange } from '../inputs.js';
 
 export interface WatchInput extends KeyInput {
-  /** The first revision wanted. Default: the one after the server's newest when the watch is made there; see `Watch.ready`. */
+  /** The first revision wanted. By default it is the one after the server's newest when the watch is created; see `Watch.ready`. */
   readonly startRevision?: number;
   /** Each event brings the value that was there before. */
   readonly prevKv?: boolean;
   readonly ignore?: 'puts' | 'deletes';
-  /** Batches without events too: "until this revision, nothing was missed". The server sends one now and then, and one when asked. */
+  /** Also delivers empty batches, which say that nothing was missed up to their revision. They come regularly and on request. */
   readonly progressNotify?: boolean;
 }
 
 export interface WatchEvent {
   readonly type: 'put' | 'delete';
-  /** Of a delete: the key and the revision only. */
+  /** For a deletion it has only the key and the revision. */
   readonly kv: KeyValue;
-  /** With `prevKv`, unless there was none or it is compacted away. */
+  /** It is set if `prevKv` was requested, unless the key was new or the old value has been compacted. */
   readonly prevKv: KeyValue | undefined;
 }
 
-/** All that one revision did to the watched keys, or without events: everything up to this revision was delivered. */
+/** The changes of one revision to the watched keys. An empty batch says that everything up to its revision was delivered. */
 export interface WatchBatch {
   readonly revision: number;
   readonly events: readonly WatchEvent[];
@@ -42,7 +42,7 @@ export function watchRequest(input: WatchInput, startRevision: number): Uint8Arr
     startRevision,
     prevKv: input.prevKv ?? false,
     filters,
-    // Always: what the server says of revisions without events moves the place where a watch resumes past compactions.
+    // Progress is always requested, because it moves the revision at which a quiet watch resumes past compactions.
     progressNotify: true,
   });
   return encodeWatchRequest(createWatchRequest({ createRequest }));

@@ -1,17 +1,17 @@
-// A watch as something to iterate over. What is delivered faster than it is taken waits here, up to a limit; then the stream
+// A watch as an async iterator. Batches that arrive faster than they are read wait here up to a limit. Then the subscription
 // is paused and the server has to wait.
-import type { Caller } from '../caller.js';
+import { onAbort } from '../abort.js';
 import { abortedError, closedError, type EtcdError } from '../errors.js';
 import type { WatchBatch, WatchInput } from './events.js';
-import { Watcher } from './watcher.js';
+import type { Subscribe, Subscription } from './watcher.js';
 
-/** Enough that a consumer never waits for the network between two batches; of one watch, beside what is in one message. */
+/** Each watch buffers this much plus one message, so that its reader does not wait for the network between two batches. */
 const BUFFER_BYTES_MAX = 1024 * 1024;
-/** What an event occupies beside its keys and values. */
+/** The memory that an event needs besides its keys and values. */
 const EVENT_BYTES = 100;
 
 export interface WatchOptions {
-  /** Ends the watch; who iterates over it gets an error with reason `aborted`. */
+  /** Aborting it ends the watch, and its reader gets an error with reason `aborted`. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -24,7 +24,7 @@ interface Waiter {
 
 const DONE: IteratorResult<WatchBatch, undefined> = { done: true, value: undefined };
 
-/** For one consumer: each batch is handed out once. */
+/** A watch has one reader, because each batch is handed out once. */
 export interface Watch extends AsyncIterableIterator<WatchBatch, undefined>, AsyncDisposable {
   /** The first revision that is delivered, once a server has the watch: what is written from then on is seen. */
   readonly ready: Promise<number>;
@@ -32,7 +32,7 @@ export interface Watch extends AsyncIterableIterator<WatchBatch, undefined>, Asy
   next(): Promise<IteratorResult<WatchBatch, undefined>>;
   /**
    * Asks for a batch without events that says up to which revision everything was delivered; needs `progressNotify`.
-   * Lost with the connection: ask again when none comes.
+   * The request is lost if the connection breaks, so ask again if no answer comes.
    */
   requestProgress(): void;
   /** Loops over it end; batches that were not taken are dropped. */
@@ -42,25 +42,25 @@ export interface Watch extends AsyncIterableIterator<WatchBatch, undefined>, Asy
 
 export class BufferedWatch implements Watch {
   readonly ready: Promise<number>;
-  readonly #watcher: Watcher;
+  readonly #subscription: Subscription;
   readonly #batches: WatchBatch[] = [];
   #bufferedBytes = 0;
   #waiters: Waiter[] = [];
   #end: End | undefined;
   readonly #forget: () => void;
 
-  constructor(caller: Caller, input: WatchInput, { signal }: WatchOptions) {
+  constructor(subscribe: Subscribe, input: WatchInput, { signal }: WatchOptions) {
     const { promise, resolve, reject } = deferred<number>();
     this.ready = promise;
-    this.#watcher = new Watcher(caller, input, {
+    this.#subscription = subscribe(input, {
       onReady: resolve,
       onBatch: (batch) => this.#push(batch),
       onError: (error) => this.#finish({ kind: 'failed', error }),
     });
     const abort = (): void => this.#finish({ kind: 'failed', error: abortedError('refused') });
-    signal?.addEventListener('abort', abort);
+    const forgetAbort = onAbort(signal, abort);
     this.#forget = () => {
-      signal?.removeEventListener('abort', abort);
+      forgetAbort();
       reject(this.#end?.kind === 'failed' ? this.#end.error : closedError());
     };
     if (signal?.aborted) abort();
@@ -70,7 +70,7 @@ export class BufferedWatch implements Watch {
     const batch = this.#batches.shift();
     if (batch !== undefined) {
       this.#bufferedBytes -= sizeOf(batch);
-      if (this.#bufferedBytes <= BUFFER_BYTES_MAX / 2) this.#watcher.resume();
+      if (this.#bufferedBytes <= BUFFER_BYTES_MAX / 2) this.#subscription.resume();
       return Promise.resolve({ done: false, value: batch });
     }
     if (this.#end === undefined) return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
@@ -79,14 +79,14 @@ export class BufferedWatch implements Watch {
     return end.kind === 'failed' ? Promise.reject(end.error) : Promise.resolve(DONE);
   }
 
-  /** Called when a loop over the watch is left. */
+  /** It is called when a loop over the watch is left. */
   return(): Promise<IteratorResult<WatchBatch, undefined>> {
     this.close();
     return Promise.resolve(DONE);
   }
 
   requestProgress(): void {
-    this.#watcher.requestProgress();
+    this.#subscription.requestProgress();
   }
 
   close(): void {
@@ -108,13 +108,13 @@ export class BufferedWatch implements Watch {
     if (waiter !== undefined) return waiter.resolve({ done: false, value: batch });
     this.#batches.push(batch);
     this.#bufferedBytes += sizeOf(batch);
-    if (this.#bufferedBytes > BUFFER_BYTES_MAX) this.#watcher.pause();
+    if (this.#bufferedBytes > BUFFER_BYTES_MAX) this.#subscription.pause();
   }
 
   #finish(end: End): void {
     if (this.#end !== undefined) return;
     this.#end = end;
-    this.#watcher.close();
+    this.#subscription.close();
     this.#forget();
     const [first, ...others] = this.#waiters;
     this.#waiters = [];
@@ -135,7 +135,7 @@ function sizeOf({ events }: WatchBatch): number {
   return bytes;
 }
 
-/** Its rejection is no news to those who only iterate. */
+/** A rejection does not count as unhandled, because a reader that only iterates gets the same error from `next`. */
 function deferred<T>(): { promise: Promise<T>; resolve: (value: T) => void; reject: (error: EtcdError) => void } {
   let resolve!: (value: T) => void;
   let reject!: (error: EtcdError) => void;

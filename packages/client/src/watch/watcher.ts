@@ -1,187 +1,178 @@
-// One watch that outlives connections and members. It has its own stream, so that one that is read slowly holds up nobody
-// else. It knows the next revision that it owes; when the stream ends it asks another member from there, so that nothing is
-// delivered twice and nothing is left out. Events of a revision arrive whole or not at all: a stream that breaks in the middle of a
-// message has not delivered it.
-import { MalformedBytesError, unreachable } from '@reknit/base';
-import {
-  createWatchProgressRequest,
-  createWatchRequest,
-  decodeWatchResponse,
-  encodeWatchRequest,
-  type WatchResponse,
-} from '@reknit/etcd-api';
+// One watch that outlives connections and members. It knows the next revision that it owes and is always created from there, so
+// nothing is delivered twice and nothing is left out. The events of a revision arrive whole or not at all, because a stream that
+// breaks in the middle of a message has not delivered it.
+//
+// A paused watch must not hold up others. If it is alone on its stream, the stream is paused. Otherwise the watch leaves the stream,
+// and gets one of its own when it is resumed.
+import type { WatchResponse } from '@reknit/etcd-api';
+import { isStaleToken, TOKEN_RENEWALS_MAX } from '../auth-token.js';
 import type { Caller } from '../caller.js';
-import { Code, CompactedError, closedError, EtcdError, isLearnersRefusal } from '../errors.js';
-import type { OpenStream, StreamEnd, Timer } from '../transport.js';
+import { Code, CompactedError, closedError, EtcdError } from '../errors.js';
+import { keyRange } from '../inputs.js';
+import type { Timer } from '../transport.js';
 import { batchesOf, type WatchBatch, type WatchInput, watchRequest } from './events.js';
-
-const PATH = '/etcdserverpb.Watch/Watch';
-/** A member that has lost its leader ends the stream instead of leaving it silent. */
-const METADATA = { hasleader: 'true' };
-/** As the id of an answer to a request for progress. */
-const ALL_WATCHES = -1n;
+import type { StreamPool } from './stream-pool.js';
+import { protocolError, type StreamedWatch, type WatchStream } from './watch-stream.js';
 
 export interface Subscription {
   /** See `Watch.requestProgress`. */
   requestProgress(): void;
-  /** The server has to wait; what had arrived before is still delivered. */
+  /** Makes the server wait. What had arrived before may still be delivered. */
   pause(): void;
   resume(): void;
   close(): void;
 }
 
 export interface WatchHandlers {
-  /** The server has the watch; the first time only. */
+  /** It is called once, when a server first has the watch. */
   onReady(firstRevision: number): void;
-  /** In the order of revisions, each once. */
+  /** It is called once for each revision, in their order. */
   onBatch(batch: WatchBatch): void;
-  /** Once, and nothing after it. Not called after `close`. */
+  /** It is the last call, and is not made after `close`. */
   onError(error: EtcdError): void;
 }
 
+export type Subscribe = (input: WatchInput, handlers: WatchHandlers) => Subscription;
+
 type State =
-  | { readonly kind: 'waiting'; readonly timer: Timer }
-  | { readonly kind: 'open'; readonly endpoint: string; readonly stream: OpenStream }
+  | { readonly kind: 'starting'; readonly timer: Timer }
+  | { readonly kind: 'streaming'; readonly stream: WatchStream }
+  /** The watch is paused and has left its stream. */
+  | { readonly kind: 'detached' }
   | { readonly kind: 'ended' };
 
-const PROGRESS_REQUEST = encodeWatchRequest(createWatchRequest({ progressRequest: createWatchProgressRequest() }));
-
-export class Watcher implements Subscription {
+export class Watcher implements Subscription, StreamedWatch {
   readonly #caller: Caller;
+  readonly #pool: StreamPool;
   readonly #input: WatchInput;
   readonly #handlers: WatchHandlers;
-  /** 0: the server's next, whichever that is. */
+  readonly #forgetClose: () => void;
+  /** It is 0 until the server has said what its next revision is. */
   #nextRevision: number;
   #ready = false;
   #paused = false;
+  #wantsProgress = false;
+  #tokenRenewals = 0;
   #state: State;
 
-  constructor(caller: Caller, input: WatchInput, handlers: WatchHandlers) {
+  constructor(caller: Caller, pool: StreamPool, input: WatchInput, handlers: WatchHandlers) {
     this.#caller = caller;
-    this.#input = input;
+    this.#pool = pool;
+    // A key of the wrong type throws here, where the application can catch it.
+    this.#input = { ...input, ...keyRange(input), prefix: false };
     this.#handlers = handlers;
     this.#nextRevision = input.startRevision ?? 0;
     if (!Number.isSafeInteger(this.#nextRevision) || this.#nextRevision < 0) {
       throw new RangeError(`startRevision: ${this.#nextRevision} is not a whole number from 0`);
     }
     // Nothing is called back before the constructor has returned.
-    this.#state = { kind: 'waiting', timer: caller.after(0, () => this.#connect()) };
+    this.#state = { kind: 'starting', timer: caller.after(0, () => this.#join('fast')) };
+    this.#forgetClose = caller.onClose(() => this.onFailed(closedError()));
   }
 
   requestProgress(): void {
-    if (this.#state.kind === 'open') this.#state.stream.send(PROGRESS_REQUEST);
+    if (this.#state.kind !== 'streaming') return;
+    this.#wantsProgress = true;
+    this.#state.stream.requestProgress();
   }
 
   pause(): void {
     this.#paused = true;
-    if (this.#state.kind === 'open') this.#state.stream.pause();
+    // Before it is ready, the watch does not know from which revision to resume.
+    if (this.#state.kind !== 'streaming' || !this.#ready) return;
+    if (this.#pool.makeExclusive(this.#state.stream)) this.#state.stream.pause();
+    else this.#leave({ kind: 'detached' });
   }
 
   resume(): void {
     this.#paused = false;
-    if (this.#state.kind === 'open') this.#state.stream.resume();
+    if (this.#state.kind === 'streaming') this.#state.stream.resume();
+    else if (this.#state.kind === 'detached') this.#join('slow');
   }
 
   close(): void {
-    if (this.#state.kind === 'open') this.#state.stream.cancel();
-    if (this.#state.kind === 'waiting') this.#state.timer.cancel();
-    this.#state = { kind: 'ended' };
+    this.#forgetClose();
+    this.#leave({ kind: 'ended' });
   }
 
-  #connect(): void {
-    if (this.#caller.closed) return this.#fail(closedError());
-    const { endpoint, waitMs } = this.#caller.nextEndpoint();
-    if (waitMs > 0) {
-      this.#state = { kind: 'waiting', timer: this.#caller.after(waitMs, () => this.#connect()) };
-      return;
+  createRequest(): Uint8Array {
+    return watchRequest(this.#input, this.#nextRevision);
+  }
+
+  onRefused(response: WatchResponse): void {
+    // etcd 3.4 says "permission denied" for an expired token too.
+    const mayBeToken = isStaleToken(response.cancelReason) || response.cancelReason.includes('permission denied');
+    const renews = mayBeToken && this.#caller.token !== undefined && this.#tokenRenewals++ < TOKEN_RENEWALS_MAX;
+    if (!renews || this.#state.kind !== 'streaming') return this.onFailed(cancellation(response));
+    const { stream } = this.#state;
+    this.#pool.expire(stream);
+    this.#leave({ kind: 'detached' });
+    this.#join('fast');
+  }
+
+  onResponse(response: WatchResponse): void {
+    const revision = response.header?.revision ?? 0;
+    if (response.canceled) this.onFailed(cancellation(response));
+    else if (response.created) this.#created(revision);
+    else if (response.events.length > 0) this.#deliver(batchesOf(response.events, this.#nextRevision));
+    else {
+      this.#nextRevision = Math.max(this.#nextRevision, revision + 1);
+      this.#reportProgress(revision);
     }
-    const stream = this.#caller.stream(endpoint, PATH, METADATA, {
-      onMessage: (message) => this.#received(endpoint, message),
-      onEnd: (end) => this.#lost(endpoint, end),
-    });
-    this.#state = { kind: 'open', endpoint, stream };
-    if (this.#paused) stream.pause();
-    stream.send(watchRequest(this.#input, this.#nextRevision));
   }
 
-  #received(endpoint: string, message: Uint8Array): void {
+  /** Old versions of etcd answered ahead of events that were still on their way, so this does not move the revision to resume from. */
+  onProgressAnswer(revision: number): void {
+    if (!this.#wantsProgress) return;
+    this.#wantsProgress = false;
+    this.#reportProgress(revision);
+  }
+
+  onFailed(error: EtcdError): void {
     if (this.#state.kind === 'ended') return;
-    const response = decoded(message);
-    if (response === undefined) return this.#fail(nonsense('a message that cannot be read'));
-    if (response.canceled) return this.#fail(cancellation(response));
-    if (response.created) {
-      this.#caller.succeeded(endpoint);
-      this.#created(response);
-    } else if (response.events.length > 0) this.#deliver(batchesOf(response.events, this.#nextRevision));
-    else this.#progressed(response);
+    this.close();
+    this.#handlers.onError(error);
   }
 
-  #created({ header }: WatchResponse): void {
-    if (this.#nextRevision === 0) this.#nextRevision = (header?.revision ?? 0) + 1;
-    if (this.#ready) return;
-    this.#ready = true;
-    this.#handlers.onReady(this.#nextRevision);
+  #join(reader: 'fast' | 'slow'): void {
+    if (this.#caller.closed) return this.onFailed(closedError());
+    const stream = this.#pool.streamFor(reader);
+    this.#state = { kind: 'streaming', stream };
+    stream.add(this);
+  }
+
+  #leave(next: State): void {
+    const state = this.#state;
+    this.#state = next;
+    if (state.kind === 'streaming') state.stream.remove(this);
+    if (state.kind === 'starting') state.timer.cancel();
+  }
+
+  #created(revision: number): void {
+    this.#tokenRenewals = 0;
+    if (this.#nextRevision === 0) this.#nextRevision = revision + 1;
+    if (!this.#ready) {
+      this.#ready = true;
+      this.#handlers.onReady(this.#nextRevision);
+    }
+    if (this.#paused) this.pause();
   }
 
   #deliver(batches: readonly WatchBatch[]): void {
     for (const batch of batches) {
-      if (batch.revision < this.#nextRevision) return this.#fail(nonsense('revisions that fall'));
+      if (batch.revision < this.#nextRevision) return this.onFailed(protocolError('revisions that fall'));
       this.#nextRevision = batch.revision + 1;
       this.#handlers.onBatch(batch);
       if (this.#state.kind === 'ended') return;
     }
   }
 
-  /**
-   * Old versions of etcd answered a request for progress ahead of events that were still on their way, so only what the server
-   * says of its own accord moves the place where the watch resumes.
-   */
-  #progressed({ header, watchId }: WatchResponse): void {
-    const revision = header?.revision ?? 0;
-    if (watchId !== ALL_WATCHES) this.#nextRevision = Math.max(this.#nextRevision, revision + 1);
+  #reportProgress(revision: number): void {
     if (this.#input.progressNotify !== true) return;
-    // A member that lags knows less than what another one had delivered before.
+    // A member that lags knows less than another one has delivered already.
     this.#handlers.onBatch({ revision: Math.max(revision, this.#nextRevision - 1), events: [] });
   }
-
-  #lost(endpoint: string, end: StreamEnd): void {
-    if (this.#state.kind === 'ended') return;
-    if (!mayResume(end)) return this.#fail(new EtcdError(end.code, end.message, 'refused'));
-    this.#caller.failed(endpoint);
-    this.#connect();
-  }
-
-  #fail(error: EtcdError): void {
-    this.close();
-    this.#handlers.onError(error);
-  }
 }
-
-/** Ends that another member, or another moment, may not have. */
-const PASSING_CODES: ReadonlySet<number> = new Set([0, Code.canceled, Code.internal, Code.unavailable]);
-
-function mayResume(end: StreamEnd): end is Exclude<StreamEnd, { kind: 'status' }> {
-  switch (end.kind) {
-    case 'unsent':
-    case 'lost':
-      return true;
-    case 'status':
-      return PASSING_CODES.has(end.code) || isLearnersRefusal(end);
-    default:
-      return unreachable(end);
-  }
-}
-
-function decoded(message: Uint8Array): WatchResponse | undefined {
-  try {
-    return decodeWatchResponse(message);
-  } catch (error) {
-    if (error instanceof MalformedBytesError) return undefined;
-    throw error;
-  }
-}
-
-const nonsense = (what: string): EtcdError => new EtcdError(Code.internal, `the server sent ${what} on a watch`, 'refused');
 
 function cancellation({ compactRevision, cancelReason }: WatchResponse): EtcdError {
   if (compactRevision > 0) return new CompactedError(compactRevision);

@@ -4,47 +4,48 @@
 import type { Caller, CallOptions } from '../caller.js';
 import { Code, EtcdError, LeaseLostError } from '../errors.js';
 import type { Timer } from '../transport.js';
-import { grantLease, renewLease, revokeKeptLease } from './lease-calls.js';
+import { grantLease, renewLease, revokeOwnLease } from './lease-calls.js';
 
-/** For clocks that run at different rates and timers that come late. */
+/** This part of the TTL allows for clocks that run at different rates, and for late timers. */
 const MARGIN = 0.1;
 /** Two renewals may fail before the third one is the last. */
 const RENEWALS_PER_TTL = 3;
-/** After a renewal that failed: soon, but no storm while no member answers. */
+/** A failed renewal is repeated soon, but not so often that it floods members which do not answer. */
 const RETRIES_PER_TTL = 20;
 
 export interface LeaseOptions extends CallOptions {
-  /** In seconds; how long others wait after this client has died. The server may raise it. Default 10. */
+  /** How many seconds the lease outlives this client. The server may raise it. The default is 10. */
   readonly ttl?: number;
 }
 
 export interface Lease extends AsyncDisposable {
   readonly id: bigint;
-  /** As granted, in seconds. */
+  /** The TTL that the server granted, in seconds. */
   readonly ttl: number;
-  /** For how long it certainly holds; 0 when it is lost. Asks the clock, so it is right also where a blocked loop has delayed `lost`. */
+  /** How long the lease certainly holds, or 0. It reads the clocks, so it is right after a blocked event loop or a suspension too. */
   readonly remainingMs: number;
-  /** Aborted when the lease is lost, before the server could expire it, and when it is revoked; the reason is a LeaseLostError. */
+  /** It is aborted with a LeaseLostError when the lease is revoked or lost, before the server could expire it. */
   readonly signal: AbortSignal;
   /** Settles when the lease is lost; never if it is revoked here. */
   readonly lost: Promise<LeaseLostError>;
-  /** With all keys that are attached to it. Rejects when the server could not be told: the lease then expires by itself. */
+  /** Ends the lease and deletes its keys. Rejects if the server could not be told, and the lease then expires by itself. */
   revoke(options?: CallOptions): Promise<void>;
 }
 
 type State =
-  | { readonly kind: 'kept'; readonly loss: Timer; next: Timer | undefined }
-  /** Lost, or revoked here. */
+  /** `next` is the timer of the next renewal, and undefined while one is under way. */
+  | { readonly kind: 'kept'; loss: Timer; next: Timer | undefined }
+  /** The lease was lost, or revoked by this client. */
   | { readonly kind: 'ended' };
 
-export class KeptLease implements Lease {
+export class KeepAliveLease implements Lease {
   readonly id: bigint;
   readonly ttl: number;
   readonly lost: Promise<LeaseLostError>;
   readonly #caller: Caller;
   readonly #controller: AbortController = new AbortController();
   readonly #forget: () => void;
-  #tellLoss: (error: LeaseLostError) => void = () => undefined;
+  #reportLoss: (error: LeaseLostError) => void = () => undefined;
   #deadline = 0;
   #state: State = { kind: 'ended' };
 
@@ -53,34 +54,44 @@ export class KeptLease implements Lease {
     this.id = id;
     this.ttl = ttl;
     this.lost = new Promise((resolve) => {
-      this.#tellLoss = resolve;
+      this.#reportLoss = resolve;
     });
-    this.#forget = caller.onClose(() => this.#lose('the client was closed'));
+    const forgetClose = caller.onClose(() => this.#lose('the client was closed'));
+    const forgetSuspensions = caller.suspensions.listen((suspendedMs) => this.#onSuspended(suspendedMs));
+    this.#forget = () => {
+      forgetClose();
+      forgetSuspensions();
+    };
   }
 
-  static async grant(caller: Caller, { ttl = 10, ...options }: LeaseOptions): Promise<KeptLease> {
+  static async grant(caller: Caller, { ttl = 10, ...options }: LeaseOptions): Promise<KeepAliveLease> {
+    const suspendedBefore = caller.suspensions.check();
     const { response, sentAt } = await grantLease(caller, { ttl }, options);
-    const lease = new KeptLease(caller, response.ID, response.TTL);
-    lease.#renewed(sentAt, response.TTL);
+    const suspendedMs = caller.suspensions.check() - suspendedBefore;
+    const lease = new KeepAliveLease(caller, response.ID, response.TTL);
+    lease.#renewed(sentAt - suspendedMs, response.TTL);
+    if (caller.closed) lease.#lose('the client was closed');
     return lease;
   }
 
   get signal(): AbortSignal {
+    this.#caller.suspensions.check();
     return this.#controller.signal;
   }
 
   get remainingMs(): number {
+    this.#caller.suspensions.check();
     return this.#state.kind === 'kept' ? Math.max(this.#deadline - this.#caller.now(), 0) : 0;
   }
 
   async revoke(options: CallOptions = {}): Promise<void> {
     this.#end(new LeaseLostError(this.id, 'it was revoked by this client'));
-    await revokeKeptLease(this.#caller, this.id, options).catch((error: unknown) => {
+    await revokeOwnLease(this.#caller, this.id, options).catch((error: unknown) => {
       if (!isNotFound(error)) throw error;
     });
   }
 
-  /** As `revoke`; where the server cannot be told it is left to expire. */
+  /** Revokes the lease, or leaves it to expire if the server cannot be told. */
   async [Symbol.asyncDispose](): Promise<void> {
     const timeoutMs = this.remainingMs;
     if (timeoutMs > 0) await this.revoke({ timeoutMs }).catch(() => undefined);
@@ -91,9 +102,28 @@ export class KeptLease implements Lease {
     const now = this.#caller.now();
     if (this.#state.kind === 'kept') this.#state.loss.cancel();
     this.#deadline = sentAt + ttlMs * (1 - MARGIN);
-    const loss = this.#caller.after(Math.max(this.#deadline - now, 0), () => this.#lose('it could not be kept alive in time'));
-    this.#state = { kind: 'kept', loss, next: undefined };
+    this.#state = { kind: 'kept', loss: this.#loseAtDeadline(), next: undefined };
     this.#renewAfter(Math.max(sentAt + ttlMs / RENEWALS_PER_TTL - now, 0));
+  }
+
+  #loseAtDeadline(): Timer {
+    const delayMs = Math.max(this.#deadline - this.#caller.now(), 0);
+    return this.#caller.after(delayMs, () => this.#lose('it could not be kept alive in time'));
+  }
+
+  /** The server went on counting while the monotonic clock stood still. */
+  #onSuspended(suspendedMs: number): void {
+    const state = this.#state;
+    if (state.kind === 'ended') return;
+    this.#deadline -= suspendedMs;
+    if (this.#deadline <= this.#caller.now()) {
+      return this.#lose(`this machine was suspended, or its clock was set forward, for ${Math.round(suspendedMs)} ms`);
+    }
+    state.loss.cancel();
+    state.loss = this.#loseAtDeadline();
+    if (state.next === undefined) return;
+    state.next.cancel();
+    this.#renewAfter(0);
   }
 
   #renewAfter(delayMs: number): void {
@@ -101,11 +131,14 @@ export class KeptLease implements Lease {
   }
 
   #renew(): void {
+    if (this.#state.kind === 'kept') this.#state.next = undefined;
+    const suspendedBefore = this.#caller.suspensions.check();
     const timeoutMs = Math.max(Math.min((this.ttl * 1000) / RENEWALS_PER_TTL, this.remainingMs), 1);
     renewLease(this.#caller, this.id, { timeoutMs, signal: this.signal }).then(
       ({ response, sentAt }) => {
+        const suspendedMs = this.#caller.suspensions.check() - suspendedBefore;
         if (this.#state.kind === 'ended') return;
-        if (response.TTL > 0) this.#renewed(sentAt, response.TTL);
+        if (response.TTL > 0) this.#renewed(sentAt - suspendedMs, response.TTL);
         else this.#lose('the server knows it no longer');
       },
       (error: unknown) => this.#renewalFailed(error),
@@ -121,7 +154,7 @@ export class KeptLease implements Lease {
     if (this.#state.kind === 'ended') return;
     const error = new LeaseLostError(this.id, cause);
     this.#end(error);
-    this.#tellLoss(error);
+    this.#reportLoss(error);
   }
 
   #end(reason: LeaseLostError): void {

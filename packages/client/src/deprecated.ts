@@ -1,0 +1,5 @@
+// Earlier names of exports, which keep working.
+import type { LockOptions } from './coordination/queue.js';
+
+/** @deprecated Use `LockOptions`. */
+export type PlaceOptions = LockOptions;

@@ -1,0 +1,115 @@
+// The certificates of a client, and the reasons why a handshake fails. Files are read again for each new connection, so a renewed
+// certificate is used without a restart.
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { type ConnectionOptions, createSecureContext, type SecureContext } from 'node:tls';
+
+/** Each of `ca`, `cert` and `key` is PEM as text or bytes, or the path of a file. */
+export interface TlsOptions {
+  /** The authorities to trust. The default is those that Node.js trusts. */
+  readonly ca?: string | Uint8Array | undefined;
+  /** The client's own certificate, for a server that asks for one. It needs `key`. */
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+  /** The name that the server's certificate must have. The default is the endpoint's host. */
+  readonly servername?: string | undefined;
+  /** Accepts any server. The traffic is encrypted, but whoever can intercept it can pose as the server. */
+  readonly insecureSkipVerify?: boolean | undefined;
+}
+
+type Pems = { readonly [Name in 'ca' | 'cert' | 'key']: string | undefined };
+
+export class TlsSettings {
+  readonly #options: TlsOptions;
+  #pems: Pems;
+  #context: SecureContext;
+
+  /** Throws a TypeError that names the option which cannot be used. */
+  constructor(options: TlsOptions) {
+    if ((options.cert === undefined) !== (options.key === undefined)) {
+      throw new TypeError('tls: cert and key belong together; give both or neither');
+    }
+    this.#options = options;
+    this.#pems = readPems(options);
+    this.#context = contextOf(this.#pems);
+  }
+
+  connectionOptions(): ConnectionOptions {
+    this.#reload();
+    const { servername, insecureSkipVerify } = this.#options;
+    return {
+      secureContext: this.#context,
+      ALPNProtocols: ['h2'],
+      ...(servername === undefined ? {} : { servername }),
+      ...(insecureSkipVerify === true ? { rejectUnauthorized: false } : {}),
+    };
+  }
+
+  #reload(): void {
+    try {
+      const pems = readPems(this.#options);
+      if (pems.ca === this.#pems.ca && pems.cert === this.#pems.cert && pems.key === this.#pems.key) return;
+      this.#context = contextOf(pems);
+      this.#pems = pems;
+    } catch (error) {
+      // While files are being replaced, one may be missing or not match the other. The last good set stays in use.
+      if (!(error instanceof TypeError)) throw error;
+    }
+  }
+}
+
+const readPems = ({ ca, cert, key }: TlsOptions): Pems => ({
+  ca: readPem('ca', ca),
+  cert: readPem('cert', cert),
+  key: readPem('key', key),
+});
+
+/** A longer string is more likely a key in another encoding than a path, and must not appear in a message. */
+const SHOWN_PATH_LENGTH_MAX = 160;
+
+function readPem(name: string, source: string | Uint8Array | undefined): string | undefined {
+  if (source === undefined) return undefined;
+  if (typeof source !== 'string') return Buffer.from(source).toString();
+  if (source.includes('-----BEGIN')) return source;
+  try {
+    return readFileSync(source, 'utf8');
+  } catch (error) {
+    const shown = source.length > SHOWN_PATH_LENGTH_MAX ? 'it' : source;
+    throw new TypeError(`tls.${name}: ${shown} is neither PEM nor a readable file (${(error as NodeJS.ErrnoException).code})`);
+  }
+}
+
+function contextOf(pems: Pems): SecureContext {
+  // Node.js would take an empty or damaged `ca` in silence.
+  for (const name of ['ca', 'cert'] as const) {
+    const pem = pems[name];
+    if (pem !== undefined) naming(`tls.${name} holds no certificate in PEM`, () => new X509Certificate(pem));
+  }
+  if (pems.key === '') throw new TypeError('tls.key is empty');
+  return naming('tls.key is not the unencrypted private key of tls.cert', () => createSecureContext(pems));
+}
+
+function naming<T>(problem: string, make: () => T): T {
+  try {
+    return make();
+  } catch (error) {
+    throw new TypeError(`${problem} (${reasonOf(error as Error)})`, { cause: error });
+  }
+}
+
+/** OpenSSL's messages include addresses and source files, so its short `reason` is preferred. */
+const reasonOf = (error: Error & { readonly reason?: string }): string => error.reason ?? error.message.trim();
+
+const CURES: readonly (readonly [code: RegExp, cure: string])[] = [
+  [/ALTNAME/, 'connect by a name in the certificate, or set tls.servername'],
+  [/SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|CERT_SIGNATURE/, "set tls.ca to the authority of the server's certificate"],
+  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, "renew the server's certificate, or correct this machine's clock"],
+  [/ALERT.*(CERTIFICATE|UNKNOWN_CA|DECRYPT)/, 'set tls.cert and tls.key to a valid certificate that the server trusts'],
+  [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|ECONNRESET/, 'if the server does not use TLS, connect with http://'],
+];
+
+/** Describes an error that came after the socket had connected and before the server's first HTTP/2 frame. */
+export function describeHandshakeFailure(error: NodeJS.ErrnoException): string {
+  const cure = CURES.find(([code]) => code.test(error.code ?? ''))?.[1];
+  return `TLS handshake failed: ${reasonOf(error)}${cure === undefined ? '' : `; ${cure}`}`;
+}
