@@ -1,13 +1,5 @@
-// What an application imports. Members and clients are here at once; what brings the simulator along is loaded when it is called.
-export {
-  type Client,
-  type ClientOptions,
-  CompactedError,
-  compare,
-  createClient,
-  EtcdError,
-  LeaseLostError,
-} from '@reknit/client';
+// The entry point of the package `reknit`. The demo and the soaks need the simulator, so they are loaded only when they are called.
+export * from '@reknit/client';
 export {
   directoryStorage,
   type EmbeddedMember,
@@ -17,6 +9,7 @@ export {
   StartError,
   startEmbeddedMember as startMember,
 } from '@reknit/host/embedded';
+export type { Logger } from '@reknit/runtime';
 export { CliError } from './cli-error.js';
 export type { DemoOptions, DemoParts } from './demo/run-demo.js';
 export { type ClusterNode, type ClusterOptions, type LocalCluster, startCluster } from './embed/start-cluster.js';

@@ -1,9 +1,10 @@
-// A whole cluster within this process, for tests: real members, real consensus, real sockets on random loopback ports. Its nodes
-// can be stopped and started one by one; what they had stored is there again.
+// Runs a whole cluster inside this process, for tests. Its members use real consensus over sockets on random loopback ports.
+// They can be stopped and started one by one, and keep what they had stored.
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { checkOptions, type OptionRules, optionRule } from '@reknit/base';
 import { type Client, type ClientOptions, createClient } from '@reknit/client';
 import {
   directoryStorage,
@@ -11,6 +12,7 @@ import {
   type EmbeddedMemberOptions,
   type MemberStorage,
   memoryStorage,
+  PROTOCOL_NAMES,
   type ProtocolName,
   StartError,
   startEmbeddedMember,
@@ -18,27 +20,30 @@ import {
 import type { Logger } from '@reknit/runtime';
 import { freeLoopbackPorts } from './free-ports.js';
 
-/** In one process: more only takes time from each other. */
+/** All nodes share one thread, so more would only slow each other down. */
 const NODES_MAX = 9;
 /** Somebody else may take a port between its choice and its use. */
 const START_ATTEMPTS = 5;
 
 export interface ClusterOptions {
-  /** Default 3. */
+  /** The default is 3. */
   readonly nodes?: number;
-  /** Default `memory`. `disk`: write-ahead logs and LMDB in a temporary directory, which goes when the cluster stops. */
+  /** The default is `memory`. With `disk` the data is in a temporary directory, which is removed when the cluster stops. */
   readonly storage?: 'memory' | 'disk';
-  /** The consensus protocol. Default `raft`. */
+  /** The consensus protocol. The default is `raft`. */
   readonly protocol?: ProtocolName;
-  /** Default 500: a test does not wait long for a new leader, and a busy machine does not lose one. The least TTL of a lease is 1.5 times this. */
+  /**
+   * With the default of 500 a test does not wait long for a new leader, and a busy machine does not lose one.
+   * The shortest TTL of a lease is 1.5 times this.
+   */
   readonly electionTimeoutMs?: number;
-  /** Default: silent. */
+  /** By default nothing is logged. */
   readonly log?: Logger;
 }
 
 export interface ClusterNode {
   readonly name: string;
-  /** `host:port`, the same in all of its lives. */
+  /** Its `host:port`, which stays the same across restarts. */
   readonly endpoint: string;
   readonly running: boolean;
   /** Whether it leads, as far as it knows. */
@@ -54,16 +59,24 @@ export interface ClusterNode {
 export interface LocalCluster extends AsyncDisposable {
   readonly endpoints: readonly string[];
   readonly nodes: readonly ClusterNode[];
-  /** Undefined while there is none. */
+  /** It is undefined while no node leads. */
   readonly leader: ClusterNode | undefined;
-  /** Of all nodes, unless told otherwise. Closed when the cluster stops. */
+  /** Creates a client, by default of all nodes. It is closed when the cluster stops. */
   client(options?: Partial<ClientOptions>): Client;
-  /** All nodes and clients; what was stored is gone. */
+  /** Stops all nodes and clients, and discards the data. */
   stop(): Promise<void>;
 }
 
+const RULES: OptionRules<ClusterOptions> = {
+  nodes: { expected: 'a number', accepts: (value) => typeof value === 'number' },
+  storage: optionRule.oneOf(['memory', 'disk']),
+  protocol: optionRule.oneOf(PROTOCOL_NAMES),
+  electionTimeoutMs: optionRule.milliseconds,
+  log: optionRule.withMethods('an object with a method log(level, message, fields)', ['log']),
+};
+
 /**
- * Resolves when all nodes serve clients.
+ * Resolves when all nodes serve clients. Rejects at once if an option is wrong.
  *
  * @example
  * ```ts
@@ -77,12 +90,13 @@ export interface LocalCluster extends AsyncDisposable {
  * ```
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<LocalCluster> {
+  checkOptions('startCluster', options, RULES);
   const size = options.nodes ?? 3;
   if (!Number.isInteger(size) || size < 1 || size > NODES_MAX) {
     throw new RangeError(`nodes: ${size} is not a whole number from 1 to ${NODES_MAX}`);
   }
   for (let attempt = 1; ; attempt++) {
-    const cluster = new Cluster(await freeLoopbackPorts(2 * size), options);
+    const cluster = new EmbeddedCluster(await freeLoopbackPorts(2 * size), options);
     try {
       await cluster.start();
       return cluster;
@@ -93,8 +107,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<LocalC
   }
 }
 
-class Cluster implements LocalCluster {
-  readonly nodes: readonly Node[];
+class EmbeddedCluster implements LocalCluster {
+  readonly nodes: readonly EmbeddedNode[];
   readonly #clients: Client[] = [];
   readonly #directory: string | undefined;
 
@@ -113,7 +127,7 @@ class Cluster implements LocalCluster {
     const storageOf = (name: string): MemberStorage =>
       directory === undefined ? memoryStorage() : directoryStorage(join(directory, name));
     this.nodes = names.map(
-      (name, at) => new Node({ ...shared, name, clientAddress: `127.0.0.1:${ports[at]}`, storage: storageOf(name) }),
+      (name, at) => new EmbeddedNode({ ...shared, name, clientAddress: `127.0.0.1:${ports[at]}`, storage: storageOf(name) }),
     );
   }
 
@@ -126,7 +140,7 @@ class Cluster implements LocalCluster {
   }
 
   client(options: Partial<ClientOptions> = {}): Client {
-    const client = createClient({ endpoints: this.endpoints, ...options });
+    const client = createClient({ ...options, endpoints: options.endpoints ?? this.endpoints });
     this.#clients.push(client);
     return client;
   }
@@ -148,12 +162,12 @@ class Cluster implements LocalCluster {
   }
 }
 
-class Node implements ClusterNode {
+class EmbeddedNode implements ClusterNode {
   readonly name: string;
   readonly endpoint: string;
   readonly #options: EmbeddedMemberOptions;
   #starting: Promise<EmbeddedMember> | undefined;
-  /** Since it listens. */
+  /** It is set once the member listens. */
   #member: EmbeddedMember | undefined;
   #ended: Promise<void> = Promise.resolve();
 
@@ -177,7 +191,7 @@ class Node implements ClusterNode {
   }
 
   async listen(): Promise<EmbeddedMember> {
-    // Remembered at once: whoever stops the node ends this start too.
+    // The start is recorded at once, so that stopping the node ends it too.
     this.#starting ??= this.#ended.then(() => startEmbeddedMember(this.#options));
     const starting = this.#starting;
     try {

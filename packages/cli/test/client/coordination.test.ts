@@ -172,3 +172,33 @@ describe('an election', () => {
     expect(tokens).toEqual(tokens.toSorted((left, right) => left - right));
   });
 });
+
+describe('names that begin alike', () => {
+  test('do not delay a lock, nor hide its holder', async () => {
+    await using nested = await client.lock(`${name}/daily`);
+    await client.put(`${name}/beef`, 'a plain key');
+    await using first = await client.lock(name);
+    for (let at = 0; at < 20; at++) await client.put(`${name}/${at}`, 'registered', { lease: nested.lease.id });
+    const order: string[] = [];
+    const second = client.lock(name).finally(() => order.push('second holds'));
+    await until(async () => (await queue()).length === 24);
+    // These reads take longer than those by which the waiter finds its predecessor.
+    for (let reads = 0; reads < 20; reads++) await queue();
+    order.push('first releases');
+    await first.release();
+    await (await second).release();
+    expect(order).toEqual(['first releases', 'second holds']);
+  });
+
+  test('do not lead an election', async () => {
+    await using _nested = await client.election(`${name}/east`).campaign('nested');
+    await client.put(`${name}/config`, 'a plain key');
+    const election = client.election(name);
+    const observed = election.observe();
+    expect([await election.leader(), (await observed.next()).value]).toEqual([undefined, undefined]);
+    await client.put(`${name}/data`, 'another');
+    await using _leadership = await election.campaign('real');
+    expect([text((await election.leader())?.value), text((await observed.next()).value?.value)]).toEqual(['real', 'real']);
+    await observed.return?.();
+  });
+});

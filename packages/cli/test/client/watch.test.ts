@@ -130,3 +130,13 @@ test('an aborted watch ends at once, also while no member answers', async () => 
   await ended;
   await lone.stop();
 });
+
+test('one client has more watches than a member allows streams on a connection', async () => {
+  const own = cluster.client({ endpoints: cluster.endpoints[0] });
+  const watches = Array.from({ length: 2100 }, () => own.watch({ key: `${prefix}k` }));
+  await Promise.all(watches.map(({ ready }) => ready));
+  const { header } = await put('k', '1');
+  const revisions = await Promise.all(watches.map(async (watch) => (await watch.next()).value?.revision));
+  expect(new Set(revisions)).toEqual(new Set([header?.revision]));
+  own.close();
+});

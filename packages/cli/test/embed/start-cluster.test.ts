@@ -94,6 +94,17 @@ test.each([0, 2.5, 10, Number.NaN])('a cluster of %s nodes is refused', async (n
   await expect(startCluster({ nodes })).rejects.toThrow(/nodes: .* whole number from 1 to 9/);
 });
 
+test.each([
+  [{ protocol: 'Raft' }, "protocol must be one of 'raft', 'paxos', 'zab', not 'Raft'"],
+  [{ node: 3 }, 'there is no option node; did you mean nodes?'],
+  [{ nodes: '3' }, "nodes must be a number, not '3'"],
+  [{ storage: 'file' }, "storage must be one of 'memory', 'disk'"],
+  [{ electionTimeoutMs: 0 }, 'electionTimeoutMs must be a number of milliseconds above 0'],
+  [3, 'the options must be an object'],
+])('the cluster options %j are refused by name', async (options, message) => {
+  await expect(startCluster(options as never)).rejects.toThrow(`startCluster: ${message}`);
+});
+
 describe('an embedded member', () => {
   const single = async (): Promise<Parameters<typeof startMember>[0]> => {
     const [client, peer] = await freeLoopbackPorts(2);
@@ -121,6 +132,17 @@ describe('an embedded member', () => {
     const options = await single();
     await expect(startMember({ ...options, clientAddress: '0.0.0.0:2379' })).rejects.toMatchObject({ code: 'insecure-address' });
     await expect(startMember({ ...options, name: 'other' })).rejects.toMatchObject({ code: 'name-not-in-cluster' });
+  });
+
+  test.each([
+    [{ protocol: 'Raft' }, 'protocol must be one of'],
+    [{ secret: undefined }, 'secret is missing'],
+    [{ storage: './data' }, 'storage must be directoryStorage(path) or memoryStorage()'],
+    [{ clientAddress: 2379 }, 'clientAddress must be host:port, not 2379'],
+    [{ cluster: { only: 'http://127.0.0.1:2380' } }, 'cluster must be an object that maps'],
+    [{ heartbeatIntervalMs: 1000 }, 'electionTimeoutMs (1000) must be finite and above heartbeatIntervalMs'],
+  ])('names the wrong option in %j', async (wrong, message) => {
+    await expect(startMember({ ...(await single()), ...wrong } as never)).rejects.toThrow(`startMember: ${message}`);
   });
 
   test('says whose port it wanted', async () => {

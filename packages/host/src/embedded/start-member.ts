@@ -1,7 +1,7 @@
-// A member within this process: the same store on the same wire as `reknit node`, for applications that bring their store along
-// and for tests. What ends a member process for good (a failed sync, a broken invariant) ends this process: nothing that is in
-// memory may be trusted then.
-import { type Millis, ownValue } from '@reknit/base';
+// Runs a member inside this process, for tests and for applications that need no server. It is the same store on the same wire as
+// `reknit node`. What ends a member process for good (a failed sync, a broken invariant) ends this process too, because nothing in
+// memory can be trusted then.
+import { checkOptions, type Millis, type OptionRules, optionRule, ownValue, utf8Encode } from '@reknit/base';
 import { createFramedServer } from '@reknit/grpc/node';
 import type { Logger, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -10,6 +10,7 @@ import {
   httpHandler,
   type InitialMember,
   MEMBER_DEFAULTS,
+  PROTOCOL_NAMES,
   type ProtocolName,
   StartError,
   StoreMember,
@@ -17,10 +18,10 @@ import {
 } from '@reknit/store';
 import { receiveBytesMax } from '../member/limits.js';
 import { isLoopback } from '../member/loopback.js';
+import { PendingWrites, trackedDisk, trackedHome } from './pending-writes.js';
 import type { MemberStorage } from './storage.js';
-import { Work, watchedDisk, watchedHome } from './work.js';
 
-/** Small beside the 64 MiB of a member process: an embedded one shares its memory and disk with an application. */
+/** Segments are smaller than the 64 MiB of a member process, because an embedded member shares its memory and disk with an application. */
 const SEGMENT_BYTES = 16 * 1024 * 1024;
 /** How long calls that are under way may take to end at a regular stop. */
 const GRACE_MS = 1000;
@@ -28,52 +29,82 @@ const GRACE_MS = 1000;
 export interface EmbeddedMemberOptions {
   /** One of the names in `cluster`. */
   readonly name: string;
-  /** `host:port` of every initial member's peer listener, by name. */
+  /** The `host:port` on which each initial member listens for its peers, by name. */
   readonly cluster: Readonly<Record<string, string>>;
-  /** `host:port` to serve clients on. */
+  /** The `host:port` on which it serves clients. */
   readonly clientAddress: string;
   readonly storage: MemberStorage;
-  /** Shared by all members of the cluster; at least 16 bytes. */
-  readonly secret: Uint8Array;
-  /** Default: `etcd-cluster`. */
+  /** All members of the cluster share it. Use at least 16 random bytes. */
+  readonly secret: Uint8Array | string;
+  /** The cluster token. The default is `etcd-cluster`. */
   readonly token?: string;
-  /** With which a new cluster begins, the same for all its members. Default `raft`. */
+  /** The protocol with which a new cluster begins, the same for all its members. The default is `raft`. */
   readonly protocol?: ProtocolName;
-  /** Default 1000. The time after which a silent leader is replaced. */
+  /** The time after which a silent leader is replaced. The default is 1000. */
   readonly electionTimeoutMs?: Millis;
-  /** Default: a tenth of the election time-out. */
+  /** The default is a tenth of the election time-out. */
   readonly heartbeatIntervalMs?: Millis;
-  /** There is no TLS yet; without this every address must be one of loopback. */
+  /** Allows addresses beyond loopback, although the member does not use TLS. */
   readonly insecure?: boolean;
-  /** Default: silent. */
+  /** By default nothing is logged. */
   readonly log?: Logger;
 }
 
 export interface EmbeddedMember extends AsyncDisposable {
   readonly name: string;
-  /** Where clients reach it. */
+  /** The address at which clients reach it. */
   readonly endpoint: string;
   /** Settles once this member serves clients: it knows a leader. Rejects with StartError where it cannot go on. */
   readonly ready: Promise<void>;
   /** Whether it leads the keyspace `default` as far as it knows. */
   readonly leads: boolean;
-  /** `graceful`: calls that are under way may end. `at-once`: connections break, as at a crash. Resolves when it may be started again. */
+  /** A `graceful` stop lets open calls end, and `at-once` breaks connections like a crash. Resolves when it may be started again. */
   stop(how?: 'graceful' | 'at-once'): Promise<void>;
 }
 
-/** Resolves when it listens. Throws StartError. */
+const isAddress = (value: unknown): boolean => {
+  const port = typeof value === 'string' ? /^(?:[^:/\s]+|\[[0-9a-f:.]+\]):(\d+)$/i.exec(value)?.[1] : undefined;
+  return port !== undefined && Number(port) <= 65_535;
+};
+
+const RULES: OptionRules<EmbeddedMemberOptions> = {
+  name: { ...optionRule.text, required: true },
+  cluster: {
+    expected: "an object that maps each member's name to host:port",
+    accepts: (value) => optionRule.object.accepts(value) && Object.values(value as object).every(isAddress),
+    required: true,
+  },
+  clientAddress: { expected: 'host:port', accepts: isAddress, required: true },
+  storage: { ...optionRule.withMethods('directoryStorage(path) or memoryStorage()', ['disk', 'pagesHome']), required: true },
+  secret: {
+    expected: 'a string or bytes that all members share',
+    accepts: (value) => (typeof value === 'string' || value instanceof Uint8Array) && value.length > 0,
+    required: true,
+    secret: true,
+  },
+  token: optionRule.text,
+  protocol: optionRule.oneOf(PROTOCOL_NAMES),
+  electionTimeoutMs: optionRule.milliseconds,
+  heartbeatIntervalMs: optionRule.milliseconds,
+  insecure: optionRule.boolean,
+  log: optionRule.withMethods('an object with a method log(level, message, fields)', ['log']),
+};
+
+/** Resolves when the member listens. Rejects with a TypeError for a wrong option, and otherwise with a StartError. */
 export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promise<EmbeddedMember> {
+  checkOptions('startMember', options, RULES);
+  checkTiming(options);
   checkAddresses(options);
-  const work = new Work();
+  const writes = new PendingWrites();
   const node = createNodeRuntime({ log: options.log ?? SILENT });
-  const runtime: Runtime = { ...node, disk: watchedDisk(options.storage.disk(node), work) };
-  const { promise: ready, resolve, reject } = settlement();
+  const runtime: Runtime = { ...node, disk: trackedDisk(options.storage.disk(node), writes) };
+  const { promise: ready, resolve, reject } = deferred();
   const failed = (error: StartError): void => {
     runtime.log.log('error', 'the member cannot go on', { code: error.code, cause: error.message });
     reject(error);
     void stop('at-once');
   };
-  const settings = memberOptions(options, work);
+  const settings = memberOptions(options, writes);
   await new Promise<void>((carriedOut, impossible) => {
     carryOutRecovery(runtime, settings, (error) => (error === undefined ? carriedOut() : impossible(error)));
   });
@@ -88,7 +119,7 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
     if (!member.closed) member.close();
     reject(new Error('the member was stopped'));
     await server.close(how === 'graceful' ? GRACE_MS : 0);
-    await work.idle();
+    await writes.idle();
   };
   try {
     await server.listen();
@@ -112,10 +143,10 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
 }
 
 const SILENT: Logger = { log: () => undefined };
-/** The process is the application's, and so are its metrics. */
+/** The application owns the process, so an embedded member exports no metrics. */
 const NO_METRICS = { contentType: 'text/plain; version=0.0.4; charset=utf-8', text: '' };
 
-function memberOptions(options: EmbeddedMemberOptions, work: Work): StoreMember['options'] {
+function memberOptions(options: EmbeddedMemberOptions, writes: PendingWrites): StoreMember['options'] {
   const electionTimeout = options.electionTimeoutMs ?? MEMBER_DEFAULTS.electionTimeout;
   const initialCluster: InitialMember[] = Object.entries(options.cluster).map(([name, address]) => ({
     name,
@@ -127,15 +158,23 @@ function memberOptions(options: EmbeddedMemberOptions, work: Work): StoreMember[
     dataDirectory: options.storage.directory,
     initialCluster,
     token: options.token ?? MEMBER_DEFAULTS.token,
-    secret: options.secret,
+    secret: typeof options.secret === 'string' ? utf8Encode(options.secret) : options.secret,
     ...(options.protocol === undefined ? {} : { protocol: options.protocol }),
     listenPeers: [ownValue(options.cluster, options.name) ?? ''],
     advertiseClientUrls: [`http://${options.clientAddress}`],
     electionTimeout,
     heartbeatInterval: options.heartbeatIntervalMs ?? electionTimeout / 10,
     segmentBytes: SEGMENT_BYTES,
-    pagesHome: (keyspace, directory) => watchedHome(options.storage.pagesHome(keyspace, directory), work),
+    pagesHome: (keyspace, directory) => trackedHome(options.storage.pagesHome(keyspace, directory), writes),
   };
+}
+
+function checkTiming({
+  electionTimeoutMs = MEMBER_DEFAULTS.electionTimeout,
+  heartbeatIntervalMs = 0,
+}: EmbeddedMemberOptions): void {
+  if (Number.isFinite(electionTimeoutMs) && heartbeatIntervalMs < electionTimeoutMs) return;
+  throw new TypeError(`startMember: electionTimeoutMs (${electionTimeoutMs}) must be finite and above heartbeatIntervalMs`);
 }
 
 function checkAddresses({ name, cluster, clientAddress, insecure = false }: EmbeddedMemberOptions): void {
@@ -164,8 +203,8 @@ const addressInUse = ({ clientAddress }: EmbeddedMemberOptions, cause: unknown):
     { cause },
   );
 
-/** A failure that nobody waits for is not an unhandled one. */
-function settlement(): { promise: Promise<void>; resolve: () => void; reject: (error: Error) => void } {
+/** If nobody awaits the promise, its rejection does not count as unhandled. */
+function deferred(): { promise: Promise<void>; resolve: () => void; reject: (error: Error) => void } {
   let resolve!: () => void;
   let reject!: (error: Error) => void;
   const promise = new Promise<void>((onReady, onFailed) => {

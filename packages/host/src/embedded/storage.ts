@@ -1,5 +1,4 @@
-// Where a member within this process keeps what it must not forget. The storage outlives the member: started on it again, the
-// same member goes on.
+// The storage of an embedded member. It outlives the member, which continues where it stopped when it is started on it again.
 import { memoryPagesHome, type PagesHome } from '@reknit/mvcc';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { type Clock, createMemoryDisk, type Disk, type Runtime } from '@reknit/runtime';
@@ -12,7 +11,7 @@ export interface MemberStorage {
   pagesHome(keyspace: string, directory: string): PagesHome;
 }
 
-/** On this machine's disk: a write-ahead log and LMDB, as a member process has them. */
+/** Keeps a write-ahead log and LMDB in the directory, as a member process does. */
 export const directoryStorage = (directory: string): MemberStorage => ({
   directory,
   disk: (runtime) => {
@@ -22,7 +21,7 @@ export const directoryStorage = (directory: string): MemberStorage => ({
   pagesHome: (_keyspace, at) => lmdbPagesHome({ directory: at }),
 });
 
-/** Lives as long as this object; no disk is touched and nothing waits for one. */
+/** Keeps the data in memory, for as long as the returned object lives. */
 export function memoryStorage(): MemberStorage {
   const homes = new Map<string, PagesHome>();
   const soon: Clock['soon'] = (callback) => void setImmediate(callback);

@@ -1,13 +1,13 @@
-// Writes under way. A process that ends takes them with it, or the kernel finishes them before anybody can open the files again;
-// a member that ends within a living process must wait for its own, or its successor would read a disk that still changes.
+// Counts the writes that are under way. When a process ends, the kernel finishes its writes before anybody can open the files again.
+// A member that stops inside a living process must wait for its own, or its successor would read a disk that still changes.
 import type { Pages, PagesHome } from '@reknit/mvcc';
 import type { Disk, DiskFile } from '@reknit/runtime';
 
-export class Work {
+export class PendingWrites {
   #underWay = 0;
   #waiting: (() => void)[] = [];
 
-  /** @returns `done`, wrapped so that its call counts as the end */
+  /** Counts a write until the returned function, which wraps `done`, is called. */
   begin<Arguments extends readonly unknown[]>(done: (...args: Arguments) => void): (...args: Arguments) => void {
     this.#underWay++;
     return (...args) => {
@@ -24,12 +24,12 @@ export class Work {
   }
 }
 
-export function watchedDisk(disk: Disk, work: Work): Disk {
+export function trackedDisk(disk: Disk, writes: PendingWrites): Disk {
   return {
     makeDirectory: (path) => disk.makeDirectory(path),
     list: (path) => disk.list(path),
     exists: (path) => disk.exists(path),
-    open: (path, mode) => watchedFile(disk.open(path, mode), work),
+    open: (path, mode) => trackedFile(disk.open(path, mode), writes),
     rename: (from, to) => disk.rename(from, to),
     remove: (path) => disk.remove(path),
     syncDirectory: (path) => disk.syncDirectory(path),
@@ -38,28 +38,28 @@ export function watchedDisk(disk: Disk, work: Work): Disk {
   };
 }
 
-const watchedFile = (file: DiskFile, work: Work): DiskFile => ({
+const trackedFile = (file: DiskFile, writes: PendingWrites): DiskFile => ({
   path: file.path,
   size: () => file.size(),
   read: (offset, length) => file.read(offset, length),
   write: (offset, data) => file.write(offset, data),
   sync: () => file.sync(),
-  writeAndSync: (offset, chunks, done) => file.writeAndSync(offset, chunks, work.begin(done)),
+  writeAndSync: (offset, chunks, done) => file.writeAndSync(offset, chunks, writes.begin(done)),
   preallocate: (size) => file.preallocate(size),
   truncate: (size) => file.truncate(size),
   close: () => file.close(),
 });
 
-export const watchedHome = (home: PagesHome, work: Work): PagesHome => ({
-  openCurrent: () => watchedPages(home.openCurrent(), work),
+export const trackedHome = (home: PagesHome, writes: PendingWrites): PagesHome => ({
+  openCurrent: () => trackedPages(home.openCurrent(), writes),
   setAside: () => home.setAside(),
-  create: () => watchedPages(home.create(), work),
-  promote: (done) => home.promote(work.begin(done)),
+  create: () => trackedPages(home.create(), writes),
+  promote: (done) => home.promote(writes.begin(done)),
 });
 
-const watchedPages = (pages: Pages, work: Work): Pages => ({
+const trackedPages = (pages: Pages, writes: PendingWrites): Pages => ({
   view: () => pages.view(),
-  write: (batch, done) => pages.write(batch, work.begin(done)),
+  write: (batch, done) => pages.write(batch, writes.begin(done)),
   sizeBytes: () => pages.sizeBytes(),
   close: () => pages.close(),
 });
