@@ -1,32 +1,25 @@
-// Seats that can be taken once, whatever fails. The program knows nothing of clusters: it is handed a client.
+// Reserves seats so that each is taken once, whatever fails. These functions work with any client.
 import { compare, EtcdError } from 'reknit';
 
-const text = (bytes) => new TextDecoder().decode(bytes);
-const keyOf = (seat) => `seats/${seat}`;
+const ATTEMPTS_MAX = 10;
 
 /**
- * Takes the seat for the guest, or finds that it is the guest's already: so it may be called again, and calls itself again when it
- * cannot know whether its attempt has arrived.
- * @returns who has the seat now
+ * Takes the seat for the guest if it is free, and returns who has it now. An attempt whose outcome is unknown is repeated, which is
+ * safe because the second attempt recognises the success of the first.
  */
 export async function reserve(client, seat, guest) {
-  const key = keyOf(seat);
-  for (;;) {
+  const claim = client.prefixed('seats/').txn().if(compare.absent(seat)).put(seat, guest).else().get(seat);
+  for (let attempt = 1; ; attempt++) {
     try {
-      const { succeeded, responses } = await client.kv.txn({
-        compare: [compare.absent(key)],
-        success: [{ put: { key, value: guest } }],
-        failure: [{ range: { key } }],
-      });
-      return succeeded ? guest : text(responses[0].responseRange.kvs[0].value);
+      const { succeeded, values } = await claim.commit();
+      return succeeded ? guest : values[0];
     } catch (error) {
-      const mayRepeat = error instanceof EtcdError && ['status', 'unreachable', 'timeout'].includes(error.reason);
-      if (!mayRepeat || error.outcome !== 'unknown') throw error;
+      if (!(error instanceof EtcdError) || error.outcome !== 'unknown' || attempt === ATTEMPTS_MAX) throw error;
     }
   }
 }
 
 export async function guests(client) {
-  const { kvs } = await client.kv.range({ key: keyOf(''), prefix: true });
-  return new Map(kvs.map(({ key, value }) => [text(key).slice(keyOf('').length), text(value)]));
+  const seats = await client.prefixed('seats/').list();
+  return new Map(seats.map(({ key, value }) => [key, value]));
 }

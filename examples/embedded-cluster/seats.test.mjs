@@ -1,4 +1,4 @@
-// Three nodes within this process: nothing to install, no port to choose, no container to wait for.
+// The three nodes run inside this process, so the tests need no server and no container.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, test } from 'node:test';
