@@ -30,7 +30,8 @@ export const conceptPages = (): readonly string[] => markdownBelow('docs/concept
 
 export function allPages(): readonly string[] {
   const readmes = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/README.md`);
-  return ['README.md', 'README.zh-CN.md', ...readmes, ...conceptPages()].filter((page) => existsSync(join(root, page)));
+  const pages = ['README.md', 'README.zh-CN.md', 'docs/library.md', ...readmes, ...conceptPages()];
+  return pages.filter((page) => existsSync(join(root, page)));
 }
 
 export function snippetsOf(page: string): readonly Snippet[] {
