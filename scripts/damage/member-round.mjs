@@ -93,7 +93,7 @@ async function contentOf(member, revision) {
 async function flush(cluster, member) {
   const group = member.store.group('default');
   const { index } = group.space.applied;
-  group.pass(index);
+  group.dropLogThrough(index);
   await cluster.until(() => group.space.flushed.index >= index || member.refusal !== undefined, 'the state is flushed');
 }
 

@@ -60,7 +60,7 @@ export const EtcdErrors: Readonly<Record<EtcdErrorName, Failure>> = {
   noSpace: failure(Status.resourceExhausted, 'etcdserver: mvcc: database space exceeded'),
   corruptCluster: failure(Status.dataLoss, 'etcdserver: corrupt cluster'),
   noLeader: failure(Status.unavailable, 'etcdserver: no leader'),
-  /** Never for a write that may still be applied: programs such as Helm send a request again after these words. */
+  /** This must never answer a write that may still be applied, because programs such as Helm retry after it. */
   leaderChanged: failure(Status.unavailable, 'etcdserver: leader changed'),
   notLeader: failure(Status.failedPrecondition, 'etcdserver: not leader'),
   badLeaderTransferee: failure(Status.failedPrecondition, 'etcdserver: bad leader transferee'),
@@ -81,9 +81,9 @@ export const EtcdErrors: Readonly<Record<EtcdErrorName, Failure>> = {
   timeout: failure(Status.unavailable, 'etcdserver: request timed out'),
   timeoutConnectionLost: failure(Status.unavailable, 'etcdserver: request timed out, possibly due to connection lost'),
   timeoutLeaderFailed: failure(Status.unavailable, 'etcdserver: request timed out, possibly due to previous leader failure'),
-  /** One of those that etcd gives no code. */
+  /** etcd gives this error no specific code. */
   timeoutLeaderTransfer: failure(Status.unknown, 'etcdserver: request timed out, leader transfer took too long'),
-  /** Not one of etcd's: another member has the record whole, and clients go on to it at this code. */
+  /** This error is Reknit's own. Its code makes clients turn to another member, which has an intact copy. */
   damagedHere: failure(Status.unavailable, 'reknit: this member’s copy of the data is damaged'),
 };
 

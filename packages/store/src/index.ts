@@ -11,6 +11,8 @@ export type { Configuration, MemberRecord, Plan } from './configuration/record.j
 export { Envelope, Operation } from './group/envelope.js';
 export type { Group } from './group/group.js';
 export type { LeaseCounts } from './group/leases/leases.js';
+export type { Vitals } from './health/peer-monitor.js';
+export { type StoreAlarm, type StoreSignal, storeSignals } from './health/signals.js';
 export { type MemberEvents, StoreMember } from './member.js';
 export {
   KEYSPACES,
@@ -23,8 +25,5 @@ export {
 } from './options.js';
 export { StartError, type StartErrorCode } from './start-error.js';
 export { carryOutRecovery } from './unsafe-recovery/carry-out.js';
-export { lastResortOf } from './unsafe-recovery/last-resort.js';
-export { proveRecoveryOrder, type RecoveryOrder } from './unsafe-recovery/order.js';
+export { lastResortOf, proveRecoveryOrder, type RecoveryOrder } from './unsafe-recovery/order.js';
 export { type Choice, chooseSurvivor, type HoldingsReport } from './unsafe-recovery/report.js';
-export { type StoreAlarm, type StoreSignal, storeSignals } from './vigil/signals.js';
-export type { Vitals } from './vigil/vigil.js';

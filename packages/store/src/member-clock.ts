@@ -1,76 +1,88 @@
-// When a member's next tick comes. While nothing is at stake it sleeps until somebody needs it, and whatever comes in may bring
-// the tick forward: a member at rest ticks as often as its pulses leave. What comes in meanwhile finds the groups' time as late as
-// it is. A tick that comes later than it was to says that the process stood still.
+// Schedules a member's next tick. An idle member sleeps until its next pulse, and any input may bring the tick forward. Before
+// input is handled, the groups' time is advanced to the present. A tick that comes much too late shows that the process stood
+// still.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Clock, Timer } from '@reknit/runtime';
-import type { Vigil } from './vigil/vigil.js';
+import type { PeerMonitor } from './health/peer-monitor.js';
 
-/** Time's grain while anything is at stake: a tenth of the shortest heartbeat interval in use. */
+/** The tick interval while there is work. It is a tenth of the shortest heartbeat interval in use. */
 export const TICK: Millis = 10;
-/** Longest sleep: what is not pressing (time-outs of requests, ends of leases, flushes) is looked at that often. */
+/** This is the longest sleep. Work that is not urgent (request time-outs, lease expiry, flushes) is checked this often. */
 const SLEEP_MAX: Millis = 50;
-/** Timers and sums of times are not exact: woken so little later, what is due is due. */
+/** Timers and sums of times are inexact. Waking this much later makes sure that the deadline has passed. */
 const GRAIN: Millis = 0.01;
 /** A tick that is so late says that the process stood still. */
 const STALL: Millis = 100;
 
-/** What has a time of its own: a group. In the member's own time, which stands still in its stalls. */
-export interface Timed {
-  /** When it needs a tick, if nothing comes in; in the past: soon. */
-  readonly dueAt: Millis;
-  /** What comes in now finds this time. */
+/** Every part of a group, from the replica upwards, answers "is there work?" in these two ways. */
+export interface Schedulable {
+  /** Tells whether a turn taken now would have something to do. */
+  hasWork(): boolean;
+  /**
+   * Returns the time at which a tick is needed if no input arrives. A time in the past means soon. It is the member's own time,
+   * which stands still during a stall. Work that can wait for SLEEP_MAX need not be reported.
+   */
+  nextDeadline(): Millis;
+}
+
+/** Returns the deadline of a part that needs either the next tick or none at all. */
+export const soonIf = (needsTick: boolean): Millis => (needsTick ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY);
+
+/** A group, as far as the clock drives it. */
+export interface Timed extends Schedulable {
+  /** Sets the time at which the next input is handled. */
   advance(own: Millis): void;
 }
 
 export class MemberClock {
   readonly #clock: Clock;
-  readonly #vigil: Vigil;
-  readonly #groups: ReadonlyMap<unknown, Timed>;
+  readonly #monitor: PeerMonitor;
+  readonly #groups: Iterable<Timed>;
   readonly #tick: () => void;
   #timer: Timer | undefined;
-  /** Of the next tick; the past while one is under way. */
+  /** The time of the next tick. It lies in the past while a tick runs. */
   #tickAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Likewise, or when a turn made up for a tick that was late. */
+  /** The time from which a stall is measured: that of the next tick, or of the turn that last noticed a stall. */
   #expectedAt: Millis = Number.POSITIVE_INFINITY;
   #stoodStill = false;
 
-  constructor(clock: Clock, vigil: Vigil, groups: ReadonlyMap<unknown, Timed>, tick: () => void) {
+  constructor(clock: Clock, monitor: PeerMonitor, groups: Iterable<Timed>, tick: () => void) {
     this.#clock = clock;
-    this.#vigil = vigil;
+    this.#monitor = monitor;
     this.#groups = groups;
     this.#tick = tick;
   }
 
-  /** The clock less all time in which this process did not run: what came meanwhile has yet to be read, so nobody's silence counts. */
+  /** The clock minus this process's stalls. Input that came during a stall is still unread, so nobody's silence counts then. */
   get own(): Millis {
-    return this.#vigil.ownTime(this.#clock.now());
+    return this.#monitor.ownTime(this.#clock.now());
   }
 
-  /** Before anything that comes in is told to the groups. */
+  /** Call this before passing any input to the groups. */
   advance(): void {
     this.#advance(this.#clock.now());
   }
 
-  /** A frame is here: before anything that it holds is acted on. */
+  /** Call this when a frame arrives, before acting on anything in it. */
   heard(peer: NodeId): void {
     const now = this.#clock.now();
     this.#advance(now);
-    this.#vigil.onFrame(peer, now);
+    this.#monitor.onFrame(peer, now);
   }
 
-  /** The tick is here. */
+  /** Call this at the start of a tick. */
   ticks(late: Millis): void {
     this.#tickAt = Number.NEGATIVE_INFINITY;
     this.#stoodStill ||= late > STALL;
   }
 
-  /** As a late tick said, and `takeStop` has not been asked since. */
+  /** A late tick has shown a stall, and `takeStop` has not been called since. */
   get stoodStill(): boolean {
     return this.#stoodStill;
   }
 
-  /** This process has not run, as a late tick says, or one that should have been here long ago. Said once. */
+  /** Returns true once for each stall, which a late or overdue tick shows. */
   takeStop(): boolean {
     const now = this.#clock.now();
     if (!this.#stoodStill && now - this.#expectedAt <= STALL) return false;
@@ -79,15 +91,15 @@ export class MemberClock {
     return true;
   }
 
-  /** At the end of a tick. */
+  /** Schedules the next tick. Call this at the end of a tick. */
   sleep(now: Millis): void {
-    this.#set(now, Math.min(now + SLEEP_MAX, this.#vigil.quietUntil(now), this.#groupsDueAt(now)));
+    this.#set(now, Math.min(now + SLEEP_MAX, this.#monitor.quietUntil(now), this.#groupsDeadline(now)));
   }
 
-  /** At the end of a turn: what happened may have brought something forward. */
+  /** Brings the next tick forward if a deadline has moved. Call this at the end of a turn. */
   sleepNoLonger(): void {
     const now = this.#clock.now();
-    const at = this.#groupsDueAt(now);
+    const at = this.#groupsDeadline(now);
     if (at + GRAIN < this.#tickAt) this.#set(now, at);
   }
 
@@ -96,22 +108,25 @@ export class MemberClock {
   }
 
   #advance(now: Millis): void {
-    const own = this.#vigil.ownTime(now);
-    for (const group of this.#groups.values()) group.advance(own);
+    const own = this.#monitor.ownTime(now);
+    for (const group of this.#groups) group.advance(own);
   }
 
   #set(now: Millis, at: Millis): void {
     this.#timer?.cancel();
     this.#tickAt = at + GRAIN;
     this.#expectedAt = this.#tickAt;
-    this.#vigil.expect(this.#tickAt);
+    this.#monitor.expect(this.#tickAt);
     this.#timer = this.#clock.after(this.#tickAt - now, this.#tick);
   }
 
-  #groupsDueAt(now: Millis): Millis {
-    const own = this.#vigil.ownTime(now);
+  #groupsDeadline(now: Millis): Millis {
+    const own = this.#monitor.ownTime(now);
     let at = Number.POSITIVE_INFINITY;
-    for (const { dueAt } of this.#groups.values()) at = Math.min(at, dueAt > own ? now + dueAt - own : now + TICK);
+    for (const group of this.#groups) {
+      const deadline = group.nextDeadline();
+      at = Math.min(at, deadline > own ? now + deadline - own : now + TICK);
+    }
     return at;
   }
 }

@@ -1,435 +1,162 @@
-// A store member: its data directory, its log, its links to the peers and the groups it hosts. One turn after each burst of
-// input: messages and requests → replicas → one log batch for all groups and one frame for each peer → what is decided is
-// applied and answered. Nothing here waits.
-import { type ByteReader, type ByteWriter, type Millis, newestLevel, toHex } from '@reknit/base';
+// A store member: one log, the links to its peers, and the replicated groups (keyspaces) that it hosts. It handles each burst of input
+// in one *turn*, in which nothing waits. A write passes these steps, which are the numbered sections here and in group/group.ts:
+//
+//   1. Receive    api/kv.ts checks the request and queues it with `Group.write`. Messages from peers arrive in `#onPart`.
+//                 Both only ask for a turn, so everything that arrives together shares one.
+//   2. Replicate  `Group.beginTurn` proposes the queued writes, or forwards them to the leader. Each peer gets one frame a turn.
+//   3. Persist    The new entries of all groups go to the log as one batch. When it is durable, the acknowledgements leave.
+//   4. Apply      In a later turn, once a majority has the entry, `Group.finishTurn` applies it (group/state-machine.ts).
+//   5. Reply      The member that received the write finds its waiter by the entry's envelope, and answers (group/writes.ts).
+//
+// Membership is in cluster/coordinator.ts. Failure detection, disk space and scrubbing are in health/.
+import { assert, type ByteReader, type Millis, newestLevel, toHex } from '@reknit/base';
 import { type BeginEffect, type NodeId, nextBeat } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
-import type { GroupId, LogIdentity, Wal } from '@reknit/wal';
-import { admit, groundOf } from './cluster/admission.js';
-import { findSelf } from './cluster/find-self.js';
-import { GenesisRound } from './cluster/genesis.js';
-import { type Cluster, deriveCluster, type Member } from './cluster/identity.js';
-import { firstWithoutIt } from './cluster/leaving.js';
-import { checkLevel } from './cluster/level.js';
-import { Membership } from './cluster/membership.js';
-import { checkProtocol } from './cluster/protocol.js';
-import { publish } from './cluster/publish.js';
-import { Quarantine } from './cluster/quarantine.js';
-import { Reconfiguration } from './configuration/reconfiguration.js';
-import type { Configuration } from './configuration/record.js';
-import { metMembers } from './configuration/stage-at-start.js';
-import { DataDirectory, isRefusal, removedError, unusable } from './data-directory.js';
+import type { GroupId, Wal } from '@reknit/wal';
+import { publish } from './cluster/attributes.js';
+import { ClusterCoordinator } from './cluster/coordinator.js';
+import type { Cluster, ClusterMember } from './cluster/identity.js';
+import { type Membership, openMembership } from './cluster/membership.js';
+import type { Quarantine } from './cluster/quarantine.js';
+import type { Reconfiguration } from './configuration/reconfiguration.js';
 import type { Group } from './group/group.js';
-import type { BegunTurn, Storing } from './group/group-contract.js';
+import type { BegunTurn, GroupHost, Storing } from './group/group-host.js';
+import { GroupSet } from './group/group-set.js';
 import { openGroup } from './group/open-group.js';
+import { DiskSpace } from './health/disk-space.js';
+import { DiskSpacePolicy } from './health/disk-space-policy.js';
+import { PeerMonitor, type Vitals } from './health/peer-monitor.js';
+import { Scrubber } from './health/scrubber.js';
 import { MemberClock, TICK } from './member-clock.js';
-import { openLog } from './open-log.js';
-import { KEYSPACES, type KeyspaceName, type MemberOptions } from './options.js';
-import { beginPart, endPart, PartKind, readAddress } from './peers/frames.js';
-import type { PeerDirectory } from './peers/peer-directory.js';
+import { DEFAULT_SEGMENT_BYTES, KEYSPACES, type MemberOptions } from './options.js';
+import { PartKind, readAddress } from './peers/frames.js';
+import { peerDirectoryOf } from './peers/peer-directory.js';
 import { PeerLinks } from './peers/peer-links.js';
 import { Slices } from './slices.js';
 import { StartError } from './start-error.js';
-import { createVigil } from './vigil/create-vigil.js';
-import type { Room } from './vigil/room.js';
-import { RoomKeeper } from './vigil/room-keeper.js';
-import { Scrubber } from './vigil/scrubber.js';
-import type { Vigil, Vitals } from './vigil/vigil.js';
+import type { DataDirectory } from './storage/data-directory.js';
+import { openLog } from './storage/open-log.js';
 
+/** Request time-outs and other work that is not urgent are checked this often. */
 const EXPIRE_EVERY: Millis = 100;
 
 export interface MemberEvents {
   /** A leader of every keyspace is known and this member's attributes are published. */
   ready(): void;
-  /** The member cannot go on, and nothing was lost by it: end the process with this error. */
+  /** The member cannot continue, but has lost nothing. The host should end the process with this error. */
   failed(error: StartError): void;
 }
 
 export class StoreMember {
-  readonly self: Member;
+  readonly self: ClusterMember;
   readonly directory: DataDirectory;
-  /** Random per process start, 16 hex digits. */
+  /** 16 random hex digits, new at each process start. */
   readonly bootId: string;
   readonly options: MemberOptions;
   readonly runtime: Runtime;
   readonly wal: Wal;
-  /** Work that is too long for one turn. */
+  /** Runs work that is too long for one turn. */
   readonly slices: Slices;
-  /** Changes of the cluster's members and protocol. */
   readonly reconfiguration: Reconfiguration;
+  readonly scrubber: Scrubber;
+  readonly diskSpace: DiskSpace;
   readonly #events: MemberEvents;
-  readonly #links: PeerLinks;
   readonly #membership: Membership;
-  readonly #genesis: GenesisRound;
-  readonly #vigil: Vigil;
-  readonly #room: RoomKeeper;
-  readonly #quarantine: Quarantine;
-  /** Looks for rot. */
-  readonly scrubber: Scrubber = new Scrubber(this);
-  readonly #groups = new Map<GroupId, Group>();
-  readonly #byName = new Map<string, Group>();
-  #turnScheduled = false;
-  /** Groups that something has happened to since their last turn. */
-  readonly #stirred = new Set<GroupId>();
+  readonly #groups = new GroupSet();
+  readonly #links: PeerLinks;
+  readonly #monitor: PeerMonitor;
   readonly #clock: MemberClock;
+  readonly #coordinator: ClusterCoordinator;
+  readonly #diskSpacePolicy: DiskSpacePolicy;
+  /** The groups that have had input since their last turn. */
+  readonly #needTurn = new Set<GroupId>();
+  #turnScheduled = false;
   #nextExpiry: Millis = 0;
   #published = false;
   #ready = false;
   #closed = false;
 
-  /** Throws StartError. Nothing is listened on yet. */
+  /** Opens the data directory and the log, but listens on nothing yet. Throws StartError. */
   constructor(runtime: Runtime, options: MemberOptions, events: MemberEvents) {
     this.runtime = runtime;
     this.options = options;
     this.#events = events;
-    const described = deriveCluster(options.initialCluster, options.token);
-    const self = findSelf(described, options.name);
-    this.directory = DataDirectory.open(runtime, options.dataDirectory, described, self);
-    checkLevel(this.directory.configuration, this.level);
-    this.#membership = new Membership(this.directory, described);
-    this.self = this.#membership.self(self);
-    const { genesis, configuration } = this.directory;
-    if (genesis !== undefined) checkProtocol(options.protocol, genesis.protocol, configuration?.protocol ?? genesis.protocol);
+    const { level } = this;
+    const { directory, membership, self } = openMembership(runtime, options, level);
+    const groups = this.#groups;
+    const common = { runtime, options, directory, membership, groups, closed: () => this.#closed };
+    this.directory = directory;
+    this.#membership = membership;
+    this.self = self;
     this.slices = new Slices(runtime.clock);
     this.bootId = toHex(runtime.random.bytes(8));
-    this.wal = this.#openLog();
-    this.#genesis = new GenesisRound(this.directory, this.cluster.members, this.self, options.protocol, {
-      announce: () => this.#announceGenesis(),
-      tell: (peer) => this.#sendGenesis(peer),
-      started: (branch) => this.#startGroups(branch),
-      failed: (error) => events.failed(error),
-    });
-    this.#vigil = createVigil(this, TICK, (peer) => this.#links.writer(peer));
-    this.#room = new RoomKeeper(this, this.#vigil);
-    this.#quarantine = new Quarantine(this, {
-      writer: (peer) => this.#links.writer(peer),
-      failed: (error) => this.fail(error),
-    });
-    this.#clock = new MemberClock(runtime.clock, this.#vigil, this.#groups, () => this.#tick());
-    this.#links = new PeerLinks(runtime, this.#peerDirectory(), {
+    const own = { self: self.nodeId, incarnation: directory.identity.incarnation, bootId: this.bootId, secret: options.secret };
+    const links = new PeerLinks(runtime, peerDirectoryOf(membership, own), {
       onFrame: (from) => this.#clock.heard(from),
       onPart: (from, kind, reader, fresh) => this.#onPart(from, kind, reader, fresh),
       onUp: (peer) => this.#onPeerUp(peer),
       onLost: (peer) => this.#onPeerLost(peer),
-      onApplicant: (applicant, answer) => admit(applicant, groundOf(this), answer),
-      onNews: (news) => this.#membership.told(news, (configuration) => this.#onConfiguration(configuration)),
-      onRefused: (peer, reason, detail) => {
-        runtime.log.log('warn', 'a peer refused the session', { peer, reason, detail });
-        if (reason === 'incarnation' || reason === 'not-me') this.#genesis.onRefused(detail);
-        if (reason === 'removed') this.#leave(detail);
-      },
+      onApplicant: (applicant, answer) => this.#coordinator.onApplicant(applicant, answer),
+      onNews: (news) => this.#coordinator.onNews(news),
+      onRefused: (peer, reason, detail) => this.#coordinator.onRefused(peer, reason, detail),
     });
-    this.#connect();
-    this.reconfiguration = new Reconfiguration({
-      self: this.self.nodeId,
-      group: (keyspace) => this.group(keyspace),
-      known: () => this.#membership.configuration,
-      levelOf: (node) => (node === this.self.nodeId ? this.level : this.#vigil.levelOf(node)),
-      reaches: (node) => this.reaches(node),
-      writer: (peer) => this.#links.writer(peer),
-      upPeers: () => this.#links.upPeers,
-      now: () => this.#clock.own,
+    this.#links = links;
+    this.scrubber = new Scrubber({ ...common, slices: this.slices, links, fail: (error) => this.fail(error) });
+    this.wal = directory.opening(() => openLog(runtime, directory, options.segmentBytes, this.#onSynced, this.scrubber));
+    const diskSpace = new DiskSpace({
+      disk: runtime.disk,
+      directory: directory.path,
+      wal: this.wal,
+      segmentBytes: options.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
+      quotaBytes: options.quotaBytes,
+      stateBytes: () => groups.named('default')?.space.statistics().inUseBytes ?? 0,
+    });
+    this.diskSpace = diskSpace;
+    const { electionTimeout, heartbeatInterval, processorTime } = options;
+    const timings = { electionTimeout, heartbeatInterval, tickEvery: TICK, processorTime, level };
+    const monitor = new PeerMonitor(timings, runtime.log, { groups, links, diskSpace }, runtime.clock.now());
+    this.#monitor = monitor;
+    this.#clock = new MemberClock(runtime.clock, monitor, groups, () => this.#tick());
+    this.#coordinator = new ClusterCoordinator({
+      ...common,
+      self,
+      links,
+      levelOf: (node) => (node === self.nodeId ? level : monitor.levelOf(node)),
+      ownTime: () => this.#clock.own,
+      wake: () => this.#scheduleTurn(),
+      startGroups: (branch) => this.#startGroups(branch),
+      failed: (error) => events.failed(error),
+    });
+    const { reconfiguration } = this.#coordinator;
+    this.reconfiguration = reconfiguration;
+    this.#diskSpacePolicy = new DiskSpacePolicy({
+      self: self.nodeId,
+      log: runtime.log,
+      groups,
+      diskSpace,
+      monitor,
+      reconfiguration,
     });
   }
 
-  /** As this member knows it; replaced as a whole when it changes. */
-  get cluster(): Cluster {
-    return this.#membership.cluster;
-  }
-
-  /** Listens for peers, then meets them. @param listening called once, with the cause when an address cannot be bound */
-  start(listening: (error: StartError | undefined) => void): void {
-    let open = this.options.listenPeers.length;
-    let failed = false;
-    const onListening = (address: string, error: Error | undefined): void => {
-      if (failed) return;
-      if (error !== undefined) {
-        failed = true;
-        return listening(
-          new StartError(
-            'address-in-use',
-            `cannot listen for peers on ${address}: ${error.message}`,
-            'end the process that holds it, or choose another with --listen-peer-urls',
-          ),
-        );
-      }
-      if (--open > 0) return;
-      listening(undefined);
-      this.#links.dialAll();
-      this.#genesis.begin();
-      this.#tick();
-    };
-    for (const address of this.options.listenPeers) this.#links.listen(address, (error) => onListening(address, error));
-  }
-
-  /** That this version speaks; the cluster's is in its configuration. */
-  get level(): number {
-    return this.options.level ?? newestLevel();
-  }
-
-  /** Undefined before the cluster's genesis, and for unknown names. */
-  group(keyspace: string): Group | undefined {
-    return this.#byName.get(keyspace);
-  }
-
-  get groups(): Iterable<Group> {
-    return this.#groups.values();
-  }
-
-  /** Receives the log and does not vote: etcd's learners serve little. */
-  get isLearner(): boolean {
-    return !this.#membership.votes;
-  }
-
-  get started(): boolean {
-    return this.#groups.size > 0;
-  }
-
-  /** Of a change that this member makes for a client that gave it no id. */
-  newRequestId(): string {
-    return toHex(this.runtime.random.bytes(8));
-  }
-
-  get closed(): boolean {
-    return this.#closed;
-  }
-
-  get isReady(): boolean {
-    return this.#ready;
-  }
-
-  /** What this member knows of its own health. */
-  get vitals(): Vitals {
-    return this.#vigil.vitals(this.runtime.clock.now());
-  }
-
-  /** On the disk. */
-  get room(): Room {
-    return this.#room.room;
-  }
-
-  /** Where the stored state is not what was written. */
-  get rot(): readonly string[] {
-    return this.scrubber.found;
-  }
-
-  /** Members that nobody may count on, and why. */
-  get distrusted(): Quarantine['reports'] {
-    return this.#quarantine.reports;
-  }
-
-  get peersUp(): number {
-    return this.#links.upCount;
-  }
-
-  /** It cannot, or must not, go on. */
-  fail(error: StartError): void {
-    if (!this.#closed) this.#events.failed(error);
-  }
-
-  /** Linked to it now; itself, too. */
-  reaches(node: NodeId): boolean {
-    return node === this.self.nodeId || this.#links.isUp(node);
-  }
-
-  /** What was not durable may be lost, as at a crash; clients that wait are told. */
-  close(): void {
-    this.#closed = true;
-    this.#clock.close();
-    for (const group of this.#groups.values()) group.close();
-    this.reconfiguration.close();
-    this.#links.close();
-    this.wal.close();
-  }
-
-  #openLog(): Wal {
-    const { runtime, options, directory } = this;
-    const synced = (took: Millis): void => {
-      this.#vigil.onLogSynced(took, runtime.clock.now());
-      for (const group of this.#groups.values()) group.onSynced();
-      options.meters?.logSync(took);
-    };
-    return this.#fromDisk(() => openLog(runtime, directory, options.segmentBytes, synced, this.scrubber));
-  }
-
-  #connect(): void {
-    const others = this.cluster.members.filter(({ nodeId }) => nodeId !== this.self.nodeId);
-    this.#links.connect(new Map(others.map(({ nodeId, peerUrls }) => [nodeId, addressOf(peerUrls[0]!)])));
-  }
-
-  #peerDirectory(): PeerDirectory {
-    return {
-      clusterId: this.cluster.id,
-      self: this.self.nodeId,
-      incarnation: this.directory.identity.incarnation,
-      bootId: this.bootId,
-      secret: this.options.secret,
-      knows: (node) => node !== this.self.nodeId && this.#membership.knows(node),
-      objection: (from, incarnation) => this.#membership.objection(from, incarnation),
-      news: () => this.#membership.news,
-    };
-  }
-
-  #startGroups(branch: string): void {
-    try {
-      for (const { name, group } of KEYSPACES) this.#startGroup(name, { group: group as GroupId, branch, epoch: 1 });
-    } catch (error) {
-      if (!(error instanceof StartError)) throw error;
-      return this.#events.failed(error);
-    }
-    // A replica's time begins with its first tick: what it hears before that cannot set its timers.
-    this.#tickGroups(this.runtime.clock.now());
-    for (const { nodeId } of this.cluster.members) if (this.#links.isUp(nodeId)) this.#onPeerUp(nodeId);
-    publish(this, () => {
-      this.#published = true;
-      this.#wake();
-    });
-    this.#wake();
-  }
-
-  #startGroup(name: KeyspaceName, identity: LogIdentity): void {
-    const { runtime, options, directory } = this;
-    const group = this.#fromDisk(() =>
-      openGroup({
-        name,
-        identity,
-        runtime,
-        options,
-        directory,
-        wal: this.wal,
-        self: this.self.nodeId,
-        origin: Number.parseInt(this.bootId.slice(0, 8), 16),
-        configuration: this.#membership.configuration,
-        writer: (peer) => this.#links.writer(peer),
-        unsentTo: (peer) => this.#links.unsentTo(peer),
-        ownTime: () => this.#clock.own,
-        wake: () => {
-          this.#stirred.add(identity.group);
-          this.#wake();
-        },
-        scrubber: this.scrubber,
-        admits: (wanted) => this.room.admits(wanted),
-        takes: (bytes) => this.room.takes(bytes),
-        staged: () => this.#onStaged(),
-        configured: (configuration) => this.#onConfiguration(configuration),
-      }),
-    );
-    this.#groups.set(identity.group, group);
-    this.#byName.set(name, group);
-  }
-
-  /** A disk that is full or broken is the operator's to mend, not a defect of this program. */
-  #fromDisk<T>(open: () => T): T {
-    try {
-      return open();
-    } catch (error) {
-      if (isRefusal(error)) throw unusable(this.runtime.disk, this.directory.path, error);
-      throw error;
-    }
-  }
-
-  /** Of `_system`, as it is applied, or as a snapshot brings it. */
-  #onConfiguration(configuration: Configuration): void {
-    if (this.#membership.learn(configuration)) this.#connect();
-    if (!this.#membership.isRemoved(this.self.nodeId)) return this.#onStaged();
-    // Whoever asked this very member for it is told before it goes.
-    this.reconfiguration.onChange();
-    this.#leave('it was removed');
-  }
-
-  #onStaged(): void {
-    const configuration = this.#membership.configuration;
-    if (configuration === undefined) return;
-    for (const group of this.#groups.values()) group.setMembers(metMembers(configuration));
-    this.reconfiguration.onChange();
-  }
-
-  /** For good: the others go on without this member. */
-  #leave(reason: string): void {
-    if (this.#closed) return;
-    const epoch = this.#membership.configuration?.epoch ?? 0;
-    this.directory.entomb({ reason, ...firstWithoutIt(this.group('_system')?.status, epoch) });
-    this.#events.failed(removedError(this.directory.path, reason));
-  }
+  // 1. Receive
 
   #onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): void {
-    if (this.#closed) return;
-    if (this.#quarantine.onPart(from, kind, reader, fresh)) return;
-    if (kind === PartKind.pulse) return this.#vigil.onPulse(from, reader, this.runtime.clock.now());
-    if (kind === PartKind.genesis) {
-      if (fresh) this.#genesis.onNotice(from, reader.bytesView());
-      return;
-    }
-    if (kind === PartKind.progress) return this.reconfiguration.onProgress(from, reader);
+    if (this.#closed || this.#coordinator.onPart(from, kind, reader, fresh)) return;
+    if (kind === PartKind.pulse) return this.#monitor.onPulse(from, reader, this.runtime.clock.now());
     const { group: id, branch, epoch } = readAddress(reader);
-    const group = this.#groups.get(id);
+    const group = this.#groups.withId(id);
     if (group === undefined || group.log.identity.branch !== branch) return;
     group.onPart(from, kind, epoch, reader, fresh);
   }
 
-  #onPeerUp(peer: NodeId): void {
-    this.#clock.advance();
-    this.#vigil.onUp(peer, this.runtime.clock.now());
-    this.#sendGenesis(peer);
-    this.#quarantine.onPeerUp(peer);
-    for (const group of this.#groups.values()) group.onPeerUp(peer);
-  }
-
-  #onPeerLost(peer: NodeId): void {
-    this.#clock.advance();
-    this.#vigil.onLost(peer);
-    for (const group of this.#groups.values()) group.onPeerLost(peer);
-  }
-
-  #announceGenesis(): void {
-    for (const { nodeId } of this.cluster.members) if (nodeId !== this.self.nodeId) this.#sendGenesis(nodeId);
-  }
-
-  #sendGenesis(peer: NodeId): void {
-    const writer: ByteWriter | undefined = this.#links.writer(peer);
-    if (writer === undefined) return;
-    const lengthAt = beginPart(writer, PartKind.genesis);
-    writer.bytes(this.#genesis.notice());
-    endPart(writer, lengthAt);
-    this.#wake();
-  }
-
-  #tick(): void {
-    if (this.#closed) return;
-    const now = this.runtime.clock.now();
-    const late = this.#vigil.tick(now, this.#upPeers);
-    this.options.meters?.loopDelay(late);
-    this.#room.tick(now);
-    this.#clock.ticks(late);
-    this.#tickGroups(now);
-    if (now >= this.#nextExpiry) {
-      this.#nextExpiry = nextBeat(now, EXPIRE_EVERY);
-      const { own } = this.#clock;
-      for (const group of this.#groups.values()) group.expire(own);
-      this.reconfiguration.tick(own);
-      this.#links.tick(own);
-      this.scrubber.tick(now);
-      this.#genesis.remind();
-    }
-    if (this.#clock.stoodStill) this.#wake();
-    else this.#turn();
-    if (!this.#closed) this.#clock.sleep(now);
-  }
-
-  readonly #upPeers = (): Iterable<NodeId> => this.#links.upPeers;
-
-  #tickGroups(now: Millis): void {
-    const own = this.#vigil.ownTime(now);
-    for (const [id, group] of this.#groups) if (group.tick(now, own) === 'stirred') this.#stirred.add(id);
-  }
-
-  #wake(): void {
+  #scheduleTurn(): void {
     if (this.#turnScheduled || this.#closed) return;
     this.#turnScheduled = true;
     this.runtime.clock.soon(this.#scheduledTurn);
   }
 
-  /** After a stop the turn first gives way to what came meanwhile: the leader that was known may be long gone, and its link too. */
+  /** After a stall the turn lets pending input in first, because the known leader and its link may be long gone. */
   readonly #scheduledTurn = (): void => {
     if (this.#clock.takeStop()) {
       this.runtime.clock.soon(this.#scheduledTurn);
@@ -442,58 +169,260 @@ export class StoreMember {
 
   #turn(): void {
     if (this.#closed) return;
-    // Most ticks of a member at rest: at most a pulse is to leave.
-    if (this.#stirred.size === 0 && this.#ready) return this.#links.flush();
+    // An idle member has at most a pulse to send.
+    if (this.#needTurn.size === 0 && this.#ready) return this.#links.flush();
+
+    // 2. Replicate. A group that gets new input during this turn waits for the next one.
     const batch: { group: Group; storing: Storing }[] = [];
     const begun: { group: Group; turn: BegunTurn }[] = [];
-    for (const [id, group] of this.#groups) {
-      // What stirs in this very turn is for the next one.
-      if (!this.#stirred.delete(id)) continue;
+    for (const group of this.#groups) {
+      if (!this.#needTurn.delete(group.id)) continue;
       const turn = group.beginTurn();
       begun.push({ group, turn });
       if (turn.storing !== undefined) batch.push({ group, storing: turn.storing });
     }
-    // The disk first: to hand it its work costs least, and it takes longest.
-    if (batch.length > 0) this.#store(batch);
-    for (const { group, turn } of begun) if (turn.effects.begin !== undefined) this.#begin(group, turn.effects.begin);
+
+    // 3. Persist. The disk gets its work before the frames leave, because it takes longest.
+    if (batch.length > 0) this.#persist(batch);
+    for (const { group, turn } of begun) if (turn.effects.begin !== undefined) this.#persistEpoch(group, turn.effects.begin);
     this.#links.flush();
+
+    // 4. Apply and 5. reply, while the disk and the peers work.
     for (const { group, turn } of begun) if (!this.#closed) group.finishTurn(turn);
     this.#links.flush();
     if (begun.length > 0 && !this.#closed) this.#clock.sleepNoLonger();
     if (!this.#ready) this.#checkReady();
   }
 
-  #store(batch: readonly { readonly group: Group; readonly storing: Storing }[]): void {
+  /** The turn after the sync sends the acknowledgements, and applies the entries that this copy has decided. */
+  #persist(batch: readonly { readonly group: Group; readonly storing: Storing }[]): void {
     this.wal.append(
       batch.flatMap(({ storing }) => storing.appends),
       () => {
         this.#clock.advance();
         for (const { group, storing } of batch) {
           group.onStored(storing);
-          this.#stirred.add(group.identity.group);
+          this.#needTurn.add(group.id);
         }
         this.#turn();
       },
     );
   }
 
-  /** A stage begins durably behind what was handed to the log before. */
-  #begin(group: Group, begin: BeginEffect): void {
-    const { group: id, branch } = group.log.identity;
-    this.wal.beginEpoch({ group: id, branch, epoch: begin.stage.epoch }, begin.index, () => {
+  /** Records the beginning of an epoch, after everything that was handed to the log before. */
+  #persistEpoch(group: Group, begin: BeginEffect): void {
+    const { branch } = group.log.identity;
+    this.wal.beginEpoch({ group: group.id, branch, epoch: begin.stage.epoch }, begin.index, () => {
       this.#clock.advance();
       group.onBegun(begin);
-      this.#stirred.add(id);
+      this.#needTurn.add(group.id);
       this.#turn();
     });
   }
 
+  readonly #onSynced = (took: Millis): void => {
+    this.#monitor.onLogSynced(took, this.runtime.clock.now());
+    for (const group of this.#groups) group.onSynced();
+    this.options.meters?.logSync(took);
+  };
+
+  // Time and links also cause turns.
+
+  #tick(): void {
+    if (this.#closed) return;
+    const now = this.runtime.clock.now();
+    const late = this.#monitor.tick(now);
+    this.options.meters?.loopDelay(late);
+    this.#diskSpacePolicy.tick(now);
+    this.#clock.ticks(late);
+    this.#tickGroups(now);
+    if (now >= this.#nextExpiry) {
+      this.#nextExpiry = nextBeat(now, EXPIRE_EVERY);
+      const { own } = this.#clock;
+      for (const group of this.#groups) group.expire(own);
+      this.reconfiguration.tick(own);
+      this.#links.tick(own);
+      this.scrubber.tick(now);
+      this.#coordinator.remind();
+    }
+    if (this.#clock.stoodStill) this.#scheduleTurn();
+    else this.#turn();
+    if (!this.#closed) this.#clock.sleep(now);
+  }
+
+  #tickGroups(now: Millis): void {
+    const own = this.#monitor.ownTime(now);
+    for (const group of this.#groups) {
+      group.tick(now, own);
+      if (group.hasWork()) this.#needTurn.add(group.id);
+    }
+  }
+
+  #onPeerUp(peer: NodeId): void {
+    this.#clock.advance();
+    this.#monitor.onUp(peer, this.runtime.clock.now());
+    this.#coordinator.onPeerUp(peer);
+    for (const group of this.#groups) group.onPeerUp(peer);
+  }
+
+  #onPeerLost(peer: NodeId): void {
+    this.#clock.advance();
+    this.#monitor.onLost(peer);
+    for (const group of this.#groups) group.onPeerLost(peer);
+  }
+
+  // Start and end
+
+  /** Listens for peers, then dials them. @param listening called once, with the cause if an address cannot be bound */
+  start(listening: (error: StartError | undefined) => void): void {
+    this.#links.listen(this.options.listenPeers, (error) => {
+      listening(error);
+      if (error !== undefined) return;
+      this.#coordinator.start();
+      this.#tick();
+    });
+  }
+
+  #startGroups(branch: string): void {
+    try {
+      for (const { name, group } of KEYSPACES) {
+        const identity = { group: group as GroupId, branch, epoch: 1 };
+        const options = { name, identity, configuration: this.#membership.configuration };
+        this.#groups.add(this.directory.opening(() => openGroup(this.#groupHost(identity.group), options)));
+      }
+    } catch (error) {
+      if (!(error instanceof StartError)) throw error;
+      return this.#events.failed(error);
+    }
+    // A replica's time begins with its first tick. Input before that could not set its timers.
+    this.#tickGroups(this.runtime.clock.now());
+    for (const { nodeId } of this.cluster.members) if (this.#links.isUp(nodeId)) this.#onPeerUp(nodeId);
+    const system = this.group('_system');
+    assert(system !== undefined, 'attributes are published once the groups run');
+    const attributes = { name: this.self.name, clientURLs: this.options.advertiseClientUrls };
+    publish({ system, clock: this.runtime.clock, closed: () => this.#closed }, this.self.id, attributes, () => {
+      this.#published = true;
+      this.#scheduleTurn();
+    });
+    this.#scheduleTurn();
+  }
+
+  #groupHost(id: GroupId): GroupHost {
+    return {
+      runtime: this.runtime,
+      options: this.options,
+      self: this.self.nodeId,
+      origin: Number.parseInt(this.bootId.slice(0, 8), 16),
+      directory: this.directory,
+      wal: this.wal,
+      links: this.#links,
+      diskSpace: this.diskSpace,
+      damage: this.scrubber,
+      ownTime: () => this.#clock.own,
+      wake: () => {
+        this.#needTurn.add(id);
+        this.#scheduleTurn();
+      },
+      epochChanged: () => this.#coordinator.onEpochChanged(),
+      configurationChanged: (configuration) => this.#coordinator.onConfiguration(configuration),
+    };
+  }
+
   #checkReady(): void {
     if (!this.#published || !this.started) return;
-    for (const group of this.#groups.values()) if (!group.hasLeader) return;
+    for (const group of this.#groups) if (!group.hasLeader) return;
     this.#ready = true;
     this.#events.ready();
   }
-}
 
-const addressOf = (url: string): string => url.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');
+  /** Tells the host that this member cannot or must not continue. */
+  fail(error: StartError): void {
+    if (!this.#closed) this.#events.failed(error);
+  }
+
+  /** Anything that is not durable may be lost, as in a crash. Waiting clients are told. */
+  close(): void {
+    this.#closed = true;
+    this.#clock.close();
+    for (const group of this.#groups) group.close();
+    this.reconfiguration.close();
+    this.#links.close();
+    this.wal.close();
+  }
+
+  // Status, for the API and the host
+
+  /** The cluster as this member knows it. The object is replaced as a whole when it changes. */
+  get cluster(): Cluster {
+    return this.#membership.cluster;
+  }
+
+  /** The level that this version speaks. The cluster's level is in its configuration. */
+  get level(): number {
+    return this.options.level ?? newestLevel();
+  }
+
+  /** Returns undefined before the cluster's genesis, and for an unknown name. */
+  group(keyspace: string): Group | undefined {
+    return this.#groups.named(keyspace);
+  }
+
+  get groups(): Iterable<Group> {
+    return this.#groups;
+  }
+
+  /** A learner receives the log but does not vote. As in etcd, it serves few calls. */
+  get isLearner(): boolean {
+    return !this.#membership.votes;
+  }
+
+  get started(): boolean {
+    return this.#groups.started;
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  get isReady(): boolean {
+    return this.#ready;
+  }
+
+  get vitals(): Vitals {
+    return this.#monitor.vitals(this.runtime.clock.now());
+  }
+
+  /** The places where stored data differs from what was written. */
+  get damage(): readonly string[] {
+    return this.scrubber.found;
+  }
+
+  /** The quarantined members, each with the reason. */
+  get distrusted(): Quarantine['reports'] {
+    return this.#coordinator.quarantine.reports;
+  }
+
+  get peersUp(): number {
+    return this.#links.upCount;
+  }
+
+  /** Tells whether the link to that member is up. A member always reaches itself. */
+  reaches(node: NodeId): boolean {
+    return node === this.self.nodeId || this.#links.isUp(node);
+  }
+
+  /** Makes an id for a configuration change whose client gave none. */
+  newRequestId(): string {
+    return toHex(this.runtime.random.bytes(8));
+  }
+
+  /** @deprecated Use `diskSpace`. */
+  get room(): DiskSpace {
+    return this.diskSpace;
+  }
+
+  /** @deprecated Use `damage`. */
+  get rot(): readonly string[] {
+    return this.damage;
+  }
+}

@@ -1,4 +1,4 @@
-// What a member is told at start. Defaults are etcd's where etcd has the same option.
+// The options of a member. The defaults are etcd's where etcd has the same option.
 import type { Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { PagesHome } from '@reknit/mvcc';
@@ -12,30 +12,30 @@ export const KEYSPACES = [
 ] as const;
 export type KeyspaceName = (typeof KEYSPACES)[number]['name'];
 
-/** Sees what happens in a member's groups, synchronously; for checkers and traces. Must not call back into the member. */
+/** Checkers and traces use an observer to see synchronously what a member's groups do. It must not call back into the member. */
 export interface MemberObserver {
-  /** The group runs, with this applied. */
+  /** The group has started, with its state applied up to this index. */
   started(keyspace: KeyspaceName, applied: number): void;
-  /** It has loaded a snapshot, with this applied. What was decided beyond stays so. */
+  /** The group has installed a snapshot that ends at this index. Entries decided beyond it stay decided. */
   installed(keyspace: KeyspaceName, applied: number): void;
   /** This member leads. */
   leads(keyspace: KeyspaceName, round: number, log: GroupLog, epoch: number): void;
-  /** It leads and knows all that was ever decided, which ends at `commit`: from now on it answers reads and writes. */
+  /** This member leads and knows every decided entry, the last of which is `commit`. From now on it answers reads and writes. */
   serves(keyspace: KeyspaceName, round: number, commit: number, epoch: number): void;
   /** Entries go into the log behind one of `previousRound`. */
   stores(keyspace: KeyspaceName, entries: readonly LogEntry[], previousRound: number | undefined, epoch: number): void;
-  /** Handed out as decided, in order. */
+  /** The replica has handed out this entry as decided. Entries come in order. */
   decided(keyspace: KeyspaceName, entry: LogEntry): void;
   applied(keyspace: KeyspaceName, entry: LogEntry): void;
 }
 
-/** Hears durations as they are measured, in ms. */
+/** The meters receive durations in ms as they are measured. */
 export interface MemberMeters {
-  /** How late a tick of the loop came: a hundred times a second while anything is at stake, twenty times at rest. */
+  /** Reports how late a tick came: a hundred times a second while there is work, twenty times when idle. */
   loopDelay(late: Millis): void;
-  /** One batch of the log, written and synced. */
+  /** Reports how long one batch of the log took to write and sync. */
   logSync(took: Millis): void;
-  /** The state's changes made durable, from the beginning of a flush to its end. */
+  /** Reports how long one flush of the state took. */
   flush(took: Millis): void;
 }
 
@@ -46,13 +46,13 @@ export interface MemberOptions {
   readonly token: string;
   /** `existing`: a member with an empty directory joins a cluster that has announced it (`joinCluster`). Default `new`. */
   readonly initialClusterState?: 'new' | 'existing';
-  /** Shared by all members and agents of the cluster. */
+  /** All members and agents of the cluster share this secret. */
   readonly secret: Uint8Array;
-  /** `host:port` each. */
+  /** The addresses to listen on for peers, each as `host:port`. */
   readonly listenPeers: readonly string[];
-  /** Shown to clients in the member list. */
+  /** Clients see these URLs in the member list. */
   readonly advertiseClientUrls: readonly string[];
-  /** Of a new cluster, the same for all its members; default Raft. Of one that exists: must be its own, if given at all. */
+  /** All members of a new cluster must name the same protocol (default Raft). Later it must match the cluster's, or be absent. */
   readonly protocol?: ProtocolName;
   readonly electionTimeout: Millis;
   readonly heartbeatInterval: Millis;
@@ -60,22 +60,22 @@ export interface MemberOptions {
   readonly catchupEntries: number;
   readonly requestBytesMax: number;
   readonly transactionOperationsMax: number;
-  /** How often a watcher that asked for it hears how far it is when nothing happens; etcd's --watch-progress-notify-interval. */
+  /** How often an idle watcher gets a progress notification, if it asked for them; etcd's --watch-progress-notify-interval. */
   readonly watchProgressInterval: Millis;
   readonly segmentBytes?: number;
-  /** Of the data of clients on disk; beyond it the alarm NOSPACE is raised. Default: only the disk bounds it. etcd's --quota-backend-bytes. */
+  /** The alarm NOSPACE is raised when client data exceeds this size; etcd's --quota-backend-bytes. There is no default limit. */
   readonly quotaBytes?: number;
   /** How often all that is stored is read and checked, slowly. Default: ten minutes after the start, then every twelve hours. */
   readonly scrubEvery?: Millis;
   /** Something starts this member again when it ends. A single member then ends itself to rebuild a damaged state from its log. */
   readonly supervised?: boolean;
-  /** Speak as an older version would, to try an upgrade; see configuration/upgrade.ts. */
+  /** Makes the member speak the level of an older version, to test an upgrade; see configuration/upgrade.ts. */
   readonly level?: number;
   readonly observer?: MemberObserver;
   readonly meters?: MemberMeters;
-  /** What this process has used of the processor so far, all threads: tells a loop that is blocked from one that waits its turn. */
+  /** Returns the CPU time of all threads so far. It distinguishes a blocked event loop from one that waits for a CPU. */
   readonly processorTime?: () => Millis;
-  /** Of one keyspace's durable tables; `directory` lies within the data directory. */
+  /** Returns the storage for one keyspace's durable tables; `directory` lies within the data directory. */
   pagesHome(keyspace: KeyspaceName, directory: string): PagesHome;
 }
 
@@ -95,6 +95,6 @@ export const MEMBER_DEFAULTS = {
   watchProgressInterval: 600_000,
 } as const;
 
-/** What Reknit itself keeps (incidents, say) may be larger than what an operator lets clients write. */
+/** Reknit's own records, such as incidents, may be larger than the request limit that an operator sets for clients. */
 export const systemRequestBytesMax = ({ requestBytesMax }: Pick<MemberOptions, 'requestBytesMax'>): number =>
   Math.max(requestBytesMax, MEMBER_DEFAULTS.requestBytesMax);

@@ -1,20 +1,19 @@
-// Long work of one member (large ranges, hashes) in slices of less than a millisecond, a few of them in one turn of the event loop,
-// whose turn it is by rotation. What arrived meanwhile, consensus first, is handled between two turns: however many ask
-// for everything at once, nobody waits longer for a heartbeat or a small request than for one turn's slices. On a machine
-// whose processors are taken by others a turn lasts several times as long as it works, which is why it works so little.
+// Runs a member's long work (large ranges, hashes) in slices of less than a millisecond, round-robin, a few in each turn of the
+// event loop. Consensus and other input are handled between two turns, so a heartbeat or a small request never waits for more
+// than one turn's slices. Turns are short because they take several times as long on an overloaded machine.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
-import { AnswerRoom } from './answer-room.js';
+import { AnswerBudget } from './answer-budget.js';
 
-/** Of large work; the time ends most turns before. */
+/** One turn runs at most this many slices of large work. Most turns reach TURN_MAX first. */
 const SLICES_PER_TURN = 8;
-/** Of new work, at once: what these finish is small, and passes by all that is large. */
+/** New work gets this many slices at once, so that small work finishes without waiting behind large work. */
 const FIRST_SLICES = 4;
 /** No further slice is begun in a turn that has taken so long: cold pages or a busy machine make some cost ten times what they should. */
 const TURN_MAX: Millis = 2;
 
 export interface SlicedWork {
-  /** Must not throw. */
+  /** It must not throw. */
   step(): 'more' | 'done';
 }
 
@@ -24,15 +23,15 @@ interface Waiting {
 }
 
 export class Slices {
-  /** For what such work gathers. */
-  readonly room: AnswerRoom = new AnswerRoom();
+  /** Bounds the memory of the answers that this work builds. */
+  readonly budget: AnswerBudget = new AnswerBudget();
   readonly #clock: Clock;
-  /** Those whose turn is to come, by rotation, the next one last: whoever has had its turn is let go of. */
+  /** The work that has yet to run in this round, the next one last. */
   #waiting: Waiting[] = [];
-  /** Who has had its turn in this round and goes on. */
+  /** The work that continues in the next round. */
   #next: Waiting[] = [];
   #scheduled = false;
-  /** By work that was done at once, since the last turn. */
+  /** The time spent on work that ran at once, since the last turn. */
   #spent: Millis = 0;
 
   constructor(clock: Clock) {
@@ -85,7 +84,7 @@ export class Slices {
     if (!this.#idle) this.#schedule();
   };
 
-  /** @returns how many slices it took; none for small work, of which only the time bounds how much there is in a turn */
+  /** Returns the number of slices used. Small work counts as none, because only the turn's time limits it. */
   #serveNext(endsBy: Millis): number {
     if (this.#waiting.length === 0) this.#beginRound();
     const next = this.#waiting.pop()!;

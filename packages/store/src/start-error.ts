@@ -1,4 +1,4 @@
-// Why a member does not start. One line for people: the cause, then the cure; `code` is for programs and never changes.
+// The reason why a member does not start. The message is one line with cause and cure. `code` is for programs and never changes.
 
 export type StartErrorCode =
   | 'data-directory-in-use'
@@ -31,3 +31,14 @@ export class StartError extends Error {
     this.hint = hint;
   }
 }
+
+// The cures below are for a member whose data is lost, damaged or no longer trusted. They must never cost data. The directory is
+// always kept, because it may hold the last copy of something. No part of it is restored from an older copy, because a voter that
+// forgot what it acknowledged could help to decide something else in its place.
+
+/** This is the cure if other members are known to run. */
+export const JOIN_AS_NEW_MEMBER =
+  'keep this directory and let the member join as a new one: on a member that runs, use  reknit member remove NAME  and  reknit member add NAME --peer-urls URL , then start it with --initial-cluster-state existing and another, empty --data-dir';
+
+/** This is the cure if this may be the only member. */
+export const REPLACE_OR_RESTORE: string = `${JOIN_AS_NEW_MEMBER}; if it is the only member, restore the whole directory from a backup instead, into another place: this one may hold later writes`;

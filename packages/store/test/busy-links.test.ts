@@ -4,14 +4,14 @@ import type { NodeId } from '@reknit/consensus';
 import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
 import type { GroupId } from '@reknit/wal';
 import { expect, it } from 'vitest';
-import { GroupParts } from '../src/group/group-parts.js';
+import { GroupSender } from '../src/group/group-messages.js';
 import { bytes } from './support/etcd-calls.js';
 import { TestCluster } from './support/test-cluster.js';
 
 it('writes are not forwarded while much waits for the leader: behind them would wait what it is acknowledged', () => {
   const writer = new ByteWriter();
   let unsent = 0;
-  const parts = new GroupParts(() => ({ group: 1 as GroupId, branch: 'b', epoch: 1 }), {
+  const parts = new GroupSender(() => ({ group: 1 as GroupId, branch: 'b', epoch: 1 }), {
     writer: () => writer,
     unsentTo: () => unsent,
   });

@@ -1,7 +1,7 @@
 // A member that was away for longer than the log reaches back is given the state instead, and then the log again.
 import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
 import { expect, it } from 'vitest';
-import { InstallNotes } from '../src/install-notes.js';
+import { InstallNotes } from '../src/storage/install-notes.js';
 import { bytes, callsOf } from './support/etcd-calls.js';
 import { describeOverProtocols } from './support/over-protocols.js';
 import { TestCluster, type TestMember } from './support/test-cluster.js';

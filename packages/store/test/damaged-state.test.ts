@@ -64,7 +64,7 @@ it('An entry that needs a damaged record ends the member with cause and cure, an
 it('A compaction that meets damage is given up, and the member serves the other keys', () => {
   const { cluster, victim } = rottenSingle(SHORT_LOG);
   callsOf(cluster, victim).compact({ revision: 20 });
-  cluster.until(() => victim.member.rot.length > 0, 'it is reported');
+  cluster.until(() => victim.member.damage.length > 0, 'it is reported');
   expect(callsOf(cluster, victim).range({ key: bytes('other-1') }).value!.count).toBe(1);
   expect(victim.failures).toEqual([]);
 });
@@ -77,7 +77,7 @@ it('A leader with a damaged state sends no snapshot, and the member that needs o
   behind.start();
   cluster.until(() => (behind.member.group('default')?.space.revision ?? 0) > 30, 'it has caught up');
   expect(callsOf(cluster, behind).range({ key }).value!.kvs[0]!.value).toEqual(bytes(VALUE));
-  expect(victim.member.rot).toHaveLength(1);
+  expect(victim.member.damage).toHaveLength(1);
   expect(victim.failures).toEqual([]);
 });
 
@@ -133,13 +133,13 @@ it('A log file that lost only unused room is reported, and can still rebuild the
   const { path, end } = writtenLog(victim);
   victim.machine.disk.cut(path, end + 2 * SECTOR);
   cluster.started();
-  expect(victim.member.rot).toEqual([expect.stringContaining('was cut short')]);
+  expect(victim.member.damage).toEqual([expect.stringContaining('was cut short')]);
   cluster.run(8000);
   victim.changeStored('default', VALUE);
   victim.machine.kill();
   cluster.started();
   expect(callsOf(cluster, victim).range({ key }).value?.kvs[0]?.value).toEqual(bytes(VALUE));
-  expect(victim.member.rot).toEqual([]);
+  expect(victim.member.damage).toEqual([]);
 });
 
 it('A member whose damaged state was replaced by a snapshot is healthy again', () => {

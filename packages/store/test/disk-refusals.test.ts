@@ -3,9 +3,9 @@ import { DiskError, type Runtime } from '@reknit/runtime';
 import { createWorld, ProcessEndedError } from '@reknit/runtime/simulated';
 import { describe, expect, it } from 'vitest';
 import { deriveCluster } from '../src/cluster/identity.js';
-import { DataDirectory } from '../src/data-directory.js';
-import { InstallNotes } from '../src/install-notes.js';
-import { RESERVE } from '../src/reserve.js';
+import { RESERVE } from '../src/storage/atomic-file.js';
+import { DataDirectory } from '../src/storage/data-directory.js';
+import { InstallNotes } from '../src/storage/install-notes.js';
 import { TestCluster } from './support/test-cluster.js';
 
 interface Ground {
@@ -24,7 +24,7 @@ const NOTES: readonly (readonly [string, (ground: Ground) => void])[] = [
   ['genesis.json', ({ directory }) => directory.writeGenesis(genesis)],
   ['configuration.json', ({ directory }) => directory.writeConfiguration(configuration)],
   ['prepared-default.json', ({ directory }) => directory.writePrepared('default', { epoch: 2, plan: 'a', protocol: 'raft' })],
-  ['removed.json', ({ directory }) => directory.entomb({ reason: 'it was removed', epoch: 2, index: 7 })],
+  ['removed.json', ({ directory }) => directory.writeTombstone({ reason: 'it was removed', epoch: 2, index: 7 })],
   ['installing-default.json', ({ runtime }) => notesOf(runtime).begin(position, position)],
 ];
 

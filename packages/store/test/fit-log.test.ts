@@ -2,17 +2,17 @@ import type { AppliedPosition } from '@reknit/mvcc';
 import { createWorld } from '@reknit/runtime/simulated';
 import { type GroupId, type LogEntry, openWal } from '@reknit/wal';
 import { describe, expect, it } from 'vitest';
-import { fitLog, type LogPlace } from '../src/group/fit-log.js';
-import { InstallNotes } from '../src/install-notes.js';
+import { fitLog, type LogLocation } from '../src/group/fit-log.js';
+import { InstallNotes } from '../src/storage/install-notes.js';
 
 const identity = { group: 2 as GroupId, branch: '0123456789abcdef', epoch: 1 };
 const at = (index: number, round: number): AppliedPosition => ({ branch: identity.branch, epoch: 1, index, round });
 const entry = (index: number, round: number): LogEntry => ({ index, round, kind: 'noop', payload: new Uint8Array(0) });
 
-const notesOf = ({ runtime, directory }: LogPlace): InstallNotes => new InstallNotes(runtime, directory, 'default');
+const notesOf = ({ runtime, directory }: LogLocation): InstallNotes => new InstallNotes(runtime, directory, 'default');
 
 /** A log of these rounds, from index 1 on. */
-function setUp(rounds: readonly number[]): { place: LogPlace; settle: () => void } {
+function setUp(rounds: readonly number[]): { place: LogLocation; settle: () => void } {
   const world = createWorld({ seed: 1 });
   const runtime = world.machine('n1').boot();
   const options = { directory: '/data/wal', incarnation: 'a', segmentBytes: 64 * 1024, onFatal: () => undefined };

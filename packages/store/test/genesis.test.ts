@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { GenesisRound } from '../src/cluster/genesis.js';
 import { encodeGenesisNotice } from '../src/cluster/genesis-notice.js';
 import { deriveCluster } from '../src/cluster/identity.js';
-import { DataDirectory } from '../src/data-directory.js';
 import { encodeHandshake } from '../src/peers/handshake.js';
+import { DataDirectory } from '../src/storage/data-directory.js';
 import { ALL, callsOf } from './support/etcd-calls.js';
 import { TestCluster } from './support/test-cluster.js';
 

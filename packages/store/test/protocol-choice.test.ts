@@ -1,7 +1,7 @@
 import { createWorld } from '@reknit/runtime/simulated';
 import { describe, expect, it } from 'vitest';
 import { deriveCluster } from '../src/cluster/identity.js';
-import { DataDirectory } from '../src/data-directory.js';
+import { DataDirectory } from '../src/storage/data-directory.js';
 import { TestCluster } from './support/test-cluster.js';
 
 describe('the protocol of a cluster', () => {
@@ -43,7 +43,7 @@ describe('the data directory of a removed member', () => {
     const machine = createWorld({ seed: 1 }).machine('n1');
     const cluster = deriveCluster([{ name: 'n1', peerUrls: ['http://n1:1'] }], 't');
     const open = (): DataDirectory => DataDirectory.open(machine.boot(), '/data', cluster, cluster.members[0]!);
-    open().entomb({ reason: 'removed by configuration 2', epoch: 2, index: 17 });
+    open().writeTombstone({ reason: 'removed by configuration 2', epoch: 2, index: 17 });
     for (let restart = 0; restart < 2; restart++) {
       machine.crash();
       expect(open).toThrow(

@@ -15,7 +15,7 @@ function receiver(): { readonly space: KeySpace; readonly snapshots: Snapshots; 
   const seen: string[] = [];
   const snapshots = new Snapshots(space, {
     roundIn: () => 0,
-    freshen: () => undefined,
+    flushSoon: () => undefined,
     request: () => undefined,
     piece: () => undefined,
     acknowledge: () => void seen.push('acknowledged'),
@@ -133,7 +133,7 @@ class Transfer {
   #end(space: KeySpace): Snapshots {
     return new Snapshots(space, {
       roundIn: (epoch) => (epoch === 1 ? ROUND : 0),
-      freshen: () => undefined,
+      flushSoon: () => undefined,
       request: (_to, transfer, piece) => void this.requests.push(new ByteWriter().u32(transfer).u32(piece).copy()),
       piece: (_to, write) => {
         this.piecesSent++;

@@ -6,7 +6,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { nextFormats } from '../../../tests/support/next-formats.js';
 import { levelOf } from '../src/cluster/level.js';
 import type { Configuration } from '../src/configuration/record.js';
-import { risesTo, type Speaker } from '../src/configuration/upgrade.js';
+import { risesTo, type UpgradeParticipant } from '../src/configuration/upgrade.js';
 import { Operation } from '../src/group/envelope.js';
 import type { MemberOptions } from '../src/options.js';
 import { beginPart, PartKind } from '../src/peers/frames.js';
@@ -141,7 +141,7 @@ it('Without an operator the level rises on one host, in a new cluster, and up to
     }));
     return { version: 1, epoch: 1, protocol: 'raft', members, removed: [], requests: [], level } as unknown as Configuration;
   };
-  const speak = (...levels: readonly (number | undefined)[]): readonly Speaker[] =>
+  const speak = (...levels: readonly (number | undefined)[]): readonly UpgradeParticipant[] =>
     levels.map((level) => ({ kind: 'member', name: 'n', level }));
   const agent = { kind: 'agent', name: 'agent', level: NEXT } as const;
   expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), agent])).toBe(NEXT);
@@ -163,7 +163,7 @@ it('A member that cannot read the records of the agents reports the damage and d
   expect(finish(cluster, victim)).toMatch(/records of the agents are damaged/);
   const { reconfiguration, rot } = victim.member;
   const withoutOperator = { ...reconfiguration.applied!, level: undefined };
-  expect(risesTo(withoutOperator, reconfiguration.speakers(withoutOperator))).toBeUndefined();
+  expect(risesTo(withoutOperator, reconfiguration.participants(withoutOperator))).toBeUndefined();
   expect(rot).toEqual([expect.stringContaining('keyspace _system')]);
   expect(levelsIn(cluster)).toEqual([RELEASED, RELEASED, RELEASED]);
 });

@@ -164,7 +164,7 @@ describe('writes that wait for their outcome', () => {
     writes.submit(Operation.put, new Uint8Array(1), 100, client);
     writes.dispatch();
     writes.onApplied(ORIGIN, 1, { kind: 'malformed' });
-    writes.onStageEnded(1);
+    writes.onEpochEnded(1);
     epoch = 2;
     writes.dispatch();
     expect(sent).toEqual([
@@ -187,7 +187,7 @@ describe('writes that wait for their outcome', () => {
     epoch = 2;
     writes.submit(Operation.put, new Uint8Array(1), 100, client);
     writes.dispatch();
-    writes.onStageEnded(1);
+    writes.onEpochEnded(1);
     writes.dispatch();
     expect(sent).toEqual([{ to: LEADER, sequences: [1] }]);
   });

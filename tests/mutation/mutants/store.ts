@@ -10,17 +10,17 @@ const LEASES = {
 /** The bug needs both edits: a deposed leader keeps counting down its leases, and forwards the expiries to the new leader. */
 const COUNTS_ON: Edit = {
   file: 'packages/store/src/group/leases/leases.ts',
-  find: "this.#lessor.observe(role === 'leader' && ready ? reignOf(status) : undefined, this.#member.now());",
-  replace: "if (role === 'leader' && ready) this.#lessor.observe(reignOf(status), this.#member.now());",
+  find: "this.#lessor.observe(role === 'leader' && ready ? termOf(status) : undefined, this.#host.now());",
+  replace: "if (role === 'leader' && ready) this.#lessor.observe(termOf(status), this.#host.now());",
 };
 
 const FORWARDS: Edit = {
   file: 'packages/store/src/group/leases/leases.ts',
-  find: `    if (reignOf(status) !== reign) return false;
+  find: `    if (termOf(status) !== term) return false;
     const { epoch, round } = status;`,
   replace: `    const { epoch, round, leader } = status;
-    if (leader !== undefined && leader !== this.#member.self) {
-      this.#member.send(leader, PartKind.forward, (writer) => {
+    if (leader !== undefined && leader !== this.#host.self) {
+      this.#host.send(leader, PartKind.forward, (writer) => {
         writer.u32(leases.length);
         for (const { id, granted } of leases) {
           const request = encodeExpiry({ epoch, round, id, granted });
@@ -79,8 +79,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/store/src/group/leases/leases.ts',
-        find: `    this.#member.read({
-      ready: () => reply(this.#lessor.reign === reign ? this.#answersTo(questions) : []),
+        find: `    this.#host.read({
+      ready: () => reply(this.#lessor.term === term ? this.#answersTo(questions) : []),
       failed: () => reply([]),
     });`,
         replace: 'reply(this.#answersTo(questions));',
@@ -109,8 +109,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     search: { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['slow-death'] },
     edits: [
       {
-        file: 'packages/store/src/group/keeper.ts',
-        find: 'if (applied.index > this.#outlets.durableIndex()) return;',
+        file: 'packages/store/src/group/storage-maintenance.ts',
+        find: 'if (applied.index > this.#callbacks.durableIndex()) return;',
         replace: '',
       },
     ],

@@ -1,17 +1,17 @@
-// Alarms as etcd has them: raised by a member whose room runs short, or by hand; disarmed by hand, once the cause is gone. Each
-// keyspace has its own.
-import { AlarmAction, type AlarmRequest, createAlarmRequest, encodeAlarmRequest, encodeAlarmResponse } from '@reknit/etcd-api';
+// etcd's alarms. A member that runs short of disk space raises one, and so can an operator, who also disarms it once the cause is
+// gone. Each keyspace has its own alarms.
+
+import { AlarmAction, type AlarmRequest, encodeAlarmRequest, encodeAlarmResponse } from '@reknit/etcd-api';
 import { type Failure, Status, type UnaryReply } from '@reknit/grpc';
 import { speaks } from '../cluster/level.js';
 import type { Alarm } from '../configuration/group-record.js';
-import { alarmKindOf, alarmTypeOf } from '../group/apply-alarm.js';
+import { alarmKindOf, alarmTypeOf } from '../group/alarms.js';
 import { Operation } from '../group/envelope.js';
 import type { Group } from '../group/group.js';
-import type { WriteWaiter } from '../group/writes.js';
-import type { StoreMember } from '../member.js';
+import type { ApiMember } from './context.js';
 import { headerOf } from './context.js';
 
-export function alarm(member: StoreMember, group: Group, request: AlarmRequest, reply: UnaryReply): void {
+export function alarm(member: ApiMember, group: Group, request: AlarmRequest, reply: UnaryReply): void {
   const kind = alarmKindOf(request.alarm);
   const answer = (alarms: readonly Alarm[]): void => {
     const wire = alarms.map((each) => ({ memberID: BigInt(`0x${each.member}`), alarm: alarmTypeOf(each.kind) }));
@@ -36,16 +36,6 @@ const MIXED_VERSIONS: Failure = {
   message: 'reknit: some members run a version that knows no alarms; upgrade them first (GET /version shows the level in use)',
 };
 
-/** As etcd prints it in a status. */
+/** Formats an alarm as etcd does in a status. */
 export const describeAlarm = ({ member, kind }: Alarm): string =>
   `memberID:${BigInt(`0x${member}`)} alarm:${kind.toUpperCase()} `;
-
-/** In the name of a member. */
-export const raise = (group: Group, member: Alarm['member'], kind: Alarm['kind'], waiter: WriteWaiter): void =>
-  group.write(
-    Operation.alarm,
-    encodeAlarmRequest(
-      createAlarmRequest({ action: AlarmAction.ACTIVATE, memberID: BigInt(`0x${member}`), alarm: alarmTypeOf(kind) }),
-    ),
-    waiter,
-  );

@@ -1,5 +1,6 @@
 // etcdserverpb.Cluster: who belongs to the cluster, and its changes. Client URLs are what each member published in `_system`;
 // everything else is the configuration.
+
 import { utf8Encode } from '@reknit/base';
 import {
   createRangeRequest,
@@ -23,13 +24,11 @@ import type { Change } from '../configuration/changes.js';
 import type { Configuration } from '../configuration/record.js';
 import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
-import type { StoreMember } from '../member.js';
-import { headerOf, leaderRequired, learnersRefusal } from './context.js';
-import { decoded } from './decoded.js';
-import { peerUrlsOf } from './peer-urls.js';
+import type { ApiMember } from './context.js';
+import { decoded, headerOf, leaderRequired, learnersRefusal } from './context.js';
 import { serving } from './serving.js';
 
-export function clusterMethods(member: StoreMember): Record<string, UnaryHandler> {
+export function clusterMethods(member: ApiMember): Record<string, UnaryHandler> {
   /** Decodes, finds out which change is meant, and answers when it is in force. */
   const changing = <Request>(
     decode: (bytes: Uint8Array) => Request,
@@ -93,8 +92,8 @@ interface Changed {
   readonly change: Change;
 }
 
-/** Of a member that is up and votes; otherwise the call is answered here. */
-export function systemFor(member: StoreMember, context: CallContext, reply: Pick<UnaryReply, 'fail'>): Group | undefined {
+/** Returns the group of `_system` if this member runs and votes. Otherwise it fails the call. */
+export function systemFor(member: ApiMember, context: CallContext, reply: Pick<UnaryReply, 'fail'>): Group | undefined {
   const system = member.group('_system');
   if (member.closed) reply.fail(EtcdErrors.stopped);
   else if (system === undefined) reply.fail(EtcdErrors.noLeader);
@@ -106,18 +105,18 @@ export function systemFor(member: StoreMember, context: CallContext, reply: Pick
   return undefined;
 }
 
-/** The id is fixed here: by the time, so that a member that comes back to old URLs is another one. */
-function additionOf(member: StoreMember, urls: readonly string[], learner: boolean): Change | Failure {
+/** The new id is derived here and includes the time, so a member that reuses old URLs gets another id. */
+function additionOf(member: ApiMember, urls: readonly string[], learner: boolean): Change | Failure {
   const peerUrls = peerUrlsOf(urls);
   if (peerUrls === undefined) return EtcdErrors.badMemberUrls;
   return { kind: 'add', id: newNodeId(member, peerUrls), peerUrls, learner };
 }
 
-export const newNodeId = (member: StoreMember, peerUrls: readonly string[]): ReturnType<typeof addedNodeId> =>
+export const newNodeId = (member: ApiMember, peerUrls: readonly string[]): ReturnType<typeof addedNodeId> =>
   addedNodeId(peerUrls, member.options.token, Math.floor(member.runtime.clock.wall() / 1000));
 
 function makeChange(
-  member: StoreMember,
+  member: ApiMember,
   change: Change,
   context: CallContext,
   reply: UnaryReply,
@@ -137,11 +136,11 @@ function makeChange(
   });
 }
 
-/** Clients compare the terms of all answers of a cluster, so it is always that of the keyspace that they use. */
-const clusterHeader = (member: StoreMember, system: Group): ResponseHeader =>
+/** Clients compare the terms of all answers, so the header always carries the term of `default`. */
+const clusterHeader = (member: ApiMember, system: Group): ResponseHeader =>
   headerOf(member, member.group('default') ?? system, 0);
 
-function listOf(member: StoreMember, system: Group, configuration?: Configuration): readonly Member[] {
+function listOf(member: ApiMember, system: Group, configuration?: Configuration): readonly Member[] {
   const members = configuration === undefined ? member.cluster.members : configuration.members.map(memberOf);
   return members.map(({ id, peerUrls, role }) => ({
     ID: id,
@@ -156,4 +155,17 @@ function attributes(system: Group, id: bigint): MemberAttributes {
   const outcome = system.space.range(createRangeRequest({ key: utf8Encode(memberKey(id)) }));
   const stored = outcome.ok ? outcome.value.kvs[0] : undefined;
   return (stored && decodeAttributes(stored.value)) ?? { name: '', clientURLs: [] };
+}
+
+/**
+ * Returns the URLs sorted, or undefined if there is none or one is invalid. As in etcd, each needs a scheme and a port, and has
+ * no path.
+ */
+export function peerUrlsOf(urls: readonly string[]): readonly string[] | undefined {
+  if (urls.length === 0) return undefined;
+  const valid = urls.every((url) => {
+    const port = /^https?:\/\/(?:\[[0-9a-fA-F:.]+\]|[^/:\s]+):(\d{1,5})\/?$/.exec(url)?.[1];
+    return port !== undefined && Number(port) > 0 && Number(port) <= 65_535;
+  });
+  return valid ? urls.map((url) => url.replace(/\/$/, '')).sort() : undefined;
 }

@@ -2,6 +2,7 @@
 //
 //   Show    {}                          → the configuration, the plan under way and where each keyspace stands
 //   Change  { id?, epoch?, change }     → the same, once the change is in force, or announced where a member has yet to start
+
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, Status, type UnaryHandler } from '@reknit/grpc';
@@ -12,11 +13,10 @@ import { describePlan, newcomer, phaseOf } from '../configuration/plans.js';
 import type { Configuration } from '../configuration/record.js';
 import { upgradeOf } from '../configuration/upgrade.js';
 import { EtcdErrors } from '../errors.js';
-import type { StoreMember } from '../member.js';
-import { newNodeId, systemFor } from './cluster.js';
-import { peerUrlsOf } from './peer-urls.js';
+import { newNodeId, peerUrlsOf, systemFor } from './cluster.js';
+import type { ApiMember } from './context.js';
 
-export function configurationMethods(member: StoreMember): Record<string, UnaryHandler> {
+export function configurationMethods(member: ApiMember): Record<string, UnaryHandler> {
   return {
     Show: (_bytes, _context, reply) => {
       if (member.closed) return reply.fail(EtcdErrors.stopped);
@@ -37,7 +37,7 @@ export function configurationMethods(member: StoreMember): Record<string, UnaryH
   };
 }
 
-function show(member: StoreMember, configuration: Configuration): Uint8Array {
+function show(member: ApiMember, configuration: Configuration): Uint8Array {
   const { version, epoch, protocol, members, plan } = configuration;
   const keyspaces = [...member.groups].map(({ name, status, stage }) => ({
     name,
@@ -62,7 +62,7 @@ function show(member: StoreMember, configuration: Configuration): Uint8Array {
     started: incarnation !== undefined,
   }));
   const level = levelOf(configuration);
-  const upgrade = upgradeOf(configuration, member.reconfiguration.speakers(configuration));
+  const upgrade = upgradeOf(configuration, member.reconfiguration.participants(configuration));
   return utf8Encode(JSON.stringify({ version, epoch, protocol, members: shown, plan: underWay, keyspaces, level, upgrade }));
 }
 
@@ -71,14 +71,14 @@ function isMet({ plan, members }: Configuration): boolean {
   return needed === undefined || members.some(({ id, incarnation }) => id === needed && incarnation !== undefined);
 }
 
-/** What the leader of `_system` waits for, if that is this member. */
-function missing(member: StoreMember, { plan, members }: Configuration): readonly string[] {
+/** Lists the members that the pre-flight of `_system` waits for. Only its leader knows them. */
+function missing(member: ApiMember, { plan, members }: Configuration): readonly string[] {
   const preflight = member.group('_system')?.status.preflight;
   if (preflight === undefined || !concerns(plan, preflight.stage.plan)) return [];
   return preflight.missing.map(({ id, why }) => `${members.find((each) => each.id === id)?.name || id} ${why}`);
 }
 
-function readRequest(member: StoreMember, bytes: Uint8Array): Request | Failure {
+function readRequest(member: ApiMember, bytes: Uint8Array): Request | Failure {
   try {
     const { id, epoch, change } = fields(JSON.parse(utf8Decode(bytes)));
     if (id !== undefined && (typeof id !== 'string' || id === '' || id.length > REQUEST_ID_MAX))
@@ -92,10 +92,10 @@ function readRequest(member: StoreMember, bytes: Uint8Array): Request | Failure 
   }
 }
 
-/** Ids are the caller's: bounded, because the log keeps some of them. */
+/** The caller chooses a request's id. Its length is bounded because the configuration keeps the latest ones. */
 const REQUEST_ID_MAX = 64;
 
-function changeOf(member: StoreMember, given: Readonly<Record<string, unknown>>): Change | Failure {
+function changeOf(member: ApiMember, given: Readonly<Record<string, unknown>>): Change | Failure {
   switch (given.kind) {
     case 'remove':
     case 'promote':
@@ -118,7 +118,7 @@ function changeOf(member: StoreMember, given: Readonly<Record<string, unknown>>)
 }
 
 function changeWithUrls(
-  member: StoreMember,
+  member: ApiMember,
   kind: 'add' | 'update' | 'replace',
   given: Readonly<Record<string, unknown>>,
 ): Change | Failure {

@@ -1,30 +1,51 @@
-// What every service needs: the member, the keyspace that a call is meant for, and the header of its answers.
+// The helpers that every service needs: they find the keyspace of a call, decode its request and build the response header.
+
+import { MalformedBytesError } from '@reknit/base';
 import type { ResponseHeader } from '@reknit/etcd-api';
-import type { CallContext, Failure, UnaryReply } from '@reknit/grpc';
-import { Status } from '@reknit/grpc';
+import { type CallContext, type Failure, Status, type UnaryReply } from '@reknit/grpc';
+import type { Runtime } from '@reknit/runtime';
+import type { Cluster, ClusterMember } from '../cluster/identity.js';
+import type { Reconfiguration } from '../configuration/reconfiguration.js';
 import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
-import type { StoreMember } from '../member.js';
-import { KEYSPACES, systemRequestBytesMax } from '../options.js';
+import type { DamageReports } from '../group/state-damage.js';
+import { KEYSPACES, type MemberOptions, systemRequestBytesMax } from '../options.js';
+import type { Slices } from '../slices.js';
+
+/** The part of a member that the API handlers use. `StoreMember` implements it. */
+export interface ApiMember {
+  readonly runtime: Runtime;
+  readonly options: MemberOptions;
+  readonly self: ClusterMember;
+  readonly cluster: Cluster;
+  readonly closed: boolean;
+  readonly isLearner: boolean;
+  readonly groups: Iterable<Group>;
+  readonly slices: Slices;
+  readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'request' | 'participants'>;
+  readonly scrubber: Pick<DamageReports, 'note'>;
+  group(keyspace: string): Group | undefined;
+  newRequestId(): string;
+}
 
 /** Metadata that names the keyspace; without it a call is for `default`. */
 export const KEYSPACE_METADATA = 'reknit-keyspace';
 
 const TWO_32 = 0x1_0000_0000;
 
-/** What clients see as raft_term: rises over configurations too, and stays a safe integer. */
+/** Returns the raft_term that clients see. It rises across epochs too, and stays a safe integer. */
 export const clientTerm = (group: Group): number => group.status.epoch * TWO_32 + group.status.round;
 
-export function headerOf(member: StoreMember, group: Group, revision: number = group.space.revision): ResponseHeader {
+export function headerOf(member: ApiMember, group: Group, revision: number = group.space.revision): ResponseHeader {
   return { clusterId: member.cluster.id, memberId: member.self.id, revision, raftTerm: clientTerm(group) };
 }
 
 /**
- * The group a call is for; otherwise the call is answered here.
- * @param learner whether a member that does not vote serves such a call: of etcd's only Status and serializable ranges
+ * Returns the group that a call is for, or fails the call.
+ * @param learner whether a learner serves this call; etcd's serve only Status and serializable ranges
  */
 export function groupFor(
-  member: StoreMember,
+  member: ApiMember,
   context: CallContext,
   reply: Pick<UnaryReply, 'fail'>,
   learner: 'refuses' | 'serves' = 'refuses',
@@ -37,16 +58,16 @@ export function groupFor(
   return undefined;
 }
 
-function objection(member: StoreMember, context: CallContext, group: Group | undefined, name: string): Failure | undefined {
+function objection(member: ApiMember, context: CallContext, group: Group | undefined, name: string): Failure | undefined {
   if (member.closed) return EtcdErrors.stopped;
   return group === undefined ? missing(name) : leaderRequired(group, context);
 }
 
-export const isTooLarge = ({ options }: StoreMember, { name }: Group, { length }: Uint8Array): boolean =>
+export const isTooLarge = ({ options }: ApiMember, { name }: Group, { length }: Uint8Array): boolean =>
   length > (name === '_system' ? systemRequestBytesMax(options) : options.requestBytesMax);
 
-/** Of what etcd's learners do not serve. */
-export const learnersRefusal = (member: StoreMember): Failure | undefined =>
+/** Returns the failure for a call that etcd's learners do not serve, if this member is one. */
+export const learnersRefusal = (member: ApiMember): Failure | undefined =>
   member.isLearner ? EtcdErrors.notForLearners : undefined;
 
 function missing(name: string): Failure {
@@ -58,4 +79,21 @@ function missing(name: string): Failure {
 /** `hasleader: true` is clientv3's WithRequireLeader. */
 export function leaderRequired(group: Group, context: CallContext): Failure | undefined {
   return context.metadata('hasleader') === 'true' && group.lacksLeader ? EtcdErrors.noLeader : undefined;
+}
+
+/** This is the text of Go's gRPC. Clients show it, but none matches on it. */
+export const MALFORMED: Failure = {
+  code: Status.internal,
+  message: 'grpc: error unmarshalling request: proto: cannot parse invalid wire-format data',
+};
+
+/** Fails the call and returns undefined if the bytes are malformed. Anybody can send a request, so that must never throw. */
+export function decoded<T>(decode: (bytes: Uint8Array) => T, bytes: Uint8Array, reply: Pick<UnaryReply, 'fail'>): T | undefined {
+  try {
+    return decode(bytes);
+  } catch (error) {
+    if (!(error instanceof MalformedBytesError)) throw error;
+    reply.fail(MALFORMED);
+    return undefined;
+  }
 }

@@ -1,4 +1,5 @@
 // v3electionpb.Election: the leader of a name is its candidate that came first; its key's value is what it proclaims.
+
 import {
   decodeCampaignRequest,
   decodeLeaderRequest,
@@ -13,13 +14,12 @@ import {
 import type { CallContext, ServerStreamHandler, UnaryHandler, UnaryReply } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
-import type { StoreMember } from '../member.js';
-import { Candidacy } from './concurrency/candidacy.js';
+import { Contender } from './concurrency/contender.js';
 import { changeIfCreatedAt, confirmed, deleting, firstCandidate, putting, unknown } from './concurrency/inner-calls.js';
 import { ObserveCall } from './concurrency/observe-call.js';
 import type { OpenCalls } from './concurrency/open-calls.js';
-import { groupFor, headerOf, isTooLarge } from './context.js';
-import { decoded } from './decoded.js';
+import type { ApiMember } from './context.js';
+import { decoded, groupFor, headerOf, isTooLarge } from './context.js';
 
 const NO_LEADER_KEY = '"leader" field must be provided';
 const NO_LEADER = 'election: no leader';
@@ -27,8 +27,8 @@ const NOT_LEADER = 'election: not leader';
 const EXPIRED = 'concurrency: session expired';
 const TOO_LARGE = unknown(EtcdErrors.requestTooLarge.message);
 
-export function electionMethods(member: StoreMember, open: OpenCalls): Record<string, UnaryHandler> {
-  /** For requests of one who leads, or thinks so. */
+export function electionMethods(member: ApiMember, open: OpenCalls): Record<string, UnaryHandler> {
+  /** Wraps a handler for a request that names its leader key. */
   const asLeader =
     <Request extends { readonly leader: LeaderKey | undefined }>(
       decode: (bytes: Uint8Array) => Request,
@@ -51,7 +51,7 @@ export function electionMethods(member: StoreMember, open: OpenCalls): Record<st
       if (group === undefined || request === undefined) return;
       if (isTooLarge(member, group, bytes)) return reply.fail(TOO_LARGE);
       const { name, lease, value } = request;
-      const candidacy = new Candidacy(
+      const contender = new Contender(
         member,
         group,
         open,
@@ -64,7 +64,7 @@ export function electionMethods(member: StoreMember, open: OpenCalls): Record<st
           failed: (failure) => reply.fail(failure),
         },
       );
-      candidacy.begin(context, reply);
+      contender.begin(context, reply);
     },
     Proclaim: asLeader(decodeProclaimRequest, (group, { key, rev, lease }, { value }, reply) =>
       changeIfCreatedAt(group, key, rev, putting(key, value, lease), {
@@ -76,7 +76,7 @@ export function electionMethods(member: StoreMember, open: OpenCalls): Record<st
       }),
     ),
     Leader: (bytes, context, reply) => leader(member, bytes, context, reply),
-    /** Who does not lead has nothing to give up: no error, as in etcd. */
+    /** As in etcd, resigning without being the leader is not an error. */
     Resign: asLeader(decodeResignRequest, (group, { key, rev }, _request, reply) =>
       changeIfCreatedAt(group, key, rev, deleting(key), {
         done: () => reply.ok(encodeResignResponse({ header: headerOf(member, group) })),
@@ -87,7 +87,7 @@ export function electionMethods(member: StoreMember, open: OpenCalls): Record<st
 }
 
 export const observeHandler =
-  (member: StoreMember, open: OpenCalls): ServerStreamHandler =>
+  (member: ApiMember, open: OpenCalls): ServerStreamHandler =>
   (bytes, context, reply) => {
     const group = groupFor(member, context, reply);
     const request = group && decoded(decodeLeaderRequest, bytes, reply);
@@ -95,7 +95,7 @@ export const observeHandler =
     new ObserveCall(member, group, request.name, reply).begin(open, context);
   };
 
-function leader(member: StoreMember, bytes: Uint8Array, context: CallContext, reply: UnaryReply): void {
+function leader(member: ApiMember, bytes: Uint8Array, context: CallContext, reply: UnaryReply): void {
   const group = groupFor(member, context, reply);
   const request = group && decoded(decodeLeaderRequest, bytes, reply);
   if (group === undefined || request === undefined) return;

@@ -1,46 +1,43 @@
-// An answer that may become large, from its first slice to its last. What one slice finishes passes by all others; what goes on
-// needs room, and is begun anew if it had to wait for it.
+// An answer that may become large, from its first slice to its last. A small one finishes without queueing. A large one needs a
+// share of the budget, and starts again if it had to wait for that.
 import type { Job } from '@reknit/mvcc';
-import type { AnswerRoom, Claimant } from '../answer-room.js';
+import type { AnswerBudget, Claimant } from '../answer-budget.js';
 import { EtcdErrors } from '../errors.js';
 import type { Served } from './serving.js';
 
 export interface GrowingJob extends Job<Served> {
-  /** That it holds. */
+  /** The number of bytes that the job holds. */
   readonly bytes: number;
 }
 
-/** An unfinished answer of less is not worth a place in the line. */
+/** An unfinished answer below this size does not count against the budget. */
 const SMALL_BYTES = 64 * 1024;
 
 export class GrowingAnswer implements Job<Served | 'later'>, Claimant {
-  readonly #room: AnswerRoom;
+  readonly #budget: AnswerBudget;
   readonly #begin: () => GrowingJob;
   readonly #again: (answer: GrowingAnswer) => void;
   #job: GrowingJob | undefined;
 
-  /**
-   * @param begin on the state as it is then
-   * @param again after 'later': it is to be given slices again
-   */
-  constructor(room: AnswerRoom, begin: () => GrowingJob, again: (answer: GrowingAnswer) => void) {
-    this.#room = room;
+  /** @param begin starts the job on the current state @param again schedules the answer again after 'later' */
+  constructor(budget: AnswerBudget, begin: () => GrowingJob, again: (answer: GrowingAnswer) => void) {
+    this.#budget = budget;
     this.#begin = begin;
     this.#again = again;
   }
 
   step(): Served | 'later' | undefined {
-    if (!this.#room.mayGrow(this)) return undefined;
+    if (!this.#budget.mayGrow(this)) return undefined;
     this.#job ??= this.#begin();
     const served = this.#job.step();
     if (served !== undefined) {
-      // What it holds is the client's now, and goes as it is sent.
+      // The bytes now belong to the transport, which frees them as they are sent.
       this.#job = undefined;
-      this.#room.leave(this);
+      this.#budget.leave(this);
       return served;
     }
     if (this.#job.bytes < SMALL_BYTES) return undefined;
-    const claim = this.#room.claim(this, this.#job.bytes);
+    const claim = this.#budget.claim(this, this.#job.bytes);
     if (claim === 'granted') return undefined;
     this.#drop();
     return claim === 'later' ? 'later' : { ok: false, failure: EtcdErrors.tooManyRequests };
@@ -48,7 +45,7 @@ export class GrowingAnswer implements Job<Served | 'later'>, Claimant {
 
   cancel(): void {
     this.#drop();
-    this.#room.leave(this);
+    this.#budget.leave(this);
   }
 
   admitted(): void {

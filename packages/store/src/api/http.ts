@@ -1,26 +1,44 @@
-// What answers plain HTTP on the client port: health as etcd gives it, the version, metrics, and the identity by which an
-// agent makes sure that the process on this port is the one that it means.
+// The plain HTTP routes of the client port: etcd's health check, the version, metrics, and the identity proof by which an
+// agent checks that the expected process listens on this port.
+
 import { MalformedBytesError, type Millis, toHex } from '@reknit/base';
 import type { HttpHandler, HttpRequest, HttpResponse } from '@reknit/grpc';
+import type { Wal } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
-import type { StoreMember } from '../member.js';
+import type { Vitals } from '../health/peer-monitor.js';
+import type { Scrubber } from '../health/scrubber.js';
+import type { SignalSources } from '../health/signals.js';
+import { storeSignals } from '../health/signals.js';
 import { identityProof } from '../peers/handshake.js';
 import { decodeRecoveryOrder, takeRecoveryOrder } from '../unsafe-recovery/order.js';
+import type { RecoveryMember } from '../unsafe-recovery/report.js';
 import { holdingsOf } from '../unsafe-recovery/report.js';
-import { storeSignals } from '../vigil/signals.js';
+import type { ApiMember } from './context.js';
 import { ETCD_API_VERSION, ETCD_CLUSTER_VERSION } from './maintenance.js';
 
 const JSON_HEADERS = { 'content-type': 'application/json' } as const;
 const TEXT_HEADERS = { 'content-type': 'text/plain; charset=utf-8' } as const;
-/** A challenge is a nonce, not a document. */
+/** A challenge is only a nonce, so a longer one is refused. */
 const CHALLENGE_CHARACTERS_MAX = 128;
-/** Probes of load balancers and orchestrators wait a second or two: an answer after that is none. */
+/** Probes of load balancers and orchestrators give up after a second or two, so a later answer is useless. */
 const HEALTH_WITHIN: Millis = 1000;
+
+/** The part of a member that the HTTP routes use. `StoreMember` implements it. */
+export type HttpMember = ApiMember &
+  RecoveryMember &
+  SignalSources & {
+    readonly level: number;
+    readonly bootId: string;
+    readonly isReady: boolean;
+    readonly vitals: Vitals;
+    readonly wal: Pick<Wal, 'statistics'>;
+    readonly scrubber: Pick<Scrubber, 'stateDamaged' | 'scrubNow' | 'tornAtStart'>;
+  };
 
 type Metrics = () => Promise<{ readonly contentType: string; readonly text: string }>;
 
 /** @param metrics the Prometheus text, gathered when it is asked for */
-export function httpHandler(member: StoreMember, metrics: Metrics): HttpHandler {
+export function httpHandler(member: HttpMember, metrics: Metrics): HttpHandler {
   return (request, respond) => {
     const [path, query = ''] = request.path.split('?');
     if (path === '/reknit/unsafe-recovery') return respond(unsafeRecovery(member, request));
@@ -54,12 +72,12 @@ export function httpHandler(member: StoreMember, metrics: Metrics): HttpHandler 
   };
 }
 
-/** As etcd's, which is decided once all members have said what they speak. */
-const clusterVersion = (member: StoreMember): string =>
+/** As in etcd, the cluster version is decided once all members have reported their level. */
+const clusterVersion = (member: HttpMember): string =>
   member.started && member.reconfiguration.applied?.level !== undefined ? ETCD_CLUSTER_VERSION : 'not_decided';
 
-/** GET: what this member holds. POST: an order to go on alone. */
-function unsafeRecovery(member: StoreMember, { method, body }: HttpRequest): HttpResponse {
+/** GET reports what this member holds. POST orders it to continue alone. */
+function unsafeRecovery(member: HttpMember, { method, body }: HttpRequest): HttpResponse {
   if (method === 'GET') {
     const report = member.closed ? undefined : holdingsOf(member);
     return report === undefined ? json(503, { error: 'the cluster has not begun' }) : json(200, report);
@@ -86,8 +104,8 @@ const messageOf = (error: unknown): string => (error instanceof Error ? error.me
 
 const json = (status: number, value: unknown): HttpResponse => ({ status, headers: JSON_HEADERS, body: JSON.stringify(value) });
 
-/** Healthy is who can serve a linearizable read now (or, if asked, a local one). */
-function health(member: StoreMember, query: string, respond: (response: HttpResponse) => void): void {
+/** A member is healthy if it can serve a linearizable read now, or a local one with `serializable=true`. */
+function health(member: HttpMember, query: string, respond: (response: HttpResponse) => void): void {
   const group = member.group('default');
   const sick = (reason: string): void => respond(json(503, { health: 'false', reason }));
   const well = (): void => respond(json(200, { health: 'true', reason: '' }));
@@ -101,17 +119,17 @@ function health(member: StoreMember, query: string, respond: (response: HttpResp
 }
 
 /** Reads all that this member has stored, and answers with the damage that it knows of then. */
-function scrub(member: StoreMember, respond: (response: HttpResponse) => void): void {
+function scrub(member: HttpMember, respond: (response: HttpResponse) => void): void {
   member.scrubber.scrubNow((damaged) =>
     respond(damaged === undefined ? json(503, { error: 'the member does not run' }) : json(200, { damaged })),
   );
 }
 
-/** `exclude=NOSPACE`, which may be repeated: as etcd's probes say that they know of an alarm. */
+/** As in etcd, a probe ignores an alarm with `exclude=NOSPACE`. The parameter may be repeated. */
 const excluded = (query: string, name: string): boolean => query.split('&').includes(`exclude=${name}`);
 
-/** How the member finds itself; whoever asks for it learns by the answer's delay how the loop is now. */
-function vitals(member: StoreMember): unknown {
+/** Reports the member's own health. The delay of the answer also shows the caller how busy the event loop is. */
+function vitals(member: HttpMember): unknown {
   const { loopDelay, lostShare, logSync, logSyncP99, suspected } = member.vitals;
   return {
     loopDelayMs: Math.round(loopDelay),
@@ -129,8 +147,8 @@ function vitals(member: StoreMember): unknown {
   };
 }
 
-/** How many there are, and how many of them it reaches, itself among them; null before its cluster has begun. */
-function votersOf(member: StoreMember): unknown {
+/** Counts all voters and those that this member reaches, including itself. Returns null before the genesis. */
+function votersOf(member: HttpMember): unknown {
   const { suspected } = member.vitals;
   const voters = member.reconfiguration.applied?.members.filter(({ role }) => role === 'voter');
   if (!member.started || voters === undefined) return null;
@@ -138,8 +156,8 @@ function votersOf(member: StoreMember): unknown {
   return { all: voters.length, reached: reached.length };
 }
 
-/** What each replica of the member is, in the words of its own protocol. */
-function replicas(member: StoreMember): unknown {
+/** Describes each replica of the member in the terms of its own protocol. */
+function replicas(member: HttpMember): unknown {
   return [...member.groups].map(({ name, identity, protocol, status, space }) => ({
     keyspace: name,
     protocol: protocol.name,
@@ -154,7 +172,7 @@ function replicas(member: StoreMember): unknown {
   }));
 }
 
-function identity(member: StoreMember, query: string): HttpResponse {
+function identity(member: HttpMember, query: string): HttpResponse {
   const challenge = parameter(query, 'challenge') ?? '';
   if (!/^[0-9a-f]+$/.test(challenge) || challenge.length > CHALLENGE_CHARACTERS_MAX) {
     return json(400, { error: `challenge must be 1 to ${CHALLENGE_CHARACTERS_MAX} hex digits` });

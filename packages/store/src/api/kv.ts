@@ -1,4 +1,5 @@
-// etcdserverpb.KV. A request is decoded once to be judged; what travels through the log are the bytes as they came.
+// etcdserverpb.KV. A request is decoded once for validation, but the log carries its original bytes.
+
 import { assert } from '@reknit/base';
 import {
   type CompactionRequest,
@@ -27,21 +28,20 @@ import type { Group } from '../group/group.js';
 import { isPlainPut } from '../group/plain-put.js';
 import type { ReadWaiter } from '../group/reads.js';
 import type { WriteWaiter } from '../group/writes.js';
-import type { StoreMember } from '../member.js';
-import { clientTerm, groupFor, headerOf, isTooLarge, learnersRefusal } from './context.js';
-import { decoded, MALFORMED } from './decoded.js';
+import type { ApiMember } from './context.js';
+import { clientTerm, decoded, groupFor, headerOf, isTooLarge, learnersRefusal, MALFORMED } from './context.js';
 import { GrowingAnswer } from './growing-answer.js';
 import { RangeAnswerJob } from './range-answer.js';
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from './responses.js';
 import { type Served, serving, servingInSlices } from './serving.js';
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from './validate.js';
 
-export function kvMethods(member: StoreMember): Record<string, UnaryHandler> {
+export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
   const { requestBytesMax, transactionOperationsMax } = member.options;
   const sizeRefusal = (group: Group, bytes: Uint8Array): Failure | undefined =>
     isTooLarge(member, group, bytes) ? EtcdErrors.requestTooLarge : undefined;
 
-  /** Decodes, judges, and hands a write to its group. */
+  /** Decodes and validates a write, and hands it to its group. */
   const write = <Request>(
     operation: Operation,
     decode: (bytes: Uint8Array) => Request,
@@ -96,7 +96,7 @@ export function kvMethods(member: StoreMember): Record<string, UnaryHandler> {
   };
 }
 
-function range(member: StoreMember, bytes: Uint8Array, context: CallContext, reply: UnaryReply): void {
+function range(member: ApiMember, bytes: Uint8Array, context: CallContext, reply: UnaryReply): void {
   const group = groupFor(member, context, reply, 'serves');
   if (group === undefined) return;
   const request = decoded(decodeRangeRequest, bytes, reply);
@@ -108,13 +108,13 @@ function range(member: StoreMember, bytes: Uint8Array, context: CallContext, rep
 }
 
 /** One key is served at once, a range in slices. */
-function serveRange(member: StoreMember, group: Group, request: RangeRequest, context: CallContext, reply: UnaryReply): void {
+function serveRange(member: ApiMember, group: Group, request: RangeRequest, context: CallContext, reply: UnaryReply): void {
   if (!context.open) return;
   if (request.rangeEnd.length > 0) {
     const begin = () => new RangeAnswerJob((sink) => group.space.rangeJob(request, sink), headerOf(member, group));
     const serve = (answer: GrowingAnswer): void => servingInSlices(member, answer, context, reply);
-    const answer = new GrowingAnswer(member.slices.room, begin, serve);
-    // Who has gone away must not keep a place in the line from who asks again.
+    const answer = new GrowingAnswer(member.slices.budget, begin, serve);
+    // A cancelled call gives up its queue slot.
     context.onCancel(() => answer.cancel());
     return serve(answer);
   }
@@ -123,15 +123,15 @@ function serveRange(member: StoreMember, group: Group, request: RangeRequest, co
   else reply.fail(mvccFailure(outcome.error));
 }
 
-/** A transaction that cannot write needs no log entry; evaluated on a state that a barrier confirmed. */
-function readTxn(member: StoreMember, group: Group, request: TxnRequest, context: CallContext, reply: UnaryReply): void {
+/** A read-only transaction needs no log entry, so it is evaluated on the local state. */
+function readTxn(member: ApiMember, group: Group, request: TxnRequest, context: CallContext, reply: UnaryReply): void {
   const outcome = group.space.txn(request);
   if (outcome.ok) answerTxn(member, headerOf(member, group), outcome.value, context, reply);
   else reply.fail(mvccFailure(outcome.error));
 }
 
-/** At once, or when its large ranges have been read in slices. */
-function answerTxn(member: StoreMember, header: ResponseHeader, txn: AppliedTxn, context: CallContext, reply: UnaryReply): void {
+/** Answers at once, or after the transaction's large ranges have been read in slices. */
+function answerTxn(member: ApiMember, header: ResponseHeader, txn: AppliedTxn, context: CallContext, reply: UnaryReply): void {
   const { rest } = txn;
   const encode = (): Uint8Array => encodeTxnResponse(txnResponse(header, txn));
   if (rest === undefined) return reply.ok(encode());
@@ -152,11 +152,11 @@ function isSerializable(request: TxnRequest): boolean {
 
 /** Waits for the entry of a write, and answers with its result. */
 class WriteCall implements WriteWaiter {
-  protected readonly member: StoreMember;
+  protected readonly member: ApiMember;
   protected readonly group: Group;
   protected readonly reply: UnaryReply;
 
-  constructor(member: StoreMember, group: Group, reply: UnaryReply) {
+  constructor(member: ApiMember, group: Group, reply: UnaryReply) {
     this.member = member;
     this.group = group;
     this.reply = reply;
@@ -186,11 +186,11 @@ class WriteCall implements WriteWaiter {
 const isPlainResult = (result: ApplyResult): boolean =>
   result.kind === 'put' && result.outcome.ok && result.outcome.value.prevKv === undefined;
 
-/** Filled anew for each answer, and encoded at once. */
+/** This header is reused for each answer, which is encoded at once. */
 const doneHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 const putDone: PutResponse = { header: doneHeader, prevKv: undefined };
 
-function encodePutDone(member: StoreMember, group: Group): Uint8Array {
+function encodePutDone(member: ApiMember, group: Group): Uint8Array {
   doneHeader.clusterId = member.cluster.id;
   doneHeader.memberId = member.self.id;
   doneHeader.revision = group.space.revision;
@@ -201,7 +201,7 @@ function encodePutDone(member: StoreMember, group: Group): Uint8Array {
 class TxnCall extends WriteCall {
   readonly #context: CallContext;
 
-  constructor(member: StoreMember, group: Group, context: CallContext, reply: UnaryReply) {
+  constructor(member: ApiMember, group: Group, context: CallContext, reply: UnaryReply) {
     super(member, group, reply);
     this.#context = context;
   }
@@ -216,7 +216,7 @@ class TxnCall extends WriteCall {
 class CompactCall extends WriteCall {
   readonly #request: CompactionRequest;
 
-  constructor(member: StoreMember, group: Group, reply: UnaryReply, request: CompactionRequest) {
+  constructor(member: ApiMember, group: Group, reply: UnaryReply, request: CompactionRequest) {
     super(member, group, reply);
     this.#request = request;
   }

@@ -1,25 +1,25 @@
 // v3lockpb.Lock: a lock is a candidate's key that no earlier candidate of the same name precedes.
+
 import { decodeLockRequest, decodeUnlockRequest, encodeLockResponse, encodeUnlockResponse } from '@reknit/etcd-api';
 import type { UnaryHandler } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
-import type { StoreMember } from '../member.js';
-import { Candidacy } from './concurrency/candidacy.js';
+import { Contender } from './concurrency/contender.js';
 import { remove, unknown } from './concurrency/inner-calls.js';
 import type { OpenCalls } from './concurrency/open-calls.js';
-import { groupFor, headerOf } from './context.js';
-import { decoded } from './decoded.js';
+import type { ApiMember } from './context.js';
+import { decoded, groupFor, headerOf } from './context.js';
 
 const EXPIRED = 'mutex: session is expired';
 const NO_VALUE = new Uint8Array(0);
 
-export function lockMethods(member: StoreMember, open: OpenCalls): Record<string, UnaryHandler> {
+export function lockMethods(member: ApiMember, open: OpenCalls): Record<string, UnaryHandler> {
   return {
     Lock: (bytes, context, reply) => {
       const group = groupFor(member, context, reply);
       const request = group && decoded(decodeLockRequest, bytes, reply);
       if (group === undefined || request === undefined) return;
       const { name, lease } = request;
-      const candidacy = new Candidacy(
+      const contender = new Contender(
         member,
         group,
         open,
@@ -29,7 +29,7 @@ export function lockMethods(member: StoreMember, open: OpenCalls): Record<string
           failed: (failure) => reply.fail(failure),
         },
       );
-      candidacy.begin(context, reply);
+      contender.begin(context, reply);
     },
     Unlock: (bytes, context, reply) => {
       const group = groupFor(member, context, reply);

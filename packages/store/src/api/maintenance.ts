@@ -1,25 +1,27 @@
 // etcdserverpb.Maintenance as far as it is served: Status, Alarm, HashKV and MoveLeader.
+
+import type { Millis } from '@reknit/base';
 import {
+  createMoveLeaderResponse,
   decodeAlarmRequest,
   decodeHashKVRequest,
   decodeMoveLeaderRequest,
   encodeHashKVResponse,
+  encodeMoveLeaderResponse,
   encodeStatusResponse,
 } from '@reknit/etcd-api';
 import type { CallContext, UnaryHandler, UnaryReply } from '@reknit/grpc';
+import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
-import type { StoreMember } from '../member.js';
 import { alarm, describeAlarm } from './alarm.js';
-import { clientTerm, groupFor, headerOf } from './context.js';
-import { decoded } from './decoded.js';
-import { moveLeader } from './move-leader.js';
+import { type ApiMember, clientTerm, decoded, groupFor, headerOf } from './context.js';
 import { EncodedJob, serving, servingInSlices } from './serving.js';
 
 /** The version of etcd whose API is spoken; clients compare it to decide what they may use. */
 export const ETCD_API_VERSION = '3.6.14';
 export const ETCD_CLUSTER_VERSION = '3.6.0';
 
-export function maintenanceMethods(member: StoreMember): Record<string, UnaryHandler> {
+export function maintenanceMethods(member: ApiMember): Record<string, UnaryHandler> {
   return {
     Status: (_bytes, context, reply) => {
       const group = groupFor(member, context, reply, 'serves');
@@ -44,7 +46,7 @@ export function maintenanceMethods(member: StoreMember): Record<string, UnaryHan
   };
 }
 
-function status(member: StoreMember, group: Group): Parameters<typeof encodeStatusResponse>[0] {
+function status(member: ApiMember, group: Group): Parameters<typeof encodeStatusResponse>[0] {
   const { leader, commit } = group.status;
   const { sizeBytes, inUseBytes } = group.space.statistics();
   return {
@@ -64,9 +66,39 @@ function status(member: StoreMember, group: Group): Parameters<typeof encodeStat
   };
 }
 
-function hash(member: StoreMember, group: Group, revision: number, context: CallContext, reply: UnaryReply): void {
+function hash(member: ApiMember, group: Group, revision: number, context: CallContext, reply: UnaryReply): void {
   const job = new EncodedJob(group.space.hashJob(revision), ({ hash: value, compactRevision, revision: hashRevision }) =>
     encodeHashKVResponse({ header: headerOf(member, group), hash: value, compactRevision, hashRevision }),
   );
   servingInSlices(member, job, context, reply);
+}
+
+// The leader of the keyspace hands over to another voter without losing what it has accepted. As in etcd, the answer waits until
+// the other member leads, and has no header.
+
+/** A transfer takes a round trip or two, so its result is polled often. */
+const LOOK_EVERY: Millis = 10;
+
+function moveLeader(
+  member: ApiMember,
+  group: Group,
+  targetId: bigint,
+  context: CallContext,
+  reply: Pick<UnaryReply, 'ok' | 'fail'>,
+): void {
+  const { clock } = member.runtime;
+  if (group.status.role !== 'leader') return reply.fail(EtcdErrors.notLeader);
+  const target = member.cluster.members.find(({ id, role }) => id === targetId && role === 'voter')?.nodeId;
+  if (target === undefined) return reply.fail(EtcdErrors.badLeaderTransferee);
+  // Looks are counted instead of time, so that a stall of this member does not use the time-out up.
+  let looksLeft = group.requestTimeout / LOOK_EVERY;
+  group.transfer(target);
+  const look = (): void => {
+    if (!context.open) return;
+    if (group.status.leader === target) return reply.ok(encodeMoveLeaderResponse(createMoveLeaderResponse()));
+    if (member.closed) return reply.fail(EtcdErrors.stopped);
+    if (looksLeft-- <= 0) return reply.fail(EtcdErrors.timeoutLeaderTransfer);
+    clock.after(LOOK_EVERY, look);
+  };
+  look();
 }

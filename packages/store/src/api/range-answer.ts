@@ -8,27 +8,29 @@ import { mvccFailure } from '../errors.js';
 import type { GrowingJob } from './growing-answer.js';
 import type { Served } from './serving.js';
 
-/** What a length of 31 bits can hold: gRPC's clients take no more. */
+/** gRPC clients accept no message whose length needs more than 31 bits. */
 const ANSWER_BYTES_MAX = 2 ** 31 - 1;
 
-/** Just below a slab of the encoder's: half of each would stay empty otherwise, and be kept with the piece in the other half. */
+/**
+ * A piece is just smaller than the encoder's slab. Otherwise half of each slab would stay empty, yet be kept alive by its piece.
+ */
 const PIECE_BYTES = 60 * 1024;
-/** Beside its key and value: tags, lengths and revisions, as they usually are. */
+/** This is the usual size of a record's tags, lengths and revisions. */
 const OVERHEAD_BYTES = 32;
 
 export class RangeAnswerJob implements GrowingJob {
   readonly #job: Job<Outcome<RangeResult>>;
   readonly #header: ResponseHeader;
   readonly #pieces: Uint8Array[] = [];
-  /** For the next piece. */
+  /** The records for the next piece. */
   #gathered: KeyValue[] = [];
   #gatheredBytes = 0;
   #bytes = 0;
 
   /**
-   * @param begin gets the sink for the key values
-   * @param header of the moment at which the range begins: clients watch from the revision behind it, and would miss what was
-   *   written while the range was read
+   * @param begin gets the sink for the records
+   * @param header must be from the start of the range. Clients watch from the next revision, and would otherwise miss what was
+   * written during the read.
    */
   constructor(begin: (sink: KeyValueSink) => Job<Outcome<RangeResult>>, header: ResponseHeader) {
     this.#header = header;
@@ -76,7 +78,7 @@ export class RangeAnswerJob implements GrowingJob {
   }
 }
 
-/** The text of grpc-go. */
+/** This is the text of grpc-go. */
 const tooLarge = (bytes: number): Failure => ({
   code: Status.resourceExhausted,
   message: `grpc: trying to send message larger than max (${bytes} vs. ${ANSWER_BYTES_MAX})`,

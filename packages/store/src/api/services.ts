@@ -1,10 +1,11 @@
 // All gRPC methods of a member, by path.
+
 import type { Method, Services, UnaryHandler } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
-import type { StoreMember } from '../member.js';
 import { clusterMethods } from './cluster.js';
 import { OpenCalls } from './concurrency/open-calls.js';
 import { configurationMethods } from './configuration.js';
+import type { ApiMember } from './context.js';
 import { electionMethods, observeHandler } from './election.js';
 import { kvMethods } from './kv.js';
 import { keepAliveHandler } from './lease/keep-alive.js';
@@ -17,8 +18,8 @@ import { watchHandler } from './watch/watch-service.js';
 const SERVING = new Uint8Array([0x08, 0x01]);
 
 /**
- * Every other unary method may change something, and its call ends in words after which etcd's client does not repeat a change.
- * By its own choice it repeats the grant of a lease all the same: the one that nobody holds expires.
+ * Every other unary method may change something, so an undecided call ends with an error that etcd's client does not retry. That
+ * client retries LeaseGrant anyway, and the unused lease then expires.
  */
 const READS: ReadonlySet<string> = new Set([
   'Range',
@@ -33,7 +34,7 @@ const READS: ReadonlySet<string> = new Set([
   'Check',
 ]);
 
-export function servicesOf(member: StoreMember): Services {
+export function servicesOf(member: ApiMember): Services {
   const services = new Map<string, Method>();
   const add = (service: string, methods: Readonly<Record<string, UnaryHandler>>): void => {
     for (const [name, handle] of Object.entries(methods)) {

@@ -1,12 +1,13 @@
-// How answers are made from the state machine: in slices, so that a large one does not hold up the member, and never from a
-// state that is closed or damaged.
+// Answers are built from the state in slices, so that a large one does not block the member, and never from a closed or damaged
+// state.
+
 import type { CallContext, Failure, UnaryReply } from '@reknit/grpc';
 import { CorruptRecordError, type Job, type Outcome } from '@reknit/mvcc';
 import { EtcdErrors, mvccFailure } from '../errors.js';
-import type { StoreMember } from '../member.js';
+import type { ApiMember } from './context.js';
 
 /** @param abandon frees what `serve` would have used up */
-export function serving(member: StoreMember, reply: UnaryReply, serve: () => void, abandon?: () => void): void {
+export function serving(member: ApiMember, reply: UnaryReply, serve: () => void, abandon?: () => void): void {
   if (member.closed) {
     abandon?.();
     return reply.fail(EtcdErrors.stopped);
@@ -24,14 +25,14 @@ export function serving(member: StoreMember, reply: UnaryReply, serve: () => voi
   }
 }
 
-/** What a piece of long work comes to. */
+/** The result of a piece of long work. */
 export type Served =
   /** `more` follows `response` in the same message. */
   | { readonly ok: true; readonly response: Uint8Array; readonly more?: readonly Uint8Array[] }
   | { readonly ok: false; readonly failure: Failure };
 
 /** A job that comes to 'later' gets no more slices, until it is served again. */
-export function servingInSlices(member: StoreMember, job: Job<Served | 'later'>, context: CallContext, reply: UnaryReply): void {
+export function servingInSlices(member: ApiMember, job: Job<Served | 'later'>, context: CallContext, reply: UnaryReply): void {
   let state: 'more' | 'done' = 'more';
   const slice = (): void => {
     const served = context.open ? job.step() : undefined;

@@ -1,4 +1,4 @@
-// How many streams of one service are open, in all and by connection: what their limits are held against.
+// Counts the open streams of one service, in total and per connection, to enforce their limits.
 export interface StreamLimits {
   readonly streams: number;
   readonly streamsPerConnection: number;
@@ -13,7 +13,7 @@ export class StreamCounts {
     this.#limits = limits;
   }
 
-  /** Which limit one more stream would exceed. */
+  /** Returns the limit that one more stream would exceed, if any. */
   exceeded(peer: string): keyof StreamLimits | undefined {
     if ((this.#byPeer.get(peer) ?? 0) >= this.#limits.streamsPerConnection) return 'streamsPerConnection';
     return this.#all >= this.#limits.streams ? 'streams' : undefined;

@@ -61,8 +61,9 @@ function checkWriteSets(request: TxnRequest): Failure | undefined {
 }
 
 /**
- * What one branch may write; undefined when a key could be written twice (etcd, v3rpc/key.go checkIntervals). The two
- * branches of a nested transaction exclude each other, so they may share keys, but not with anything around them.
+ * Collects the keys that one branch may write. It returns undefined if a key could be written twice (etcd, v3rpc/key.go
+ * checkIntervals). The two branches of a nested transaction exclude each other, so they may share keys, but not with anything
+ * around them.
  */
 function collect(operations: readonly RequestOp[]): WriteSet | undefined {
   const set: WriteSet = { puts: new Set(), deletes: operations.flatMap((operation) => operation.requestDeleteRange ?? []) };

@@ -1,40 +1,31 @@
-// Letting a new member in: it was announced with its peer URLs; at first contact its directory's incarnation is pinned by an entry
-// of `_system`, and only then is it told what makes it a member. No other directory ever speaks for it.
+// Admits a new member that was announced with its peer URLs. At first contact an entry of `_system` pins its directory's
+// incarnation, and only then does it get the data that makes it a member. No other directory can ever act as that member.
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Failure } from '@reknit/grpc';
 import { pinned } from '../configuration/changes.js';
 import { type Configuration, configurationOf, type MemberRecord, storedConfiguration } from '../configuration/record.js';
-import type { Genesis, Joined } from '../data-directory.js';
 import type { Group } from '../group/group.js';
-import type { StoreMember } from '../member.js';
 import type { RefusalReason } from '../peers/handshake.js';
 import type { AdmissionAnswer, Applicant } from '../peers/incoming-link.js';
+import type { Genesis, Joined } from '../storage/data-directory.js';
 
-export interface AdmissionGround {
+export interface AdmissionContext {
   system(): Group | undefined;
-  /** Who does not vote admits nobody. */
+  /** Only a voter admits new members. */
   votes(): boolean;
   applied(): Configuration | undefined;
   propose(change: (now: Configuration) => Configuration | undefined, done: (failure: Failure | undefined) => void): void;
   cluster(): { readonly clusterId: string; readonly genesis: Genesis | undefined };
 }
 
-export const groundOf = (member: StoreMember): AdmissionGround => ({
-  system: () => member.group('_system'),
-  votes: () => !member.isLearner,
-  applied: () => member.reconfiguration.applied,
-  propose: (change, done) => member.reconfiguration.propose(change, done),
-  cluster: () => ({ clusterId: member.directory.identity.clusterId, genesis: member.directory.genesis }),
-});
-
-/** @param answer called once; 'not-ready' may be asked again */
-export function admit(applicant: Applicant, ground: AdmissionGround, answer: (answer: AdmissionAnswer) => void): void {
-  const system = ground.system();
+/** @param answer called once; after 'not-ready' the applicant may ask again */
+export function admit(applicant: Applicant, context: AdmissionContext, answer: (answer: AdmissionAnswer) => void): void {
+  const system = context.system();
   const notReady = (detail: string): void => answer(refusal('not-ready', detail));
-  if (system === undefined || !ground.votes()) return notReady('this member does not vote yet');
+  if (system === undefined || !context.votes()) return notReady('this member does not vote yet');
   const judge = (last: boolean): void => {
-    const now = ground.applied();
-    const { clusterId, genesis } = ground.cluster();
+    const now = context.applied();
+    const { clusterId, genesis } = context.cluster();
     if (now === undefined || genesis === undefined) return notReady('the cluster has not begun');
     const member = now.members.find(({ peerUrls }) => peerUrls.join() === applicant.peerUrls.join());
     if (member === undefined) return answer(refusal('unknown-member', unannounced(applicant)));
@@ -45,7 +36,7 @@ export function admit(applicant: Applicant, ground: AdmissionGround, answer: (an
     }
     if (incarnation !== undefined) return answer(refusal('incarnation', known(member)));
     if (last) return notReady('the member could not be taken in yet');
-    ground.propose(
+    context.propose(
       (current) => pinned(current, id, applicant.name, applicant.incarnation),
       (failure) => (failure === undefined ? judge(true) : notReady(failure.message)),
     );
@@ -57,7 +48,7 @@ export function admit(applicant: Applicant, ground: AdmissionGround, answer: (an
 export function decodeAdmission(bytes: Uint8Array): Joined {
   try {
     const joined = JSON.parse(utf8Decode(bytes));
-    // From a peer that has proved that it knows the secret; the record is checked, because it may come from another version.
+    // The sender has proved that it knows the secret. The record is still checked, because it may come from another version.
     return { ...joined, configuration: configurationOf(joined.configuration) };
   } catch (error) {
     if (error instanceof SyntaxError) throw new MalformedBytesError('an admission that is none');

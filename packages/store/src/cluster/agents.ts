@@ -1,18 +1,18 @@
-// Agents that keep their records in `_system`, as they announce themselves there: each has a key while it lives. Any client may write
-// there, so what is read back may be anything.
+// Reads the agents' records in `_system`, where each living agent has a key. Any client may write there, so a record may hold
+// anything.
 import { FIRST_RELEASED_LEVEL, utf8Decode, utf8Encode } from '@reknit/base';
 import { createRangeRequest } from '@reknit/etcd-api';
-import { type Speaker, UNREADABLE_AGENTS } from '../configuration/upgrade.js';
+import { UNREADABLE_AGENTS, type UpgradeParticipant } from '../configuration/upgrade.js';
 import type { Group } from '../group/group.js';
 import { unlessDamaged } from '../group/state-damage.js';
 
 const FROM = utf8Encode('reknit/agents/');
-/** The first key behind those that begin with it: `0` follows `/`. */
+/** This is the end of the prefix range, because `0` follows `/`. */
 const TO = utf8Encode('reknit/agents0');
-/** Far more than there are hosts; a thousand records are read in less than a millisecond. */
+/** This is far more than there are hosts, and a thousand records are read in less than a millisecond. */
 const AGENTS_MAX = 1000;
 
-export function agentsIn({ name, space, damage }: Group): readonly Speaker[] {
+export function agentsIn({ name, space, damage }: Group): readonly UpgradeParticipant[] {
   const outcome = unlessDamaged(
     () => space.range(createRangeRequest({ key: FROM, rangeEnd: TO, limit: AGENTS_MAX })),
     (cause) => damage.note(`keyspace ${name}: ${cause}`),
@@ -21,7 +21,7 @@ export function agentsIn({ name, space, damage }: Group): readonly Speaker[] {
   return outcome.ok ? outcome.value.kvs.map(({ key, value }) => agentOf(utf8Decode(key.subarray(FROM.length)), value)) : [];
 }
 
-function agentOf(id: string, bytes: Uint8Array): Speaker {
+function agentOf(id: string, bytes: Uint8Array): UpgradeParticipant {
   const { observer, level, host } = parse(bytes);
   return {
     kind: 'agent',

@@ -1,19 +1,23 @@
-// What a member publishes of itself in `_system`, for the member list. Any client may write there, so what is read back may
-// be anything.
-import { utf8Decode, utf8Encode } from '@reknit/base';
+// Each member publishes its name and client URLs in `_system`, for the member list. Any client may write there, so a record may
+// hold anything.
+
+import { type Millis, utf8Decode, utf8Encode } from '@reknit/base';
+import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
+import type { Clock } from '@reknit/runtime';
+import { Operation } from '../group/envelope.js';
+import type { Group } from '../group/group.js';
 
 export interface MemberAttributes {
   readonly name: string;
   readonly clientURLs: readonly string[];
 }
 
-/** Where a member's own attributes stand in `_system`. */
+/** Returns the key of a member's attributes in `_system`. */
 export const memberKey = (id: bigint): string => `reknit/members/${id.toString(16)}`;
 
-export const encodeAttributes = ({ name, clientURLs }: MemberAttributes): Uint8Array =>
-  utf8Encode(JSON.stringify({ name, clientURLs }));
+const encodeAttributes = ({ name, clientURLs }: MemberAttributes): Uint8Array => utf8Encode(JSON.stringify({ name, clientURLs }));
 
-/** Undefined when these are no attributes. */
+/** Returns undefined for a malformed record. */
 export function decodeAttributes(bytes: Uint8Array): MemberAttributes | undefined {
   const { name, clientURLs } = parse(bytes);
   if (typeof name !== 'string' || !Array.isArray(clientURLs)) return undefined;
@@ -26,4 +30,23 @@ function parse(bytes: Uint8Array): { readonly name?: unknown; readonly clientURL
   } catch {
     return {};
   }
+}
+
+const RETRY_AFTER: Millis = 10;
+
+export interface PublishContext {
+  readonly system: Group;
+  readonly clock: Clock;
+  closed(): boolean;
+}
+
+/** Tells the cluster where clients find this member. It retries until the write is applied; writing twice does no harm. */
+export function publish(context: PublishContext, id: bigint, attributes: MemberAttributes, done: () => void): void {
+  const request = encodePutRequest(createPutRequest({ key: utf8Encode(memberKey(id)), value: encodeAttributes(attributes) }));
+  context.system.write(Operation.put, request, {
+    applied: done,
+    failed: () => {
+      if (!context.closed()) context.clock.after(RETRY_AFTER, () => context.closed() || publish(context, id, attributes, done));
+    },
+  });
 }

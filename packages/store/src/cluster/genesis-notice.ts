@@ -1,12 +1,12 @@
-// What members tell each other of the cluster's genesis, as JSON. It comes from afar: whatever it holds, it is a notice of
-// exactly this shape or MalformedBytesError, on which the session ends.
+// The JSON notice by which members tell each other about the genesis. Anything but exactly this shape throws MalformedBytesError,
+// which ends the session.
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
-import type { Genesis } from '../data-directory.js';
+import type { Genesis } from '../storage/data-directory.js';
 import { isProtocolName } from './protocol.js';
 
 export interface GenesisNotice {
   readonly incarnation: string;
-  /** With which its sender would begin the cluster. */
+  /** The protocol with which the sender would begin the cluster. */
   readonly protocol: string;
   readonly genesis: Genesis | undefined;
 }

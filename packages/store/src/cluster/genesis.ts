@@ -5,27 +5,26 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { assert, toHex, utf8Encode } from '@reknit/base';
 import type { NodeId, ProtocolName } from '@reknit/consensus';
-import type { DataDirectory, Genesis } from '../data-directory.js';
-import { StartError } from '../start-error.js';
-import { JOIN_AS_NEW_MEMBER } from './damage-advice.js';
+import { JOIN_AS_NEW_MEMBER, StartError } from '../start-error.js';
+import type { DataDirectory, Genesis } from '../storage/data-directory.js';
 import { decodeGenesisNotice, encodeGenesisNotice, type GenesisNotice } from './genesis-notice.js';
-import type { Member } from './identity.js';
+import type { ClusterMember } from './identity.js';
 import { checkProtocol, DEFAULT_PROTOCOL } from './protocol.js';
 
 export interface GenesisEvents {
-  /** Tell every peer again. */
+  /** Sends the notice to every peer again. */
   announce(): void;
   tell(peer: NodeId): void;
-  /** Called once. */
+  /** This is called once. */
   started(branch: string): void;
   failed(error: StartError): void;
 }
 
 export class GenesisRound {
   readonly #directory: DataDirectory;
-  readonly #self: Member;
-  readonly #voters: readonly Member[];
-  /** As the flag has it; undefined when it was left out. */
+  readonly #self: ClusterMember;
+  readonly #voters: readonly ClusterMember[];
+  /** The value of --protocol, or undefined if it was left out. */
   readonly #wanted: ProtocolName | undefined;
   readonly #events: GenesisEvents;
   readonly #notices = new Map<NodeId, GenesisNotice>();
@@ -33,8 +32,8 @@ export class GenesisRound {
 
   constructor(
     directory: DataDirectory,
-    voters: readonly Member[],
-    self: Member,
+    voters: readonly ClusterMember[],
+    self: ClusterMember,
     protocol: ProtocolName | undefined,
     events: GenesisEvents,
   ) {
@@ -52,12 +51,12 @@ export class GenesisRound {
     else this.#advance();
   }
 
-  /** Now and then: a notice may be lost, and nothing else would ever ask for it. */
+  /** Repeats the notice, because it may be lost and nothing else would ask for it. */
   remind(): void {
     if (!this.#running) this.#events.announce();
   }
 
-  /** What every peer is told on a new session and at every change. */
+  /** Returns the notice that each peer gets on a new session and at every change. */
   notice(): Uint8Array {
     const { identity, genesis } = this.#directory;
     return encodeGenesisNotice({ incarnation: identity.incarnation, protocol: this.#protocol, genesis });
@@ -115,14 +114,14 @@ export class GenesisRound {
     this.#start(genesis.branch);
   }
 
-  /** A peer's word may come before `begin`, and then both lead here. */
+  /** A peer's notice may arrive before `begin`, and then both call this. */
   #start(branch: string): void {
     if (this.#running) return;
     this.#running = true;
     this.#events.started(branch);
   }
 
-  /** With which this member would begin. */
+  /** The protocol with which this member would begin the cluster. */
   get #protocol(): ProtocolName {
     return this.#wanted ?? DEFAULT_PROTOCOL;
   }
@@ -137,7 +136,7 @@ export class GenesisRound {
     this.#events.announce();
   }
 
-  /** Of every voter, or undefined while one has not been met. */
+  /** Returns every voter's incarnation, or undefined while one has not been met. */
   #incarnations(): Record<string, string> | undefined {
     const voters: Record<string, string> = { [this.#self.nodeId]: this.#directory.identity.incarnation };
     for (const { nodeId } of this.#voters) {

@@ -1,9 +1,10 @@
-// Who is who: member and cluster ids as etcd derives them, so that the same flags give the same ids after a restart.
+// Member and cluster ids are derived as in etcd, so that the same flags give the same ids after a restart.
 
 import { sha1 } from '@noble/hashes/legacy.js';
 import { type Brand, concatBytes, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { MemberRecord, MemberRole } from '../configuration/record.js';
+import { StartError } from '../start-error.js';
 
 export type MemberId = Brand<bigint, 'MemberId'>;
 export type ClusterId = Brand<bigint, 'ClusterId'>;
@@ -11,11 +12,11 @@ export type ClusterId = Brand<bigint, 'ClusterId'>;
 /** One initial voter, as `--initial-cluster` names it. */
 export interface InitialMember {
   readonly name: string;
-  /** At least one; sorted. */
+  /** The list is sorted and never empty. */
   readonly peerUrls: readonly string[];
 }
 
-export interface Member extends InitialMember {
+export interface ClusterMember extends InitialMember {
   readonly id: MemberId;
   readonly nodeId: NodeId;
   readonly role: MemberRole;
@@ -24,21 +25,21 @@ export interface Member extends InitialMember {
 export interface Cluster {
   readonly id: ClusterId;
   readonly token: string;
-  /** Sorted by id, so that every member lists them alike. */
-  readonly members: readonly Member[];
+  /** The members are sorted by id, so that every member lists them alike. */
+  readonly members: readonly ClusterMember[];
 }
 
-/** First eight bytes, big-endian, of SHA-1 over the sorted peer URLs and the cluster token (etcd, membership/member.go). */
+/** An id is the first eight bytes, big-endian, of SHA-1 over the sorted peer URLs and the token (etcd, membership/member.go). */
 export function deriveCluster(initial: readonly InitialMember[], token: string): Cluster {
   const members = initial.map((member) => withId(member, token)).sort((left, right) => (left.id < right.id ? -1 : 1));
   return { id: hash64(concatBytes(members.map((member) => idBytes(member.id)))) as ClusterId, token, members };
 }
 
-/** Of a member that joins later: the time keeps it apart from one that had the same URLs before. */
+/** Derives the id of a member that joins later. The time distinguishes it from an earlier member with the same URLs. */
 export const addedNodeId = (peerUrls: readonly string[], token: string, unixSeconds: number): NodeId =>
   nodeIdOf(hash64(utf8Encode([...peerUrls].sort().join('') + token + unixSeconds)));
 
-export const memberOf = ({ id, name, peerUrls, role }: MemberRecord): Member => ({
+export const memberOf = ({ id, name, peerUrls, role }: MemberRecord): ClusterMember => ({
   id: BigInt(`0x${id}`) as MemberId,
   nodeId: id,
   name,
@@ -48,7 +49,7 @@ export const memberOf = ({ id, name, peerUrls, role }: MemberRecord): Member => 
 
 export const nodeIdOf = (id: bigint): NodeId => id.toString(16).padStart(16, '0') as NodeId;
 
-function withId(member: InitialMember, token: string): Member {
+function withId(member: InitialMember, token: string): ClusterMember {
   const id = hash64(utf8Encode([...member.peerUrls].sort().join('') + token)) as MemberId;
   return { ...member, id, nodeId: nodeIdOf(id), role: 'voter' };
 }
@@ -62,4 +63,16 @@ function idBytes(id: bigint): Uint8Array {
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setBigUint64(0, id, false);
   return bytes;
+}
+
+/** Throws StartError. @param cluster as the flags describe it */
+export function findSelf(cluster: Cluster, name: string): ClusterMember {
+  const self = cluster.members.find((member) => member.name === name);
+  if (self !== undefined) return self;
+  const names = cluster.members.map((member) => member.name).join(', ');
+  throw new StartError(
+    'name-not-in-cluster',
+    `--name ${name} is not one of the --initial-cluster (${names})`,
+    'use one of those names, or add this one',
+  );
 }

@@ -1,8 +1,7 @@
-// How a new member comes into a cluster that runs: with an empty directory, its own peer URLs and the addresses of others. It asks
-// one after the other until one lets it in, and writes what it is told; from then on its directory is like any other.
+// A new member joins a running cluster with an empty directory, its own peer URLs and the addresses of other members. It asks
+// them in turn until one admits it, and stores the answer. From then on its directory is like any other.
 import { MalformedBytesError, type Millis } from '@reknit/base';
 import { DiskError, MAX_FRAME_BYTES, type Runtime, type Session } from '@reknit/runtime';
-import { incarnationToJoin, isInhabited, unusable, writeJoined } from '../data-directory.js';
 import type { MemberOptions } from '../options.js';
 import { PEER_PROTOCOL_VERSION } from '../peers/frames.js';
 import {
@@ -16,21 +15,23 @@ import {
   prove,
 } from '../peers/handshake.js';
 import { StartError } from '../start-error.js';
+import { hasBeenUsed, incarnationToJoin, unusable, writeJoined } from '../storage/data-directory.js';
 import { decodeAdmission } from './admission.js';
 
 /** A member that answers nothing for so long is passed over; it may have to wait for its leader. */
 const ANSWER_WITHIN: Millis = 8000;
-/** Between two rounds through all addresses. */
+/** The pause between two rounds through all addresses. */
 const RETRY_AFTER: Millis = 500;
 
-/** Whether a start has to join first: told to, and nobody has begun in its directory. */
+/** A member must join first if its cluster state is `existing` and its directory is unused. */
 export const mustJoin = (runtime: Runtime, options: MemberOptions): boolean =>
-  options.initialClusterState === 'existing' && !isInhabited(runtime.disk, options.dataDirectory);
+  options.initialClusterState === 'existing' && !hasBeenUsed(runtime.disk, options.dataDirectory);
 
 /**
- * Makes an empty directory a member's; a member can be created with the same options then. Goes on asking while nobody answers.
- * @param done called once, with the cause when the cluster refuses
- * @returns gives up, without a word
+ * Turns an empty directory into a member's, so that a member can then be created with the same options. It keeps asking while
+ * nobody answers.
+ * @param done called once, with the cause if the cluster refuses
+ * @returns a function that gives up without calling `done`
  */
 export function joinCluster(runtime: Runtime, options: MemberOptions, done: (error: StartError | undefined) => void): () => void {
   const own = options.initialCluster.find(({ name }) => name === options.name);
@@ -112,7 +113,7 @@ function askToJoin(
       session.frameBytesMax = MAX_FRAME_BYTES;
       return session.send([encodeHandshake({ kind: 'proof', proof: prove(secret, 'dialer', hello, introduction) })]);
     }
-    // What may end a start counts only from who has proved itself.
+    // A refusal ends the start, so it counts only from a peer that has proved that it knows the secret.
     if (frame?.kind === 'refused') return finish(proved ? frame : { kind: 'lost', why: frame.detail });
     if (frame?.kind === 'admitted' && proved) return finish(frame);
     finish({ kind: 'lost', why: 'it does not speak this protocol' });

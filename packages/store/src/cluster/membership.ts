@@ -1,15 +1,37 @@
-// Who belongs to the cluster, as this member knows it: what it applied last, or was told when it joined, whichever is newer. It
-// is kept in a file too, for a start at which `_system` cannot be read yet: only to find the others and to know who is gone.
-import type { NodeId } from '@reknit/consensus';
-import { type Configuration, decodeConfiguration, encodeConfiguration, type MemberRecord } from '../configuration/record.js';
-import { type DataDirectory, removedError } from '../data-directory.js';
-import type { News } from '../peers/handshake.js';
-import { type Cluster, type ClusterId, type Member, memberOf, nodeIdOf } from './identity.js';
+// The cluster's members as this member knows them: the configuration that it applied last or was told, whichever is newer. A file
+// keeps a copy for the start, when `_system` cannot be read yet. That copy only serves to find the peers and to know who was
+// removed.
 
-/** Why a peer's session is not taken. */
+import type { NodeId } from '@reknit/consensus';
+import type { Runtime } from '@reknit/runtime';
+import { type Configuration, decodeConfiguration, encodeConfiguration, type MemberRecord } from '../configuration/record.js';
+import type { MemberOptions } from '../options.js';
+import type { News } from '../peers/handshake.js';
+import { DataDirectory, removedError } from '../storage/data-directory.js';
+import { type Cluster, type ClusterId, type ClusterMember, deriveCluster, findSelf, memberOf, nodeIdOf } from './identity.js';
+import { checkLevel } from './level.js';
+import { checkProtocol } from './protocol.js';
+
+/** The reason why a peer's session is refused. */
 export interface Objection {
   readonly reason: 'incarnation' | 'removed';
   readonly detail: string;
+}
+
+/** Opens the data directory and finds this member in its cluster. Throws StartError if the flags or this version do not fit it. */
+export function openMembership(
+  runtime: Runtime,
+  options: MemberOptions,
+  level: number,
+): { readonly directory: DataDirectory; readonly membership: Membership; readonly self: ClusterMember } {
+  const described = deriveCluster(options.initialCluster, options.token);
+  const self = findSelf(described, options.name);
+  const directory = DataDirectory.open(runtime, options.dataDirectory, described, self);
+  const { genesis, configuration } = directory;
+  checkLevel(configuration, level);
+  const membership = new Membership(directory, described);
+  if (genesis !== undefined) checkProtocol(options.protocol, genesis.protocol, configuration?.protocol ?? genesis.protocol);
+  return { directory, membership, self: membership.self(self) };
 }
 
 export class Membership {
@@ -21,7 +43,7 @@ export class Membership {
   #cluster: Cluster;
   #votes = true;
 
-  /** @param described by the flags: what counts until the first change. Throws StartError for a member that was removed. */
+  /** Throws StartError for a removed member. @param described the cluster of the flags, which counts until the first change */
   constructor(directory: DataDirectory, described: Cluster) {
     this.#directory = directory;
     this.#token = described.token;
@@ -33,27 +55,27 @@ export class Membership {
     if (this.isRemoved(this.#self)) throw removedError(directory.path, 'its peers said so');
   }
 
-  /** This member, as the configuration has it. @param described by the flags, for one that is not in it any more */
-  self(described: Member): Member {
+  /** Returns this member as the configuration has it, or `described` if it is no longer in there. */
+  self(described: ClusterMember): ClusterMember {
     return this.#cluster.members.find(({ nodeId }) => nodeId === this.#self) ?? described;
   }
 
-  /** This member does, once it is no learner any more. */
+  /** Tells whether this member is a voter. */
   get votes(): boolean {
     return this.#votes;
   }
 
-  /** Replaced as a whole when it changes. */
+  /** The object is replaced as a whole when it changes. */
   get cluster(): Cluster {
     return this.#cluster;
   }
 
-  /** Undefined before the genesis. */
+  /** It is undefined before the genesis. */
   get configuration(): Configuration | undefined {
     return this.#configuration ?? this.#atGenesis();
   }
 
-  /** Durable when it returns. @returns whether it was news */
+  /** Stores a newer configuration durably. Returns false if it was known already. */
   learn(configuration: Configuration): boolean {
     if (configuration.version <= (this.#configuration?.version ?? 0)) return false;
     this.#directory.writeConfiguration(configuration);
@@ -62,14 +84,14 @@ export class Membership {
     return true;
   }
 
-  /** For members that were away when this one was let in; undefined before the first change. */
+  /** The membership to tell peers that missed this member's admission. It is undefined before the first change. */
   get news(): News | undefined {
     const { genesis } = this.#directory;
     if (genesis === undefined || this.#configuration === undefined) return undefined;
     return { branch: genesis.branch, configuration: encodeConfiguration(this.#configuration) };
   }
 
-  /** @param newer called with what another member knows, if it is of this cluster's history. Throws MalformedBytesError */
+  /** Calls `newer` if a peer's configuration is of this branch and newer. Throws MalformedBytesError. */
   told({ branch, configuration }: News, newer: (configuration: Configuration) => void): void {
     if (branch !== this.#directory.genesis?.branch) return;
     const told = decodeConfiguration(configuration);
@@ -85,8 +107,9 @@ export class Membership {
   }
 
   /**
-   * Undefined when this incarnation may speak for this member. Of one that nobody here has met yet any may: who is no applicant was
-   * let in, by an entry that this member has still to learn of, perhaps from that very peer, and only one ever is.
+   * Returns undefined if this incarnation may act as that member. If no incarnation is known yet, any is accepted: a peer that is
+   * not an applicant was admitted by an entry that this member has yet to learn, perhaps from that very peer, and only one
+   * incarnation is ever admitted.
    */
   objection(from: NodeId, incarnation: string): Objection | undefined {
     if (this.isRemoved(from)) return { reason: 'removed', detail: `member ${from} was removed from this cluster` };
@@ -101,7 +124,7 @@ export class Membership {
     this.#votes = members.some(({ id, role }) => id === this.#self && role === 'voter');
   }
 
-  /** Version 0, which nobody stores. */
+  /** Computes version 0, which is never stored. */
   #atGenesis(): Configuration | undefined {
     const { genesis } = this.#directory;
     if (genesis === undefined) return undefined;

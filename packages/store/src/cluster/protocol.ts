@@ -7,14 +7,14 @@ export type { ProtocolName } from '@reknit/consensus';
 
 export const DEFAULT_PROTOCOL: ProtocolName = 'raft';
 
-/** Those that this version can run. */
+/** The protocols that this version can run. */
 export const PROTOCOL_NAMES: readonly ProtocolName[] = Object.keys(protocols) as ProtocolName[];
 
 const NAMES: ReadonlySet<unknown> = new Set<ProtocolName>(['raft', 'paxos', 'zab']);
 
 export const isProtocolName = (name: unknown): name is ProtocolName => NAMES.has(name);
 
-/** Throws StartError for one that another version brought. */
+/** Throws StartError for a protocol that only another version knows. */
 export function protocolNamed(name: ProtocolName): Protocol<unknown> {
   const protocol = protocols[name];
   if (protocol !== undefined) return protocol;
@@ -25,7 +25,7 @@ export function protocolNamed(name: ProtocolName): Protocol<unknown> {
   );
 }
 
-/** @param wanted by the flag; undefined when it was left out @param known what the cluster began with, and last what it runs */
+/** @param wanted the flag's value, if given @param known the protocol of the genesis, and last the current one */
 export function checkProtocol(wanted: ProtocolName | undefined, ...known: readonly [ProtocolName, ...ProtocolName[]]): void {
   if (wanted === undefined || known.includes(wanted)) return;
   throw new StartError(

@@ -1,25 +1,33 @@
-// A peer whose log ends below what it acknowledged to this leader has lost a write: its disk, or whoever copied it, took back
-// what others rest on. It may have forgotten a vote as well, so nothing of it counts any more: the leader stops counting it and
-// listens to it no longer, and tells it, which makes it end for good, its data kept. A new directory is the way back, as a learner.
+// A peer whose log ends below what it acknowledged to this leader has lost a write, through its disk or a restored copy. It may
+// have forgotten a vote as well. So the leader stops counting it, ignores it, and tells it to end for good. Its data is kept, and
+// it can rejoin as a learner with a new directory.
 //
-// Whoever starts a session says first what its log holds; only a leader that it has acknowledged something to can judge that.
+// Each side begins a session by reporting what its logs hold. Only a leader that has had acknowledgements from it can judge that.
+
 import type { ByteReader, ByteWriter } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
-import { lostWriteError } from '../data-directory.js';
+import type { Logger } from '@reknit/runtime';
+import type { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Group } from '../group/group.js';
-import type { StoreMember } from '../member.js';
 import { beginPart, endPart, PartKind, readAddress, writeAddress } from '../peers/frames.js';
 import type { StartError } from '../start-error.js';
+import { type DataDirectory, lostWriteError } from '../storage/data-directory.js';
 import { speaks } from './level.js';
+import type { Membership } from './membership.js';
 
-export interface QuarantineOutlets {
-  /** Where to put parts for a peer, which leave with the turn; undefined when they would be lost. */
+export interface QuarantineHost {
+  readonly log: Logger;
+  readonly directory: DataDirectory;
+  readonly membership: Pick<Membership, 'cluster'>;
+  readonly groups: Iterable<Group>;
+  readonly reconfiguration: Pick<Reconfiguration, 'applied'>;
+  /** Returns the writer for this turn's parts to a peer, or undefined if they would be lost. */
   writer(peer: NodeId): ByteWriter | undefined;
   /** This member itself is quarantined. */
   failed(error: StartError): void;
 }
 
-/** What a peer says of its log. */
+/** A peer's report about one of its logs. */
 interface Position {
   readonly epoch: number;
   readonly held: number;
@@ -27,19 +35,17 @@ interface Position {
 }
 
 export class Quarantine {
-  readonly #member: StoreMember;
-  readonly #outlets: QuarantineOutlets;
-  /** For the life of this process: ids are never given twice. */
+  readonly #host: QuarantineHost;
+  /** An entry stays for the life of this process, because ids are never reused. */
   readonly #distrusted = new Map<NodeId, string>();
 
-  constructor(member: StoreMember, outlets: QuarantineOutlets) {
-    this.#member = member;
-    this.#outlets = outlets;
+  constructor(host: QuarantineHost) {
+    this.#host = host;
   }
 
-  /** Members of the cluster that nobody may count on, and why. */
+  /** The quarantined members, each with the reason. */
   get reports(): readonly { readonly name: string; readonly detail: string }[] {
-    return this.#member.cluster.members.flatMap(({ nodeId, name }) => {
+    return this.#host.membership.cluster.members.flatMap(({ nodeId, name }) => {
       const detail = this.#distrusted.get(nodeId);
       return detail === undefined ? [] : [{ name, detail }];
     });
@@ -47,10 +53,10 @@ export class Quarantine {
 
   onPeerUp(peer: NodeId): void {
     if (this.#distrusted.has(peer)) this.#tell(peer);
-    else if (speaks(this.#member.reconfiguration.applied, 'log-positions')) this.#sayPositions(peer);
+    else if (speaks(this.#host.reconfiguration.applied, 'log-positions')) this.#sayPositions(peer);
   }
 
-  /** @returns whether the part is not for anybody else */
+  /** Returns true if the part was consumed or must be ignored. */
   onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): boolean {
     if (this.#distrusted.has(from)) return kind !== PartKind.pulse;
     if (kind === PartKind.distrusted && fresh) this.#onDistrusted(reader.string());
@@ -60,10 +66,10 @@ export class Quarantine {
 
   #sayPositions(peer: NodeId): void {
     this.#write(peer, PartKind.positions, (writer) => {
-      const groups = [...this.#member.groups];
+      const groups = [...this.#host.groups];
       writer.u32(groups.length);
       for (const { log } of groups) {
-        // The log's own: when a stage begins, the log is cut before the replica is of it.
+        // This is the log's epoch, not the replica's: when an epoch begins, the log is cut before the replica enters it.
         writeAddress(writer, log.identity);
         writer.u64(log.heldThrough).u64(log.hardState?.round ?? 0);
       }
@@ -74,7 +80,7 @@ export class Quarantine {
     for (let left = reader.u32(); left > 0; left--) {
       const { group: id, branch, epoch } = readAddress(reader);
       const at = { epoch, held: reader.u64(), round: reader.u64() };
-      const group = [...this.#member.groups].find(({ identity }) => identity.group === id && identity.branch === branch);
+      const group = [...this.#host.groups].find(({ identity }) => identity.group === id && identity.branch === branch);
       const lost = group && lostBy(group, from, at);
       if (lost !== undefined) this.#distrust(from, lost);
     }
@@ -82,8 +88,8 @@ export class Quarantine {
 
   #distrust(peer: NodeId, detail: string): void {
     this.#distrusted.set(peer, detail);
-    this.#member.runtime.log.log('error', 'a peer lost writes that it had acknowledged: it counts no more', { peer, detail });
-    for (const group of this.#member.groups) group.distrust(peer);
+    this.#host.log.log('error', 'a peer lost writes that it had acknowledged: it counts no more', { peer, detail });
+    for (const group of this.#host.groups) group.distrust(peer);
     this.#tell(peer);
   }
 
@@ -91,15 +97,15 @@ export class Quarantine {
     this.#write(peer, PartKind.distrusted, (writer) => writer.string(this.#distrusted.get(peer) ?? ''));
   }
 
-  /** As it was told by a leader that had proved that it knows the cluster secret. */
+  /** The sender is a leader that has proved that it knows the cluster secret. */
   #onDistrusted(detail: string): void {
-    const { directory } = this.#member;
+    const { directory } = this.#host;
     directory.quarantine({ reason: detail });
-    this.#outlets.failed(lostWriteError(directory.path, detail));
+    this.#host.failed(lostWriteError(directory.path, detail));
   }
 
   #write(peer: NodeId, kind: number, write: (writer: ByteWriter) => void): void {
-    const writer = this.#outlets.writer(peer);
+    const writer = this.#host.writer(peer);
     if (writer === undefined) return;
     const lengthAt = beginPart(writer, kind);
     write(writer);
@@ -107,7 +113,7 @@ export class Quarantine {
   }
 }
 
-/** If this member leads, and that peer had acknowledged more than its log holds now. */
+/** Describes the loss, if this member leads and the peer had acknowledged more than its log holds now. */
 function lostBy({ name, status }: Group, peer: NodeId, at: Position): string | undefined {
   const { role, epoch, round, progress } = status;
   // In a later round another leader may have taken back what only this one knew of.

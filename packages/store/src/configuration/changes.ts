@@ -1,5 +1,5 @@
-// What each change makes of the configuration, and what is refused: pure, in etcd's order and with etcd's texts where etcd
-// has the case. Whoever is asked computes it on its own applied record; the log's compare-and-set makes that safe.
+// Pure functions that compute the next configuration for a change, or refuse it, in etcd's order and with etcd's texts where it
+// has the case. The member that is asked runs them on its own applied record, which the log's compare-and-set makes safe.
 import { assert, unreachable } from '@reknit/base';
 import type { NodeId, ProtocolName } from '@reknit/consensus';
 import { type Failure, Status } from '@reknit/grpc';
@@ -7,9 +7,9 @@ import { speaks } from '../cluster/level.js';
 import { EtcdErrors } from '../errors.js';
 import { describePlan, newcomer, voterIds } from './plans.js';
 import type { Configuration, MemberRecord, MemberRole, Plan, PlannedChange } from './record.js';
-import { type Speaker, unfinished, upgradeOf } from './upgrade.js';
+import { type UpgradeParticipant, unfinished, upgradeOf } from './upgrade.js';
 
-/** As etcd's default: each learner costs the leader what a voter does. */
+/** This is etcd's default. Each learner costs the leader as much as a voter. */
 const LEARNERS_MAX = 1;
 /** A request is asked again within seconds; nobody makes so many changes meanwhile. */
 const REQUESTS_KEPT = 16;
@@ -21,38 +21,38 @@ export type Change =
   | { readonly kind: 'update'; readonly member: NodeId; readonly peerUrls: readonly string[] }
   | { readonly kind: 'replace'; readonly member: NodeId; readonly id: NodeId; readonly peerUrls: readonly string[] }
   | { readonly kind: 'switch'; readonly protocol: ProtocolName }
-  /** @property plan of that id only; undefined: whichever is under way */
+  /** Cancels the plan with that id, or without an id whichever plan is under way. */
   | { readonly kind: 'cancel'; readonly plan: string | undefined }
   /** The cluster's level rises: no older version is wanted back. */
   | { readonly kind: 'finish-upgrade' };
 
 export interface Request {
-  /** Asked twice, it is one change. */
+  /** Two requests with the same id make one change. */
   readonly id: string;
-  /** Refused in any other. */
+  /** If it is given, the request is refused in any other epoch. */
   readonly epoch: number | undefined;
   readonly change: Change;
 }
 
-/** What the member that is asked sees of the others. */
-export interface Surroundings {
-  /** Linked to it now; itself among them. */
+/** The other members, as seen by the member that is asked. */
+export interface ClusterView {
+  /** Tells whether the link to that member is up. A member always reaches itself. */
   reaches(member: NodeId): boolean;
   /** A learner has nearly all of the log, and said so lately. */
   inSync(member: NodeId): boolean;
-  /** Whom the cluster's level concerns. */
-  speakers(now: Configuration): readonly Speaker[];
+  /** Returns the members and agents that must speak a level before the cluster uses it. */
+  participants(now: Configuration): readonly UpgradeParticipant[];
 }
 
 export type Decision =
   | { readonly kind: 'next'; readonly next: Configuration }
-  /** Nothing to do: it was asked before, or is so already. */
+  /** There is nothing to do, because the request was made before or changes nothing. */
   | { readonly kind: 'settled' }
   | { readonly kind: 'refused'; readonly failure: Failure };
 
 const SETTLED: Decision = { kind: 'settled' };
 
-export function decide(now: Configuration, request: Request, around: Surroundings): Decision {
+export function decide(now: Configuration, request: Request, view: ClusterView): Decision {
   const { id, epoch, change } = request;
   if (concerns(now.plan, id) || now.requests.includes(id)) return SETTLED;
   if (now.cancelled?.includes(id)) return refused(cancelledFailure);
@@ -61,31 +61,31 @@ export function decide(now: Configuration, request: Request, around: Surrounding
   if (now.plan !== undefined) return withPlan(now, now.plan, request);
   switch (change.kind) {
     case 'add':
-      return add(now, id, change, around);
+      return add(now, id, change, view);
     case 'remove':
-      return remove(now, id, change.member, around);
+      return remove(now, id, change.member, view);
     case 'promote':
-      return promote(now, id, change.member, around);
+      return promote(now, id, change.member, view);
     case 'update':
       return update(now, id, change.member, change.peerUrls);
     case 'replace':
-      return replace(now, id, change, around);
+      return replace(now, id, change, view);
     case 'switch':
       return switchProtocol(now, id, change.protocol);
     case 'finish-upgrade':
-      return finishUpgrade(now, around);
+      return finishUpgrade(now, view);
     default:
       return unreachable(change);
   }
 }
 
-/** Its leaders may append stop-signs from now on. */
+/** Moves the plan to the phase in which leaders may append stop-signs. */
 export const stopping = (now: Configuration, plan: Plan): Configuration => ({
   ...after(now),
   plan: { ...plan, phase: 'stopping' },
 });
 
-/** Every group runs as planned. */
+/** Closes a plan once every group runs as planned. */
 export function closed(now: Configuration, plan: Plan): Configuration {
   const votes = new Set(plan.voters);
   const leave = (member: MemberRecord): boolean => member.role === 'voter' && !votes.has(member.id);
@@ -99,24 +99,24 @@ export function closed(now: Configuration, plan: Plan): Configuration {
   };
 }
 
-/** Every group has begun a stage like the one before: the plan has come to nothing. */
+/** Closes a withdrawn plan once every group has begun an epoch like the one before. */
 export const closedUnchanged = (now: Configuration, plan: Plan, withdrawal: string): Configuration => ({
   ...withoutPlan(now, plan, withdrawal),
   epoch: now.epoch + 1,
 });
 
-/** The request asked for the plan under way, or wants it back: its outcome is open. */
+/** Tells whether the request made or withdrew the plan under way, so that its outcome is open. */
 export const concerns = (plan: Plan | undefined, request: string): boolean =>
   plan !== undefined && (plan.id === request || plan.withdrawal === request);
 
-/** A member speaks for the first time. Undefined when another directory already speaks for it. */
+/** Pins a member's incarnation at first contact. Returns undefined if it already has one, or is unknown. */
 export function pinned(now: Configuration, id: NodeId, name: string, incarnation: string): Configuration | undefined {
   const member = now.members.find((each) => each.id === id);
   if (member === undefined || member.incarnation !== undefined) return undefined;
   return { ...after(now), plan: now.plan, members: changed(now.members, { ...member, name, incarnation }) };
 }
 
-function add(now: Configuration, request: string, change: Change & { kind: 'add' }, around: Surroundings): Decision {
+function add(now: Configuration, request: string, change: Change & { kind: 'add' }, view: ClusterView): Decision {
   const { id, peerUrls, learner } = change;
   const failure = newMemberFailure(now, id, peerUrls);
   if (failure !== undefined) return refused(failure);
@@ -125,26 +125,26 @@ function add(now: Configuration, request: string, change: Change & { kind: 'add'
     return next({ ...requested(now, request), members: changed(now.members, newMember(id, peerUrls, 'learner')) });
   }
   const voters = voterIds(now.members);
-  if (!keepsQuorum(voters, voters, around)) return refused(EtcdErrors.unhealthy);
+  if (!keepsQuorum(voters, voters, view)) return refused(EtcdErrors.unhealthy);
   return planned(now, request, { kind: 'add', member: id }, [...voters, id], newMember(id, peerUrls, 'pending'));
 }
 
-function remove(now: Configuration, request: string, id: NodeId, around: Surroundings): Decision {
+function remove(now: Configuration, request: string, id: NodeId, view: ClusterView): Decision {
   const member = now.members.find((each) => each.id === id);
   if (member === undefined) return refused(EtcdErrors.memberNotFound);
   if (member.role !== 'voter') return next(without(requested(now, request), id));
   const voters = voterIds(now.members);
   const rest = voters.filter((voter) => voter !== id);
   if (rest.length === 0) return refused(EtcdErrors.notEnoughStarted);
-  if (!keepsQuorum(voters, rest, around)) return refused(EtcdErrors.unhealthy);
+  if (!keepsQuorum(voters, rest, view)) return refused(EtcdErrors.unhealthy);
   return planned(now, request, { kind: 'remove', member: id }, rest);
 }
 
-function promote(now: Configuration, request: string, id: NodeId, around: Surroundings): Decision {
+function promote(now: Configuration, request: string, id: NodeId, view: ClusterView): Decision {
   const member = now.members.find((each) => each.id === id);
   if (member === undefined) return refused(EtcdErrors.memberNotFound);
   if (member.role !== 'learner') return refused(EtcdErrors.memberNotLearner);
-  if (member.incarnation === undefined || !around.inSync(id)) return refused(EtcdErrors.learnerNotReady);
+  if (member.incarnation === undefined || !view.inSync(id)) return refused(EtcdErrors.learnerNotReady);
   return planned(now, request, { kind: 'promote', member: id }, [...voterIds(now.members), id]);
 }
 
@@ -156,7 +156,7 @@ function update(now: Configuration, request: string, id: NodeId, peerUrls: reado
   return next({ ...requested(now, request), members: changed(now.members, { ...member, peerUrls: sorted(peerUrls) }) });
 }
 
-function replace(now: Configuration, request: string, change: Change & { kind: 'replace' }, around: Surroundings): Decision {
+function replace(now: Configuration, request: string, change: Change & { kind: 'replace' }, view: ClusterView): Decision {
   const { member: old, id, peerUrls } = change;
   const member = now.members.find((each) => each.id === old);
   if (member === undefined) return refused(EtcdErrors.memberNotFound);
@@ -164,7 +164,7 @@ function replace(now: Configuration, request: string, change: Change & { kind: '
   const failure = newMemberFailure(now, id, peerUrls);
   if (failure !== undefined) return refused(failure);
   const voters = voterIds(now.members);
-  if (!keepsQuorum(voters, voters, around)) return refused(EtcdErrors.unhealthy);
+  if (!keepsQuorum(voters, voters, view)) return refused(EtcdErrors.unhealthy);
   const target = [...voters.filter((voter) => voter !== old), id];
   return planned(now, request, { kind: 'replace', member: old, by: id }, target, newMember(id, peerUrls, 'pending'));
 }
@@ -181,14 +181,14 @@ function switchProtocol(now: Configuration, request: string, protocol: ProtocolN
   return { kind: 'next', next: { ...after(now), plan: next } };
 }
 
-/** The request is not kept: asked again, it is finished already, and the flags go on describing the members. */
-function finishUpgrade(now: Configuration, around: Surroundings): Decision {
-  const upgrade = upgradeOf(now, around.speakers(now));
+/** The request's id is not kept. A repeat finds the upgrade finished anyway, and the flags go on describing the members. */
+function finishUpgrade(now: Configuration, view: ClusterView): Decision {
+  const upgrade = upgradeOf(now, view.participants(now));
   if (upgrade === undefined) return SETTLED;
   return upgrade.waitsFor.length > 0 ? refused(unfinished(upgrade)) : next({ ...after(now), level: upgrade.to });
 }
 
-/** Who takes back what a plan announced cancels the plan. */
+/** Removing the member that a plan announced cancels the plan. Any other change is refused. */
 function withPlan(now: Configuration, plan: Plan, { id, change }: Request): Decision {
   const announced = plan.change.kind === 'promote' ? undefined : newcomer(plan);
   if (change.kind === 'remove' && change.member === announced) return cancel(now, id, plan.id);
@@ -202,8 +202,8 @@ function cancel(now: Configuration, request: string, wanted: string | undefined)
 }
 
 /**
- * Its stop-signs may be on their way, and nobody can call them back. So others are sent after them, which change nothing: the
- * first that `default` decides counts, for every group. A plan that cannot go on, because who it needs was lost, ends by that.
+ * The plan's stop-signs may be in flight and cannot be recalled. So leaders now append stop-signs that change nothing, and the
+ * first one that `default` decides counts for every group. This ends a plan whose new member was lost.
  */
 function withdraw(now: Configuration, plan: Plan, request: string): Decision {
   if (plan.withdrawal !== undefined) return refused(underWay(plan, now.members));
@@ -211,7 +211,7 @@ function withdraw(now: Configuration, plan: Plan, request: string): Decision {
   return next({ ...after(now), plan: { ...plan, withdrawal: request } });
 }
 
-/** Whom it announced is let go. */
+/** Drops the plan and removes the member that it announced. */
 function withoutPlan(now: Configuration, plan: Plan, request: string): Configuration {
   const cancelled = [...(now.cancelled ?? []).slice(1 - REQUESTS_KEPT), plan.id];
   const rest = { ...requested(now, request), cancelled };
@@ -246,14 +246,14 @@ const newMember = (id: NodeId, peerUrls: readonly string[], role: MemberRole): M
   role,
 });
 
-/** Both a majority that decides the change and one that can go on after it. */
-function keepsQuorum(before: readonly NodeId[], later: readonly NodeId[], around: Surroundings): boolean {
+/** A majority must be reachable both to decide the change and to continue after it. */
+function keepsQuorum(before: readonly NodeId[], later: readonly NodeId[], view: ClusterView): boolean {
   const within = (voters: readonly NodeId[]): boolean =>
-    voters.filter((voter) => around.reaches(voter)).length > Math.floor(voters.length / 2);
+    voters.filter((voter) => view.reaches(voter)).length > Math.floor(voters.length / 2);
   return within(before) && within(later);
 }
 
-/** Adds it, or puts it in its own place. */
+/** Adds the member, or replaces its record. */
 function changed(members: readonly MemberRecord[], member: MemberRecord): readonly MemberRecord[] {
   return [...members.filter(({ id }) => id !== member.id), member].sort((left, right) => (left.id < right.id ? -1 : 1));
 }
@@ -263,7 +263,7 @@ function without(now: Configuration, id: NodeId): Configuration {
   return { ...now, members: now.members.filter((member) => member.id !== id), removed: [...now.removed, id] };
 }
 
-/** The next version, no plan under way. */
+/** Returns the next version, without a plan. */
 function after(now: Configuration): Configuration {
   const { plan: _, ...rest } = now;
   return { ...rest, version: now.version + 1 };
@@ -283,7 +283,7 @@ const precondition = (message: string): Failure => ({ code: Status.failedPrecond
 
 const NOTHING_TO_CANCEL: Failure = precondition('reknit: no reconfiguration is under way that could be cancelled');
 
-/** Of who waited for it. */
+/** A client that waited for a cancelled plan gets this failure. */
 export const cancelledFailure: Failure = precondition('reknit: the reconfiguration was cancelled');
 
 const underWay = (plan: Plan, members: readonly MemberRecord[]): Failure =>

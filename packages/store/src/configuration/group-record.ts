@@ -1,38 +1,38 @@
-// What every group keeps beside its keys: the stage that it is in, once that is not the first, the alarms that are raised, and,
-// in `_system`, the cluster's configuration. Durable with the state, part of its snapshots.
+// The record that every group keeps beside its keys: its epoch (after the first), the raised alarms and, in `_system`, the
+// cluster's configuration. It is flushed with the state and is part of its snapshots.
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId, Stage } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
 import { type Configuration, configurationOf, storedConfiguration } from './record.js';
 
-/** A stage, and where it began. */
-export interface StageRecord {
+/** An epoch, and where it began. */
+export interface EpochRecord {
   readonly stage: Stage;
-  /** Index of the stop-sign that began it; 0 for the first. */
+  /** The index of the stop-sign that began the epoch, or 0 for the first. */
   readonly start: number;
-  /** The stage before: for a start between the stop-sign and the durable beginning. */
-  readonly previous: Pick<StageRecord, 'stage' | 'start'> | undefined;
+  /** The previous epoch is needed if the member restarts between the stop-sign and the durable beginning. */
+  readonly previous: Pick<EpochRecord, 'stage' | 'start'> | undefined;
 }
 
-/** As etcd's, of this keyspace: while one is raised, some or all requests are refused. */
+/** As in etcd, a raised alarm makes its keyspace refuse some or all writes. */
 export interface Alarm {
   readonly member: NodeId;
   readonly kind: 'nospace' | 'corrupt';
 }
 
 export interface GroupRecord {
-  /** Undefined in the stage that the genesis began. */
-  readonly stage: StageRecord | undefined;
-  /** Undefined at version 0. */
+  /** It is undefined in the first epoch. */
+  readonly stage: EpochRecord | undefined;
+  /** It is undefined at version 0. */
   readonly configuration: Configuration | undefined;
   readonly alarms: readonly Alarm[];
 }
 
 const EMPTY: GroupRecord = { stage: undefined, configuration: undefined, alarms: [] };
-/** A key space never changes the bytes that it was given, and they are asked for many times a second. */
+/** Parsed records are cached, because they are read many times a second and a keyspace never changes their bytes. */
 const read = new WeakMap<Uint8Array, GroupRecord>();
 
-/** As of the last entry applied. Throws MalformedBytesError when it was written by another version. */
+/** Returns the record at the last applied entry. Throws MalformedBytesError if another version wrote it. */
 export function groupRecordOf({ configuration: bytes }: KeySpace): GroupRecord {
   if (bytes.length === 0) return EMPTY;
   const record = read.get(bytes) ?? readRecord(bytes);
@@ -43,8 +43,8 @@ export function groupRecordOf({ configuration: bytes }: KeySpace): GroupRecord {
 function readRecord(bytes: Uint8Array): GroupRecord {
   const { stage, configuration, alarms = [] } = parse(bytes);
   return {
-    // Written by `writeGroupRecord` alone, and covered by the state's checksum.
-    stage: stage as StageRecord | undefined,
+    // Only `writeGroupRecord` writes these, and the state's checksum covers them.
+    stage: stage as EpochRecord | undefined,
     alarms: alarms as readonly Alarm[],
     configuration: configuration === undefined ? undefined : configurationOf(configuration),
   };

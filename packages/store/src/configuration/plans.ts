@@ -1,9 +1,9 @@
-// What a plan is about: for people, and for those who carry it out.
+// Reads and describes a plan.
 import { unreachable } from '@reknit/base';
 import type { NodeId, Stage } from '@reknit/consensus';
 import type { Configuration, MemberRecord, Plan, PlannedChange } from './record.js';
 
-/** Who must not be missing when the plan's stop-sign is decided. */
+/** Returns the member that gains a vote, which must have caught up before the stop-sign. */
 export function newcomer({ change }: Plan): NodeId | undefined {
   switch (change.kind) {
     case 'add':
@@ -22,7 +22,7 @@ export function newcomer({ change }: Plan): NodeId | undefined {
 export const voterIds = (members: readonly MemberRecord[]): readonly NodeId[] =>
   members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 
-/** What the next stage is to be: as planned, or, where that is wanted back, as the present one. */
+/** Returns the next epoch's voters and protocol: the planned ones, or the present ones if the plan was withdrawn. */
 export function aimOf({ members, protocol }: Configuration, plan: Plan): Pick<Stage, 'plan' | 'protocol' | 'voters'> {
   const { id, withdrawal } = plan;
   if (withdrawal !== undefined) return { plan: withdrawal, protocol, voters: voterIds(members) };
@@ -51,5 +51,5 @@ function describeChange(change: PlannedChange, nameOf: (id: NodeId) => string): 
   }
 }
 
-/** For people. */
+/** Returns the phase as it is shown to people. */
 export const phaseOf = (phase: Plan['phase']): string => (phase === 'stopping' ? 'stopping' : 'catching up');

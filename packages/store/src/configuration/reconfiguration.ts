@@ -1,86 +1,89 @@
-// Changes of the cluster's members and protocol, on this member: what it is asked becomes an entry of `_system`; what
-// `_system` says is carried out in the groups that this member leads. Nobody sends commands: every member compares, again and
-// again, what is with what is to be. So whoever takes over goes on where its predecessor died, and every step may be done twice.
+// Carries out changes of members and protocol on this member. A request becomes an entry of `_system`, and each member carries
+// out that record in the groups that it leads. Nobody sends commands: every member keeps comparing what is with what is planned.
+// So a new leader continues where the old one died, and every step may be done twice.
 import { type ByteReader, type ByteWriter, FIRST_LEVEL, type Millis } from '@reknit/base';
 import type { Epoch, NodeId, Stage } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { agentsIn } from '../cluster/agents.js';
 import { levelOf } from '../cluster/level.js';
 import type { Group } from '../group/group.js';
-import { mostOfLog } from '../group/most-of-log.js';
+import { mostUpToDate } from '../group/leadership.js';
 import { KEYSPACES, type KeyspaceName } from '../options.js';
-import { Asked, type ChangeWaiter } from './asked.js';
+import { ChangeRequests, type ChangeWaiter } from './change-requests.js';
 import { closed, closedUnchanged, type Request, stopping } from './changes.js';
+import { learnersOf } from './epoch-at-start.js';
 import { groupRecordOf } from './group-record.js';
+import { LearnerProgress } from './learner-progress.js';
 import { aimOf, newcomer } from './plans.js';
-import { Progress } from './progress.js';
 import type { Configuration, Plan } from './record.js';
-import { learnersOf } from './stage-at-start.js';
-import { risesTo, type Speaker } from './upgrade.js';
+import { risesTo, type UpgradeParticipant } from './upgrade.js';
 
-/** Stop-signs in this order: whoever must act on a plan reads it in the stage that made it, and `_system` is what it reads. */
+/** The groups stop in this order. `_system` is last, so that a plan is always read in the epoch that made it. */
 const ORDER: readonly KeyspaceName[] = ['default', '_system'];
 
-export interface ReconfigurationMember {
+export interface ReconfigurationHost {
   readonly self: NodeId;
   group(keyspace: KeyspaceName): Group | undefined;
-  /** The newest that this member knows; undefined before the genesis. */
+  /** Returns the newest configuration that this member knows, or undefined before the genesis. */
   known(): Configuration | undefined;
-  /** Linked now; itself, too. */
+  /** Tells whether the link to that member is up. A member always reaches itself. */
   reaches(node: NodeId): boolean;
-  /** Of formats and meanings, as it says itself; undefined while it is not linked. */
+  /** Returns the level that the member reports, or undefined while it is not linked. */
   levelOf(node: NodeId): number | undefined;
   writer(peer: NodeId): ByteWriter | undefined;
   upPeers(): Iterable<NodeId>;
-  /** Its own time. */
+  /** Returns this member's own time. */
   now(): Millis;
 }
 
 export class Reconfiguration {
-  readonly #member: ReconfigurationMember;
-  readonly #asked: Asked;
-  readonly #progress: Progress;
+  readonly #host: ReconfigurationHost;
+  readonly #requests: ChangeRequests;
+  readonly #progress: LearnerProgress;
   /** A step of the plan is on its way into the log. */
   #proposing = false;
-  /** Groups whose next stage has answered a read: a majority has begun it and has decided an entry in it (rule 9). */
+  /** The groups whose next epoch has answered a read, which proves that a majority has begun it and decided an entry (rule S9). */
   readonly #proven = new Set<string>();
 
-  constructor(member: ReconfigurationMember) {
-    this.#member = member;
-    this.#progress = new Progress(member);
-    this.#asked = new Asked({
-      system: () => member.group('_system'),
+  constructor(host: ReconfigurationHost) {
+    this.#host = host;
+    this.#progress = new LearnerProgress(host);
+    this.#requests = new ChangeRequests({
+      system: () => host.group('_system'),
       applied: () => this.applied,
-      reaches: (node) => member.reaches(node),
+      reaches: (node) => host.reaches(node),
       inSync: (node) => this.#progress.inSync(node),
-      speakers: (now) => this.speakers(now),
-      now: () => member.now(),
+      participants: (now) => this.participants(now),
+      now: () => host.now(),
     });
   }
 
-  /** As of the last entry of `_system` that was applied here. */
+  /** The configuration at the last applied entry of `_system`. */
   get applied(): Configuration | undefined {
-    const system = this.#member.group('_system');
-    const known = this.#member.known();
+    const system = this.#host.group('_system');
+    const known = this.#host.known();
     return system === undefined ? known : (groupRecordOf(system.space).configuration ?? known);
   }
 
-  /** @param within ms: the change itself is not given up after that */
+  /** @param within how long the waiter waits, in ms; the change itself continues after that */
   request(request: Request, within: Millis, waiter: ChangeWaiter): void {
-    this.#asked.request(request, within, waiter);
+    this.#requests.request(request, within, waiter);
   }
 
-  /** Proposes what `change` makes of the configuration, again if it is overtaken. @param change undefined: nothing to do */
+  /** Proposes what `change` makes of the configuration. @param change returns undefined if there is nothing to do */
   propose(change: (now: Configuration) => Configuration | undefined, done: (failure: Failure | undefined) => void): void {
-    this.#asked.propose(change, done);
+    this.#requests.propose(change, done);
   }
 
-  /** All members that have ever been met, for who joins later is told and must; and the agents that keep their records here. */
-  speakers({ members }: Configuration): readonly Speaker[] {
-    const system = this.#member.group('_system');
+  /**
+   * Returns the agents that keep their records here, and all members that have been met. A later joiner is told the level and
+   * must speak it.
+   */
+  participants({ members }: Configuration): readonly UpgradeParticipant[] {
+    const system = this.#host.group('_system');
     const met = members.filter(({ incarnation }) => incarnation !== undefined);
     return [
-      ...met.map(({ id, name }): Speaker => ({ kind: 'member', name: name || id, level: this.#member.levelOf(id) })),
+      ...met.map(({ id, name }): UpgradeParticipant => ({ kind: 'member', name: name || id, level: this.#host.levelOf(id) })),
       ...(system === undefined ? [] : agentsIn(system)),
     ];
   }
@@ -89,49 +92,49 @@ export class Reconfiguration {
     this.#progress.onReport(from, reader);
   }
 
-  /** The configuration or the stage of a group has changed. */
+  /** The configuration or the epoch of a group has changed. */
   onChange(): void {
-    this.#asked.onChange();
+    this.#requests.onChange();
     this.#drive();
   }
 
-  /** Seldom. */
+  /** This is called about ten times a second. */
   tick(now: Millis): void {
-    this.#asked.expire(now);
+    this.#requests.expire(now);
     this.#progress.tick();
     this.#drive();
     this.#raiseLevel();
   }
 
   close(): void {
-    this.#asked.close();
+    this.#requests.close();
   }
 
   #drive(): void {
     const configuration = this.applied;
     const plan = configuration?.plan;
-    if (configuration === undefined || plan === undefined) return this.#rest();
+    if (configuration === undefined || plan === undefined) return this.#cancelPreparations();
     let turn = plan.phase === 'stopping';
     for (const keyspace of ORDER) {
-      const group = this.#member.group(keyspace);
+      const group = this.#host.group(keyspace);
       if (group === undefined) return;
       this.#move(configuration, plan, group, turn);
       turn &&= this.#moved(configuration, group);
     }
-    const system = this.#member.group('_system');
+    const system = this.#host.group('_system');
     if (system?.status.role === 'leader') this.#advance(configuration, plan);
   }
 
-  /** Where that needs no operator. */
+  /** Raises the cluster's level where that needs no operator. */
   #raiseLevel(): void {
     const now = this.applied;
     if (this.#proposing || now === undefined || now.plan !== undefined) return;
-    const own = this.#member.levelOf(this.#member.self) ?? FIRST_LEVEL;
-    if (this.#member.group('_system')?.status.role !== 'leader' || levelOf(now) >= own) return;
-    const level = risesTo(now, this.speakers(now));
+    const own = this.#host.levelOf(this.#host.self) ?? FIRST_LEVEL;
+    if (this.#host.group('_system')?.status.role !== 'leader' || levelOf(now) >= own) return;
+    const level = risesTo(now, this.participants(now));
     if (level === undefined) return;
     this.#proposing = true;
-    this.#asked.propose(
+    this.#requests.propose(
       (current) => (current.version === now.version ? { ...now, version: now.version + 1, level } : undefined),
       () => {
         this.#proposing = false;
@@ -139,23 +142,23 @@ export class Reconfiguration {
     );
   }
 
-  #rest(): void {
+  #cancelPreparations(): void {
     this.#proven.clear();
     for (const keyspace of ORDER) {
-      const group = this.#member.group(keyspace);
+      const group = this.#host.group(keyspace);
       if (group?.status.preflight !== undefined) group.cancelPrepare();
     }
   }
 
-  /** Prepares the group's next stage and, in its turn, ends the present one. */
+  /** Prepares the group's next epoch and, if it is this group's turn, ends the present one. */
   #move(configuration: Configuration, plan: Plan, group: Group, turn: boolean): void {
     if (group.status.role !== 'leader' || group.status.epoch !== configuration.epoch) return;
-    const stage = this.#nextStage(configuration, plan, group);
+    const stage = this.#nextEpoch(configuration, plan, group);
     group.prepare(stage);
     if (turn) group.stop(stage);
   }
 
-  /** Only forward: from catching up to stopping, and from there to the plan's end. */
+  /** A plan only moves forward: from catching up to stopping, and from there to its end. */
   #advance(configuration: Configuration, plan: Plan): void {
     if (plan.phase === 'catching-up') {
       if (this.#mayStop(configuration, plan)) this.#step(plan, stopping);
@@ -163,21 +166,21 @@ export class Reconfiguration {
   }
 
   #outcome({ withdrawal }: Plan): (now: Configuration, plan: Plan) => Configuration {
-    const begun = this.#member.group('_system')?.stage.plan;
+    const begun = this.#host.group('_system')?.stage.plan;
     if (withdrawal === undefined || begun !== withdrawal) return closed;
     return (now, plan) => closedUnchanged(now, plan, withdrawal);
   }
 
   /**
-   * By the preflights of the groups that this member leads, `_system` among them; whoever leads another makes sure for its own. Who
-   * takes a new vote must have caught up in all of them: it counts in their quorums from then on, whatever it lacks.
+   * Checks the pre-flights of the groups that this member leads, which include `_system`. Another group's leader checks its own.
+   * A new voter must have caught up in every group, because it counts in their quorums from then on.
    */
   #mayStop({ members }: Configuration, plan: Plan): boolean {
     const voter = newcomer(plan);
     const met = members.some(({ id, incarnation }) => id === voter && incarnation !== undefined);
     if (voter !== undefined && !(met && this.#progress.inSync(voter))) return false;
     return ORDER.every((keyspace) => {
-      const { role, preflight } = this.#member.group(keyspace)!.status;
+      const { role, preflight } = this.#host.group(keyspace)!.status;
       if (role !== 'leader') return true;
       return preflight?.stage.plan === plan.id && preflight.ready && !preflight.missing.some(({ id }) => id === voter);
     });
@@ -187,10 +190,10 @@ export class Reconfiguration {
     return stage.epoch === epoch + 1 && status.epoch === epoch + 1 && status.leader !== undefined;
   }
 
-  /** A leader serves no read before it has decided an entry of its own stage. */
+  /** A leader serves no read before it has decided an entry of its own epoch. */
   #isProven({ epoch }: Configuration, plan: Plan, keyspace: KeyspaceName): boolean {
     const mark = `${plan.id} ${keyspace}`;
-    const group = this.#member.group(keyspace);
+    const group = this.#host.group(keyspace);
     if (group === undefined || group.status.epoch !== epoch + 1 || this.#proven.has(mark)) return this.#proven.has(mark);
     group.read({
       ready: () => {
@@ -206,7 +209,7 @@ export class Reconfiguration {
   #step(plan: Plan, make: (now: Configuration, plan: Plan) => Configuration): void {
     if (this.#proposing) return;
     this.#proposing = true;
-    this.#asked.propose(
+    this.#requests.propose(
       (now) => (now.plan?.id === plan.id && now.plan.phase === plan.phase ? make(now, plan) : undefined),
       () => {
         this.#proposing = false;
@@ -214,18 +217,18 @@ export class Reconfiguration {
     );
   }
 
-  #nextStage(configuration: Configuration, plan: Plan, group: Group): Stage {
+  #nextEpoch(configuration: Configuration, plan: Plan, group: Group): Stage {
     const epoch = (configuration.epoch + 1) as Epoch;
-    const first = this.#member.group(ORDER[0]!)?.stage;
+    const first = this.#host.group(ORDER[0]!)?.stage;
     // What the first group has decided holds for the others, whatever else was wanted meanwhile.
     const { plan: id, protocol, voters } = first?.epoch === epoch ? first : aimOf(configuration, plan);
     const next: Stage = { epoch, protocol, voters, plan: id, learners: [], preferred: this.#preferred(voters, group) };
     return { ...next, learners: learnersOf(configuration, next) };
   }
 
-  /** Goes on to lead, or else who has most of the log. */
+  /** This member keeps leading if it stays a voter. Otherwise the voter with most of the log is preferred. */
   #preferred(voters: readonly NodeId[], { status }: Group): NodeId | undefined {
-    if (voters.includes(this.#member.self)) return this.#member.self;
-    return mostOfLog(status.progress.filter(({ id }) => voters.includes(id) && this.#member.reaches(id)));
+    if (voters.includes(this.#host.self)) return this.#host.self;
+    return mostUpToDate(status.progress.filter(({ id }) => voters.includes(id) && this.#host.reaches(id)));
   }
 }

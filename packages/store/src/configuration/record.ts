@@ -4,21 +4,21 @@
 import { FIRST_LEVEL, FORMATS, formatAt, MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId, ProtocolName } from '@reknit/consensus';
 
-/** `pending`: is to vote once it is up and caught up. Both others than voters receive the log and never count. */
+/** A `pending` member will vote once it has caught up. Like a learner, it receives the log and is in no quorum. */
 export type MemberRole = 'voter' | 'learner' | 'pending';
 
 export interface MemberRecord {
   readonly id: NodeId;
-  /** Empty until its first contact. */
+  /** The name is empty until the member's first contact. */
   readonly name: string;
-  /** At least one; sorted. */
+  /** The list is sorted and never empty. */
   readonly peerUrls: readonly string[];
   readonly role: MemberRole;
-  /** Of the data directory that speaks for this member; pinned at its first contact. */
+  /** Identifies the member's data directory. It is pinned at first contact. */
   readonly incarnation?: string | undefined;
 }
 
-/** What an operator asked for, as far as it needs a stop-sign. */
+/** A requested change that needs a stop-sign. */
 export type PlannedChange =
   | { readonly kind: 'add'; readonly member: NodeId }
   | { readonly kind: 'promote'; readonly member: NodeId }
@@ -34,25 +34,25 @@ export interface Plan {
   readonly protocol: ProtocolName;
   /** `stopping`: leaders append stop-signs. */
   readonly phase: 'catching-up' | 'stopping';
-  /** Of the request that wants it back while it is stopping: leaders then append stop-signs that change nothing. */
+  /** The id of the request that withdrew the plan while it was stopping. Leaders then append stop-signs that change nothing. */
   readonly withdrawal?: string | undefined;
 }
 
 export interface Configuration {
   readonly version: number;
-  /** Of every group, while no plan is stopping. */
+  /** The epoch of every group, while no plan is stopping. */
   readonly epoch: number;
   readonly protocol: ProtocolName;
-  /** Sorted by id. */
+  /** The members are sorted by id. */
   readonly members: readonly MemberRecord[];
   /** Ids are never given twice, and what they belonged to never comes back. */
   readonly removed: readonly NodeId[];
   readonly plan?: Plan | undefined;
-  /** Of formats and features that are in use; undefined: the first. See cluster/level.ts. */
+  /** The level of the formats and features in use, by default the first. See cluster/level.ts. */
   readonly level?: number | undefined;
-  /** The newest last: asked for again, they are one change. */
+  /** The ids of the latest requests, newest last. Repeating one changes nothing. */
   readonly requests: readonly string[];
-  /** Those whose plan came to nothing, the newest last: asked for again, they are not begun again. Absent: none. */
+  /** The ids of the latest cancelled plans, newest last. Repeating one does not start it again. */
   readonly cancelled?: readonly string[] | undefined;
 }
 
@@ -62,7 +62,7 @@ export interface ConfigurationEntry {
   readonly next: Configuration;
 }
 
-/** As it is written, in logs, states, files and messages: in the format of its own level. */
+/** Returns the form for logs, states, files and messages, in the format of the configuration's own level. */
 export const storedConfiguration = (configuration: Configuration): object => ({
   format: formatAt('configuration', configuration.level ?? FIRST_LEVEL),
   ...configuration,
@@ -163,7 +163,7 @@ const nodeOf = (value: unknown): NodeId => {
   return /^[0-9a-f]{16}$/.test(id) ? (id as NodeId) : malformed(`${id} is no member's id`);
 };
 
-/** By shape only: whether this version can run it is for whoever must. */
+/** Only the name is checked here. The pre-flight checks whether this version can run the protocol. */
 const protocolOf = (value: unknown): ProtocolName => {
   const name = text(value);
   return name === 'raft' || name === 'paxos' || name === 'zab' ? name : malformed(`no protocol ${name}`);

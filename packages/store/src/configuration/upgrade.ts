@@ -1,50 +1,54 @@
-// When the cluster's level rises: never before every member and every agent speaks the higher one, and on several hosts not before an
-// operator says that the upgrade is finished, because nobody can go back to the older version afterwards.
+// Decides when the cluster's level rises. Every member and agent must speak the higher level. On several hosts an operator must
+// also declare the upgrade finished, because there is no way back to the older version.
 import { FIRST_RELEASED_LEVEL } from '@reknit/base';
 import { type Failure, Status } from '@reknit/grpc';
 import { levelOf } from '../cluster/level.js';
 import type { Configuration } from './record.js';
 
-/** Who reads what the cluster writes. */
-export interface Speaker {
+/** A member or agent that reads what the cluster writes. */
+export interface UpgradeParticipant {
   readonly kind: 'member' | 'agent';
   readonly name: string;
-  /** Undefined: it cannot be reached. */
+  /** It is undefined if the participant cannot be reached. */
   readonly level: number | undefined;
-  /** Of an agent that is one of several hosts' agents. */
+  /** This is set for an agent of a deployment on several hosts. */
   readonly host?: string | undefined;
 }
 
 /** Stands for all agents while their records are damaged. Its level is unknown, so the cluster's does not rise. */
-export const UNREADABLE_AGENTS: Speaker = { kind: 'agent', name: 'agents whose records are damaged', level: undefined };
+export const UNREADABLE_AGENTS: UpgradeParticipant = {
+  kind: 'agent',
+  name: 'agents whose records are damaged',
+  level: undefined,
+};
 
 /** An upgrade that is not finished. */
 export interface Upgrade {
-  /** The newest that anybody speaks. */
+  /** The highest level that any participant speaks. */
   readonly to: number;
-  /** Who does not speak it, or cannot be reached. */
-  readonly waitsFor: readonly Speaker[];
+  /** The participants that do not speak it, or cannot be reached. */
+  readonly waitsFor: readonly UpgradeParticipant[];
 }
 
-/** Undefined: nobody speaks more than the cluster uses. */
-export function upgradeOf(now: Configuration, speakers: readonly Speaker[]): Upgrade | undefined {
-  const to = Math.max(...speakers.map(({ level = 0 }) => level));
-  return to <= levelOf(now) ? undefined : { to, waitsFor: speakers.filter(({ level }) => level !== to) };
+/** Returns undefined if nobody speaks a higher level than the cluster uses. */
+export function upgradeOf(now: Configuration, participants: readonly UpgradeParticipant[]): Upgrade | undefined {
+  const to = Math.max(...participants.map(({ level = 0 }) => level));
+  return to <= levelOf(now) ? undefined : { to, waitsFor: participants.filter(({ level }) => level !== to) };
 }
 
-/** To which level the cluster rises without being told; undefined: not now. */
-export function risesTo(now: Configuration, speakers: readonly Speaker[]): number | undefined {
-  const spoken = Math.min(...speakers.map(({ level = 0 }) => level));
+/** Returns the level to which the cluster may now rise without an operator, if any. */
+export function risesTo(now: Configuration, participants: readonly UpgradeParticipant[]): number | undefined {
+  const spoken = Math.min(...participants.map(({ level = 0 }) => level));
   // A new cluster has no older version to go back to.
-  const isFree = now.level === undefined || isOnOneHost(now, speakers);
+  const isFree = now.level === undefined || isOnOneHost(now, participants);
   const level = isFree ? spoken : Math.min(spoken, FIRST_RELEASED_LEVEL);
   return level > levelOf(now) ? level : undefined;
 }
 
-/** Certain only of members that reach each other on the loopback; whatever is in doubt counts as several hosts. */
-const isOnOneHost = ({ members }: Configuration, speakers: readonly Speaker[]): boolean =>
+/** Only loopback addresses prove a single host. Anything else counts as several hosts. */
+const isOnOneHost = ({ members }: Configuration, participants: readonly UpgradeParticipant[]): boolean =>
   members.every(({ peerUrls }) => peerUrls.every((url) => LOOPBACK.test(url))) &&
-  speakers.every(({ host }) => host === undefined);
+  participants.every(({ host }) => host === undefined);
 
 const LOOPBACK = /^https?:\/\/(localhost|127\.\d+\.\d+\.\d+|\[::1\]):\d+/;
 
@@ -67,8 +71,8 @@ export function unfinished({ waitsFor }: Upgrade): Failure {
   return { code: Status.failedPrecondition, message };
 }
 
-const namesOf = (speakers: readonly Speaker[]): string =>
-  speakers
+const namesOf = (participants: readonly UpgradeParticipant[]): string =>
+  participants
     .map(({ kind, name }) => (kind === 'member' ? `member ${name}` : name))
     .sort()
     .join(', ');

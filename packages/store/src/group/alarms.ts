@@ -1,14 +1,18 @@
-// The alarms of one keyspace, as of the last entry applied, and what they refuse: with etcd's texts, and before a request is
-// proposed. NOSPACE refuses what makes the data grow, CORRUPT whatever clients write: what is there may
-// have to be rescued.
+// The alarms of one keyspace, and the entry that raises or disarms one. An alarm refuses requests before they are proposed, with
+// etcd's texts; a decided entry is always applied. NOSPACE refuses writes that add data. CORRUPT refuses all client writes,
+// because the data may have to be rescued.
+
+import { MalformedBytesError } from '@reknit/base';
+import { AlarmAction, AlarmType, decodeAlarmRequest } from '@reknit/etcd-api';
 import type { Failure } from '@reknit/grpc';
 import type { KeySpace } from '@reknit/mvcc';
-import { type Alarm, groupRecordOf } from '../configuration/group-record.js';
+import { nodeIdOf } from '../cluster/identity.js';
+import { type Alarm, groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
 import { EtcdErrors } from '../errors.js';
-import { type Admits, grows } from './admission.js';
 import { Operation } from './envelope.js';
+import { type Admits, grows } from './write-admission.js';
 
-/** What the cluster itself needs is never refused. */
+/** The cluster's own operations are never refused. */
 const OWN_OPERATIONS: ReadonlySet<Operation> = new Set([Operation.alarm, Operation.configure, Operation.leaseExpiry]);
 
 export class Alarms {
@@ -30,7 +34,7 @@ export class Alarms {
   }
 
   get admits(): Admits {
-    return this.#has('nospace') ? 'needful' : 'all';
+    return this.#has('nospace') ? 'essential' : 'all';
   }
 
   writeRefusal(operation: Operation, request: Uint8Array): Failure | undefined {
@@ -43,3 +47,32 @@ export class Alarms {
     return this.#raised.some((alarm) => alarm.kind === kind);
   }
 }
+
+export interface AlarmResult {
+  readonly kind: 'alarm';
+  /** The alarm that was raised or disarmed. It is empty if there was nothing to disarm. */
+  readonly meant: readonly Alarm[];
+}
+
+/** Throws MalformedBytesError. */
+export function applyAlarm(space: KeySpace, request: Uint8Array): AlarmResult {
+  const { action, memberID, alarm } = decodeAlarmRequest(request);
+  const kind = alarmKindOf(alarm);
+  if (kind === undefined) throw new MalformedBytesError(`an alarm of type ${alarm}`);
+  const meant: Alarm = { member: nodeIdOf(memberID), kind };
+  const record = groupRecordOf(space);
+  const others = record.alarms.filter((each) => each.member !== meant.member || each.kind !== kind);
+  if (action === AlarmAction.ACTIVATE) writeGroupRecord(space, { ...record, alarms: [...others, meant] });
+  else if (action === AlarmAction.DEACTIVATE) writeGroupRecord(space, { ...record, alarms: others });
+  else throw new MalformedBytesError(`an alarm entry with action ${action}`);
+  const known = others.length < record.alarms.length;
+  return { kind: 'alarm', meant: action === AlarmAction.ACTIVATE || known ? [meant] : [] };
+}
+
+/** Returns undefined for NONE and for types that this version does not know. */
+export function alarmKindOf(type: number): Alarm['kind'] | undefined {
+  if (type === AlarmType.NOSPACE) return 'nospace';
+  return type === AlarmType.CORRUPT ? 'corrupt' : undefined;
+}
+
+export const alarmTypeOf = (kind: Alarm['kind']): number => (kind === 'nospace' ? AlarmType.NOSPACE : AlarmType.CORRUPT);

@@ -8,43 +8,43 @@ import { type ApplyResult, applyEnvelope, type UnfinishedEntry } from './apply.j
 import type { DecidedAt } from './apply-lease.js';
 import { Envelope } from './envelope.js';
 
-/** Of an entry that takes long, in one turn: a few milliseconds. */
+/** A long entry gets this many slices in one turn, which take a few milliseconds. */
 const SLICES_PER_TURN = 3;
 
-export interface ApplierOutlets {
-  /** Before anything of it is applied. */
+export interface ApplierCallbacks {
+  /** This is called before any of the entry is applied. */
   begins(entry: Entry): void;
-  /** Whether somebody here waits for the result. */
+  /** Tells whether a client of this member waits for the result. */
   results(origin: number, sequence: number): TxnResults;
   applied(origin: number, sequence: number, result: ApplyResult): void;
-  /** The stage ends with this entry. */
+  /** The epoch ends with this entry. */
   stopped(entry: Entry): void;
 }
 
-/** In one call. */
+/** The progress made by one call of `applyThrough`. */
 export interface AppliedThrough {
-  /** Applied whole. */
+  /** The last entry that was applied completely. */
   readonly last: Entry;
-  /** In which it was decided. */
+  /** The epoch in which it was decided. */
   readonly epoch: number;
 }
 
 export class Applier {
   readonly #space: KeySpace;
   readonly #log: Logger;
-  readonly #outlets: ApplierOutlets;
-  /** Serves every entry in turn. */
+  readonly #callbacks: ApplierCallbacks;
+  /** One envelope is reused for all entries. */
   readonly #envelope: Envelope = new Envelope();
   readonly #at: { -readonly [Field in keyof DecidedAt]: DecidedAt[Field] };
-  /** Decided and not yet applied. */
+  /** These entries are decided but not yet applied. */
   #waiting: Entry[] = [];
-  /** Of the first of those that wait. */
+  /** The unfinished work of the first waiting entry. */
   #unfinished: UnfinishedEntry | undefined;
 
-  constructor(space: KeySpace, epoch: number, log: Logger, outlets: ApplierOutlets) {
+  constructor(space: KeySpace, epoch: number, log: Logger, callbacks: ApplierCallbacks) {
     this.#space = space;
     this.#log = log;
-    this.#outlets = outlets;
+    this.#callbacks = callbacks;
     this.#at = { epoch, index: 0, round: 0 };
   }
 
@@ -57,7 +57,7 @@ export class Applier {
     this.#waiting.push(entry);
   }
 
-  /** Goes no further than the end of a stage. Undefined when no entry was applied whole. */
+  /** Stops at the end of an epoch. Returns undefined if no entry was applied completely. */
   applyThrough(index: number): AppliedThrough | undefined {
     const { epoch } = this.#at;
     let count = 0;
@@ -73,37 +73,37 @@ export class Applier {
     return { last, epoch };
   }
 
-  /** A snapshot has taken their place. @param epoch in force behind it */
+  /** Drops the entries that a snapshot has replaced. @param epoch the epoch in force after the snapshot */
   dropThrough(index: number, epoch: number): void {
     this.close();
     this.#at.epoch = epoch;
     this.#waiting = this.#waiting.filter((entry) => entry.index > index);
   }
 
-  /** Before the key space is closed: what is half applied is lost with it, and applied again from the log. */
+  /** Call this before closing the keyspace. A half-applied entry is lost, and applied again from the log. */
   close(): void {
     this.#unfinished?.job.cancel();
     this.#unfinished = undefined;
   }
 
-  /** False when it is not finished. */
+  /** Returns false if the entry is not finished. */
   #apply(entry: Entry): boolean {
     if (this.#unfinished !== undefined) return this.#goOn(this.#unfinished);
-    this.#outlets.begins(entry);
+    this.#callbacks.begins(entry);
     if (entry.kind === 'stop-sign') {
-      this.#outlets.stopped(entry);
+      this.#callbacks.stopped(entry);
       return true;
     }
     if (entry.kind === 'noop' || !this.#open(entry)) return true;
     const { origin, sequence } = this.#envelope;
     this.#at.index = entry.index;
     this.#at.round = entry.round;
-    const result = applyEnvelope(this.#space, this.#envelope, this.#outlets.results(origin, sequence), this.#at);
+    const result = applyEnvelope(this.#space, this.#envelope, this.#callbacks.results(origin, sequence), this.#at);
     if (result.kind === 'unfinished') {
       this.#unfinished = result;
       return false;
     }
-    this.#outlets.applied(origin, sequence, result);
+    this.#callbacks.applied(origin, sequence, result);
     return true;
   }
 
@@ -112,7 +112,7 @@ export class Applier {
       const result = job.step();
       if (result === undefined) continue;
       this.#unfinished = undefined;
-      this.#outlets.applied(this.#envelope.origin, this.#envelope.sequence, result);
+      this.#callbacks.applied(this.#envelope.origin, this.#envelope.sequence, result);
       return true;
     }
     return false;

@@ -1,13 +1,13 @@
-// What entries do to leases. Ids, TTLs and which life of an id is meant are fixed before the proposal, so that every replica
-// does the same; what no version of ours proposes changes nothing.
+// Applies the entries that grant and end leases. The id, the TTL and which grant of an id is meant are fixed before the proposal,
+// so that every replica does the same. An entry that no version of Reknit proposes changes nothing.
 import { ByteReader, ByteWriter, MalformedBytesError } from '@reknit/base';
 import { decodeLeaseGrantRequest, decodeLeaseRevokeRequest } from '@reknit/etcd-api';
 import type { Job, KeySpace, Outcome } from '@reknit/mvcc';
 
-/** etcd's bound, about 285 years: keeps times in safe integers. In seconds. */
+/** This is etcd's bound in seconds, about 285 years. It keeps times within safe integers. */
 export const LEASE_TTL_MAX = 9_000_000_000;
 
-/** Where an entry was decided. */
+/** The position at which an entry was decided. */
 export interface DecidedAt {
   readonly epoch: number;
   readonly round: number;
@@ -21,14 +21,14 @@ export interface LeaseResult {
   readonly outcome: Outcome<undefined>;
 }
 
-/** Of a lease that may have many keys: in slices. */
+/** A lease may have many keys, so it ends in slices. */
 export interface LeaseEnd extends Pick<LeaseResult, 'change' | 'id'> {
   readonly job: Job<Outcome<undefined>>;
 }
 
-/** One life of an id, which a leader proposes to end because its time is over. */
+/** A leader's proposal to end one grant of a lease id, because its time is over. */
 export interface Expiry {
-  /** Of the leadership that proposes; decided under another the entry is void. */
+  /** The epoch and round of the proposing leader. The entry is void if it is decided in another. */
   readonly epoch: number;
   readonly round: number;
   readonly id: bigint;
@@ -41,7 +41,7 @@ export function applyGrant(space: KeySpace, request: Uint8Array, { index }: Deci
   return { kind: 'lease', change: 'granted', id, outcome: space.grantLease({ id, ttl, index }) };
 }
 
-/** Asked for by a client: whoever leads. */
+/** A client's revocation is valid under any leader. */
 export function revocation(space: KeySpace, request: Uint8Array): LeaseEnd {
   const { ID: id } = decodeLeaseRevokeRequest(request);
   return { change: 'revoked', id, job: space.revocationJob(id) };

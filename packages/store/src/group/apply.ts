@@ -13,8 +13,9 @@ import type {
   PutResult,
   TxnResults,
 } from '@reknit/mvcc';
-import { type AlarmResult, applyAlarm } from './apply-alarm.js';
-import { applyConfiguration, type ConfigurationResult } from './apply-configuration.js';
+import { groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
+import { type Configuration, decodeEntry } from '../configuration/record.js';
+import { type AlarmResult, applyAlarm } from './alarms.js';
 import { applyGrant, type DecidedAt, expiry, type LeaseEnd, type LeaseResult, revocation } from './apply-lease.js';
 import { type Envelope, HEADER_BYTES, Operation } from './envelope.js';
 import { PlainPut } from './plain-put.js';
@@ -29,7 +30,7 @@ export type ApplyResult =
   | AlarmResult
   | { readonly kind: 'malformed' };
 
-/** Many keys: to be stepped to its end before anything else is applied. */
+/** An entry that touches many keys. Its job must finish before anything else is applied. */
 export interface UnfinishedEntry {
   readonly kind: 'unfinished';
   readonly job: Job<ApplyResult>;
@@ -42,7 +43,7 @@ const plainPut = new PlainPut();
 const PUT_APPLIED: ApplyResult = { kind: 'put', outcome: { ok: true, value: { prevKv: undefined } } };
 const MALFORMED: ApplyResult = { kind: 'malformed' };
 
-/** @param results unread where nobody waits for them */
+/** @param results 'unread' if nobody waits for them */
 export function applyEnvelope(space: KeySpace, envelope: Envelope, results: TxnResults, at: DecidedAt): Applied {
   try {
     return execute(space, envelope, results, at);
@@ -99,9 +100,28 @@ function begun<T>(job: Job<T>, result: (of: T) => ApplyResult): Applied {
 const putApplied = (outcome: Outcome<PutResult>): ApplyResult =>
   outcome.ok && outcome.value.prevKv === undefined ? PUT_APPLIED : { kind: 'put', outcome };
 
-/** Undefined when the operation did what was asked. */
+/** Returns undefined if the operation succeeded. */
 export function refusal(result: ApplyResult): MvccError | 'malformed' | undefined {
   if (result.kind === 'malformed') return 'malformed';
   if (result.kind === 'configuration' || result.kind === 'alarm') return undefined;
   return result.outcome.ok ? undefined : result.outcome.error;
+}
+
+// A configuration entry is a compare-and-set on the record's version.
+
+interface ConfigurationResult {
+  readonly kind: 'configuration';
+  /** It is undefined if the record had changed since the entry was proposed. */
+  readonly taken: Configuration | undefined;
+}
+
+const OVERTAKEN: ConfigurationResult = { kind: 'configuration', taken: undefined };
+
+/** Throws MalformedBytesError. */
+function applyConfiguration(space: KeySpace, request: Uint8Array): ConfigurationResult {
+  const { expected, next } = decodeEntry(request);
+  const record = groupRecordOf(space);
+  if (expected !== (record.configuration?.version ?? 0)) return OVERTAKEN;
+  writeGroupRecord(space, { ...record, configuration: next });
+  return { kind: 'configuration', taken: next };
 }

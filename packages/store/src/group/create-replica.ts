@@ -1,11 +1,14 @@
-// The replica of a group, begun where its log and its state stand.
+// Creates a group's replica from what is on disk, and stores the pre-flight note that it must find again after a restart.
+
 import { type HardState, type Index, protocols, type Stage, Succession, type GroupLog as SuccessionLog } from '@reknit/consensus';
 import type { LogHardState } from '@reknit/wal';
-import type { GroupMember, GroupOptions } from './group-contract.js';
+import type { KeyspaceName } from '../options.js';
+import type { DataDirectory, Prepared } from '../storage/data-directory.js';
+import type { GroupHost, GroupOptions } from './group-host.js';
 
-export function createReplica(member: GroupMember, { at, log, space, timings, prepared }: GroupOptions): Succession {
+export function createReplica(host: GroupHost, { name, at, log, space }: GroupOptions): Succession {
   return new Succession({
-    self: member.self,
+    self: host.self,
     // The log's entries have the protocol's shape; only the brands of their numbers differ.
     log: log as unknown as SuccessionLog,
     stage: at.stage,
@@ -14,12 +17,26 @@ export function createReplica(member: GroupMember, { at, log, space, timings, pr
     applied: space.flushed.index as Index,
     stopped: at.stopped,
     guest: at.guest,
-    prepared: prepared as Pick<Stage, 'epoch' | 'plan'> | undefined,
+    prepared: preparedFor(host.directory, name) as Pick<Stage, 'epoch' | 'plan'> | undefined,
     protocols,
-    electionTimeout: timings.electionTimeout,
-    heartbeatInterval: timings.heartbeatInterval,
-    random: () => member.runtime.random.next(),
+    electionTimeout: host.options.electionTimeout,
+    heartbeatInterval: host.options.heartbeatInterval,
+    random: () => host.runtime.random.next(),
   });
 }
 
 const NO_PROMISES: LogHardState = { round: 0, vote: undefined, history: 0, commit: 0 };
+
+/** Durably notes that this member can run the epoch, or returns the reason why it cannot. */
+export function recordPrepared(directory: DataDirectory, keyspace: KeyspaceName, stage: Stage): string | undefined {
+  const { protocol } = stage;
+  if (protocols[protocol] === undefined) return `its version of Reknit does not know ${protocol}`;
+  directory.writePrepared(keyspace, stage);
+  return undefined;
+}
+
+/** The note still counts after a restart, unless this version cannot run its protocol. */
+function preparedFor(directory: DataDirectory, keyspace: KeyspaceName): Prepared | undefined {
+  const prepared = directory.prepared(keyspace);
+  return prepared !== undefined && protocols[prepared.protocol] !== undefined ? prepared : undefined;
+}

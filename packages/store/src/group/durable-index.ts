@@ -1,6 +1,6 @@
-// How far the local log holds what is decided: only so far may the state be flushed, or a crash would leave a state whose last
-// entry its log does not have. What is being replaced does not count, though something durable stands there: after a
-// truncation, or where Paxos accepts another value for a slot, a member may apply the new value before its own log has it.
+// Tracks how far the local log durably holds the decided entries. The state may be flushed only that far, or a crash would leave
+// a state whose last entry is not in the log. An entry that is being replaced does not count: after a truncation, or when Paxos
+// accepts another value for a slot, a member may apply the new value before its own log has it.
 import type { StoreEffect } from '@reknit/consensus';
 import type { GroupLog } from '@reknit/wal';
 
@@ -8,7 +8,7 @@ type Stored = Pick<StoreEffect<unknown>, 'truncateFrom' | 'entries' | 'durableTh
 
 export class DurableIndex {
   #through: number;
-  /** Of each effect on its way to the disk, in order: the first index that it writes or removes. */
+  /** The first index that each pending effect writes or removes, in order. */
   readonly #writing: number[] = [];
 
   constructor(log: Pick<GroupLog, 'heldThrough'>) {
@@ -23,18 +23,18 @@ export class DurableIndex {
     this.#writing.push(firstIndexOf(effect));
   }
 
-  /** The oldest of those that were handed out. */
+  /** The oldest pending effect is durable. */
   stored(effect: Stored): void {
     this.#writing.shift();
     this.#through = effect.durableThrough;
   }
 
-  /** A stage begins durably behind it: what lay beyond is gone. */
+  /** An epoch has durably begun after this index, and all later entries are gone. */
   begun(index: number): void {
     this.#through = index;
   }
 
-  /** The state stands at it, and so does the log's base. */
+  /** The state and the log's base are both at this index now. */
   installed(index: number, log: 'kept' | 'replaced'): void {
     this.#through = log === 'replaced' ? index : Math.max(this.#through, index);
   }
@@ -44,7 +44,7 @@ function firstIndexOf({ truncateFrom, entries }: Stored): number {
   let lowest: number = truncateFrom ?? Number.POSITIVE_INFINITY;
   for (const { index, ballot } of entries) {
     if (index < lowest) lowest = index;
-    // Only slots come in any order.
+    // Only Paxos slots can be out of order.
     if (ballot === undefined) break;
   }
   return lowest;

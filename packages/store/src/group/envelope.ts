@@ -1,7 +1,7 @@
-// What a log entry's payload is: a request's bytes as they came, behind a small header that fixes what must be the same on
-// every replica and tells who asked. The origin answers its own client when it applies the entry.
+// A log entry's payload is the request's original bytes behind a small header, which names the operation and the member that was
+// asked. That member answers its client when it applies the entry.
 //
-//   u8 version | u8 operation | u32 origin | u64 sequence | request bytes
+// `u8 version | u8 operation | u32 origin | u64 sequence | request bytes`
 import { EMPTY_BYTES, MalformedBytesError } from '@reknit/base';
 
 const ENVELOPE_VERSION = 1;
@@ -16,16 +16,16 @@ export const Operation = {
   compact: 4,
   leaseGrant: 5,
   leaseRevoke: 6,
-  /** By the leader, whose claim it carries. */
+  /** The leader proposes this, and it names that leader's epoch and round. */
   leaseExpiry: 7,
-  /** Of the cluster, in `_system` only; no client can send one. */
+  /** Changes the cluster's configuration. It occurs only in `_system`, and no client can send it. */
   configure: 8,
   /** Raises or disarms an alarm of the keyspace. */
   alarm: 9,
 } as const;
 export type Operation = (typeof Operation)[keyof typeof Operation];
 
-/** Reads a payload where it lies; one serves entry after entry, so that opening one costs nothing. */
+/** Reads a payload in place. One instance is reused for all entries, so opening one allocates nothing. */
 export class Envelope {
   #payload: Uint8Array = EMPTY_BYTES;
 
@@ -37,11 +37,11 @@ export class Envelope {
   }
 
   get operation(): Operation {
-    // The check has passed only known ones.
+    // `open` has checked that the operation is known.
     return this.#payload[1] as Operation;
   }
 
-  /** Random per process start of the member that the client spoke to: answers of an earlier life match nothing. */
+  /** The random number of the process that the client asked. After a restart, older entries match no waiter. */
   get origin(): number {
     return getU32(this.#payload, 2);
   }
@@ -50,12 +50,12 @@ export class Envelope {
     return sequenceOf(this.#payload);
   }
 
-  /** With the header, whose end is where the request begins. */
+  /** The whole payload, including the header. */
   get payload(): Uint8Array {
     return this.#payload;
   }
 
-  /** A view. */
+  /** A view of the request's bytes. */
   get request(): Uint8Array {
     return this.#payload.subarray(HEADER_BYTES);
   }
@@ -110,7 +110,7 @@ export function checkEnvelope(payload: Uint8Array): void {
   throw new MalformedBytesError(`an entry of version ${version}, operation ${operation}, ${payload.length} bytes`);
 }
 
-/** @param payload checked */
+/** @param payload an envelope that has passed `checkEnvelope` */
 export const sequenceOf = (payload: Uint8Array): number => getU32(payload, 6) + getU32(payload, 10) * TWO_32;
 
 const getU32 = (bytes: Uint8Array, at: number): number =>

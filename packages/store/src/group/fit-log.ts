@@ -5,13 +5,12 @@ import { assert } from '@reknit/base';
 import type { AppliedPosition } from '@reknit/mvcc';
 import type { Runtime } from '@reknit/runtime';
 import type { GroupLog, LogIdentity, Wal } from '@reknit/wal';
-import { REPLACE_OR_RESTORE } from '../cluster/damage-advice.js';
-import type { StageRecord } from '../configuration/group-record.js';
-import { InstallNotes } from '../install-notes.js';
+import type { EpochRecord } from '../configuration/group-record.js';
 import type { KeyspaceName } from '../options.js';
-import { StartError } from '../start-error.js';
+import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
+import { InstallNotes } from '../storage/install-notes.js';
 
-export interface LogPlace {
+export interface LogLocation {
   readonly runtime: Pick<Runtime, 'disk' | 'fatal'>;
   /** The data directory. */
   readonly directory: string;
@@ -19,15 +18,16 @@ export interface LogPlace {
 }
 
 /**
- * The group's log, beginning where the state ends if a crash kept an install from saying so. Throws StartError.
- * @param identity with which a new log begins @param at the stage that the state says; undefined: the first
+ * Returns the group's log. If a crash interrupted an install, the log is made to begin where the state ends. Throws StartError.
+ * @param identity the identity for a new log
+ * @param at the state's epoch, or undefined for the first
  */
 export function fitLog(
-  place: LogPlace,
+  place: LogLocation,
   name: KeyspaceName,
   identity: LogIdentity,
   flushed: AppliedPosition,
-  at: StageRecord | undefined,
+  at: EpochRecord | undefined,
 ): GroupLog {
   const log = place.wal.groups.get(identity.group) ?? place.wal.createGroup(identity, { index: 0, round: 0 });
   if (fits(log, flushed)) return log;
@@ -40,23 +40,23 @@ export function fitLog(
 /** Slots that came early may lie beyond a hole which only the state passes: the replica could not begin there. */
 export const fits = (log: GroupLog, flushed: AppliedPosition): boolean => holds(log, flushed) && flushed.index <= log.heldThrough;
 
-/** Rounds begin anew in each stage, so the epoch tells which entry it is. */
+/** Rounds begin anew in each epoch, so an entry is identified by its epoch, round and index. */
 export const holds = (log: GroupLog, { epoch, index, round }: AppliedPosition): boolean =>
   index === 0 ? log.base.index === 0 : log.roundAt(index) === round && log.epochAt(index) === epoch;
 
-/** The log begins at a snapshot, in the stage that it says. @param at undefined: the first */
+/** Makes the log begin at a snapshot. @param at the snapshot's epoch, or undefined for the first */
 export function standAt(
   wal: Wal,
   log: GroupLog,
   { index, round }: AppliedPosition,
-  at: StageRecord | undefined,
+  at: EpochRecord | undefined,
   durable: () => void,
 ): void {
   const { group, branch, epoch } = log.identity;
   if (at === undefined || at.stage.epoch <= epoch) return wal.setBase({ group, branch, epoch, index, round }, durable);
   const next: LogIdentity = { group, branch, epoch: at.stage.epoch };
   if (at.start < index) return wal.setBase({ ...next, index, round, epochStart: at.start }, durable);
-  // It ends with the stop-sign: the log stands at the end of one stage, and begins the next.
+  // The snapshot ends with the stop-sign, so the log is set to the end of one epoch and then begins the next.
   const { previous } = at;
   assert(previous !== undefined, 'a stop-sign ends a stage', () => index);
   const ended = previous.stage.epoch === epoch ? {} : { epochStart: previous.start };

@@ -1,8 +1,7 @@
-// Streams that their clients want to end when there is no leader (metadata `hasleader`): as in etcd, once none was known at
-// three election time-outs in a row. One timer for all of a group's streams, and none when there are none.
+// Ends the streams whose clients require a leader (metadata `hasleader`). As in etcd, that happens once there was none at three
+// election time-outs in a row. A group's streams share one timer, which runs only while there are any.
 import type { Millis } from '@reknit/base';
-import type { SuccessionStatus } from '@reknit/consensus';
-import type { Clock, Logger, Timer } from '@reknit/runtime';
+import type { Clock, Timer } from '@reknit/runtime';
 
 const MISSED_MAX = 3;
 
@@ -21,7 +20,7 @@ export class LeaderMonitor {
     this.#hasLeader = hasLeader;
   }
 
-  /** @param lost called at most once @returns ends it */
+  /** @param lost called at most once @returns a function that ends the monitoring */
   add(lost: () => void): () => void {
     this.#streams.add(lost);
     this.#timer ??= this.#clock.after(this.#interval, this.#look);
@@ -45,10 +44,4 @@ export class LeaderMonitor {
     this.#timer = undefined;
     this.#missed = 0;
   }
-}
-
-export function logLeadership(log: Logger, keyspace: string, status: SuccessionStatus): void {
-  const { role, leader, epoch, round, resigned } = status;
-  if (resigned !== undefined) log.log('warn', 'gave up leadership', { keyspace, why: resigned, epoch, round });
-  log.log('info', 'leadership changed', { keyspace, role, leader: leader ?? 'none', epoch, round });
 }

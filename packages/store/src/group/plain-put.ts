@@ -1,13 +1,13 @@
-// The put that nearly all puts are: a key and a value in protobuf's canonical order, nothing else. Recognised by its bytes,
-// so that judging one costs nothing and applying one costs two views. Whatever is not exactly that is decoded as usual:
-// what stands here may miss a plain put, but never mistakes anything for one.
+// A fast path for the usual put: a key and a value in protobuf's canonical order, and nothing else. It is recognised by its
+// bytes, so validating costs nothing and applying costs two views. Anything else is decoded as usual. This code may miss a plain
+// put, but never mistakes another request for one.
 import { EMPTY_BYTES } from '@reknit/base';
 import type { PutRequest } from '@reknit/mvcc';
 
 const KEY_TAG = 10;
 const VALUE_TAG = 18;
 
-/** One for all entries: valid until the next is read, which suits a state machine that copies what it keeps. */
+/** One instance is reused. It is valid until the next `read`, which is enough because the state machine copies what it keeps. */
 export class PlainPut implements PutRequest {
   key: Uint8Array = EMPTY_BYTES;
   value: Uint8Array = EMPTY_BYTES;
@@ -16,7 +16,7 @@ export class PlainPut implements PutRequest {
   readonly ignoreValue = false;
   readonly ignoreLease = false;
 
-  /** False when what begins at `from` is not a plain put; nothing is read then. */
+  /** Returns false, and reads nothing, if the bytes at `from` are not a plain put. */
   read(bytes: Uint8Array, from: number): boolean {
     const keyEnd = fieldEnd(bytes, from, KEY_TAG);
     if (keyEnd < 0) return false;
@@ -28,13 +28,13 @@ export class PlainPut implements PutRequest {
   }
 }
 
-/** Whether `PlainPut.read` would take it; then there is nothing to refuse about it either: its key is not empty. */
+/** Tells whether `PlainPut.read` accepts the request. Such a put has a key, so it needs no further validation. */
 export function isPlainPut(request: Uint8Array): boolean {
   const keyEnd = fieldEnd(request, 0, KEY_TAG);
   return keyEnd > 0 && (keyEnd === request.length || fieldEnd(request, keyEnd, VALUE_TAG) === request.length);
 }
 
-/** Where the field ends that begins at `at`; -1 unless it has this tag, a length of at most three bytes, and content. */
+/** Returns the end of the field at `at`, or -1 unless it has this tag, a length of at most three bytes, and content. */
 function fieldEnd(bytes: Uint8Array, at: number, tag: number): number {
   if (bytes[at] !== tag) return -1;
   const lengthBytes = varintBytes(bytes, at + 1);
@@ -46,7 +46,7 @@ function fieldEnd(bytes: Uint8Array, at: number, tag: number): number {
 
 const contentAt = (bytes: Uint8Array, at: number): number => at + 1 + varintBytes(bytes, at + 1);
 
-/** One to three; 0 when it is longer or cut off. */
+/** Returns the size of the varint, or 0 if it is cut off or longer than three bytes. */
 function varintBytes(bytes: Uint8Array, at: number): number {
   for (let count = 1; count <= 3; count++) {
     const byte = bytes[at + count - 1];

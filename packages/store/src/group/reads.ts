@@ -1,10 +1,12 @@
 // Linearizable reads: all that wait at the start of a turn share one barrier. A barrier that no majority confirms costs
 // nothing but time, so reads are tried again until their deadline; a read is served once the state machine has reached the
 // barrier's index.
+
 import type { Millis } from '@reknit/base';
 import type { Index, ReadOutcome } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
+import { type Schedulable, soonIf } from '../member-clock.js';
 
 export interface ReadWaiter {
   /** Everything acknowledged before the read was submitted is applied. */
@@ -12,10 +14,10 @@ export interface ReadWaiter {
   failed(failure: Failure): void;
 }
 
-/** A barrier unanswered for this long is asked for again: its message may be lost. As etcd's readIndexRetryTime. */
+/** An unanswered barrier is requested again after this time (etcd's readIndexRetryTime), because its message may be lost. */
 const RETRY_AFTER: Millis = 500;
 
-/** Reads that wait on one member, per group; beyond it clients are told to slow down. */
+/** With more waiting reads in one group, clients are told to slow down. */
 export const READS_WAITING_MAX: number = 1 << 17;
 
 interface PendingRead {
@@ -33,7 +35,7 @@ interface Confirmed {
   readonly index: Index;
 }
 
-export class Reads {
+export class Reads implements Schedulable {
   readonly #ask: (token: number) => void;
   readonly #barriers = new Map<number, Barrier>();
   #waiting: PendingRead[] = [];
@@ -45,8 +47,12 @@ export class Reads {
     this.#ask = ask;
   }
 
-  get waiting(): boolean {
+  hasWork(): boolean {
     return this.#waiting.length > 0;
+  }
+
+  nextDeadline(): Millis {
+    return soonIf(this.hasWork());
   }
 
   submit(deadline: Millis, waiter: ReadWaiter): void {
@@ -55,7 +61,7 @@ export class Reads {
     this.#waiting.push({ waiter, deadline });
   }
 
-  /** Once a turn. @param hasLeader without one asking would only fail */
+  /** This is called once a turn. Without a leader no barrier is requested, because it would fail. */
   dispatch(now: Millis, hasLeader: boolean): void {
     if (this.#waiting.length === 0 || !hasLeader) return;
     const token = this.#nextToken++;

@@ -14,23 +14,23 @@ import type { AppliedPosition, KeySpace, SnapshotSink, SnapshotSource } from '@r
 import { PartKind } from '../peers/frames.js';
 import { unlessDamaged } from './state-damage.js';
 
-/** Large enough to amortise a frame, small enough not to delay a heartbeat behind it. */
+/** A piece is large enough to amortise a frame, and small enough not to delay a heartbeat behind it. */
 const PIECE_BYTES = 256 * 1024;
-/** Pieces under way: four cover the round trip of a local network; memory stays at a megabyte per transfer. */
+/** Four pieces in flight cover the round trip of a local network, and keep a transfer at one megabyte of memory. */
 const WINDOW = 4;
-/** A receiver that waits for so long asks again for what it misses: far longer than a piece takes to be read and to travel. */
+/** A receiver asks again after this time, which is far longer than a piece takes to be read and sent. */
 const ASK_AGAIN_AFTER: Millis = 1000;
 /**
- * Since its last sign of progress the log is kept for a receiver from the snapshot's position on: it must load the last
- * piece and ask for the next entry. Without this a busy group outruns every snapshot. (etcd waits 30 s.)
+ * The log after a snapshot is kept this long after the receiver's last progress, so that it can load the last piece and ask for
+ * the next entry. Otherwise a busy group would outrun every snapshot. (etcd waits 30 s.)
  */
 const LOG_KEPT_FOR: Millis = 10_000;
-/** Without a piece for so long a receiver gives up: long enough to redial, short enough to turn to another sender. */
+/** A receiver gives up after this long without a piece. That is enough to redial, and soon enough to try another sender. */
 const STALLED_AFTER: Millis = 5000;
 
 interface Piece {
   readonly number: number;
-  /** None: the end. */
+  /** A piece without bytes marks the end. */
   readonly bytes: Uint8Array | undefined;
 }
 
@@ -39,7 +39,7 @@ interface Sending {
   readonly transfer: number;
   readonly source: SnapshotSource;
   next: number;
-  /** At most WINDOW, in order. */
+  /** These are in order, and at most WINDOW. */
   unacknowledged: Piece[];
   finished: boolean;
   progressAt: Millis;
@@ -47,7 +47,7 @@ interface Sending {
 
 interface Receiving {
   readonly from: NodeId;
-  /** As offered: an older state would take the replica back to where its log cannot go on. */
+  /** The offered index. An older state would take the replica back to where its log cannot continue. */
   readonly least: number;
   readonly transfer: number;
   sink: SnapshotSink | undefined;
@@ -62,20 +62,20 @@ interface Receiving {
   askedAt: Millis;
 }
 
-export interface SnapshotOutlets {
-  /** That this member is in; 0 when it is in another epoch. */
+export interface SnapshotCallbacks {
+  /** Returns this member's round, or 0 if it is in another epoch. */
   roundIn(epoch: number): number;
-  /** The state is to be flushed soon: it is wanted elsewhere. */
-  freshen(): void;
+  /** A peer wants the state, so it should be flushed soon. */
+  flushSoon(): void;
   /** This member's state cannot be sent. The receiver gives up after a while and turns to another member. */
   damaged(damage: string): void;
-  /** From this piece on. Lost when the peer cannot be reached now. */
+  /** Asks for the pieces from this one on. The request is lost if the peer cannot be reached now. */
   request(to: NodeId, transfer: number, piece: number): void;
   piece(to: NodeId, write: (writer: ByteWriter) => void): void;
   acknowledge(to: NodeId, transfer: number, piece: number): void;
   /** Durably notes that a state ahead of the log is about to become current; called before it does. */
   beforeInstall(position: AppliedPosition): void;
-  /** @param heard round of the sender, as its `roundIn` said */
+  /** @param heard the sender's round, from its `roundIn` */
   installed(position: AppliedPosition, heard: number): void;
   failed(cause: string): void;
 }
@@ -85,31 +85,31 @@ export const isTransfer = (kind: number): boolean =>
 
 export class Snapshots {
   readonly #space: KeySpace;
-  readonly #outlets: SnapshotOutlets;
+  readonly #callbacks: SnapshotCallbacks;
   readonly #sending = new Map<NodeId, Sending>();
-  /** What receivers need of the log after their snapshot. */
+  /** The part of the log that each receiver needs after its snapshot. */
   readonly #kept = new Map<NodeId, { readonly index: number; readonly until: Millis }>();
   #receiving: Receiving | undefined;
   #nextTransfer = 1;
 
-  constructor(space: KeySpace, outlets: SnapshotOutlets) {
+  constructor(space: KeySpace, callbacks: SnapshotCallbacks) {
     this.#space = space;
-    this.#outlets = outlets;
+    this.#callbacks = callbacks;
   }
 
-  /** Entries above it are needed by who was lately sent a snapshot. */
+  /** Recent receivers of a snapshot need the entries above this index. */
   get keptFrom(): number {
     let index = Number.POSITIVE_INFINITY;
     for (const kept of this.#kept.values()) index = Math.min(index, kept.index);
     return index;
   }
 
-  /** The loaded state is about to become current: until it has, or has not, nothing may be applied, for that would be lost. */
+  /** The loaded state is about to become current. Until that has succeeded or failed, anything applied would be lost. */
   get replacing(): boolean {
     return this.#receiving?.finishing === true;
   }
 
-  /** @param least index that was offered */
+  /** @param least the offered index */
   fetch(from: NodeId, least: number, now: Millis): void {
     if (this.#receiving !== undefined) return;
     const transfer = this.#nextTransfer++;
@@ -126,10 +126,10 @@ export class Snapshots {
       progressAt: now,
       askedAt: now,
     };
-    this.#outlets.request(from, transfer, 0);
+    this.#callbacks.request(from, transfer, 0);
   }
 
-  /** @param kind one of a transfer */
+  /** @param kind a kind for which `isTransfer` holds */
   onPart(from: NodeId, kind: number, reader: ByteReader, now: Millis): void {
     if (kind === PartKind.snapshotRequest) this.onRequest(from, reader.u32(), reader.u32(), now);
     else if (kind === PartKind.snapshotPiece) this.onPiece(from, reader, now);
@@ -140,9 +140,9 @@ export class Snapshots {
     const known = this.#sending.get(from);
     if (known?.transfer === transfer && piece >= known.next - known.unacknowledged.length) return this.#resume(known, piece, now);
     this.#stopSending(from);
-    // Of the last flush: what was offered may be newer, and then the receiver asks again.
-    if (this.#space.flushed.index < this.#space.applied.index) this.#outlets.freshen();
-    const source = unlessDamaged(() => this.#space.snapshot(), this.#outlets.damaged);
+    // The snapshot shows the last flush. If the offer was newer, the receiver will ask again.
+    if (this.#space.flushed.index < this.#space.applied.index) this.#callbacks.flushSoon();
+    const source = unlessDamaged(() => this.#space.snapshot(), this.#callbacks.damaged);
     if (source === undefined) return;
     const sending: Sending = { to: from, transfer, source, next: 0, unacknowledged: [], finished: false, progressAt: now };
     this.#sending.set(from, sending);
@@ -178,7 +178,7 @@ export class Snapshots {
     receiving.writing++;
     receiving.sink.add(bytes, () => {
       receiving.writing--;
-      if (this.#receiving === receiving) this.#outlets.acknowledge(from, transfer, number);
+      if (this.#receiving === receiving) this.#callbacks.acknowledge(from, transfer, number);
     });
   }
 
@@ -199,7 +199,7 @@ export class Snapshots {
     else if (now - receiving.askedAt > ASK_AGAIN_AFTER) this.#askAgain(receiving, now);
   }
 
-  /** What was under way is lost. */
+  /** Pieces that were in flight on the old link are lost. */
   onPeerUp(peer: NodeId, now: Millis): void {
     const receiving = this.#receiving;
     if (receiving?.from === peer && !receiving.finishing) this.#askAgain(receiving, now);
@@ -214,7 +214,7 @@ export class Snapshots {
   #pump(sending: Sending): void {
     while (!sending.finished && sending.unacknowledged.length < WINDOW) {
       const next = (): Piece => ({ number: sending.next++, bytes: sending.source.next(PIECE_BYTES) });
-      const piece = unlessDamaged(next, this.#outlets.damaged);
+      const piece = unlessDamaged(next, this.#callbacks.damaged);
       if (piece === undefined) return this.#stopSending(sending.to);
       sending.finished = piece.bytes === undefined;
       sending.unacknowledged.push(piece);
@@ -223,14 +223,14 @@ export class Snapshots {
   }
 
   #send({ to, transfer, source }: Sending, { number, bytes }: Piece): void {
-    this.#outlets.piece(to, (writer) => {
+    this.#callbacks.piece(to, (writer) => {
       writer.u32(transfer).u32(number);
-      if (number === 0) writePosition(writer, source.position).u64(this.#outlets.roundIn(source.position.epoch));
+      if (number === 0) writePosition(writer, source.position).u64(this.#callbacks.roundIn(source.position.epoch));
       writer.bool(bytes === undefined).bytes(bytes ?? EMPTY_BYTES);
     });
   }
 
-  /** Who asks for a piece has all before it. */
+  /** A request for a piece acknowledges all earlier ones. */
   #resume(sending: Sending, piece: number, now: Millis): void {
     this.#acknowledged(sending, piece, now);
     for (const lost of sending.unacknowledged) this.#send(sending, lost);
@@ -245,7 +245,7 @@ export class Snapshots {
 
   #askAgain(receiving: Receiving, now: Millis): void {
     receiving.askedAt = now;
-    this.#outlets.request(receiving.from, receiving.transfer, receiving.expected);
+    this.#callbacks.request(receiving.from, receiving.transfer, receiving.expected);
   }
 
   /** The sender begins anew. */
@@ -265,7 +265,7 @@ export class Snapshots {
     this.#sending.delete(peer);
   }
 
-  /** False for a state that would take this one back, whatever the sender thinks. */
+  /** Returns false for a snapshot that would take this state backwards, whatever the sender believes. */
   #begin(receiving: Receiving, reader: ByteReader): boolean {
     const position = readPosition(reader);
     const heard = reader.u64();
@@ -280,27 +280,27 @@ export class Snapshots {
   #finish(receiving: Receiving): void {
     const { sink, position, from, transfer, expected } = receiving;
     assert(sink !== undefined && position !== undefined, 'a finished transfer has a position');
-    const acknowledge = (): void => this.#outlets.acknowledge(from, transfer, expected - 1);
+    const acknowledge = (): void => this.#callbacks.acknowledge(from, transfer, expected - 1);
     // Decided entries may have come another way meanwhile.
     if (position.index <= this.#space.applied.index) {
       acknowledge();
       return this.#giveUp('this state has got further meanwhile');
     }
     receiving.finishing = true;
-    this.#outlets.beforeInstall(position);
+    this.#callbacks.beforeInstall(position);
     sink.finish((error) => {
       if (this.#receiving !== receiving) return;
       acknowledge();
       this.#receiving = undefined;
-      if (error === undefined) this.#outlets.installed(position, receiving.heard);
-      else this.#outlets.failed(error.message);
+      if (error === undefined) this.#callbacks.installed(position, receiving.heard);
+      else this.#callbacks.failed(error.message);
     });
   }
 
   #giveUp(cause: string): void {
     this.#receiving?.sink?.abort();
     this.#receiving = undefined;
-    this.#outlets.failed(cause);
+    this.#callbacks.failed(cause);
   }
 }
 

@@ -4,7 +4,7 @@
 //   - the commit index covers only entries that are there;
 //   - `history` says that the history of a round was taken over, so it comes with the last of its entries, never before
 //     them: ZooKeeper lost data by an epoch that was durable before its log (ZOOKEEPER-3911);
-//   - a hard state that forgets its round says that its stage has ended, which only the whole prefix proves: until then a vote
+//   - a hard state that forgets its round says that its epoch has ended, which only the whole prefix proves: until then a vote
 //     that was given stays given.
 import { assert } from '@reknit/base';
 import type { StoreEffect } from '@reknit/consensus';
@@ -30,7 +30,7 @@ export function splitAppend<Message>(
   });
 }
 
-/** What may be said before all of the entries are there. Slots come in any order. */
+/** Returns the hard state that is true before all the entries are stored. Paxos slots may come in any order. */
 function preliminaryOf(hardState: LogHardState, entries: readonly LogEntry[], before: LogHardState | undefined): LogHardState {
   const lowest = entries.reduce((index, entry) => Math.min(index, entry.index), Number.POSITIVE_INFINITY);
   assert(Number.isFinite(lowest), 'what is split has entries');

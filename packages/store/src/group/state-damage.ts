@@ -11,9 +11,11 @@ export interface DamageReports {
   replaced(keyspace: KeyspaceName): void;
   /** The next start will rebuild the state from the log, which must not be shortened until then. */
   readonly needsWholeLog: boolean;
+  /** The damage that was found in the log, with its places. */
+  readonly inLog: readonly string[];
 }
 
-/** Undefined where `work` met damage, which `damaged` was told then. */
+/** Runs `work`. If it meets a damaged record, this calls `damaged` and returns undefined. */
 export function unlessDamaged<T>(work: () => T, damaged: (damage: string) => void): T | undefined {
   try {
     return work();

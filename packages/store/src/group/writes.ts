@@ -3,27 +3,29 @@
 // A write is queued while no leader is known: nothing was sent, so it may still go anywhere. Once proposed here or forwarded
 // to the leader its outcome is open: it is answered by the entry that carries its sequence, or as unknown when what carried
 // it is lost. It is never sent twice, unless the leader said that it did not propose it.
+
 import type { Millis } from '@reknit/base';
 import type { NodeId, Proposed } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
-import { type Admits, isAdmitted } from './admission.js';
+import { type Schedulable, soonIf } from '../member-clock.js';
 import type { ApplyResult } from './apply.js';
 import { EnvelopeSealer, type Operation, sequenceOf } from './envelope.js';
+import { type Admits, isAdmitted } from './write-admission.js';
 
-/** Who gets the answer; exactly one of the two is called, once. */
+/** Receives the answer. Exactly one of the two methods is called, once. */
 export interface WriteWaiter {
   applied(result: ApplyResult): void;
   failed(failure: Failure): void;
 }
 
-/** Memory for requests that wait for their answer on one member, per group; beyond it clients are told to slow down. */
+/** Bounds the memory of one group's waiting writes. Beyond it clients are told to slow down. */
 export const WAITING_BYTES_MAX: number = 256 * 1024 * 1024;
 
-/** What a waiting write costs beside its payload, its call included: bounds a flood of small ones. */
+/** A waiting write and its call cost this much beside the payload. Counting it bounds a flood of small writes. */
 const WRITE_OVERHEAD_BYTES = 512;
 
-/** Proposed or forwarded in one turn; the rest follows in the next ones, so that one entry batch never holds up the log. */
+/** One turn proposes or forwards at most this much, so that one batch never holds up the log. */
 const TURN_BYTES_MAX = 4 * 1024 * 1024;
 
 interface PendingWrite {
@@ -31,65 +33,62 @@ interface PendingWrite {
   readonly payload: Uint8Array;
   readonly waiter: WriteWaiter;
   readonly deadline: Millis;
-  /** Where it was proposed; undefined while it is queued. */
+  /** The member that the write was sent to, or undefined while it is queued. */
   sentTo: NodeId | undefined;
-  /** In the stage of that epoch. */
+  /** The epoch in which it was sent. */
   sentIn: number;
 }
 
 /** Proposals that another member forwarded to this one. */
 interface ForeignBatch {
   readonly from: NodeId;
-  /** In which it was forwarded: whoever did proposes it again in the next stage itself. */
+  /** The epoch in which they were forwarded. In the next epoch their origin proposes them again itself. */
   readonly epoch: number;
   readonly payloads: readonly Uint8Array[];
 }
 
-export interface WriteOutlets {
-  /** Of the present stage. */
+export interface WriteCallbacks {
+  /** Returns the present epoch. */
   epoch(): number;
-  /** What may be proposed or forwarded now. */
-  /** @param wanted bytes that all that is queued would take */
+  /** Tells which writes may be proposed or forwarded now. @param wanted returns the bytes of all waiting writes */
   admits(wanted: () => number): Admits;
   propose(payloads: readonly Uint8Array[]): Proposed;
-  /** False when the link is down, or busy: nothing was sent. */
+  /** Returns false, and sends nothing, if the link is down or busy. */
   forward(leader: NodeId, payloads: readonly Uint8Array[]): boolean;
   refuse(origin: NodeId, sequences: readonly number[]): void;
 }
 
-export class Writes {
+export class Writes implements Schedulable {
   readonly #self: NodeId;
   readonly #origin: number;
   readonly #sealer: EnvelopeSealer;
-  readonly #outlets: WriteOutlets;
+  readonly #callbacks: WriteCallbacks;
   readonly #pending = new Map<number, PendingWrite>();
   #queue: PendingWrite[] = [];
   #foreign: ForeignBatch[] = [];
-  /** Not proposed by who was thought to lead; tried again at the next tick, or the two would play ball. */
+  /** The presumed leader refused these. They wait for the next tick, so that they do not bounce back and forth. */
   #refused: PendingWrite[] = [];
   #nextSequence = 1;
   #waitingBytes = 0;
 
-  /** @param origin random per process start, so that entries of an earlier life answer nobody */
-  constructor(self: NodeId, origin: number, outlets: WriteOutlets) {
+  /** @param origin random for each process start, so that entries from before a restart answer nobody */
+  constructor(self: NodeId, origin: number, callbacks: WriteCallbacks) {
     this.#self = self;
     this.#origin = origin;
     this.#sealer = new EnvelopeSealer(origin);
-    this.#outlets = outlets;
+    this.#callbacks = callbacks;
   }
 
   get waiting(): number {
     return this.#pending.size;
   }
 
-  /** Whether a turn has something to hand out. */
-  get queued(): boolean {
+  hasWork(): boolean {
     return this.#queue.length > 0 || this.#foreign.length > 0;
   }
 
-  /** A turn or a tick has something to do, though nothing comes in. */
-  get restless(): boolean {
-    return this.queued || this.#refused.length > 0;
+  nextDeadline(): Millis {
+    return soonIf(this.hasWork() || this.#refused.length > 0);
   }
 
   /** @param deadline not before that of any write submitted earlier */
@@ -104,34 +103,34 @@ export class Writes {
   }
 
   addForeign(from: NodeId, payloads: readonly Uint8Array[]): void {
-    this.#foreign.push({ from, epoch: this.#outlets.epoch(), payloads });
+    this.#foreign.push({ from, epoch: this.#callbacks.epoch(), payloads });
   }
 
-  /** Once a turn: what is queued, own and forwarded, is one proposal. @returns whether more could go in another turn */
+  /** Makes one proposal of the queued and the forwarded writes, once a turn. Returns 'more' if some are left for another turn. */
   dispatch(): 'more' | 'done' {
-    if (!this.queued) return 'done';
-    this.#dropForeignOfOtherStages();
-    const admits = this.#outlets.admits(this.#wanted);
+    if (!this.hasWork()) return 'done';
+    this.#dropForeignOfOtherEpochs();
+    const admits = this.#callbacks.admits(this.#wanted);
     if (admits !== 'all') {
       this.#turnAway(admits);
-      if (!this.queued) return 'done';
+      if (!this.hasWork()) return 'done';
     }
     const own = this.#queue.slice(0, countWithin(this.#queue, TURN_BYTES_MAX));
     const payloads = own.map((write) => write.payload);
     const foreign = this.#foreign.shift();
     if (foreign !== undefined) for (const payload of foreign.payloads) payloads.push(payload);
-    const proposed = this.#outlets.propose(payloads);
+    const proposed = this.#callbacks.propose(payloads);
     if (proposed.accepted) {
       this.#markSent(own, this.#self);
-      return this.queued ? 'more' : 'done';
+      return this.hasWork() ? 'more' : 'done';
     }
     if (foreign !== undefined) this.#foreign.unshift(foreign);
     this.#refuseForeign();
     const { leader } = proposed;
     if (leader === undefined || leader === this.#self || own.length === 0) return 'done';
-    if (!this.#outlets.forward(leader, payloads.slice(0, own.length))) return 'done';
+    if (!this.#callbacks.forward(leader, payloads.slice(0, own.length))) return 'done';
     this.#markSent(own, leader);
-    return this.queued ? 'more' : 'done';
+    return this.hasWork() ? 'more' : 'done';
   }
 
   onApplied(origin: number, sequence: number, result: ApplyResult): void {
@@ -142,7 +141,7 @@ export class Writes {
     write.waiter.applied(result);
   }
 
-  /** Whether somebody waits for this entry's result; without, nothing need be read for it. */
+  /** Tells whether a client waits for this entry's result. If none does, the result need not be read. */
   awaits(origin: number, sequence: number): boolean {
     return origin === this.#origin && this.#pending.has(sequence);
   }
@@ -158,10 +157,10 @@ export class Writes {
   }
 
   /**
-   * The stage has ended, and all that it decided is applied here: what was sent in it and has not come is void, and is the
-   * same write when it is proposed in the next one.
+   * The epoch has ended, and all its decided entries are applied here. A write sent in it that is still pending is void, so it
+   * can safely be proposed again in the next epoch.
    */
-  onStageEnded(epoch: number): void {
+  onEpochEnded(epoch: number): void {
     const again: PendingWrite[] = [];
     for (const write of this.#pending.values()) {
       if (write.sentTo === undefined || write.sentIn > epoch) continue;
@@ -177,12 +176,12 @@ export class Writes {
     this.#refused = [];
   }
 
-  /** Whoever carried these is gone or leads no more: each may or may not be decided yet. */
+  /** Fails the writes sent to a member that is gone or no longer leads. Their outcome is unknown. */
   failSentTo(node: NodeId, failure: Failure): void {
     for (const write of this.#pending.values()) if (write.sentTo === node) this.#fail(write, failure);
   }
 
-  /** @param leader what was sent to it is not in doubt; undefined: everything that was sent is */
+  /** @param leader the writes sent to it stay pending; with undefined, every sent write fails */
   failSentElsewhereThan(leader: NodeId | undefined, failure: Failure): void {
     for (const write of this.#pending.values()) {
       if (write.sentTo !== undefined && write.sentTo !== leader) this.#fail(write, failure);
@@ -204,7 +203,7 @@ export class Writes {
     for (const write of this.#pending.values()) this.#fail(write, failure);
   }
 
-  /** What is sent and not yet decided is among it: it may not be in the log yet. */
+  /** This includes the writes that are sent but undecided, because they may not be in the log yet. */
   readonly #wanted = (): number => {
     let bytes = this.#waitingBytes;
     for (const { payloads } of this.#foreign) for (const payload of payloads) bytes += payload.length;
@@ -214,7 +213,7 @@ export class Writes {
   readonly #isPending = (write: PendingWrite): boolean => this.#pending.has(write.sequence);
 
   #markSent(writes: readonly PendingWrite[], to: NodeId): void {
-    const epoch = this.#outlets.epoch();
+    const epoch = this.#callbacks.epoch();
     for (const write of writes) {
       write.sentTo = to;
       write.sentIn = epoch;
@@ -222,7 +221,7 @@ export class Writes {
     this.#queue = writes.length === this.#queue.length ? [] : this.#queue.slice(writes.length);
   }
 
-  /** None of it was sent anywhere. Whoever forwarded it hears so, and judges by the alarm. */
+  /** Refuses queued writes for lack of space. A peer that forwarded one is told, and then judges by the alarm. */
   #turnAway(admits: Admits): void {
     const queue = this.#queue;
     this.#queue = queue.filter(({ payload }) => isAdmitted(payload, admits));
@@ -230,21 +229,21 @@ export class Writes {
     this.#foreign = this.#foreign.flatMap((batch) => {
       const refused = batch.payloads.filter((payload) => !isAdmitted(payload, admits));
       if (refused.length === 0) return [batch];
-      this.#outlets.refuse(batch.from, refused.map(sequenceOf));
+      this.#callbacks.refuse(batch.from, refused.map(sequenceOf));
       const payloads = batch.payloads.filter((payload) => isAdmitted(payload, admits));
       return payloads.length === 0 ? [] : [{ ...batch, payloads }];
     });
   }
 
-  #dropForeignOfOtherStages(): void {
+  #dropForeignOfOtherEpochs(): void {
     if (this.#foreign.length === 0) return;
-    const epoch = this.#outlets.epoch();
+    const epoch = this.#callbacks.epoch();
     if (this.#foreign.some((batch) => batch.epoch !== epoch))
       this.#foreign = this.#foreign.filter((batch) => batch.epoch === epoch);
   }
 
   #refuseForeign(): void {
-    for (const batch of this.#foreign) this.#outlets.refuse(batch.from, batch.payloads.map(sequenceOf));
+    for (const batch of this.#foreign) this.#callbacks.refuse(batch.from, batch.payloads.map(sequenceOf));
     this.#foreign = [];
   }
 
@@ -259,7 +258,7 @@ export class Writes {
   }
 }
 
-/** How many from the start hold no more than `bytesMax`, but at least one. */
+/** Counts the leading writes that fit into `bytesMax`, but at least one. */
 function countWithin(writes: readonly PendingWrite[], bytesMax: number): number {
   let bytes = 0;
   for (let count = 0; count < writes.length; count++) {

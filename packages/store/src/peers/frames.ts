@@ -1,10 +1,10 @@
-// What travels between members after the handshake: one frame a turn with everything for that peer, as typed parts.
+// After the handshake, a member sends each peer one frame a turn, which consists of typed parts.
 import { assert, ByteReader, type ByteWriter, FIRST_LEVEL, MalformedBytesError, mayWrite } from '@reknit/base';
 import type { GroupId } from '@reknit/wal';
 
 /**
- * Both ends of a session must have the same: with another number, members of two versions do not work side by side. What is new in frames
- * comes with a level of the cluster (levels.ts of `@reknit/base`), and leaves this as it is.
+ * Both ends of a session must have the same version, so changing it would break rolling upgrades. New kinds of parts come with a
+ * cluster level instead (levels.ts of `@reknit/base`).
  */
 export const PEER_PROTOCOL_VERSION = 3;
 
@@ -19,22 +19,22 @@ export const PartKind = {
   snapshotRequest: 5,
   snapshotPiece: 6,
   snapshotAck: 7,
-  /** Of the member, not of a group: it is alive, and this well. */
+  /** The member's sign of life and its health. It belongs to no group. */
   pulse: 8,
-  /** About leases, for the leader of a group. */
+  /** Keep-alives and TTL queries for the leader of a group. */
   leaseQuestions: 9,
   leaseAnswers: 10,
-  /** Of a group's change from one stage to the next. */
+  /** A message of a group's change from one epoch to the next. */
   control: 11,
-  /** Of a member that does not vote: how far it is. */
+  /** A learner's report of its applied indexes. */
   progress: 12,
-  /** At the beginning of a session: what the logs of its sender hold. */
+  /** The extent of the sender's logs, reported at the start of a session. */
   positions: 13,
   /** The receiver has lost what it had acknowledged, and must end. */
   distrusted: 14,
 } as const;
 
-/** Whose history a part belongs to; a part of another branch or configuration is not looked at. */
+/** The history that a part belongs to. Parts of another branch are ignored. */
 export interface PartAddress {
   readonly group: GroupId;
   readonly branch: string;
@@ -53,7 +53,7 @@ export function readAddress(reader: ByteReader): PartAddress {
   return { group, branch: branchOf(high, low), epoch: reader.u32() };
 }
 
-/** Nearly all parts are of one branch: its digits are made once, and read once. */
+/** Nearly all parts have the same branch, so its conversion to and from digits is cached. */
 const latest = { high: 0, low: 0, branch: '0'.repeat(16) };
 
 function numbersOf(branch: string): typeof latest {
@@ -82,9 +82,8 @@ export function readParts(frame: Uint8Array, from: number, onPart: (kind: number
 }
 
 /**
- * Begins a part; the result is what `endPart` needs to fill in its length.
- *
- * @param level the cluster's; for kinds that came with one
+ * Begins a part, and returns the position that `endPart` needs to fill in its length.
+ * @param level returns the cluster's level, for kinds that need more than the first
  */
 export function beginPart(writer: ByteWriter, kind: number, level: () => number = FIRST): number {
   if (!mayWrite('part', kind, level)) assert(false, 'a part is sent once every member reads it', () => [kind, level()]);

@@ -18,7 +18,7 @@ import { ByteReader, ByteWriter, unreachable, utf8Encode } from '@reknit/base';
 import { PEER_PROTOCOL_VERSION } from './frames.js';
 
 const MAGIC = 0x52454b4e;
-/** Instead of a cluster's id, which is a hash. */
+/** An applicant sends this instead of a cluster id. */
 export const NO_CLUSTER = 0n;
 export const NONCE_BYTES = 16;
 
@@ -27,7 +27,7 @@ export interface Introduction {
   readonly from: string;
   readonly to: string;
   readonly incarnation: string;
-  /** Random per process start. */
+  /** It is random for each process start. */
   readonly bootId: string;
   readonly nonce: Uint8Array;
 }
@@ -53,9 +53,9 @@ export type HandshakeFrame =
   | ({ readonly kind: 'news' } & News)
   | { readonly kind: 'objection'; readonly reason: RefusalReason; readonly detail: string; readonly proof: Uint8Array };
 
-/** Who belongs to the cluster, as far as its sender knows. */
+/** The cluster's members, as far as the sender knows them. */
 export interface News {
-  /** Of the cluster's history: another's says nothing. */
+  /** News from another branch is ignored. */
   readonly branch: string;
   readonly configuration: Uint8Array;
 }
@@ -97,7 +97,7 @@ export function encodeHandshake(frame: HandshakeFrame): Uint8Array {
   return writer.copy();
 }
 
-/** Undefined when the bytes are no handshake of ours. Throws MalformedBytesError when they end too early. */
+/** Returns undefined if the bytes are not a Reknit handshake. Throws MalformedBytesError if they end too early. */
 export function decodeHandshake(bytes: Uint8Array): HandshakeFrame | undefined {
   const reader = new ByteReader(bytes);
   if (reader.u32() !== MAGIC) return undefined;
@@ -136,7 +136,7 @@ export function prove(secret: Uint8Array, side: 'dialer' | 'acceptor', hello: In
   return hmac(sha256, secret, writer.view());
 }
 
-/** In a time that does not depend on where the two differ. */
+/** The comparison takes the same time wherever the two differ. */
 export function proofHolds(proof: Uint8Array, expected: Uint8Array): boolean {
   if (proof.length !== expected.length) return false;
   let difference = 0;
@@ -145,8 +145,8 @@ export function proofHolds(proof: Uint8Array, expected: Uint8Array): boolean {
 }
 
 /**
- * The agent's question to a living node: prove that you know the secret and are who the port says. The name is in it, so that whoever
- * takes the port of a dead member cannot hand on the proof of a living one.
+ * With this a node proves to an agent that it knows the secret and is the expected process. The proof includes the name, so a
+ * process that takes a dead member's port cannot relay the proof of a living one.
  */
 export function identityProof(
   secret: Uint8Array,

@@ -29,13 +29,13 @@ export type AdmissionAnswer = Extract<HandshakeFrame, { readonly kind: 'admitted
 
 export interface IncomingHandlers {
   onApplicant(applicant: Applicant, answer: (answer: AdmissionAnswer) => void): void;
-  /** From who is not known here, and has proved that it knows the secret. */
+  /** The sender is unknown here, but has proved that it knows the secret. */
   onNews(news: News): void;
   /** That peer has proved that it knows the secret, and does not take this member for who it says it is. */
   onObjection(peer: NodeId, reason: RefusalReason, detail: string): void;
   onOpen(link: IncomingLink, peer: NodeId): void;
   onFrame(link: IncomingLink, peer: NodeId, frame: Uint8Array): void;
-  /** Only after `onOpen`. */
+  /** This is called only after `onOpen`. */
   onClose(link: IncomingLink, peer: NodeId, reason: CloseReason): void;
 }
 

@@ -30,13 +30,13 @@ const FRAME_BYTES_TARGET = 8 * 1024 * 1024;
 /** Output for a peer that does not read is dropped above this; every protocol above bears lost messages. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** What a member may end for. */
+/** These refusals can end a member. */
 const MAY_END: ReadonlySet<RefusalReason> = new Set<RefusalReason>(['incarnation', 'removed', 'not-me']);
 
 export interface OutgoingHandlers {
   onOpen(): void;
   onClose(): void;
-  /** Once for each new cause, not for each attempt. */
+  /** This is called once for each new cause, not for each attempt. */
   onRefused(reason: RefusalReason, detail: string): void;
 }
 
@@ -50,7 +50,7 @@ interface Greeting {
 
 interface Established {
   readonly session: Session;
-  /** False for a peer of an older version, whose silence therefore says nothing. */
+  /** It is false for a peer of an older version, whose silence therefore means nothing. */
   readonly sendsReceipts: boolean;
   frameSequence: number;
   /** The member's own time when the first frame after the last receipt was sent. */
@@ -80,7 +80,7 @@ export class OutgoingLink {
     return this.#established !== undefined;
   }
 
-  /** Where it is dialled from now on; a session that is open stays. */
+  /** Changes the address for future dials. An open session stays. */
   moveTo(address: string): void {
     this.#dialer.address = address;
   }
@@ -100,12 +100,12 @@ export class OutgoingLink {
     if (since !== undefined && own - since >= SILENT_AFTER && !this.#dialer.dialling) this.#dialer.dial();
   }
 
-  /** What the peer has still to take, this turn's parts included. */
+  /** The bytes that the peer has yet to take, including this turn's parts. */
   get unsentBytes(): number {
     return this.#established === undefined ? 0 : this.#established.session.bufferedBytes + this.#writer.length;
   }
 
-  /** Where to put this turn's parts; undefined when nothing can be sent now. */
+  /** Returns the writer for this turn's parts, or undefined if nothing can be sent now. */
   writer(): ByteWriter | undefined {
     const established = this.#established;
     if (established === undefined) return undefined;

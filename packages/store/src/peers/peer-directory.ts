@@ -1,7 +1,7 @@
-// What both ends of a session need to know to judge each other.
+// The facts that both ends of a session need to check each other.
 import type { NodeId } from '@reknit/consensus';
 import type { ClusterId } from '../cluster/identity.js';
-import type { Objection } from '../cluster/membership.js';
+import type { Membership, Objection } from '../cluster/membership.js';
 import type { Introduction, News, RefusalReason } from './handshake.js';
 
 export interface PeerDirectory {
@@ -10,17 +10,28 @@ export interface PeerDirectory {
   readonly incarnation: string;
   readonly bootId: string;
   readonly secret: Uint8Array;
-  /** A member of the cluster, or one that was: its session is judged once it has proved who it is. */
+  /** Tells whether the node is or was a member. Its session is judged once it has proved its identity. */
   knows(node: NodeId): boolean;
-  /** Undefined when this incarnation may speak for this member. */
+  /** Returns undefined if this incarnation may act as that member. */
   objection(from: NodeId, incarnation: string): Objection | undefined;
-  /** For who does not know this member; undefined while there is none. */
+  /** Returns the membership to tell a peer that does not know this member, if there is any. */
   news(): News | undefined;
 }
 
+export const peerDirectoryOf = (
+  membership: Membership,
+  own: Pick<PeerDirectory, 'self' | 'incarnation' | 'bootId' | 'secret'>,
+): PeerDirectory => ({
+  ...own,
+  clusterId: membership.cluster.id,
+  knows: (node) => node !== own.self && membership.knows(node),
+  objection: (from, theirs) => membership.objection(from, theirs),
+  news: () => membership.news,
+});
+
 /**
- * Undefined when the introduction is acceptable; its proof, and then who it is, are judged apart from it. Whether the dialler has met
- * whom it meant, it sees by the answer, which is proven.
+ * Returns undefined if the introduction is acceptable. Its proof and its identity are checked separately. The dialer learns from
+ * the proven answer whether it has reached the right member.
  */
 export function judge(
   directory: PeerDirectory,

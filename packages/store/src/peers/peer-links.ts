@@ -2,9 +2,11 @@
 // that it dialled. Either one ending is reported as the peer's loss at once, because the kernel closes the sockets of a
 // process that dies; it is a hint, and what follows from it is the protocol's to decide. A session that is replaced counts as
 // a loss too, so that between `onUp` and `onLost` frames arrive in order and without gaps.
+
 import { assert, ByteReader, type ByteWriter, type Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { CloseReason, Listener, Runtime, Session, SessionHandlers } from '@reknit/runtime';
+import { StartError } from '../start-error.js';
 import { readParts } from './frames.js';
 import type { News, RefusalReason } from './handshake.js';
 import { type AdmissionAnswer, type Applicant, IncomingLink } from './incoming-link.js';
@@ -12,7 +14,7 @@ import { OutgoingLink } from './outgoing-link.js';
 import type { PeerDirectory } from './peer-directory.js';
 
 export interface PeerHandlers {
-  /** A sign of life: before the parts of the frame. */
+  /** A frame is a sign of life. This is called before its parts are handled. */
   onFrame(from: NodeId): void;
   /** @param fresh false for a frame that was duplicated or overtaken on its session */
   onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): void;
@@ -23,13 +25,13 @@ export interface PeerHandlers {
   onNews(news: News): void;
 }
 
-/** Of the number that every frame begins with. */
+/** Every frame begins with a sequence number of this size. */
 const SEQUENCE_BYTES = 4;
 
 interface Peer {
   readonly outgoing: OutgoingLink;
   incoming: IncomingLink | undefined;
-  /** Of the incoming session. */
+  /** The highest sequence number seen on the incoming session. */
   lastFrame: number;
   up: boolean;
 }
@@ -49,7 +51,7 @@ export class PeerLinks {
     this.#handlers = handlers;
   }
 
-  /** The peers from now on, by their addresses. Links to others end; to new ones they are made, as soon as `dialAll` was called. */
+  /** Sets the peers and their addresses. Links to others end, and new peers are dialled once `dialAll` has been called. */
   connect(addresses: ReadonlyMap<NodeId, string>): void {
     for (const id of [...this.#peers.keys()]) if (!addresses.has(id)) this.#drop(id);
     for (const [id, address] of addresses) {
@@ -59,8 +61,19 @@ export class PeerLinks {
     }
   }
 
-  listen(address: string, ready: (error: Error | undefined) => void): void {
-    this.#listeners.push(this.#runtime.network.listen(address, (session) => this.#accept(session), ready));
+  /** @param listening called once: when all addresses are bound, or with the first that cannot be */
+  listen(addresses: readonly string[], listening: (error: StartError | undefined) => void): void {
+    let pending = addresses.length;
+    let failed = false;
+    for (const address of addresses) {
+      const ready = (error: Error | undefined): void => {
+        if (failed) return;
+        failed = error !== undefined;
+        if (error !== undefined) listening(cannotListen(address, error));
+        else if (--pending === 0) listening(undefined);
+      };
+      this.#listeners.push(this.#runtime.network.listen(address, (session) => this.#accept(session), ready));
+    }
   }
 
   dialAll(): void {
@@ -82,7 +95,7 @@ export class PeerLinks {
     return count;
   }
 
-  /** Where to put parts for a peer in this turn; undefined when they would be lost anyway. */
+  /** Returns the writer for this turn's parts to a peer, or undefined if they would be lost anyway. */
   writer(peer: NodeId): ByteWriter | undefined {
     return this.#peers.get(peer)?.outgoing.writer();
   }
@@ -92,7 +105,7 @@ export class PeerLinks {
     return this.#peers.get(peer)?.outgoing.unsentBytes ?? 0;
   }
 
-  /** To be called about ten times a second. @param own the member's own time, which leaves out its stalls */
+  /** Call this about ten times a second. @param own the member's own time, which leaves out its stalls */
   tick(own: Millis): void {
     for (const { outgoing, incoming } of this.#peers.values()) {
       incoming?.sendDueReceipt();
@@ -156,7 +169,7 @@ export class PeerLinks {
     });
   }
 
-  /** Whoever objects dials again and again. */
+  /** An objecting peer keeps dialling, so a repeated objection is reported only once. */
   #onObjection(id: NodeId, reason: RefusalReason, detail: string): void {
     if (detail === this.#lastObjection) return;
     this.#lastObjection = detail;
@@ -194,3 +207,10 @@ export class PeerLinks {
     return peer;
   }
 }
+
+const cannotListen = (address: string, error: Error): StartError =>
+  new StartError(
+    'address-in-use',
+    `cannot listen for peers on ${address}: ${error.message}`,
+    'end the process that holds it, or choose another with --listen-peer-urls',
+  );

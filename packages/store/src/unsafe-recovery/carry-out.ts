@@ -1,45 +1,44 @@
-// Going on alone (stop-signs, rule 13), before a member is created: its log and its state become the beginning of a new branch
-// in which it alone votes. Nobody reopens the old stage: the new one stands behind a stop-sign that never was, in a branch of its
-// own, so that whatever the others still say or hold is another history's.
+// Carries out an unsafe recovery (rule S13 in the README) before the member is created. Its log and state become the beginning of a
+// new branch, in which it is the only voter. The old epoch is never reopened: the new one follows a synthetic stop-sign, so
+// whatever the other members still send or hold belongs to another history.
 //
-// Everything in the log counts as decided: what was not might have been, elsewhere. Revisions leap beyond any that the lost ones can have
-// given out, and the gap is compacted: no client takes a new revision for an old one. Every step may be done twice; the order's
-// note goes last.
+// Everything in the log counts as decided, because it may have been decided elsewhere. Revisions jump past any that the lost
+// members can have issued, and the gap is compacted, so no client takes a new revision for an old one. Every step can be
+// repeated, and the order is removed last.
 import { assert } from '@reknit/base';
 import { decodeStage, type Entry, type Epoch, type Index, UnreadableLogError } from '@reknit/consensus';
 import { CorruptRecordError, type KeySpace } from '@reknit/mvcc';
 import type { Logger, Runtime } from '@reknit/runtime';
 import type { GroupId, GroupLog, Wal } from '@reknit/wal';
-import { findSelf } from '../cluster/find-self.js';
-import { deriveCluster } from '../cluster/identity.js';
+import { deriveCluster, findSelf } from '../cluster/identity.js';
 import { Membership } from '../cluster/membership.js';
-import { groupRecordOf, type StageRecord, writeGroupRecord } from '../configuration/group-record.js';
+import { epochAtStart } from '../configuration/epoch-at-start.js';
+import { type EpochRecord, groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
 import type { Configuration } from '../configuration/record.js';
-import { stageAtStart } from '../configuration/stage-at-start.js';
-import { DataDirectory, isRefusal, type UnsafeRecovery } from '../data-directory.js';
 import { Applier } from '../group/applier.js';
 import { holds } from '../group/fit-log.js';
-import { InstallNotes } from '../install-notes.js';
-import { openLog } from '../open-log.js';
-import { openState } from '../open-state.js';
 import { KEYSPACES, type KeyspaceName, type MemberOptions } from '../options.js';
 import { StartError } from '../start-error.js';
+import { DataDirectory, isRefusal, type UnsafeRecovery } from '../storage/data-directory.js';
+import { InstallNotes } from '../storage/install-notes.js';
+import { openLog } from '../storage/open-log.js';
+import { openState } from '../storage/open-state.js';
 
-/** More than a cluster gives out between two looks at it: as etcd's tools advise. */
+/** This is more revisions than the lost members can have issued. etcd's tools advise the same number. */
 const LEAP = 1_000_000_000;
 const CHUNK_BYTES = 4 * 1024 * 1024;
 
-interface Ground {
+interface RecoveryContext {
   readonly runtime: Runtime;
   readonly options: MemberOptions;
   readonly directory: DataDirectory;
   readonly order: UnsafeRecovery;
   readonly wal: Wal;
-  /** The last that was in force. */
+  /** The last configuration that was in force. */
   readonly before: Configuration;
 }
 
-/** @param done called once: nothing was ordered, or it is carried out; or why it cannot be */
+/** @param done called once, with an error if an order exists and cannot be carried out */
 export function carryOutRecovery(runtime: Runtime, options: MemberOptions, done: (error: StartError | undefined) => void): void {
   const { disk } = runtime;
   if (!disk.exists(`${options.dataDirectory}/unsafe-recovery.json`)) return done(undefined);
@@ -58,9 +57,9 @@ export function carryOutRecovery(runtime: Runtime, options: MemberOptions, done:
   }
 }
 
-function carryOut(ground: Ground, done: (error: StartError | undefined) => void): void {
-  const { wal, directory, runtime, order } = ground;
-  const spaces = KEYSPACES.map(({ name, group }) => open(ground, name, group as GroupId));
+function carryOut(context: RecoveryContext, done: (error: StartError | undefined) => void): void {
+  const { wal, directory, runtime, order } = context;
+  const spaces = KEYSPACES.map(({ name, group }) => open(context, name, group as GroupId));
   let at = 0;
   const finish = (error: StartError | undefined): void => {
     for (const { space } of spaces) space.close();
@@ -69,15 +68,15 @@ function carryOut(ground: Ground, done: (error: StartError | undefined) => void)
   };
   const failed = (error: Error): void => finish(cannot(directory.path, error));
   const next = (): void => {
-    const place = spaces[at++];
-    if (place !== undefined) return catchUp(place, runtime.log, next, failed);
-    const configuration = newConfiguration(ground, spaces);
+    const keyspace = spaces[at++];
+    if (keyspace !== undefined) return catchUp(keyspace, runtime.log, next, failed);
+    const configuration = newConfiguration(context, spaces);
     let open = spaces.length;
     for (const each of spaces) {
-      renew(ground, each, configuration, (error) => {
+      renew(context, each, configuration, (error) => {
         if (error !== undefined) return failed(error);
         if (--open > 0) return;
-        conclude(ground, configuration);
+        conclude(context, configuration);
         runtime.log.log('warn', 'unsafe recovery carried out: this member goes on alone', { branch: order.branch });
         finish(undefined);
       });
@@ -86,15 +85,15 @@ function carryOut(ground: Ground, done: (error: StartError | undefined) => void)
   next();
 }
 
-interface Place {
+interface OpenKeyspace {
   readonly name: KeyspaceName;
   readonly group: GroupId;
   readonly space: KeySpace;
   readonly log: GroupLog;
-  readonly first: StageRecord;
+  readonly first: EpochRecord;
 }
 
-function open({ options, runtime, directory, wal, before }: Ground, name: KeyspaceName, group: GroupId): Place {
+function open({ options, runtime, directory, wal, before }: RecoveryContext, name: KeyspaceName, group: GroupId): OpenKeyspace {
   const { genesis } = directory;
   const log = wal.groups.get(group);
   assert(genesis !== undefined && log !== undefined, 'what had begun has a genesis and a log', () => name);
@@ -108,12 +107,12 @@ function open({ options, runtime, directory, wal, before }: Ground, name: Keyspa
   });
   const self = directory.identity.memberId.padStart(16, '0') as Configuration['members'][number]['id'];
   const renewed = space.flushed.branch !== log.identity.branch;
-  const first = renewed ? undefined : stageAtStart(self, genesis, space, log, before).first;
+  const first = renewed ? undefined : epochAtStart(self, genesis, space, log, before).first;
   return { name, group, space, log, first: first ?? { stage: groupRecordOf(space).stage!.stage, start: 0, previous: undefined } };
 }
 
-/** Applies what the log holds, decided or not; not what follows a stop-sign behind which nobody has begun. */
-function catchUp({ space, log, first }: Place, logger: Logger, done: () => void, failed: (error: Error) => void): void {
+/** Applies the whole log, decided or not, up to a stop-sign whose next epoch has not begun. */
+function catchUp({ space, log, first }: OpenKeyspace, logger: Logger, done: () => void, failed: (error: Error) => void): void {
   const { branch, epoch } = log.identity;
   if (space.applied.branch !== branch || (space.applied.index > 0 && !holds(log, space.applied))) return done();
   let stage = groupRecordOf(space).stage ?? first;
@@ -131,11 +130,11 @@ function catchUp({ space, log, first }: Place, logger: Logger, done: () => void,
   });
   const isOver = (entry: { readonly index: number; readonly kind: string }): boolean =>
     entry.kind === 'stop-sign' && entry.index > log.epochStart;
-  /** Undefined at the end. */
+  /** Returns undefined at the end of the log. */
   const applyMore = (): 'more' | undefined => {
     const from = space.applied.index + 1;
     const read = log.read(from, log.lastIndex, CHUNK_BYTES);
-    // Whoever ordered this was told that it is kept.
+    // The operator was told that this entry would be kept.
     if (read.length === 0 && log.damaged.includes(from)) throw new UnreadableLogError(from as Index);
     const end = read.findIndex(isOver);
     const entries = end < 0 ? read : read.slice(0, end);
@@ -167,42 +166,42 @@ function applyAll(applier: Applier, space: KeySpace, branch: string): void {
   }
 }
 
-/** The same on every try: the log's epochs and the record do not change before it is in force. */
-function newConfiguration({ before, directory, order }: Ground, places: readonly Place[]): Configuration {
-  const recorded = places.map(({ space }) => groupRecordOf(space).configuration).find((each) => each !== undefined);
+/** The result is the same on every attempt, because the log's epochs and the record do not change before it is in force. */
+function newConfiguration({ before, directory, order }: RecoveryContext, keyspaces: readonly OpenKeyspace[]): Configuration {
+  const recorded = keyspaces.map(({ space }) => groupRecordOf(space).configuration).find((each) => each !== undefined);
   const latest = recorded !== undefined && recorded.version >= before.version ? recorded : before;
-  const begun = places.find(({ space }) => space.flushed.branch === order.branch);
-  const epochs = places.map(({ space, log }) => Math.max(log.identity.epoch, groupRecordOf(space).stage?.stage.epoch ?? 1));
+  const begun = keyspaces.find(({ space }) => space.flushed.branch === order.branch);
+  const epochs = keyspaces.map(({ space, log }) => Math.max(log.identity.epoch, groupRecordOf(space).stage?.stage.epoch ?? 1));
   const epoch = begun === undefined ? Math.max(...epochs) + 1 : groupRecordOf(begun.space).stage!.stage.epoch;
   const { plan: _, ...rest } = latest;
   const members = latest.members.filter(({ incarnation }) => incarnation === directory.identity.incarnation);
   assert(members.length === 1, 'a survivor is a member', () => latest);
   const removed = new Set([...latest.removed, ...latest.members.filter((each) => !members.includes(each)).map(({ id }) => id)]);
-  // In force already, after a crash between the two keyspaces.
+  // After a crash between the two keyspaces, the new configuration is already in force.
   if (latest.members.length === 1 && latest.epoch === epoch) return latest;
   const alone = members.map((each) => ({ ...each, role: 'voter' as const }));
   return { ...rest, version: latest.version + 1, epoch, members: alone, removed: [...removed] };
 }
 
-/** State first, then the log behind it, as after a snapshot. */
+/** The state is renewed first and the log after it, as in a snapshot install. */
 function renew(
-  { order, wal }: Ground,
-  place: Place,
+  { order, wal }: RecoveryContext,
+  keyspace: OpenKeyspace,
   configuration: Configuration,
   done: (error: Error | undefined) => void,
 ): void {
-  const { space, log, name } = place;
+  const { space, log, name } = keyspace;
   const follow = (error: Error | undefined): void => {
     if (error !== undefined) return done(error);
     if (log.identity.branch === order.branch) return done(undefined);
     const { index, round, epoch } = space.flushed;
-    const group = place.group;
+    const group = keyspace.group;
     wal.setBase({ group, branch: order.branch, epoch, index, round, epochStart: index - 1 }, () => undefined);
     wal.beginEpoch({ group, branch: order.branch, epoch: epoch + 1 }, index, () => done(undefined));
   };
   if (space.flushed.branch === order.branch) return follow(undefined);
   const record = groupRecordOf(space);
-  const { stage } = record.stage ?? place.first;
+  const { stage } = record.stage ?? keyspace.first;
   const index = space.applied.index + 1;
   const epoch = configuration.epoch as Epoch;
   const voters = configuration.members.map(({ id }) => id);
@@ -218,7 +217,7 @@ function renew(
   space.flush(follow);
 }
 
-function conclude({ runtime, directory, order, before }: Ground, configuration: Configuration): void {
+function conclude({ runtime, directory, order, before }: RecoveryContext, configuration: Configuration): void {
   const { genesis, identity } = directory;
   assert(genesis !== undefined, 'what had begun has a genesis');
   for (const { name } of KEYSPACES) new InstallNotes(runtime, directory.path, name).settle(Number.POSITIVE_INFINITY);
@@ -228,7 +227,7 @@ function conclude({ runtime, directory, order, before }: Ground, configuration: 
   directory.unsafeRecoveryDone();
 }
 
-/** Of its disk, not of this program. */
+/** Tells whether the disk caused the error, rather than a defect of this program. */
 const isDamage = (error: unknown): error is Error =>
   error instanceof UnreadableLogError || error instanceof CorruptRecordError || isRefusal(error);
 

@@ -1,21 +1,22 @@
-// The order to go on alone, given by an operator to the one survivor of a cluster whose majority is lost for good. It is bound to
-// what was reported, names everybody who is given up, expires, and is signed with the cluster's secret. The member only notes it,
-// durably, and ends; its next start carries it out.
+// An operator's order to one survivor to continue alone, after the majority is lost for good. The order is bound to the member's
+// report, names every member that is given up, expires, and is signed with the cluster's secret. The member only stores it and
+// ends. Its next start carries it out.
+
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { MalformedBytesError, toHex, utf8Decode, utf8Encode } from '@reknit/base';
-import type { StoreMember } from '../member.js';
 import { StartError } from '../start-error.js';
-import { holdingsOf } from './report.js';
+import type { RecoveryMember } from './report.js';
+import { type Choice, chooseSurvivor, type HoldingsReport, holdingsOf } from './report.js';
 
 export interface RecoveryOrder {
-  /** Of the member's report. */
+  /** The fingerprint of the member's report. */
   readonly fingerprint: string;
-  /** Ids of all its other members. */
+  /** The ids of all other members. */
   readonly abandon: readonly string[];
-  /** ms since 1970. */
+  /** The expiry time in ms since 1970. */
   readonly expiresAt: number;
-  /** From `proveRecoveryOrder`. */
+  /** The result of `proveRecoveryOrder`. */
   readonly proof: string;
 }
 
@@ -23,7 +24,7 @@ export type OrderAnswer =
   | { readonly accepted: true; readonly branch: string }
   | { readonly accepted: false; readonly status: 400 | 401 | 409; readonly reason: string };
 
-/** @param secret the cluster's */
+/** @param secret the cluster's secret */
 export const proveRecoveryOrder = (
   secret: Uint8Array,
   { fingerprint, abandon, expiresAt }: Omit<RecoveryOrder, 'proof'>,
@@ -39,8 +40,8 @@ export function decodeRecoveryOrder(body: Uint8Array): RecoveryOrder {
   return { fingerprint, abandon: ids, expiresAt, proof };
 }
 
-/** Accepted, the member ends as soon as the answer is on its way. */
-export function takeRecoveryOrder(member: StoreMember, order: RecoveryOrder): OrderAnswer {
+/** If the order is accepted, the member ends as soon as the answer is on its way. */
+export function takeRecoveryOrder(member: RecoveryMember, order: RecoveryOrder): OrderAnswer {
   const refuse = (status: 400 | 401 | 409, reason: string): OrderAnswer => ({ accepted: false, status, reason });
   // The proof is over 256 bits of a keyed hash: how long a comparison takes tells nothing that helps to forge one.
   if (order.proof !== proveRecoveryOrder(member.options.secret, order))
@@ -80,7 +81,7 @@ export function takeRecoveryOrder(member: StoreMember, order: RecoveryOrder): Or
   return { accepted: true, branch };
 }
 
-/** The answer has left by then. */
+/** The answer has left after this many ms. */
 const ANSWER_MS = 50;
 
 function parse(body: Uint8Array): Readonly<Record<string, unknown>> {
@@ -90,3 +91,16 @@ function parse(body: Uint8Array): Readonly<Record<string, unknown>> {
     throw new MalformedBytesError('an order is JSON');
   }
 }
+
+/** Lets a driver choose a survivor and sign the order, knowing the members only by their HTTP answers. */
+export interface LastResort {
+  /** @param reports the members' answers to `GET /reknit/unsafe-recovery` */
+  choose(reports: readonly object[]): Choice | undefined;
+  prove(order: Omit<RecoveryOrder, 'proof'>): string;
+}
+
+/** @param secret the cluster's secret */
+export const lastResortOf = (secret: Uint8Array): LastResort => ({
+  choose: (reports) => chooseSurvivor(reports as readonly HoldingsReport[]),
+  prove: (order) => proveRecoveryOrder(secret, order),
+});

@@ -1,16 +1,36 @@
-// What a member holds, told without a quorum: the ground on which an operator chooses a survivor when the majority is lost for good. The
-// fingerprint names exactly this state: an order that quotes it is void once anything has changed.
+// A member reports what it holds without needing a quorum, so that an operator can choose a survivor when the majority is lost
+// for good. The fingerprint names exactly this state, so an order that quotes it is void once anything has changed.
+
 import { sha256 } from '@noble/hashes/sha2.js';
 import { toHex, utf8Encode } from '@reknit/base';
-import type { StoreMember } from '../member.js';
+import type { NodeId } from '@reknit/consensus';
+import type { Runtime } from '@reknit/runtime';
+import type { ClusterMember } from '../cluster/identity.js';
+import type { Configuration } from '../configuration/record.js';
+import type { Group } from '../group/group.js';
+import type { StartError } from '../start-error.js';
+import type { DataDirectory } from '../storage/data-directory.js';
+
+/** The part of a member that reports its holdings and takes a recovery order. */
+export interface RecoveryMember {
+  readonly runtime: Runtime;
+  readonly options: { readonly secret: Uint8Array };
+  readonly self: ClusterMember;
+  readonly directory: DataDirectory;
+  readonly started: boolean;
+  readonly groups: Iterable<Group>;
+  readonly reconfiguration: { readonly applied: Configuration | undefined };
+  reaches(node: NodeId): boolean;
+  fail(error: StartError): void;
+}
 
 export interface HeldKeyspace {
   readonly keyspace: string;
   readonly epoch: number;
-  /** Of the last entry in the log, decided or not. */
+  /** The index of the last entry in the log, decided or not. */
   readonly lastIndex: number;
   readonly lastRound: number;
-  /** As far as this member knows. */
+  /** The last index that this member knows to be decided. */
   readonly decidedIndex: number;
   readonly appliedIndex: number;
   readonly revision: number;
@@ -21,15 +41,15 @@ export interface HoldingsReport {
   readonly id: string;
   readonly incarnation: string;
   readonly branch: string;
-  /** There is a leader that a majority confirms: nothing unsafe is needed, and nothing unsafe is done. */
+  /** The cluster has a leader, so an unsafe recovery is neither needed nor allowed. */
   readonly hasQuorum: boolean;
   readonly members: readonly { readonly id: string; readonly name: string; readonly role: string; readonly linked: boolean }[];
   readonly keyspaces: readonly HeldKeyspace[];
   readonly fingerprint: string;
 }
 
-/** Undefined before the genesis: there is nothing to recover then. */
-export function holdingsOf(member: StoreMember): HoldingsReport | undefined {
+/** Returns undefined before the genesis, when there is nothing to recover. */
+export function holdingsOf(member: RecoveryMember): HoldingsReport | undefined {
   const configuration = member.reconfiguration.applied;
   const branch = member.directory.genesis?.branch;
   if (!member.started || configuration === undefined || branch === undefined) return undefined;
@@ -61,13 +81,13 @@ export function holdingsOf(member: StoreMember): HoldingsReport | undefined {
 }
 
 export interface Choice {
-  /** Who holds most. */
+  /** The member that holds most. */
   readonly survivor: HoldingsReport;
-  /** For people: what may be lost, keyspace by keyspace. */
+  /** Describes for people what each keyspace may lose. */
   readonly losses: readonly string[];
 }
 
-/** Among those that are left, by what the protocols themselves would elect by. Undefined when there is none. */
+/** Ranks the remaining members as an election would. Returns undefined if there is none. */
 export function chooseSurvivor(reports: readonly HoldingsReport[]): Choice | undefined {
   const [survivor] = [...reports].sort(
     (left, right) => compareIn('default', right, left) || compareIn('_system', right, left) || (left.id < right.id ? -1 : 1),

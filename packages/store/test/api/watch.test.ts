@@ -1,8 +1,7 @@
 // etcd's Watch as a client sees it, on one member and on a follower of three.
 import { createPutRequest, createRequestOp, encodePutRequest } from '@reknit/etcd-api';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { WATCH_LIMITS } from '../../src/api/watch/limits.js';
-import { watchHandler } from '../../src/api/watch/watch-service.js';
+import { WATCH_LIMITS, watchHandler } from '../../src/api/watch/watch-service.js';
 import { ALL, bytes, callsOf, type EtcdCalls } from '../support/etcd-calls.js';
 import { TestCluster, type TestMember } from '../support/test-cluster.js';
 import { WatchClient } from '../support/watch-client.js';

@@ -4,12 +4,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Change,
+  type ClusterView,
   closed,
   closedUnchanged,
   type Decision,
   decide,
   pinned,
-  type Surroundings,
   stopping,
 } from '../../src/configuration/changes.js';
 import {
@@ -40,15 +40,15 @@ const THREE: Configuration = {
   requests: [],
 };
 
-const ALL_UP: Surroundings = { reaches: () => true, inSync: () => true, speakers: () => [] };
-const without = (...down: readonly number[]): Surroundings => ({
+const ALL_UP: ClusterView = { reaches: () => true, inSync: () => true, participants: () => [] };
+const without = (...down: readonly number[]): ClusterView => ({
   reaches: (member) => !down.map(id).includes(member),
   inSync: () => false,
-  speakers: () => [],
+  participants: () => [],
 });
 
 let asked = 0;
-const ask = (now: Configuration, change: Change, around: Surroundings = ALL_UP): Decision =>
+const ask = (now: Configuration, change: Change, around: ClusterView = ALL_UP): Decision =>
   decide(now, { id: `request ${++asked}`, epoch: undefined, change }, around);
 
 const text = (decision: Decision): string => (decision.kind === 'refused' ? decision.failure.message : decision.kind);

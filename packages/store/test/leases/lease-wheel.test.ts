@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { LeaseClock } from '../../src/group/leases/lease-clock.js';
 import { LeaseWheel, type WheelTimer } from '../../src/group/leases/lease-wheel.js';
+import { LeaseClock } from '../../src/group/leases/lessor.js';
 
 interface Timer extends WheelTimer {
   readonly name: number;

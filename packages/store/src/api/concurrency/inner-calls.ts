@@ -1,4 +1,4 @@
-// What Lock and Election do to the key space: as a client within the member, through the group's log and its barriers.
+// The reads and writes of Lock and Election. They go through the group's log and read barriers, as a client's would.
 import { assert, concatBytes, utf8Encode } from '@reknit/base';
 import {
   createCompare,
@@ -19,14 +19,14 @@ import { type ApplyResult, refusal } from '../../group/apply.js';
 import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
 import type { WriteWaiter } from '../../group/writes.js';
-import { MALFORMED } from '../decoded.js';
+import { MALFORMED } from '../context.js';
 
-/** As etcd's: whatever these services themselves refuse has this code. */
+/** As in etcd, every error of these services has the code Unknown. */
 export const unknown = (message: string): Failure => ({ code: Status.unknown, message });
 
 /** Exactly one of the two is called, once. */
 export interface Outcome {
-  /** The state is that of the entry: reads made now see what it did, and nothing later. @param succeeded of a transaction */
+  /** A read made in this call sees the state right after the entry. @param succeeded the result of a transaction's comparison */
   done(succeeded: boolean): void;
   failed(failure: Failure): void;
 }
@@ -34,22 +34,22 @@ export interface Outcome {
 const ASCENDING = 1;
 const DESCENDING = 2;
 const BY_CREATE_REVISION = 2;
-/** Of compares, for equality. */
+/** These are the targets of a comparison. */
 const CREATE_TARGET = 1;
 const MOD_TARGET = 2;
 
-/** Candidates for a name stand at `name/HEX`, with their lease. */
+/** The candidates for a name have the keys `name/HEX`, where HEX is their lease id. */
 const candidatePrefix = (name: Uint8Array): Uint8Array => concatBytes([name, utf8Encode('/')]);
 export const candidateKey = (name: Uint8Array, lease: bigint): Uint8Array =>
   concatBytes([candidatePrefix(name), utf8Encode(lease.toString(16))]);
 
-/** All of them, as a range. */
+/** Returns the key range of all candidates for a name. */
 export const candidatesOf = (name: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } => ({
   key: candidatePrefix(name),
   rangeEnd: concatBytes([name, utf8Encode('0')]),
 });
 
-/** Changes `key` only if its create revision is still this one; 0: if it is not there. @param otherwise what is done then */
+/** Changes `key` only if it has this create revision, where 0 means absent. Otherwise it runs the operations in `otherwise`. */
 export function changeIfCreatedAt(
   group: Group,
   key: Uint8Array,
@@ -63,18 +63,18 @@ export function changeIfCreatedAt(
   write(group, Operation.txn, encodeTxnRequest(request), outcome);
 }
 
-/** Nobody waits for it. */
+/** The caller does not wait for the outcome. */
 export function deleteIfWrittenAt(group: Group, { key, modRevision }: Pick<KeyValue, 'key' | 'modRevision'>): void {
   const compare = [createCompare({ key, target: MOD_TARGET, modRevision })];
   const request = createTxnRequest({ compare, success: [deleting(key)] });
   write(group, Operation.txn, encodeTxnRequest(request), { done: () => undefined, failed: () => undefined });
 }
 
-/** @param lease 0: the key keeps its own, or a leader that proclaims without naming it would lead for ever */
+/** With lease 0 the key keeps its lease. Otherwise a leader that proclaims without naming its lease would lead for ever. */
 export const putting = (key: Uint8Array, value: Uint8Array, lease: bigint): RequestOp =>
   createRequestOp({ requestPut: createPutRequest({ key, value, lease, ignoreLease: lease === 0n }) });
 
-/** Of a key that is there: its value stays. */
+/** Rewrites an existing key and keeps its value. */
 export const touching = (key: Uint8Array, lease: bigint): RequestOp =>
   createRequestOp({ requestPut: createPutRequest({ key, lease, ignoreValue: true }) });
 
@@ -88,7 +88,7 @@ export function write(group: Group, operation: Operation, request: Uint8Array, o
   group.write(operation, request, new InnerWrite(group, outcome));
 }
 
-/** What reads the state and answers last: a damaged record becomes an answer too. */
+/** Runs a read of the state, and turns a damaged record into a failure. */
 export function undamaged(group: Group, read: () => void, failed: (failure: Failure) => void): void {
   try {
     read();
@@ -99,19 +99,19 @@ export function undamaged(group: Group, read: () => void, failed: (failure: Fail
   }
 }
 
-/** After a barrier: everything acknowledged before now is there. */
+/** Runs the read after a barrier, so it sees everything that was acknowledged before now. */
 export function confirmed(group: Group, read: () => void, failed: (failure: Failure) => void): void {
   group.read({ ready: () => undamaged(group, read, failed), failed });
 }
 
-/** In the local state. */
+/** Reads from the local state, without a barrier. */
 export const get = (group: Group, key: Uint8Array): KeyValue | undefined => one(group, { key });
 
-/** Who leads: of all candidates that are there, the one that came first. */
+/** Returns the oldest candidate, which is the leader. */
 export const firstCandidate = (group: Group, name: Uint8Array): KeyValue | undefined =>
   one(group, { ...candidatesOf(name), limit: 1, sortOrder: ASCENDING, sortTarget: BY_CREATE_REVISION });
 
-/** Of those that came before a revision, the last. */
+/** Returns the newest candidate that was created before this revision. */
 export const lastCandidateBefore = (group: Group, name: Uint8Array, createRevision: number): KeyValue | undefined =>
   createRevision <= 1
     ? undefined

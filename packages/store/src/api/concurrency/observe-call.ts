@@ -1,11 +1,12 @@
-// Election.Observe: each leader of a name, and what it proclaims, as it comes. As etcd: who watches is told of the leader at
-// hand first; between two leaders nothing is sent, and of leaders that followed each other quickly some may be passed over.
+// Election.Observe streams each leader of a name and the values that it proclaims. As in etcd, the current leader comes first,
+// nothing is sent between two leaders, and leaders that follow each other quickly may be skipped.
+
 import { encodeLeaderResponse } from '@reknit/etcd-api';
 import type { CallContext, Failure, StreamReply } from '@reknit/grpc';
 import type { KeyValue, StreamSink, WatchBatch, Watcher, WatcherSink, WatchStream } from '@reknit/mvcc';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
-import type { StoreMember } from '../../member.js';
+import type { ApiMember } from '../context.js';
 import { headerOf } from '../context.js';
 import { candidatesOf, confirmed, firstCandidate, undamaged } from './inner-calls.js';
 import type { OpenCalls } from './open-calls.js';
@@ -16,18 +17,18 @@ const ONLY_PUTS = { noPut: false, noDelete: true };
 const ONE_KEY = new Uint8Array(0);
 
 export class ObserveCall implements StreamSink, WatcherSink {
-  readonly #member: StoreMember;
+  readonly #member: ApiMember;
   readonly #group: Group;
   readonly #name: Uint8Array;
   readonly #reply: StreamReply;
   readonly #stream: WatchStream;
-  /** Of the leader's key, or of all candidates while there is none. */
+  /** Watches the leader's key, or all candidates while there is no leader. */
   #watched: Watcher | undefined;
   #awaited: 'first-candidate' | 'news-of-the-leader' = 'first-candidate';
   #room = true;
   #release: () => void = () => undefined;
 
-  constructor(member: StoreMember, group: Group, name: Uint8Array, reply: StreamReply) {
+  constructor(member: ApiMember, group: Group, name: Uint8Array, reply: StreamReply) {
     this.#member = member;
     this.#group = group;
     this.#name = name;

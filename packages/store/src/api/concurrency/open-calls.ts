@@ -1,12 +1,12 @@
 // Calls of Lock, Campaign and Observe that one member keeps open. Each costs a few kilobytes; etcd has no limit.
 import { type Failure, Status, type UnaryReply } from '@reknit/grpc';
-import { Fellows } from './fellows.js';
+import { SessionWaiters } from './session-waiters.js';
 
 const OPEN_CALLS_MAX = 20_000;
 
 /** Counts calls from beginning to end. */
 export class OpenCalls {
-  readonly fellows: Fellows = new Fellows();
+  readonly waiters: SessionWaiters = new SessionWaiters();
   readonly #max: number;
   #count = 0;
 
@@ -14,7 +14,7 @@ export class OpenCalls {
     this.#max = max;
   }
 
-  /** False: there are too many; the call is answered then. */
+  /** Returns false, and fails the call, if too many are open. */
   begin(reply: Pick<UnaryReply, 'fail'>): boolean {
     if (this.#count >= this.#max) {
       reply.fail(tooMany(this.#max));

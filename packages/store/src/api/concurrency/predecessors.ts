@@ -1,13 +1,13 @@
-// Waits until all candidates that came before a revision are gone, one after another from the last: so the end of one
-// candidate wakes one waiter, not all.
+// Waits until all candidates older than a revision are gone. It watches only the newest of them at a time, so a deletion wakes
+// one waiter instead of all.
 import type { Failure } from '@reknit/grpc';
 import type { StreamSink, WatchBatch, Watcher, WatcherSink, WatchStream } from '@reknit/mvcc';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { lastCandidateBefore, undamaged } from './inner-calls.js';
 
-export interface PredecessorsOutlets {
-  /** 'at-once': there was nobody when it was asked. */
+export interface PredecessorsCallbacks {
+  /** 'at-once' means that there was no predecessor at the first look. */
   gone(when: 'at-once' | 'later'): void;
   failed(failure: Failure): void;
 }
@@ -18,17 +18,17 @@ export class Predecessors implements StreamSink, WatcherSink {
   readonly #group: Group;
   readonly #name: Uint8Array;
   readonly #createRevision: number;
-  readonly #outlets: PredecessorsOutlets;
+  readonly #callbacks: PredecessorsCallbacks;
   readonly #stream: WatchStream;
   #watched: Watcher | undefined;
   #waited = false;
 
-  /** Nothing is called before `begin`. @param createRevision of the one who waits */
-  constructor(group: Group, name: Uint8Array, createRevision: number, outlets: PredecessorsOutlets) {
+  /** No callback runs before `begin`. @param createRevision the create revision of the waiting candidate */
+  constructor(group: Group, name: Uint8Array, createRevision: number, callbacks: PredecessorsCallbacks) {
     this.#group = group;
     this.#name = name;
     this.#createRevision = createRevision;
-    this.#outlets = outlets;
+    this.#callbacks = callbacks;
     this.#stream = group.watches.openStream(this);
   }
 
@@ -36,7 +36,7 @@ export class Predecessors implements StreamSink, WatcherSink {
     this.#look();
   }
 
-  /** Nothing is called after it. Idempotent. */
+  /** No callback runs after this. Calling it twice does no harm. */
   cancel(): void {
     this.#stream.close();
   }
@@ -46,7 +46,7 @@ export class Predecessors implements StreamSink, WatcherSink {
     return true;
   }
 
-  /** It was deleted, or not, in revisions that are not there any more: look again. */
+  /** The deletion may lie in the compacted revisions, so the state is read again. */
   compacted(): void {
     this.#look();
   }
@@ -54,17 +54,17 @@ export class Predecessors implements StreamSink, WatcherSink {
   progress(): void {}
 
   ended(cause: 'closed' | 'damaged'): void {
-    this.#outlets.failed(cause === 'closed' ? EtcdErrors.stopped : EtcdErrors.damagedHere);
+    this.#callbacks.failed(cause === 'closed' ? EtcdErrors.stopped : EtcdErrors.damagedHere);
   }
 
-  /** What is read and what is watched join without a gap: both are of this very moment. */
+  /** The read and the watch use the same revision, so no deletion falls between them. */
   #look(): void {
     undamaged(
       this.#group,
       () => this.#lookNow(),
       (failure) => {
         this.cancel();
-        this.#outlets.failed(failure);
+        this.#callbacks.failed(failure);
       },
     );
   }
@@ -74,7 +74,7 @@ export class Predecessors implements StreamSink, WatcherSink {
     const before = lastCandidateBefore(this.#group, this.#name, this.#createRevision);
     if (before === undefined) {
       this.cancel();
-      return this.#outlets.gone(this.#waited ? 'later' : 'at-once');
+      return this.#callbacks.gone(this.#waited ? 'later' : 'at-once');
     }
     this.#waited = true;
     const request = { key: before.key, rangeEnd: NOTHING, startRevision: 0, filters: ONLY_DELETIONS } as const;

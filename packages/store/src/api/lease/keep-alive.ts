@@ -1,5 +1,6 @@
 // etcdserverpb.Lease.LeaseKeepAlive: one answer for each request, in their order, though some are answered later than those
 // behind them (a lease that may be expiring waits for the decision). A lease that is gone is answered with a TTL of 0.
+
 import { MalformedBytesError } from '@reknit/base';
 import { decodeLeaseKeepAliveRequest, encodeLeaseKeepAliveResponse } from '@reknit/etcd-api';
 import type { BidirectionalHandler, CallContext, Failure, RequestStream, StreamReply } from '@reknit/grpc';
@@ -7,18 +8,17 @@ import { Status } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { type LeaseWaiter, NO_LEASE } from '../../group/leases/lease-questions.js';
-import type { StoreMember } from '../../member.js';
-import { groupFor, headerOf } from '../context.js';
-import { MALFORMED } from '../decoded.js';
+import type { ApiMember } from '../context.js';
+import { groupFor, headerOf, MALFORMED } from '../context.js';
 import { StreamCounts } from '../stream-counts.js';
 
 export interface KeepAliveLimits {
-  /** About 5 kB each with their share of HTTP/2: 100 MB. Some clients open one for each lease. */
+  /** Each stream costs about 5 kB with its share of HTTP/2, so 100 MB in all. Some clients open one for each lease. */
   readonly streams: number;
   readonly streamsPerConnection: number;
-  /** Requests without an answer that their client has read: a client renews tens of thousands of leases at once. */
+  /** Bounds the requests whose answer is not sent yet. One client may renew tens of thousands of leases at once. */
   readonly unansweredPerStream: number;
-  /** Of all streams, about 100 bytes each; beyond it only streams with few of them may ask for more. */
+  /** Bounds those of all streams, at about 100 bytes each. Beyond it only streams with few of them may send more. */
   readonly unanswered: number;
 }
 
@@ -29,12 +29,12 @@ const KEEP_ALIVE_LIMITS: KeepAliveLimits = {
   unanswered: 1 << 18,
 };
 
-/** So many are nobody's fault. */
+/** A stream with fewer unanswered requests is never refused for the load of others. */
 const FEW_UNANSWERED = 100;
-/** Answered requests at the start of the queue are dropped once they are this many and the half of it. */
+/** Answered requests are dropped from the queue once they are this many and make up half of it. */
 const DROP_MIN = 1024;
 
-export function keepAliveHandler(member: StoreMember, limits: KeepAliveLimits = KEEP_ALIVE_LIMITS): BidirectionalHandler {
+export function keepAliveHandler(member: ApiMember, limits: KeepAliveLimits = KEEP_ALIVE_LIMITS): BidirectionalHandler {
   const service = new KeepAliveService(member, limits);
   return (context, reply) => service.open(context, reply);
 }
@@ -45,12 +45,12 @@ const exhausted = (message: string): Failure => ({ code: Status.resourceExhauste
 
 /** Counts what all streams hold. */
 class KeepAliveService {
-  readonly member: StoreMember;
+  readonly member: ApiMember;
   readonly #limits: KeepAliveLimits;
   readonly #streams: StreamCounts;
   #unanswered = 0;
 
-  constructor(member: StoreMember, limits: KeepAliveLimits) {
+  constructor(member: ApiMember, limits: KeepAliveLimits) {
     this.member = member;
     this.#limits = limits;
     this.#streams = new StreamCounts(limits);
@@ -73,7 +73,7 @@ class KeepAliveService {
     this.#unanswered -= unanswered;
   }
 
-  /** @param ofStream before this one */
+  /** @param ofStream the stream's unanswered requests, without this one */
   asked(ofStream: number): Failure | undefined {
     const { unanswered, unansweredPerStream } = this.#limits;
     const many = this.#unanswered >= unanswered && ofStream >= FEW_UNANSWERED;
@@ -106,7 +106,7 @@ class KeepAliveCall implements RequestStream {
   readonly #peer: string;
   readonly #reply: StreamReply;
   readonly #unmonitor: () => void;
-  /** In the order of the requests; from `#first` on they have no answer sent. */
+  /** The requests in their order. Those from `#first` on have not been answered yet. */
   #asked: KeepAlive[] = [];
   #first = 0;
   #halfClosed = false;
@@ -143,7 +143,7 @@ class KeepAliveCall implements RequestStream {
     this.#endWhenAnswered();
   }
 
-  /** As many as are answered without a gap, and as the client reads. */
+  /** Sends answers in order, until one is missing or the client stops reading. */
   sendAnswered(): void {
     while (this.#open && !this.#full && this.#asked[this.#first]?.ttl !== undefined) this.#sendNext();
     this.#endWhenAnswered();
@@ -173,7 +173,7 @@ class KeepAliveCall implements RequestStream {
     this.#reply.end();
   }
 
-  /** What is still asked is answered to nobody. */
+  /** The answers to requests that are still open are discarded. */
   #end(): void {
     if (!this.#open) return;
     this.#open = false;

@@ -1,5 +1,6 @@
-// etcdserverpb.Lease but for keep-alives, which are a stream. What a grant leaves open, an id and a TTL in bounds, is fixed
-// here, before the proposal: replicas must not choose.
+// etcdserverpb.Lease, except for the keep-alive stream. A grant's id and TTL are fixed here, before the proposal, because
+// replicas must not make choices.
+
 import { concatBytes } from '@reknit/base';
 import {
   decodeLeaseGrantRequest,
@@ -24,13 +25,15 @@ import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
 import { NO_LEASE } from '../../group/leases/lease-questions.js';
 import type { WriteWaiter } from '../../group/writes.js';
-import type { StoreMember } from '../../member.js';
-import { groupFor, headerOf } from '../context.js';
-import { decoded, MALFORMED } from '../decoded.js';
+import type { ApiMember } from '../context.js';
+import { decoded, groupFor, headerOf, MALFORMED } from '../context.js';
 import { type Served, serving, servingInSlices } from '../serving.js';
 
-export function leaseMethods(member: StoreMember): Record<string, UnaryHandler> {
-  /** A lease must outlive an election, in which nobody can renew it: as etcd, one and a half time-outs. In seconds. */
+export function leaseMethods(member: ApiMember): Record<string, UnaryHandler> {
+  /**
+   * The shortest TTL in seconds is 1.5 election time-outs, as in etcd. A lease must outlive an election, in which nobody can
+   * renew it.
+   */
   const ttlMin = Math.ceil((1.5 * member.options.electionTimeout) / 1000);
   return {
     LeaseGrant: (bytes, context, reply) => {
@@ -65,10 +68,10 @@ export function leaseMethods(member: StoreMember): Record<string, UnaryHandler> 
   };
 }
 
-/** About a millisecond. */
+/** Encoding this many takes about a millisecond. */
 const LISTED_PER_STEP = 5000;
 
-/** As of now; a list made over several turns must not show a lease that came after another had gone. */
+/** The ids are copied at the start, so a list that is encoded over several turns still shows one moment. */
 class LeaseListJob implements Job<Served> {
   readonly #ids: readonly bigint[];
   readonly #parts: Uint8Array[];
@@ -90,9 +93,9 @@ class LeaseListJob implements Job<Served> {
   cancel(): void {}
 }
 
-/** Two steps: the keys are this member's to tell, so it catches up first; then the leader says what is left. */
+/** This member reports the keys, so it first passes a read barrier. Then the leader reports the remaining time. */
 function timeToLive(
-  member: StoreMember,
+  member: ApiMember,
   group: Group,
   request: LeaseTimeToLiveRequest,
   context: CallContext,
@@ -112,12 +115,7 @@ function timeToLive(
   });
 }
 
-function timeToLiveResponse(
-  member: StoreMember,
-  group: Group,
-  { ID, keys }: LeaseTimeToLiveRequest,
-  seconds: number,
-): Uint8Array {
+function timeToLiveResponse(member: ApiMember, group: Group, { ID, keys }: LeaseTimeToLiveRequest, seconds: number): Uint8Array {
   const header = headerOf(member, group);
   const lease = group.space.leases.get(ID);
   if (lease === undefined || seconds === NO_LEASE)
@@ -126,7 +124,7 @@ function timeToLiveResponse(
   return encodeLeaseTimeToLiveResponse({ header, ID, TTL: seconds, grantedTTL: lease.ttl, keys: attached });
 }
 
-/** Positive, as etcd's: many clients hold it in a signed number. */
+/** Ids are positive, as in etcd, because many clients store them in a signed number. */
 export function freeId(group: Group, random: Random): bigint {
   for (;;) {
     const id = new DataView(random.bytes(8).slice().buffer).getBigUint64(0) >> 1n;

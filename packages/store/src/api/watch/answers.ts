@@ -13,10 +13,10 @@ import type { BatchEncoding, WatchBatch } from '@reknit/mvcc';
 
 export const encodeAnswer = (answer: Partial<WatchResponse>): Uint8Array => encodeWatchResponse(createWatchResponse(answer));
 
-/** How a watcher's answers are told from others of the same batch. */
+/** The encoded watch id, which distinguishes a watcher's answer from others of the same batch. */
 export interface AnswerMark {
   readonly field: Uint8Array;
-  /** Where the answer is kept for other streams' watchers of the same id; undefined for large ones, which are rare. */
+  /** The cache slot shared with other streams' watchers of the same id. Large ids are rare and have none. */
   readonly place: number | undefined;
 }
 
@@ -37,7 +37,9 @@ export function encodeBatch(batch: WatchBatch, header: () => ResponseHeader, { f
   return marked[place];
 }
 
-/** As etcd cuts an answer: pieces that stay below `bytesMax` where no single event exceeds it, all but the last one marked. */
+/**
+ * Splits an answer as etcd does. Each piece stays below `bytesMax` unless one event exceeds it, and all but the last are marked.
+ */
 export function encodeFragments(batch: WatchBatch, header: ResponseHeader, watchId: bigint, bytesMax: number): Uint8Array[] {
   const around = encodeAnswer({ header, watchId, fragment: true }).length;
   const groups: Event[][] = [];
@@ -63,5 +65,5 @@ const encodeShared = (header: ResponseHeader, events: readonly Event[]): BatchEn
 const withMark = ({ bytes, gap }: BatchEncoding, field: Uint8Array): Uint8Array =>
   concatBytes([bytes.subarray(0, gap), field, bytes.subarray(gap)]);
 
-/** Tag and length of an embedded message, at most. */
+/** The tag and length of an embedded message take at most this many bytes. */
 const EVENT_FRAME_BYTES = 6;

@@ -1,21 +1,29 @@
-// One watcher of a client: what it is given, in etcd's messages.
+// One watcher of a client. It encodes the watcher's events as etcd's messages.
 import { assert } from '@reknit/base';
-import type { WatchCreateRequest } from '@reknit/etcd-api';
+import type { ResponseHeader, WatchCreateRequest, WatchResponse } from '@reknit/etcd-api';
 import type { WatchBatch, Watcher, WatcherSink, WatchRequest, WatchStream } from '@reknit/mvcc';
 import { type AnswerMark, encodeBatch, encodeFragments, markOf } from './answers.js';
-import type { WatchCall } from './watch-call.js';
+
+/** The stream that carries a watcher's answers. */
+export interface WatcherOwner {
+  readonly fragmentBytesMax: number;
+  header(revision: number): ResponseHeader;
+  send(answer: Uint8Array): boolean;
+  answer(answer: Partial<WatchResponse>): void;
+  drop(watcher: ClientWatcher): void;
+}
 
 export class ClientWatcher implements WatcherSink {
   readonly id: bigint;
-  readonly #call: WatchCall;
+  readonly #call: WatcherOwner;
   readonly #mark: AnswerMark;
   readonly #wantsProgress: boolean;
   readonly #fragments: boolean;
   #watcher: Watcher | undefined;
-  /** No events since the last time that progress was due. */
+  /** There have been no events since the last progress notification was due. */
   #quiet = true;
 
-  constructor(call: WatchCall, id: bigint, { progressNotify, fragment }: WatchCreateRequest) {
+  constructor(call: WatcherOwner, id: bigint, { progressNotify, fragment }: WatchCreateRequest) {
     this.#call = call;
     this.id = id;
     this.#mark = markOf(id);
@@ -49,7 +57,7 @@ export class ClientWatcher implements WatcherSink {
     this.#call.answer({ header: this.#call.header(0), watchId: this.id, canceled: true, compactRevision });
   }
 
-  /** Every so often: what has had no events since is told how far it is. */
+  /** Sends the periodic progress notification, unless there have been events since the last one. */
   notifyProgress(revision: number): void {
     if (!this.#wantsProgress) return;
     if (this.#quiet && this.#watcher?.upToDate === true) {

@@ -2,6 +2,7 @@
 // handed to the one queue of the transport. Half-closing changes nothing: a stream ends when its client goes away.
 //
 // Nothing but answers to requests is ever queued for a client that does not read; events it reads from the history later.
+
 import { EMPTY_BYTES, MalformedBytesError } from '@reknit/base';
 import {
   decodeWatchRequest,
@@ -15,21 +16,30 @@ import { type StreamSink, selectsNothing, type WatchStream } from '@reknit/mvcc'
 import type { Timer } from '@reknit/runtime';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
-import { headerOf } from '../context.js';
-import { MALFORMED } from '../decoded.js';
+import type { ApiMember } from '../context.js';
+import { headerOf, MALFORMED } from '../context.js';
 import { encodeAnswer } from './answers.js';
-import { ClientWatcher } from './client-watcher.js';
-import type { WatchService } from './watch-service.js';
+import { ClientWatcher, type WatcherOwner } from './client-watcher.js';
 
-/** etcd's id for what concerns no watcher, or all. */
+/** etcd uses this id for an answer that concerns no watcher, or all of them. */
 const NO_WATCHER = -1n;
 const EMPTY_RANGE = 'mvcc: watcher range is empty';
 const DUPLICATE_ID = 'mvcc: duplicate watch ID provided on the WatchStream';
-/** The first key there is. */
+/** This is the smallest possible key. */
 const FIRST_KEY = new Uint8Array(1);
 
-export class WatchCall implements RequestStream, StreamSink {
-  readonly #service: WatchService;
+/** The service that opened a stream. It enforces the limits that all streams share. */
+export interface WatchCallOwner {
+  readonly member: ApiMember;
+  closed(peer: string): void;
+  watcherRefusal(ofStream: number): string | undefined;
+  watchersChanged(by: number): void;
+  addUnreadAnswer(ofStream: number): string | undefined;
+  readAnswers(count: number): void;
+}
+
+export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
+  readonly #service: WatchCallOwner;
   readonly #group: Group;
   readonly #context: CallContext;
   readonly #reply: StreamReply;
@@ -41,7 +51,7 @@ export class WatchCall implements RequestStream, StreamSink {
   #progressTimer: Timer | undefined;
   #open = true;
 
-  constructor(service: WatchService, group: Group, context: CallContext, reply: StreamReply) {
+  constructor(service: WatchCallOwner, group: Group, context: CallContext, reply: StreamReply) {
     this.#service = service;
     this.#group = group;
     this.#context = context;
@@ -64,7 +74,7 @@ export class WatchCall implements RequestStream, StreamSink {
 
   onEnd(): void {}
 
-  // From the hub.
+  // The watch hub calls these methods.
 
   progress(revision: number): void {
     this.answer({ header: this.header(revision), watchId: NO_WATCHER });
@@ -79,7 +89,7 @@ export class WatchCall implements RequestStream, StreamSink {
     this.#fail(cause === 'closed' ? EtcdErrors.stopped : EtcdErrors.damagedHere);
   }
 
-  // For the watchers.
+  // The watchers call these methods.
 
   get fragmentBytesMax(): number {
     return this.#service.member.options.requestBytesMax;
@@ -89,12 +99,12 @@ export class WatchCall implements RequestStream, StreamSink {
     return headerOf(this.#service.member, this.#group, revision);
   }
 
-  /** False: no more events until there is room again. */
+  /** Returns false if no more events may be sent until the stream has drained. */
   send(answer: Uint8Array): boolean {
     return this.#reply.send(answer);
   }
 
-  /** One message for one request at most, so a client that asks and does not read is stopped. */
+  /** Queues the answer to a request. A client that keeps asking without reading loses its stream. */
   answer(answer: Partial<WatchResponse>): void {
     if (!this.#open) return;
     if (this.#stream.blocked) {
@@ -153,7 +163,7 @@ export class WatchCall implements RequestStream, StreamSink {
     this.answer({ header: this.header(this.#group.space.revision), watchId: id, canceled: true });
   }
 
-  /** All streams at once would be a burst: hence up to a tenth later. */
+  /** Up to a tenth of the interval is added at random, so that the streams do not all send at once. */
   #planProgress(): void {
     if (this.#progressTimer !== undefined) return;
     const { clock, random } = this.#service.member.runtime;

@@ -1,25 +1,25 @@
 // etcdserverpb.Watch: opens streams and keeps count of what all of them hold.
+
 import type { BidirectionalHandler, CallContext, RequestStream, StreamReply } from '@reknit/grpc';
 import { Status } from '@reknit/grpc';
-import type { StoreMember } from '../../member.js';
+import type { ApiMember } from '../context.js';
 import { groupFor } from '../context.js';
 import { StreamCounts } from '../stream-counts.js';
-import { FEW_UNREAD_ANSWERS, WATCH_LIMITS, type WatchLimits } from './limits.js';
-import { WatchCall } from './watch-call.js';
+import { WatchCall, type WatchCallOwner } from './watch-call.js';
 
-export const watchHandler = (member: StoreMember, limits: WatchLimits = WATCH_LIMITS): BidirectionalHandler => {
+export const watchHandler = (member: ApiMember, limits: WatchLimits = WATCH_LIMITS): BidirectionalHandler => {
   const service = new WatchService(member, limits);
   return (context, reply) => service.open(context, reply);
 };
 
-export class WatchService {
-  readonly member: StoreMember;
+class WatchService implements WatchCallOwner {
+  readonly member: ApiMember;
   readonly #limits: WatchLimits;
   readonly #streams: StreamCounts;
   #watchers = 0;
   #unreadAnswers = 0;
 
-  constructor(member: StoreMember, limits: WatchLimits) {
+  constructor(member: ApiMember, limits: WatchLimits) {
     this.member = member;
     this.#limits = limits;
     this.#streams = new StreamCounts(limits);
@@ -41,7 +41,7 @@ export class WatchService {
     this.#streams.closed(peer);
   }
 
-  /** Why there may not be one more watcher; etcd's clients show it as the reason of a cancellation. */
+  /** Returns the reason why no further watcher is allowed, if any. etcd's clients show it as the reason of a cancellation. */
   watcherRefusal(ofStream: number): string | undefined {
     const { watchersPerStream, watchers } = this.#limits;
     if (ofStream >= watchersPerStream)
@@ -55,7 +55,7 @@ export class WatchService {
     this.#watchers += by;
   }
 
-  /** @param ofStream including the one to be added @returns why the stream must end instead */
+  /** Returns the reason why the stream must end, if any. @param ofStream the stream's unread answers, including this one */
   addUnreadAnswer(ofStream: number): string | undefined {
     const { unreadAnswersPerStream, unreadAnswers } = this.#limits;
     this.#unreadAnswers++;
@@ -80,3 +80,36 @@ export class WatchService {
 }
 
 const NOTHING: RequestStream = { onMessage: () => undefined, onEnd: () => undefined };
+
+// etcd has no limits on watches and runs out of memory instead. Here a client that asks for too much is refused, and others are
+// not affected.
+
+export interface WatchLimits {
+  /** One client library uses one stream, or a few: this many on one connection are a defect or an attack. */
+  readonly streamsPerConnection: number;
+  /** Each stream costs about 5 kB with its share of HTTP/2, so 100 MB in all. */
+  readonly streams: number;
+  /** Large controllers have some hundreds. */
+  readonly watchersPerStream: number;
+  /** Each watcher costs about 700 bytes, so 70 MB in all. A change that concerns all of them takes some 50 ms to hand out. */
+  readonly watchers: number;
+  /**
+   * Bounds the answers to requests that a client has left unread, at 300 bytes each. Events do not count: they wait in the
+   * history.
+   */
+  readonly unreadAnswersPerStream: number;
+  /** Beyond this total, only streams with few unread answers may ask for more. */
+  readonly unreadAnswers: number;
+}
+
+export const WATCH_LIMITS: WatchLimits = {
+  streamsPerConnection: 1000,
+  streams: 20_000,
+  watchersPerStream: 50_000,
+  watchers: 100_000,
+  unreadAnswersPerStream: 10_000,
+  unreadAnswers: 100_000,
+};
+
+/** A stream with no more unread answers than this is never ended for the load of others. */
+const FEW_UNREAD_ANSWERS = 100;

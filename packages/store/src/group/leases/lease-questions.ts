@@ -1,16 +1,17 @@
-// What clients of this member ask about leases that only the leader knows: keep-alives and what is left of a TTL. All of a
-// turn goes to the leader in one part and comes back in one. A question may be asked again at any time, since asking twice
-// does no harm: when its leader is gone, does not answer, or did not lead.
+// Keep-alives and TTL queries can only be answered by the leader. Those of one turn go to it in one part, and come back in one.
+// Asking twice does no harm, so a question is repeated whenever the member that was asked is gone, silent or not the leader.
+
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';
+import { type Schedulable, soonIf } from '../../member-clock.js';
 
-/** Of one member, per group; beyond it clients are told to slow down. As for reads. */
+/** With more open questions in one group, clients are told to slow down. */
 export const QUESTIONS_MAX: number = 1 << 17;
-/** In one turn; more would hold up the loop for milliseconds. */
+/** More questions in one turn would block the event loop for milliseconds. */
 const TURN_MAX = 4096;
-/** A part or its answer may be lost. */
+/** A question is repeated after this time, because it or its answer may be lost. */
 const RETRY_AFTER: Millis = 500;
 
 export type QuestionKind = 'keep-alive' | 'time-to-live';
@@ -20,10 +21,10 @@ export interface Question {
   readonly id: bigint;
 }
 
-/** Seconds that are left; or one of these. */
+/** The remaining seconds, or NO_LEASE, or UNDECIDED. */
 export type LeaseAnswer = number;
 export const NO_LEASE = -1;
-/** Its end is proposed and not decided: ask again. */
+/** The lease's expiry is proposed but not decided, so the question must be repeated. */
 export const UNDECIDED = -2;
 
 /** Exactly one of the two is called, once. */
@@ -44,13 +45,13 @@ interface Batch {
   readonly askedAt: Millis;
 }
 
-/** False when the leader cannot be reached now. */
+/** Returns false if the leader cannot be reached now. */
 export type AskLeader = (leader: NodeId, batch: number, questions: readonly Question[]) => boolean;
 
-export class LeaseQuestions {
+export class LeaseQuestions implements Schedulable {
   readonly #ask: AskLeader;
   #waiting: Pending[] = [];
-  /** Left for the next tick, or two members that both deny to lead would play ball. */
+  /** These wait for the next tick, so that they do not bounce between members that both deny leading. */
   #again: Pending[] = [];
   readonly #batches = new Map<number, Batch>();
   #nextBatch = 1;
@@ -60,13 +61,12 @@ export class LeaseQuestions {
     this.#ask = ask;
   }
 
-  get waiting(): boolean {
+  hasWork(): boolean {
     return this.#waiting.length > 0;
   }
 
-  /** A turn or a tick has something to do, though nothing comes in. */
-  get restless(): boolean {
-    return this.waiting || this.#again.length > 0;
+  nextDeadline(): Millis {
+    return soonIf(this.hasWork() || this.#again.length > 0);
   }
 
   submit(waiter: LeaseWaiter, deadline: Millis): void {
@@ -75,7 +75,7 @@ export class LeaseQuestions {
     this.#waiting.push({ waiter, deadline });
   }
 
-  /** Once a turn. @returns whether more could go in another turn */
+  /** This is called once a turn. Returns 'more' if another turn could send more. */
   dispatch(leader: NodeId | undefined, now: Millis): 'more' | 'done' {
     if (this.#waiting.length === 0 || leader === undefined) return 'done';
     const pending = this.#waiting.length <= TURN_MAX ? this.#waiting : this.#waiting.slice(0, TURN_MAX);
@@ -87,7 +87,7 @@ export class LeaseQuestions {
     return this.#waiting.length > 0 ? 'more' : 'done';
   }
 
-  /** @param answers in the order of the questions; none: it does not lead */
+  /** @param answers in the order of the questions, or empty if the sender does not lead */
   onAnswers(from: NodeId, number: number, answers: readonly LeaseAnswer[]): void {
     const batch = this.#batches.get(number);
     if (batch === undefined || batch.to !== from) return;
@@ -114,7 +114,7 @@ export class LeaseQuestions {
     for (const [number, batch] of this.#batches) if (batch.to === peer) this.#askAgain(number);
   }
 
-  /** Whoever else was asked leads no more. */
+  /** Repeats the questions that were sent to any other member. */
   onLeader(leader: NodeId | undefined): void {
     for (const [number, batch] of this.#batches) if (batch.to !== leader) this.#askAgain(number);
   }

@@ -6,7 +6,7 @@ const BUCKET: Millis = 100;
 
 export interface WheelTimer {
   deadline: Millis;
-  /** The wheel's own. */
+  /** Only the wheel sets this. */
   bucket: number;
 }
 
@@ -14,7 +14,7 @@ export class LeaseWheel<Timer extends WheelTimer> {
   readonly #buckets = new Map<number, Set<Timer>>();
   #next: number;
 
-  /** @param time now: no deadline lies before it */
+  /** @param time the present time; no deadline lies before it */
   constructor(time: Millis) {
     this.#next = Math.floor(time / BUCKET);
   }
@@ -32,7 +32,7 @@ export class LeaseWheel<Timer extends WheelTimer> {
     if (bucket?.size === 0) this.#buckets.delete(timer.bucket);
   }
 
-  /** Takes out whose deadline is over, after looking at `max` timers at most; the rest comes next time. */
+  /** Removes and returns the timers that are due. It looks at `max` timers at most, and leaves the rest for the next call. */
   take(time: Millis, max: number): Timer[] {
     const due: Timer[] = [];
     let left = max;

@@ -1,9 +1,12 @@
-// The leases of one group on this member: what its clients ask, and, while it leads, the answers and the expiries. The state
-// itself is the key space's. Reads by the clock there are none: every answer waits for a barrier begun after its question.
+// The leases of one group on this member: its clients' questions and, while it leads, the answers and the expiries. The leases
+// themselves are stored in the keyspace. No answer relies on a clock: each waits for a read barrier that began after its
+// question.
+
 import { type ByteReader, type ByteWriter, MalformedBytesError, type Millis, unreachable } from '@reknit/base';
 import type { NodeId, Proposed, SuccessionStatus } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
 import { EtcdErrors } from '../../errors.js';
+import type { Schedulable } from '../../member-clock.js';
 import { PartKind } from '../../peers/frames.js';
 import { encodeExpiry, type LeaseResult } from '../apply-lease.js';
 import { EnvelopeSealer, Operation } from '../envelope.js';
@@ -11,25 +14,25 @@ import type { ReadWaiter } from '../reads.js';
 import { type LeaseAnswer, LeaseQuestions, type LeaseWaiter, NO_LEASE, type Question, UNDECIDED } from './lease-questions.js';
 import { type LeaseLife, Lessor } from './lessor.js';
 
-export interface LeasesMember {
+export interface LeasesHost {
   readonly self: NodeId;
-  /** Of envelopes for which nobody waits. */
+  /** The origin for the envelopes of expiries, for which no client waits. */
   readonly origin: number;
-  /** How long a question may wait. */
+  /** A question fails after this time. */
   readonly requestTimeout: Millis;
   now(): Millis;
-  /** By which questions wait. */
+  /** Returns the time by which questions time out. */
   ownTime(): Millis;
   status(): SuccessionStatus;
   read(waiter: ReadWaiter): void;
   propose(payloads: readonly Uint8Array[]): Proposed;
-  /** False when it would be lost. */
+  /** Returns false if the part would be lost. */
   send(to: NodeId, kind: number, write: (writer: ByteWriter) => void): boolean;
   /** Something is to be sent or proposed. */
   wake(): void;
 }
 
-/** Since the start of the process. */
+/** The counts since the process started. */
 export interface LeaseCounts {
   granted: number;
   revoked: number;
@@ -37,49 +40,47 @@ export interface LeaseCounts {
   renewed: number;
 }
 
-export class GroupLeases {
+export class GroupLeases implements Schedulable {
   readonly counts: LeaseCounts = { granted: 0, revoked: 0, expired: 0, renewed: 0 };
   readonly #space: KeySpace;
-  readonly #member: LeasesMember;
+  readonly #host: LeasesHost;
   readonly #sealer: EnvelopeSealer;
   readonly #lessor: Lessor;
   readonly #questions: LeaseQuestions;
-  /** Of the stage that was seen last: what was asked in another is not answered. */
+  /** The last epoch seen. Questions from another epoch get no answer, and are repeated. */
   #epoch = 0;
 
-  constructor(space: KeySpace, member: LeasesMember) {
+  constructor(space: KeySpace, host: LeasesHost) {
     this.#space = space;
-    this.#member = member;
-    this.#sealer = new EnvelopeSealer(member.origin);
-    this.#lessor = new Lessor(() => space.leases, member.now(), {
-      read: (waiter) => member.read(waiter),
-      expire: (reign, leases) => this.#expire(reign, leases),
+    this.#host = host;
+    this.#sealer = new EnvelopeSealer(host.origin);
+    this.#lessor = new Lessor(() => space.leases, host.now(), {
+      read: (waiter) => host.read(waiter),
+      expire: (term, leases) => this.#expire(term, leases),
     });
     this.#questions = new LeaseQuestions((leader, batch, questions) => this.#ask(leader, batch, questions));
   }
 
-  /** Answered by the leader, whoever that is, once a barrier begun after now has confirmed that it is. */
+  /** The leader answers, once a barrier that began after now has confirmed its leadership. */
   ask(waiter: LeaseWaiter): void {
-    const now = this.#member.now();
-    if (this.#lessor.reign !== undefined) this.#renewEarly(waiter, now);
-    this.#questions.submit(waiter, this.#member.ownTime() + this.#member.requestTimeout);
-    this.#member.wake();
+    const now = this.#host.now();
+    if (this.#lessor.term !== undefined) this.#renewEarly(waiter, now);
+    this.#questions.submit(waiter, this.#host.ownTime() + this.#host.requestTimeout);
+    this.#host.wake();
   }
 
-  /** Questions are to be sent. */
-  get waiting(): boolean {
-    return this.#questions.waiting;
+  hasWork(): boolean {
+    return this.#questions.hasWork();
   }
 
-  /** A turn or a tick has something to do, though nothing comes in. */
-  get restless(): boolean {
-    return this.#questions.restless || this.#lessor.restless;
+  nextDeadline(): Millis {
+    return Math.min(this.#questions.nextDeadline(), this.#lessor.nextDeadline());
   }
 
-  /** Before the reads of the same turn are sent. */
+  /** Call this before the reads of the same turn are sent. */
   dispatch(): void {
-    const { leader } = this.#member.status();
-    if (this.#questions.dispatch(leader, this.#member.ownTime()) === 'more') this.#member.wake();
+    const { leader } = this.#host.status();
+    if (this.#questions.dispatch(leader, this.#host.ownTime()) === 'more') this.#host.wake();
   }
 
   tick(now: Millis): void {
@@ -88,14 +89,14 @@ export class GroupLeases {
   }
 
   expire(own: Millis): void {
-    const { leader } = this.#member.status();
+    const { leader } = this.#host.status();
     this.#questions.expire(own, leader === undefined ? EtcdErrors.noLeader : EtcdErrors.timeout);
   }
 
-  /** At the end of each turn: a leader that may serve has applied its own first entry by then. */
+  /** This is called at the end of each turn. By then a leader that may serve has applied its own first entry. */
   observe(status: SuccessionStatus): void {
     const { role, ready, leader, epoch } = status;
-    this.#lessor.observe(role === 'leader' && ready ? reignOf(status) : undefined, this.#member.now());
+    this.#lessor.observe(role === 'leader' && ready ? termOf(status) : undefined, this.#host.now());
     if (epoch !== this.#epoch) this.#questions.onLeader(undefined);
     this.#epoch = epoch;
     this.#questions.onLeader(leader);
@@ -106,7 +107,7 @@ export class GroupLeases {
     this.counts[change]++;
     const lease = this.#space.leases.get(id);
     if (lease === undefined) this.#lessor.gone(id);
-    else this.#lessor.granted(lease, this.#member.now());
+    else this.#lessor.granted(lease, this.#host.now());
   }
 
   onAsked(from: NodeId, reader: ByteReader): void {
@@ -126,34 +127,34 @@ export class GroupLeases {
   }
 
   close(): void {
-    this.#lessor.observe(undefined, this.#member.now());
+    this.#lessor.observe(undefined, this.#host.now());
     this.#questions.failAll(EtcdErrors.stopped);
   }
 
   #ask(leader: NodeId, batch: number, questions: readonly Question[]): boolean {
-    if (leader !== this.#member.self) {
-      return this.#member.send(leader, PartKind.leaseQuestions, (writer) => writeQuestions(writer, batch, questions));
+    if (leader !== this.#host.self) {
+      return this.#host.send(leader, PartKind.leaseQuestions, (writer) => writeQuestions(writer, batch, questions));
     }
     this.#answer(questions, (answers) => this.#questions.onAnswers(leader, batch, answers));
     return true;
   }
 
   #sendAnswers(to: NodeId, batch: number, answers: readonly LeaseAnswer[]): void {
-    this.#member.send(to, PartKind.leaseAnswers, (writer) => {
+    this.#host.send(to, PartKind.leaseAnswers, (writer) => {
       writer.u32(batch).u32(answers.length);
       for (const answer of answers) writer.u64(answer - UNDECIDED);
     });
-    this.#member.wake();
+    this.#host.wake();
   }
 
-  /** @param reply without answers when this member cannot tell: it does not lead, or not any more */
+  /** @param reply gets no answers if this member does not lead, or has stopped leading */
   #answer(questions: readonly Question[], reply: (answers: readonly LeaseAnswer[]) => void): void {
-    const { reign } = this.#lessor;
-    if (reign === undefined) return reply([]);
-    const now = this.#member.now();
+    const { term } = this.#lessor;
+    if (term === undefined) return reply([]);
+    const now = this.#host.now();
     for (const question of questions) this.#renewEarly(question, now);
-    this.#member.read({
-      ready: () => reply(this.#lessor.reign === reign ? this.#answersTo(questions) : []),
+    this.#host.read({
+      ready: () => reply(this.#lessor.term === term ? this.#answersTo(questions) : []),
       failed: () => reply([]),
     });
   }
@@ -165,7 +166,7 @@ export class GroupLeases {
   }
 
   #answersTo(questions: readonly Question[]): LeaseAnswer[] {
-    const now = this.#member.now();
+    const now = this.#host.now();
     return questions.map((question) => this.#answerTo(question, now));
   }
 
@@ -184,24 +185,24 @@ export class GroupLeases {
     }
   }
 
-  #expire(reign: number, leases: readonly LeaseLife[]): boolean {
-    const status = this.#member.status();
-    if (reignOf(status) !== reign) return false;
+  #expire(term: number, leases: readonly LeaseLife[]): boolean {
+    const status = this.#host.status();
+    if (termOf(status) !== term) return false;
     const { epoch, round } = status;
     const payloads = leases.map(({ id, granted }) => {
       const request = encodeExpiry({ epoch, round, id, granted });
       return this.#sealer.seal(Operation.leaseExpiry, NOBODY_WAITS, request);
     });
-    const proposed = this.#member.propose(payloads);
-    this.#member.wake();
+    const proposed = this.#host.propose(payloads);
+    this.#host.wake();
     return proposed.accepted && proposed.round === round;
   }
 }
 
 const ROUNDS = 0x1_0000_0000;
 
-/** One number for a leadership over all stages: rounds begin anew in each. */
-const reignOf = ({ epoch, round }: SuccessionStatus): number => epoch * ROUNDS + round;
+/** Combines epoch and round into one number, because rounds start again in each epoch. */
+const termOf = ({ epoch, round }: SuccessionStatus): number => epoch * ROUNDS + round;
 
 const NOBODY_WAITS = 0;
 const KEEP_ALIVE = 1;

@@ -1,4 +1,4 @@
-// Who decides that a lease is over: the leader of its group, and only while it leads.
+// Only the leader of a group decides that a lease has expired, and only while it leads.
 //
 //  1. From the moment when it is ready it counts the TTL of every lease in full, by a clock that stands still in a stall.
 //  2. A deadline that has passed is looked at again a tick later, when whatever waited in the sockets has been read.
@@ -6,158 +6,159 @@
 //     comes before the confirmation still saves the lease.
 //  4. Then the expiry is proposed, in the name of this leadership. From here on the lease is neither alive nor gone until
 //     the entry is applied, or this leadership ends and leaves it to the next.
+
 import type { Millis } from '@reknit/base';
 import type { Lease, Leases } from '@reknit/mvcc';
+import { soonIf } from '../../member-clock.js';
 import type { ReadWaiter } from '../reads.js';
-import { LeaseClock } from './lease-clock.js';
 import { LeaseWheel, type WheelTimer } from './lease-wheel.js';
 
-/** Timers made or looked at in one tick: about a millisecond, so that a million leases do not hold up the loop. */
+/** One tick creates or checks this many timers, in about a millisecond, so that a million leases do not block the loop. */
 const TIMERS_PER_TICK = 5000;
-/** Expiries proposed and not yet applied: a flood of them must leave room for clients' writes. */
+/** Bounds the expiries that are proposed but not applied, so that a flood of them leaves capacity for clients' writes. */
 const EXPIRIES_MAX = 500;
 
-/** One life of an id. */
+/** One grant of a lease id. The id may be granted again later. */
 export type LeaseLife = Pick<Lease, 'id' | 'granted'>;
 
 interface LeaseTimer extends WheelTimer, LeaseLife {
   readonly ttl: Millis;
-  /** 'due': over, and not yet confirmed. 'expiring': proposed. */
+  /** A 'due' timer has run out but is not yet confirmed. An 'expiring' one has its expiry proposed. */
   state: 'running' | 'due' | 'expiring' | 'gone';
 }
 
-/** What one leadership knows of its leases; dropped as a whole at its end. */
-interface Reign {
+/** The lease timers of one leadership. They are all dropped when it ends. */
+interface LeaderTerm {
   readonly number: number;
   readonly timers: Map<bigint, LeaseTimer>;
   readonly wheel: LeaseWheel<LeaseTimer>;
   /** Leases that were there before and have no timer yet. */
   inherited: Iterator<Lease> | undefined;
-  /** Seen to be over in an earlier tick. */
+  /** An earlier tick found that these timers had run out. */
   readonly due: Set<LeaseTimer>;
   /** A barrier is under way. */
   confirming: boolean;
   expiring: number;
 }
 
-export interface LessorOutlets {
+export interface LessorCallbacks {
   read(waiter: ReadWaiter): void;
-  /** In the name of this leadership; false when nothing was proposed. */
-  expire(reign: number, leases: readonly LeaseLife[]): boolean;
+  /** Proposes the expiries in this term. Returns false if nothing was proposed. */
+  expire(term: number, leases: readonly LeaseLife[]): boolean;
 }
 
 export class Lessor {
   readonly #leases: () => Leases;
-  readonly #outlets: LessorOutlets;
+  readonly #callbacks: LessorCallbacks;
   readonly #clock: LeaseClock;
-  #reign: Reign | undefined;
+  #term: LeaderTerm | undefined;
 
-  /** @param leases of the state machine, as of now */
-  constructor(leases: () => Leases, now: Millis, outlets: LessorOutlets) {
+  /** @param leases returns the state machine's current leases */
+  constructor(leases: () => Leases, now: Millis, callbacks: LessorCallbacks) {
     this.#leases = leases;
-    this.#outlets = outlets;
+    this.#callbacks = callbacks;
     this.#clock = new LeaseClock(now);
   }
 
-  /** Of the leadership that this member may speak for; undefined: none. */
-  get reign(): number | undefined {
-    return this.#reign?.number;
+  /** The term in which this member leads and may serve, if any. */
+  get term(): number | undefined {
+    return this.#term?.number;
   }
 
-  /** The next tick has something to do, whatever the time. */
-  get restless(): boolean {
-    const reign = this.#reign;
-    return reign !== undefined && (reign.due.size > 0 || reign.inherited !== undefined);
+  /** The lessor works only in ticks. It asks for one soon while leases are overdue or still lack a timer. */
+  nextDeadline(): Millis {
+    const term = this.#term;
+    return soonIf(term !== undefined && (term.due.size > 0 || term.inherited !== undefined));
   }
 
-  /** @param reign in which this member leads and may serve, different from every other; undefined: it does not */
-  observe(reign: number | undefined, now: Millis): void {
-    if (reign === this.#reign?.number) return;
-    this.#reign = reign === undefined ? undefined : newReign(reign, this.#leases(), this.#clock.at(now));
+  /** @param term a number unique to this leadership, or undefined if this member does not lead or may not serve yet */
+  observe(term: number | undefined, now: Millis): void {
+    if (term === this.#term?.number) return;
+    this.#term = term === undefined ? undefined : newTerm(term, this.#leases(), this.#clock.at(now));
   }
 
   tick(now: Millis): void {
     this.#clock.tick(now);
-    const reign = this.#reign;
-    if (reign === undefined) return;
+    const term = this.#term;
+    if (term === undefined) return;
     const time = this.#clock.at(now);
-    this.#confirmDue(reign, time);
-    inherit(reign, time);
-    for (const timer of reign.wheel.take(time, TIMERS_PER_TICK)) {
+    this.#confirmDue(term, time);
+    inherit(term, time);
+    for (const timer of term.wheel.take(time, TIMERS_PER_TICK)) {
       timer.state = 'due';
-      reign.due.add(timer);
+      term.due.add(timer);
     }
   }
 
   /** A lease exists from now on. */
   granted(lease: Lease, now: Millis): void {
-    if (this.#reign !== undefined) start(this.#reign, lease, this.#clock.at(now));
+    if (this.#term !== undefined) start(this.#term, lease, this.#clock.at(now));
   }
 
   /** A lease is gone. */
   gone(id: bigint): void {
-    const reign = this.#reign;
-    const timer = reign?.timers.get(id);
-    if (reign === undefined || timer === undefined) return;
-    reign.timers.delete(id);
-    if (timer.state === 'running') reign.wheel.remove(timer);
-    if (timer.state === 'due') reign.due.delete(timer);
-    if (timer.state === 'expiring') reign.expiring--;
+    const term = this.#term;
+    const timer = term?.timers.get(id);
+    if (term === undefined || timer === undefined) return;
+    term.timers.delete(id);
+    if (timer.state === 'running') term.wheel.remove(timer);
+    if (timer.state === 'due') term.due.delete(timer);
+    if (timer.state === 'expiring') term.expiring--;
     timer.state = 'gone';
   }
 
-  /** Counts anew from now. False when that is not in this member's hand: it does not lead, or the expiry is proposed. */
+  /** Restarts the TTL. Returns false if this member does not lead, or the expiry is already proposed. */
   renew(lease: Lease, now: Millis): boolean {
-    const reign = this.#reign;
-    if (reign === undefined) return false;
+    const term = this.#term;
+    if (term === undefined) return false;
     const time = this.#clock.at(now);
-    const timer = reign.timers.get(lease.id) ?? start(reign, lease, time);
+    const timer = term.timers.get(lease.id) ?? start(term, lease, time);
     if (timer.state === 'expiring') return false;
     timer.deadline = time + timer.ttl;
     if (timer.state === 'due') {
-      reign.due.delete(timer);
-      reign.wheel.add(timer);
+      term.due.delete(timer);
+      term.wheel.add(timer);
     }
     timer.state = 'running';
     return true;
   }
 
-  /** 0 when its time is over and its end not decided. */
+  /** Returns 0 if the time is over but the expiry is not decided. */
   remaining(lease: Lease, now: Millis): Millis {
-    const timer = this.#reign?.timers.get(lease.id);
+    const timer = this.#term?.timers.get(lease.id);
     return timer === undefined ? lease.ttl * 1000 : Math.max(0, timer.deadline - this.#clock.at(now));
   }
 
-  #confirmDue(reign: Reign, time: Millis): void {
-    if (reign.due.size === 0 || reign.confirming || reign.expiring >= EXPIRIES_MAX) return;
-    const batch = firstOf(reign.due, EXPIRIES_MAX - reign.expiring);
-    reign.confirming = true;
-    this.#outlets.read({
+  #confirmDue(term: LeaderTerm, time: Millis): void {
+    if (term.due.size === 0 || term.confirming || term.expiring >= EXPIRIES_MAX) return;
+    const batch = firstOf(term.due, EXPIRIES_MAX - term.expiring);
+    term.confirming = true;
+    this.#callbacks.read({
       ready: () => {
-        reign.confirming = false;
-        if (this.#reign === reign)
+        term.confirming = false;
+        if (this.#term === term)
           this.#expire(
-            reign,
-            batch.filter((timer) => reign.due.has(timer) && timer.deadline <= time),
+            term,
+            batch.filter((timer) => term.due.has(timer) && timer.deadline <= time),
           );
       },
       failed: () => {
-        reign.confirming = false;
+        term.confirming = false;
       },
     });
   }
 
-  #expire(reign: Reign, batch: readonly LeaseTimer[]): void {
-    if (batch.length === 0 || !this.#outlets.expire(reign.number, batch)) return;
-    reign.expiring += batch.length;
+  #expire(term: LeaderTerm, batch: readonly LeaseTimer[]): void {
+    if (batch.length === 0 || !this.#callbacks.expire(term.number, batch)) return;
+    term.expiring += batch.length;
     for (const timer of batch) {
-      reign.due.delete(timer);
+      term.due.delete(timer);
       timer.state = 'expiring';
     }
   }
 }
 
-const newReign = (number: number, leases: Leases, time: Millis): Reign => ({
+const newTerm = (number: number, leases: Leases, time: Millis): LeaderTerm => ({
   number,
   timers: new Map(),
   wheel: new LeaseWheel(time),
@@ -167,19 +168,19 @@ const newReign = (number: number, leases: Leases, time: Millis): Reign => ({
   expiring: 0,
 });
 
-/** In slices, which only lengthens the leases that come later. */
-function inherit(reign: Reign, time: Millis): void {
-  for (let left = TIMERS_PER_TICK; left > 0 && reign.inherited !== undefined; left--) {
-    const next = reign.inherited.next();
-    if (next.done === true) reign.inherited = undefined;
-    else if (!reign.timers.has(next.value.id)) start(reign, next.value, time);
+/** Timers are created in slices, which can only lengthen the leases that come later. */
+function inherit(term: LeaderTerm, time: Millis): void {
+  for (let left = TIMERS_PER_TICK; left > 0 && term.inherited !== undefined; left--) {
+    const next = term.inherited.next();
+    if (next.done === true) term.inherited = undefined;
+    else if (!term.timers.has(next.value.id)) start(term, next.value, time);
   }
 }
 
-function start(reign: Reign, { id, granted, ttl }: Lease, time: Millis): LeaseTimer {
+function start(term: LeaderTerm, { id, granted, ttl }: Lease, time: Millis): LeaseTimer {
   const timer: LeaseTimer = { id, granted, ttl: ttl * 1000, deadline: time + ttl * 1000, bucket: 0, state: 'running' };
-  reign.timers.set(id, timer);
-  reign.wheel.add(timer);
+  term.timers.set(id, timer);
+  term.wheel.add(timer);
   return timer;
 }
 
@@ -190,4 +191,30 @@ function firstOf<T>(set: ReadonlySet<T>, max: number): T[] {
     found.push(each);
   }
   return found;
+}
+
+// Leases run by a clock that stands still while this process does. A process that was stopped, swapped out or busy has not read
+// the keep-alives that came meanwhile, so a stall counts as one tick. The clock never runs ahead of real time: a lease may live
+// longer than granted, but never shorter.
+
+/** A tick comes every 10 ms; one that is later than this means that nothing was read for as long. */
+const TICK_COUNTS_MAX: Millis = 100;
+
+export class LeaseClock {
+  #time: Millis = 0;
+  #tickedAt: Millis;
+
+  constructor(now: Millis) {
+    this.#tickedAt = now;
+  }
+
+  tick(now: Millis): void {
+    this.#time = this.at(now);
+    this.#tickedAt = now;
+  }
+
+  /** @param now the real clock's time, not before the last tick */
+  at(now: Millis): Millis {
+    return this.#time + Math.min(now - this.#tickedAt, TICK_COUNTS_MAX);
+  }
 }

@@ -1,0 +1,171 @@
+// One Lock or Campaign call. It puts its key, waits for the keys before it, and is answered when its turn has come. If the call
+// ends earlier, its key is deleted, so nobody waits behind a client that has gone.
+//
+// Calls of one session share a key, perhaps on several members, and a call that gives up must not delete the key of one that has
+// won. So every call writes the key on arrival, and the last writer owns it. Only the owner can win or delete the key. A call
+// that is not the owner when its turn comes writes the key again.
+//
+// The answer is true as of a log entry at which the key exists and none precedes it. After that the lease decides. The client
+// should pass the key's create revision along as a fencing token.
+
+import { assert } from '@reknit/base';
+import { encodeLeaseGrantRequest } from '@reknit/etcd-api';
+import type { CallContext, Failure, UnaryReply } from '@reknit/grpc';
+import { Operation } from '../../group/envelope.js';
+import type { Group } from '../../group/group.js';
+import type { ApiMember } from '../context.js';
+import { freeId } from '../lease/lease-service.js';
+import {
+  candidateKey,
+  changeIfCreatedAt,
+  confirmed,
+  deleteIfWrittenAt,
+  get,
+  lastCandidateBefore,
+  putting,
+  touching,
+  unknown,
+  write,
+} from './inner-calls.js';
+import type { OpenCalls } from './open-calls.js';
+import { Predecessors } from './predecessors.js';
+import type { QueuePosition, SessionWaiter } from './session-waiters.js';
+
+/** etcd's TTL in seconds for a client that brings no lease. */
+const SESSION_TTL = 60;
+
+/** Exactly one of the two is called, once, unless the call is cancelled. */
+export interface ContenderCallbacks {
+  won(position: QueuePosition): void;
+  failed(failure: Failure): void;
+}
+
+export interface ContenderOptions {
+  readonly name: Uint8Array;
+  /** With 0, a new lease is granted. */
+  readonly lease: bigint;
+  readonly value: Uint8Array;
+  /** The error text for a key that is gone at the end of the wait. */
+  readonly expired: string;
+}
+
+type State =
+  | { readonly kind: 'entering' }
+  | { readonly kind: 'waiting'; readonly own: QueuePosition; readonly predecessors: Predecessors }
+  | { readonly kind: 'over' };
+
+export class Contender implements SessionWaiter {
+  readonly group: Group;
+  readonly #member: ApiMember;
+  readonly #open: OpenCalls;
+  readonly #options: ContenderOptions;
+  readonly #callbacks: ContenderCallbacks;
+  #state: State = { kind: 'entering' };
+
+  constructor(member: ApiMember, group: Group, open: OpenCalls, options: ContenderOptions, callbacks: ContenderCallbacks) {
+    this.group = group;
+    this.#member = member;
+    this.#open = open;
+    this.#options = options;
+    this.#callbacks = callbacks;
+  }
+
+  begin(context: CallContext, reply: UnaryReply): void {
+    if (!this.#open.begin(reply)) return;
+    context.onCancel(() => this.#leave());
+    if (this.#options.lease === 0n) this.#grant();
+    else this.#enter(this.#options.lease, 'first');
+  }
+
+  inherit({ createRevision, modRevision }: QueuePosition): boolean {
+    const state = this.#state;
+    if (state.kind !== 'waiting' || state.own.createRevision !== createRevision) return false;
+    if (state.own.modRevision < modRevision) this.#state = { ...state, own: { ...state.own, modRevision } };
+    return true;
+  }
+
+  #grant(): void {
+    const id = freeId(this.group, this.#member.runtime.random);
+    const request = encodeLeaseGrantRequest({ ID: id, TTL: SESSION_TTL });
+    write(this.group, Operation.leaseGrant, request, {
+      done: () => this.#state.kind === 'entering' && this.#enter(id, 'first'),
+      failed: (failure) => this.#fail(failure),
+    });
+  }
+
+  /** @param time 'once-more' keeps the value, which another call may have proclaimed meanwhile */
+  #enter(lease: bigint, time: 'first' | 'once-more'): void {
+    const key = candidateKey(this.#options.name, lease);
+    const put = putting(key, this.#options.value, lease);
+    const outcome = { done: () => this.#entered(key, lease), failed: (failure: Failure) => this.#fail(failure) };
+    changeIfCreatedAt(this.group, key, 0, put, outcome, time === 'first' ? put : touching(key, lease));
+  }
+
+  #entered(key: Uint8Array, lease: bigint): void {
+    const kv = get(this.group, key);
+    assert(kv !== undefined, 'a candidate stands once its entry is applied');
+    const { createRevision, modRevision } = kv;
+    const own = { key, lease, createRevision, modRevision, revision: this.group.space.revision };
+    if (this.#state.kind !== 'over') return this.#wait(own);
+    // If the key already existed at the head of the queue, another call of the session may have won with it.
+    const wasThere = createRevision !== modRevision;
+    if (!wasThere || lastCandidateBefore(this.group, this.#options.name, createRevision) !== undefined) this.#withdraw(own);
+  }
+
+  #wait(own: QueuePosition): void {
+    const predecessors = new Predecessors(this.group, this.#options.name, own.createRevision, {
+      gone: (when) => (when === 'at-once' ? this.#win(own) : this.#confirm()),
+      failed: (failure) => this.#fail(failure),
+    });
+    this.#state = { kind: 'waiting', own, predecessors };
+    this.#open.waiters.add(own.key, this);
+    predecessors.begin();
+  }
+
+  /** The lease may have ended while it waited, and this member may not know it yet. */
+  #confirm(): void {
+    const check = (): void => {
+      const state = this.#state;
+      if (state.kind !== 'waiting') return;
+      const { own } = state;
+      const { space } = this.group;
+      if (get(this.group, own.key)?.modRevision === own.modRevision) return this.#win({ ...own, revision: space.revision });
+      if (!space.leases.has(own.lease)) return this.#fail(unknown(this.#options.expired));
+      this.#open.waiters.delete(own.key, this);
+      this.#state = { kind: 'entering' };
+      this.#enter(own.lease, 'once-more');
+    };
+    confirmed(this.group, check, (failure) => this.#fail(failure));
+  }
+
+  #win(own: QueuePosition): void {
+    this.#end();
+    this.#callbacks.won(own);
+  }
+
+  #fail(failure: Failure): void {
+    if (this.#state.kind === 'over') return;
+    this.#leave();
+    this.#callbacks.failed(failure);
+  }
+
+  #leave(): void {
+    const state = this.#state;
+    if (state.kind === 'over') return;
+    this.#end();
+    if (state.kind === 'entering') return;
+    state.predecessors.cancel();
+    this.#withdraw(state.own);
+  }
+
+  #end(): void {
+    if (this.#state.kind === 'waiting') this.#open.waiters.delete(this.#state.own.key, this);
+    this.#state = { kind: 'over' };
+    this.#open.end();
+  }
+
+  /** If this deletion fails too, the key goes when its lease expires. */
+  #withdraw(own: QueuePosition): void {
+    if (!this.#member.closed && !this.#open.waiters.passOn(own, this.group)) deleteIfWrittenAt(this.group, own);
+  }
+}

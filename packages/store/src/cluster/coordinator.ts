@@ -1,0 +1,178 @@
+// The member's part in its cluster, apart from replication: the genesis, admitting new members, following configuration changes,
+// quarantining peers that lost writes, and leaving after a removal. None of it is on the path of a request.
+import type { ByteReader, Millis } from '@reknit/base';
+import type { NodeId, SuccessionStatus } from '@reknit/consensus';
+import type { Runtime } from '@reknit/runtime';
+import { metMembers } from '../configuration/epoch-at-start.js';
+import { Reconfiguration } from '../configuration/reconfiguration.js';
+import type { Configuration } from '../configuration/record.js';
+import type { GroupSet } from '../group/group-set.js';
+import type { MemberOptions } from '../options.js';
+import { beginPart, endPart, PartKind } from '../peers/frames.js';
+import type { News, RefusalReason } from '../peers/handshake.js';
+import type { AdmissionAnswer, Applicant } from '../peers/incoming-link.js';
+import type { PeerLinks } from '../peers/peer-links.js';
+import type { StartError } from '../start-error.js';
+import { type DataDirectory, removedError, type Tombstone } from '../storage/data-directory.js';
+import { type AdmissionContext, admit } from './admission.js';
+import { GenesisRound } from './genesis.js';
+import type { ClusterMember } from './identity.js';
+import type { Membership } from './membership.js';
+import { Quarantine } from './quarantine.js';
+
+export interface CoordinatorHost {
+  readonly runtime: Runtime;
+  readonly options: Pick<MemberOptions, 'protocol'>;
+  readonly self: ClusterMember;
+  readonly directory: DataDirectory;
+  readonly membership: Membership;
+  readonly groups: GroupSet;
+  readonly links: PeerLinks;
+  /** Returns the level that a member speaks, or undefined while it is not linked. */
+  levelOf(node: NodeId): number | undefined;
+  ownTime(): Millis;
+  closed(): boolean;
+  /** Asks for a turn, at whose end the parts written for peers are sent. */
+  wake(): void;
+  /** The genesis is complete, so the groups may start. It is called once. */
+  startGroups(branch: string): void;
+  failed(error: StartError): void;
+}
+
+export class ClusterCoordinator {
+  readonly reconfiguration: Reconfiguration;
+  readonly quarantine: Quarantine;
+  readonly #host: CoordinatorHost;
+  readonly #genesis: GenesisRound;
+
+  constructor(host: CoordinatorHost) {
+    const { runtime, self, directory, membership, groups, links, failed } = host;
+    this.#host = host;
+    this.#genesis = new GenesisRound(directory, membership.cluster.members, self, host.options.protocol, {
+      announce: () => {
+        for (const { nodeId } of this.#others()) this.#sendGenesis(nodeId);
+      },
+      tell: (peer) => this.#sendGenesis(peer),
+      started: host.startGroups,
+      failed,
+    });
+    const writer = links.writer.bind(links);
+    const reconfiguration = new Reconfiguration({
+      self: self.nodeId,
+      group: (keyspace) => groups.named(keyspace),
+      known: () => membership.configuration,
+      levelOf: host.levelOf,
+      reaches: (node) => node === self.nodeId || links.isUp(node),
+      writer,
+      upPeers: () => links.upPeers,
+      now: host.ownTime,
+    });
+    this.reconfiguration = reconfiguration;
+    this.quarantine = new Quarantine({ log: runtime.log, directory, membership, groups, reconfiguration, writer, failed });
+    this.#connect();
+  }
+
+  /** Dials the peers and begins the genesis. A member that has run before starts its groups at once. */
+  start(): void {
+    this.#host.links.dialAll();
+    this.#genesis.begin();
+  }
+
+  /** Repeats the genesis notice while the genesis is incomplete. */
+  remind(): void {
+    this.#genesis.remind();
+  }
+
+  /** Returns true if the part was consumed or must be ignored, and false if it is for the peer monitor or a group. */
+  onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): boolean {
+    if (this.quarantine.onPart(from, kind, reader, fresh)) return true;
+    if (kind === PartKind.progress) this.reconfiguration.onProgress(from, reader);
+    else if (kind !== PartKind.genesis) return false;
+    else if (fresh) this.#genesis.onNotice(from, reader.bytesView());
+    return true;
+  }
+
+  onPeerUp(peer: NodeId): void {
+    this.#sendGenesis(peer);
+    this.quarantine.onPeerUp(peer);
+  }
+
+  onApplicant(applicant: Applicant, answer: (answer: AdmissionAnswer) => void): void {
+    const { groups, membership, directory } = this.#host;
+    const context: AdmissionContext = {
+      system: () => groups.named('_system'),
+      votes: () => membership.votes,
+      applied: () => this.reconfiguration.applied,
+      propose: (change, done) => this.reconfiguration.propose(change, done),
+      cluster: () => ({ clusterId: directory.identity.clusterId, genesis: directory.genesis }),
+    };
+    admit(applicant, context, answer);
+  }
+
+  onNews(news: News): void {
+    this.#host.membership.told(news, (configuration) => this.onConfiguration(configuration));
+  }
+
+  onRefused(peer: NodeId, reason: RefusalReason, detail: string): void {
+    this.#host.runtime.log.log('warn', 'a peer refused the session', { peer, reason, detail });
+    if (reason === 'incarnation' || reason === 'not-me') this.#genesis.onRefused(detail);
+    if (reason === 'removed') this.#leave(detail);
+  }
+
+  /** A configuration has come from an entry of `_system`, a snapshot or a peer. */
+  onConfiguration(configuration: Configuration): void {
+    const { membership, self } = this.#host;
+    if (membership.learn(configuration)) this.#connect();
+    if (!membership.isRemoved(self.nodeId)) return this.onEpochChanged();
+    // A client that asked this very member for its removal gets its answer before the member ends.
+    this.reconfiguration.onChange();
+    this.#leave('it was removed');
+  }
+
+  onEpochChanged(): void {
+    const { configuration } = this.#host.membership;
+    if (configuration === undefined) return;
+    for (const group of this.#host.groups) group.setMembers(metMembers(configuration));
+    this.reconfiguration.onChange();
+  }
+
+  #others(): readonly ClusterMember[] {
+    return this.#host.membership.cluster.members.filter(({ nodeId }) => nodeId !== this.#host.self.nodeId);
+  }
+
+  #connect(): void {
+    this.#host.links.connect(new Map(this.#others().map(({ nodeId, peerUrls }) => [nodeId, addressOf(peerUrls[0]!)])));
+  }
+
+  #sendGenesis(peer: NodeId): void {
+    const writer = this.#host.links.writer(peer);
+    if (writer === undefined) return;
+    const lengthAt = beginPart(writer, PartKind.genesis);
+    writer.bytes(this.#genesis.notice());
+    endPart(writer, lengthAt);
+    this.#host.wake();
+  }
+
+  /** Ends this member for good. The tombstone keeps its directory from being used again. */
+  #leave(reason: string): void {
+    if (this.#host.closed()) return;
+    const { membership, directory, groups } = this.#host;
+    const epoch = membership.configuration?.epoch ?? 0;
+    directory.writeTombstone({ reason, ...firstEpochWithoutSelf(groups.named('_system')?.status, epoch) });
+    this.#host.failed(removedError(directory.path, reason));
+  }
+}
+
+/**
+ * A leaving member keeps learning until it hears of its removal, so it has usually begun that epoch itself.
+ * @param status the status of `_system` @param epoch the epoch of the newest configuration that this member knows
+ */
+function firstEpochWithoutSelf(status: SuccessionStatus | undefined, epoch: number): Omit<Tombstone, 'reason'> {
+  if (status?.handOver.kind === 'retired') {
+    const { next, index } = status.handOver.end;
+    return { epoch: next.epoch, index };
+  }
+  return { epoch, index: status?.epoch === epoch ? status.start : 0 };
+}
+
+const addressOf = (url: string): string => url.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');

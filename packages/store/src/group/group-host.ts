@@ -1,0 +1,57 @@
+// The interface between a group and the member that hosts it.
+import type { Millis } from '@reknit/base';
+import type { EngineMessage, Epoch, NodeId, StoreEffect, SuccessionEffects } from '@reknit/consensus';
+import type { KeySpace } from '@reknit/mvcc';
+import type { Runtime } from '@reknit/runtime';
+import type { GroupLog, LogAppend, Wal } from '@reknit/wal';
+import type { EpochAtStart } from '../configuration/epoch-at-start.js';
+import type { Configuration } from '../configuration/record.js';
+import type { DiskSpace } from '../health/disk-space.js';
+import type { KeyspaceName, MemberOptions } from '../options.js';
+import type { PeerLinks } from '../peers/peer-links.js';
+import type { DataDirectory } from '../storage/data-directory.js';
+import type { DamageReports } from './state-damage.js';
+
+/** Everything that a group needs from its member. The member builds it, and the group and its parts share that one object. */
+export interface GroupHost {
+  readonly runtime: Runtime;
+  readonly options: MemberOptions;
+  readonly self: NodeId;
+  /** A random number for each process start, which marks the entries that this process proposed. */
+  readonly origin: number;
+  readonly directory: DataDirectory;
+  readonly wal: Wal;
+  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo'>;
+  readonly diskSpace: Pick<DiskSpace, 'admits' | 'takes'>;
+  readonly damage: DamageReports;
+  /** Returns the clock minus the time in which this member did not run. Time-outs use it, so that a stall expires nothing. */
+  ownTime(): Millis;
+  /** Asks for a turn of this group soon. */
+  wake(): void;
+  /** A stop-sign or a snapshot has moved the group to another epoch. */
+  epochChanged(): void;
+  /** An entry or a snapshot of `_system` has changed the cluster's configuration. */
+  configurationChanged(configuration: Configuration): void;
+}
+
+/** A group's name and what `openGroup` found for it on disk. */
+export interface GroupOptions {
+  readonly name: KeyspaceName;
+  readonly log: GroupLog;
+  readonly space: KeySpace;
+  /** The log's epoch, and how far the state is beyond it. */
+  readonly at: EpochAtStart;
+}
+
+/** A store effect on its way to the disk: give it back to `onStored`. */
+export interface Storing {
+  readonly appends: readonly LogAppend[];
+  readonly effect: StoreEffect<EngineMessage>;
+  readonly epoch: Epoch;
+}
+
+/** `beginTurn` returns this, and `finishTurn` takes it. */
+export interface BegunTurn {
+  readonly storing: Storing | undefined;
+  readonly effects: SuccessionEffects;
+}

@@ -1,0 +1,94 @@
+// Writes a group's messages into the frames that leave at the end of a turn, and reads the requests of its peers.
+import { type ByteReader, type ByteWriter, MalformedBytesError } from '@reknit/base';
+import type { Epoch, NodeId, Outbound, Protocol } from '@reknit/consensus';
+import type { LogIdentity } from '@reknit/wal';
+import { beginPart, endPart, PartKind, writeAddress } from '../peers/frames.js';
+import { checkEnvelope } from './envelope.js';
+import type { GroupHost } from './group-host.js';
+import type { GroupLeases } from './leases/leases.js';
+import type { Writes } from './writes.js';
+
+/** A link of 100 Mbit/s sends this much in about a tenth of a second. */
+const FORWARD_BEHIND_MAX = 1024 * 1024;
+
+export class GroupSender {
+  readonly #identity: () => LogIdentity;
+  readonly #links: GroupHost['links'];
+
+  /** @param identity returns the group's identity in the present epoch */
+  constructor(identity: () => LogIdentity, links: GroupHost['links']) {
+    this.#identity = identity;
+    this.#links = links;
+  }
+
+  /** @param protocol undefined if the epoch has ended, in which case nothing is sent */
+  messages<Message>(outbound: readonly Outbound<Message>[], epoch: Epoch, protocol: Protocol<Message> | undefined): void {
+    if (protocol === undefined) return;
+    for (const { to, message } of outbound) this.send(to, PartKind.message, (writer) => protocol.encode(message, writer), epoch);
+  }
+
+  /**
+   * Returns false if nothing was sent. Writes are held back while the link is busy, or acknowledgements would wait behind them.
+   */
+  forward(to: NodeId, payloads: readonly Uint8Array[]): boolean {
+    if (this.#links.unsentTo(to) > FORWARD_BEHIND_MAX) return false;
+    return this.send(to, PartKind.forward, (writer) => {
+      writer.u32(payloads.length);
+      for (const payload of payloads) writer.bytes(payload);
+    });
+  }
+
+  refuse(to: NodeId, sequences: readonly number[]): void {
+    this.send(to, PartKind.refused, (writer) => {
+      writer.u32(sequences.length);
+      for (const sequence of sequences) writer.u64(sequence);
+    });
+  }
+
+  /** Returns false, and sends nothing, if the part would be lost. */
+  send(to: NodeId, kind: number, write: (writer: ByteWriter) => void, epoch?: Epoch): boolean {
+    const writer = this.#links.writer(to);
+    if (writer === undefined) return false;
+    const lengthAt = beginPart(writer, kind);
+    const identity = this.#identity();
+    writeAddress(writer, epoch === undefined ? identity : { ...identity, epoch });
+    write(writer);
+    endPart(writer, lengthAt);
+    return true;
+  }
+}
+
+interface Request {
+  readonly from: NodeId;
+  readonly kind: number;
+  readonly reader: ByteReader;
+}
+
+/** Handles a request or an answer from a peer in the same epoch. */
+export function takeRequest(writes: Writes, leases: GroupLeases, { from, kind, reader }: Request): void {
+  switch (kind) {
+    case PartKind.forward:
+      return writes.addForeign(from, readPayloads(reader));
+    case PartKind.refused:
+      return writes.onRefused(from, readSequences(reader));
+    case PartKind.leaseQuestions:
+      return leases.onAsked(from, reader);
+    case PartKind.leaseAnswers:
+      return leases.onAnswers(from, reader);
+    default:
+      throw new MalformedBytesError(`a part of unknown kind ${kind}`);
+  }
+}
+
+/** Returns views of the frame. They are checked here, so that a peer of another version only loses its session. */
+function readPayloads(reader: ByteReader): readonly Uint8Array[] {
+  return Array.from({ length: reader.u32() }, () => {
+    const payload = reader.bytesView();
+    checkEnvelope(payload);
+    return payload;
+  });
+}
+
+function readSequences(reader: ByteReader): readonly number[] {
+  return Array.from({ length: reader.u32() }, () => reader.u64());
+}

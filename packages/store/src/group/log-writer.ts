@@ -1,0 +1,75 @@
+// A group's writes to the shared log: it turns the replica's store effects into appends, moves the log's base, and tracks how far
+// the log is durable.
+import type { EngineMessage, Epoch, Index, StoreEffect } from '@reknit/consensus';
+import type { AppliedPosition } from '@reknit/mvcc';
+import type { EpochRecord } from '../configuration/group-record.js';
+import { DEFAULT_SEGMENT_BYTES } from '../options.js';
+import { InstallNotes } from '../storage/install-notes.js';
+import { DurableIndex } from './durable-index.js';
+import { standAt } from './fit-log.js';
+import type { GroupHost, GroupOptions, Storing } from './group-host.js';
+import { splitAppend } from './split-append.js';
+
+/** A group's recent entries lie in the newest two or three segments. More than that are kept alive by an idle group. */
+const CROWDED_SEGMENTS = 4;
+/** The log refuses appends of a quarter of a segment. Half of that leaves space for the framing around the entries. */
+const APPENDS_PER_SEGMENT_MIN = 8;
+
+export class LogWriter {
+  readonly durable: DurableIndex;
+  readonly installNotes: InstallNotes;
+  readonly #host: GroupHost;
+  readonly #options: GroupOptions;
+  readonly #appendBytesMax: number;
+
+  constructor(host: GroupHost, options: GroupOptions) {
+    this.#host = host;
+    this.#options = options;
+    this.#appendBytesMax = (host.options.segmentBytes ?? DEFAULT_SEGMENT_BYTES) / APPENDS_PER_SEGMENT_MIN;
+    this.durable = new DurableIndex(options.log);
+    this.installNotes = new InstallNotes(host.runtime, host.directory.path, options.name);
+  }
+
+  /** Tells whether the shared log holds more segments than its groups' recent entries need. */
+  get crowded(): boolean {
+    return this.#host.wal.statistics().segments > CROWDED_SEGMENTS;
+  }
+
+  /** Prepares the appends for one effect. The member writes them in one batch with those of its other groups. */
+  prepare(effect: StoreEffect<EngineMessage>, epoch: Epoch): Storing {
+    const { name, log } = this.#options;
+    const first = effect.entries[0];
+    if (first !== undefined) this.#host.options.observer?.stores(name, effect.entries, log.roundAt(first.index - 1), epoch);
+    this.durable.handedOut(effect);
+    const { group, branch } = log.identity;
+    return { appends: splitAppend({ group, branch, epoch }, effect, this.#appendBytesMax, log.hardState), effect, epoch };
+  }
+
+  moveBase(index: number): void {
+    const { log } = this.#options;
+    const round = log.roundAt(index);
+    if (round !== undefined) this.#host.wal.setBase({ ...log.identity, index, round }, () => undefined);
+  }
+
+  /** Makes the log begin at an installed snapshot, in the epoch that the snapshot names. */
+  beginAtSnapshot(position: AppliedPosition, at: EpochRecord, entries: 'kept' | 'replaced'): void {
+    standAt(this.#host.wal, this.#options.log, position, at, () => {
+      this.durable.installed(position.index, entries);
+      this.installNotes.settle(position.index);
+    });
+  }
+
+  /** After an interrupted install the log may not durably begin at the state yet. Later entries count only once it does. */
+  finishInterruptedInstall(): void {
+    const { log, space } = this.#options;
+    if (!this.installNotes.has(space.flushed)) return;
+    const { index } = space.flushed;
+    const beyond = { truncateFrom: (index + 1) as Index, entries: [], durableThrough: log.heldThrough as Index };
+    this.durable.handedOut(beyond);
+    this.#host.wal.setBase({ ...log.identity, ...log.base }, () => {
+      this.durable.stored(beyond);
+      // A note that stayed would one day excuse a log that really has lost entries.
+      this.installNotes.settle(index);
+    });
+  }
+}

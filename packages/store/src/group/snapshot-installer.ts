@@ -1,0 +1,98 @@
+// A state from another member takes the place of this one's: it is fetched and becomes current, and then the log gives way to it.
+import type { Index, Round, SnapshotOffer, SuccessionInput } from '@reknit/consensus';
+import type { AppliedPosition } from '@reknit/mvcc';
+import { type EpochRecord, groupRecordOf } from '../configuration/group-record.js';
+import { PartKind } from '../peers/frames.js';
+import { holds } from './fit-log.js';
+import type { GroupHost, GroupOptions } from './group-host.js';
+import type { GroupSender } from './group-messages.js';
+import type { LogWriter } from './log-writer.js';
+import { Snapshots } from './snapshots.js';
+
+export interface InstallerCallbacks {
+  /** Returns this member's round, or 0 if it is in another epoch. */
+  roundIn(epoch: number): number;
+  /** A peer wants the state, so it should be flushed soon. */
+  flushSoon(): void;
+  /** Everything derived from the old state is void. Returns the epoch in force at the new one. */
+  replaced(position: AppliedPosition): EpochRecord;
+  step(input: SuccessionInput): void;
+}
+
+export class SnapshotInstaller {
+  readonly snapshots: Snapshots;
+  readonly #host: GroupHost;
+  readonly #options: Pick<GroupOptions, 'name' | 'log' | 'space'>;
+  readonly #writer: LogWriter;
+  readonly #callbacks: InstallerCallbacks;
+  #offer: SnapshotOffer | undefined;
+
+  constructor(
+    host: GroupHost,
+    options: Pick<GroupOptions, 'name' | 'log' | 'space'>,
+    writer: LogWriter,
+    sender: GroupSender,
+    callbacks: InstallerCallbacks,
+  ) {
+    const { space } = options;
+    this.#host = host;
+    this.#options = options;
+    this.#writer = writer;
+    this.#callbacks = callbacks;
+    this.snapshots = new Snapshots(space, {
+      roundIn: (epoch) => callbacks.roundIn(epoch),
+      damaged: (damage) => host.damage.note(damage),
+      flushSoon: () => callbacks.flushSoon(),
+      request: (to, transfer, piece) => sender.send(to, PartKind.snapshotRequest, (bytes) => bytes.u32(transfer).u32(piece)),
+      piece: (to, write) => sender.send(to, PartKind.snapshotPiece, write),
+      acknowledge: (to, transfer, piece) => sender.send(to, PartKind.snapshotAck, (bytes) => bytes.u32(transfer).u32(piece)),
+      beforeInstall: (position) => writer.installNotes.begin(position, space.flushed),
+      installed: (position, heard) => this.#onInstalled(position, heard as Round),
+      failed: (cause) => this.#onFailed(cause),
+    });
+  }
+
+  begin(offer: SnapshotOffer): void {
+    const { runtime } = this.#host;
+    this.#offer = offer;
+    runtime.log.log('info', 'fetching a snapshot', { keyspace: this.#options.name, from: offer.from, index: offer.index });
+    this.snapshots.fetch(offer.from, offer.index, this.#host.ownTime());
+  }
+
+  #onInstalled(position: AppliedPosition, heard: Round): void {
+    const { name, log, space } = this.#options;
+    const { index, round } = position;
+    const outcome = holds(log, position) ? 'kept' : 'replaced';
+    this.#offer = undefined;
+    const at = this.#callbacks.replaced(position);
+    this.#writer.beginAtSnapshot(position, at, outcome);
+    // The observer is told first, because the next step may decide entries beyond the snapshot.
+    this.#host.options.observer?.installed(name, index);
+    // The replica must learn at once that its log has changed. Until that is durable, the install note covers a crash.
+    const { stage, start } = at;
+    this.#callbacks.step({
+      kind: 'installed',
+      index: index as Index,
+      round: round as Round,
+      stage,
+      start: start as Index,
+      heard,
+    });
+    this.#host.runtime.log.log('info', 'snapshot installed', { keyspace: name, index, epoch: stage.epoch });
+    this.#host.damage.replaced(name);
+    this.#host.epochChanged();
+    const { configuration } = groupRecordOf(space);
+    if (configuration !== undefined) this.#host.configurationChanged(configuration);
+    this.#host.wake();
+  }
+
+  #onFailed(cause: string): void {
+    const offer = this.#offer;
+    this.#offer = undefined;
+    this.#host.wake();
+    if (offer === undefined) return;
+    this.#host.runtime.log.log('warn', 'a snapshot could not be fetched', { keyspace: this.#options.name, cause });
+    this.#writer.installNotes.giveUp(this.#options.space.flushed);
+    this.#callbacks.step({ kind: 'install-failed', index: offer.index });
+  }
+}

@@ -1,0 +1,171 @@
+// Housekeeping of one group, off the request path: the overlay is flushed, the log shortened behind the flush, compacted
+// revisions removed. The order is what makes a crash harmless: the state is durable before the log's base moves over it.
+import type { Millis } from '@reknit/base';
+import type { Job, KeySpace } from '@reknit/mvcc';
+import type { Clock } from '@reknit/runtime';
+import { unlessDamaged } from './state-damage.js';
+
+/**
+ * A quiet group still flushes this often, so that a restart replays little. The delay is random, so that the members do not all
+ * keep their disks busy at once and slow down every quorum.
+ */
+const FLUSH_INTERVAL_MIN: Millis = 3000;
+const FLUSH_INTERVAL_SPREAD: Millis = 4000;
+/**
+ * This pause between two steps of a compaction is twice as long as a step. Clients get most of the loop, and a step that waits
+ * for the disk does not spin.
+ */
+const COMPACT_PAUSE: Millis = 1;
+
+export interface MaintenanceOptions {
+  /** The base moves after this many applied entries (etcd's --snapshot-count). */
+  readonly snapshotCount: number;
+  /** This many entries are kept for followers that are a little behind (etcd's --snapshot-catchup-entries). */
+  readonly catchupEntries: number;
+  /** Returns a uniform number in [0, 1). */
+  readonly random: () => number;
+}
+
+export interface MaintenanceCallbacks {
+  /** Returns the highest index that the local log holds durably. */
+  durableIndex(): number;
+  base(): number;
+  /** The base must not move beyond this index now, because the later entries are needed. */
+  baseMax(): number;
+  /** The node's log has grown beyond its share: a group that is idle must not keep old segments alive. */
+  logCrowded(): boolean;
+  moveBase(index: number): void;
+  /** A flush has freed memory. @param took its duration in ms */
+  flushed(took: Millis): void;
+  /** A compaction met damage and was given up. */
+  damaged(damage: string): void;
+  failed(error: Error): void;
+}
+
+/** Exactly one of the two is called, once. */
+export interface CompactionWaiter {
+  /** Everything below the compaction is physically gone. */
+  done(): void;
+  closed(): void;
+}
+
+export class StorageMaintenance {
+  readonly #space: KeySpace;
+  readonly #clock: Clock;
+  readonly #options: MaintenanceOptions;
+  readonly #callbacks: MaintenanceCallbacks;
+  #flushing = false;
+  #flushAt: Millis;
+  #compaction: Job<true> | undefined;
+  #compacted: CompactionWaiter[] = [];
+  #closed = false;
+
+  constructor(space: KeySpace, clock: Clock, options: MaintenanceOptions, callbacks: MaintenanceCallbacks) {
+    this.#space = space;
+    this.#clock = clock;
+    this.#options = options;
+    this.#callbacks = callbacks;
+    this.#flushAt = this.#nextFlush(clock.now());
+  }
+
+  /** While true the state machine applies no further than the local log is durable, so that the flush becomes possible. */
+  get flushWanted(): boolean {
+    return !this.#flushing && this.#space.flushDue;
+  }
+
+  tick(now: Millis): void {
+    if (this.#closed || this.#flushing || this.#space.midEntry) return;
+    const { applied, flushed } = this.#space;
+    if (this.#callbacks.base() < flushed.index && this.#callbacks.logCrowded()) this.#moveBase(flushed.index);
+    if (applied.index === flushed.index) return;
+    if (applied.index > this.#callbacks.durableIndex()) return;
+    if (this.#space.flushDue || now >= this.#flushAt) this.#flush(now);
+  }
+
+  /** Flushes at the next tick at which that is possible. */
+  flushSoon(): void {
+    this.#flushAt = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Moves the log's base past a damaged entry, as soon as the state durably contains it. */
+  dropLogThrough(index: number): void {
+    const { applied, flushed } = this.#space;
+    if (flushed.index >= index) this.#moveBase(index);
+    else if (applied.index >= index) this.flushSoon();
+  }
+
+  get flushing(): boolean {
+    return this.#flushing;
+  }
+
+  /** Revisions are removed once the compaction itself is flushed: until then a crash could bring them back to be read. */
+  startCompaction(waiter?: CompactionWaiter): void {
+    if (waiter !== undefined) this.#compacted.push(waiter);
+    this.#continueCompaction();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#compaction?.cancel();
+    for (const waiter of this.#takeWaiters()) waiter.closed();
+  }
+
+  #flush(now: Millis): void {
+    this.#flushing = true;
+    this.#flushAt = this.#nextFlush(now);
+    this.#space.flush((error) => {
+      this.#flushing = false;
+      if (this.#closed) return;
+      if (error !== undefined) return this.#callbacks.failed(error);
+      this.#shorten();
+      this.#continueCompaction();
+      this.#callbacks.flushed(this.#clock.now() - now);
+    });
+  }
+
+  #nextFlush(now: Millis): Millis {
+    return now + FLUSH_INTERVAL_MIN + this.#options.random() * FLUSH_INTERVAL_SPREAD;
+  }
+
+  #shorten(): void {
+    const flushed = this.#space.flushed.index;
+    if (flushed - this.#callbacks.base() < this.#options.snapshotCount + this.#options.catchupEntries) return;
+    this.#moveBase(flushed - this.#options.catchupEntries);
+  }
+
+  #moveBase(index: number): void {
+    const target = Math.min(index, this.#callbacks.baseMax());
+    if (target > this.#callbacks.base()) this.#callbacks.moveBase(target);
+  }
+
+  #continueCompaction(): void {
+    if (this.#closed || this.#compaction !== undefined) return;
+    this.#compaction = this.#space.compactionJob();
+    if (this.#compaction !== undefined) return this.#compactStep(this.#compaction);
+    if (!this.#space.compactionFinished) return;
+    for (const waiter of this.#takeWaiters()) waiter.done();
+  }
+
+  #takeWaiters(): readonly CompactionWaiter[] {
+    const waiters = this.#compacted;
+    this.#compacted = [];
+    return waiters;
+  }
+
+  #compactStep(job: Job<true>): void {
+    if (this.#closed) return;
+    const finished = unlessDamaged(() => job.step() ?? false, this.#callbacks.damaged);
+    if (finished === undefined) {
+      job.cancel();
+      this.#compaction = undefined;
+      for (const waiter of this.#takeWaiters()) waiter.closed();
+      return;
+    }
+    if (!finished) {
+      this.#clock.after(COMPACT_PAUSE, () => this.#compactStep(job));
+      return;
+    }
+    this.#compaction = undefined;
+    this.#continueCompaction();
+  }
+}

@@ -1,0 +1,88 @@
+// Opens a keyspace's state, or tells the operator why it cannot be opened.
+//
+// A damaged state is no loss while the log still begins at the first entry: an empty state replaces it, and the log is applied
+// again.
+import {
+  CorruptRecordError,
+  DamagedStateError,
+  FormatError,
+  type KeySpace,
+  type KeySpaceOptions,
+  openKeySpace,
+  type PagesHome,
+} from '@reknit/mvcc';
+import type { Logger } from '@reknit/runtime';
+import type { GroupLog } from '@reknit/wal';
+import { levelOf } from '../cluster/level.js';
+import { fits } from '../group/fit-log.js';
+import type { KeyspaceName, MemberOptions } from '../options.js';
+import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
+import type { DataDirectory } from './data-directory.js';
+
+export interface OpenStateOptions {
+  readonly options: Pick<MemberOptions, 'pagesHome'>;
+  /** The member's data directory. */
+  readonly directory: Pick<DataDirectory, 'path' | 'configuration'>;
+  readonly log: Logger;
+  readonly name: KeyspaceName;
+  readonly branch: string;
+  /** The keyspace's log, or undefined if there is none yet. */
+  readonly entries: GroupLog | undefined;
+}
+
+/** Throws StartError, and the disk errors for which `isRefusal` holds. */
+export function openState({ options, directory, log, name, branch, entries }: OpenStateOptions): KeySpace {
+  const keySpaceOptions = { branch, level: () => levelOf(directory.configuration) };
+  try {
+    const home = options.pagesHome(name, `${directory.path}/keyspaces/${name}`);
+    return openOrRenew(home, keySpaceOptions, entries, (error) => {
+      log.log('error', 'the disk has changed the stored state: it is made anew from the log', {
+        keyspace: name,
+        cause: error.message,
+      });
+    });
+  } catch (error) {
+    if (!(error instanceof FormatError || isDamaged(error))) throw error;
+    throw new StartError(
+      'data-directory-damaged',
+      `the state of keyspace ${name} in ${directory.path} cannot be read: ${error.message}`,
+      REPLACE_OR_RESTORE,
+      { cause: error },
+    );
+  }
+}
+
+function openOrRenew(
+  home: PagesHome,
+  options: KeySpaceOptions,
+  entries: GroupLog | undefined,
+  renewing: (cause: Error) => void,
+): KeySpace {
+  if (entries === undefined || !holdsAll(entries)) return openKeySpace(home, options);
+  try {
+    const space = openKeySpace(home, options);
+    // A state that is ahead of its log may be the only evidence of a lost write. It is kept for `fitLog` to judge.
+    return fits(entries, space.flushed) ? scrubbed(space) : space;
+  } catch (error) {
+    if (!isDamaged(error)) throw error;
+    renewing(error);
+    home.setAside();
+    return openKeySpace(home, options);
+  }
+}
+
+/** Only a start can rebuild a state, so all of it is checked now. It is no larger than the log, which was just read. */
+function scrubbed(space: KeySpace): KeySpace {
+  const job = space.scrubJob();
+  let result = job.step();
+  while (result === undefined) result = job.step();
+  const [damage] = result.damaged;
+  if (damage === undefined) return space;
+  space.close();
+  throw damage;
+}
+
+const isDamaged = (error: unknown): error is Error => error instanceof CorruptRecordError || error instanceof DamagedStateError;
+
+/** Tells whether the log holds every entry since the first, with no known damage. */
+export const holdsAll = (log: GroupLog): boolean => log.base.index === 0 && log.heldThrough > 0 && log.damaged.length === 0;
