@@ -2,7 +2,7 @@
 // input is handled, the groups' time is advanced to the present. A tick that comes much too late shows that the process stood
 // still.
 import type { Millis } from '@reknit/base';
-import type { NodeId } from '@reknit/consensus';
+import type { NodeId, Schedulable } from '@reknit/consensus';
 import type { Clock, Timer } from '@reknit/runtime';
 import type { PeerMonitor } from './health/peer-monitor.js';
 
@@ -15,21 +15,10 @@ const GRAIN: Millis = 0.01;
 /** A tick that is so late says that the process stood still. */
 const STALL: Millis = 100;
 
-/** Every part of a group, from the replica upwards, answers "is there work?" in these two ways. */
-export interface Schedulable {
-  /** Tells whether a turn taken now would have something to do. */
-  hasWork(): boolean;
-  /**
-   * Returns the time at which a tick is needed if no input arrives. A time in the past means soon. It is the member's own time,
-   * which stands still during a stall. Work that can wait for SLEEP_MAX need not be reported.
-   */
-  nextDeadline(): Millis;
-}
-
 /** Returns the deadline of a part that needs either the next tick or none at all. */
 export const soonIf = (needsTick: boolean): Millis => (needsTick ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY);
 
-/** A group, as far as the clock drives it. */
+/** A group, as far as the clock drives it. Its deadline is in own time, and omits work that can wait for SLEEP_MAX. */
 export interface Timed extends Schedulable {
   /** Sets the time at which the next input is handled. */
   advance(own: Millis): void;

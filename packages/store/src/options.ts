@@ -2,7 +2,7 @@
 import type { Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { PagesHome } from '@reknit/mvcc';
-import type { GroupLog, LogEntry } from '@reknit/wal';
+import type { LogEntry, WalGroupLog } from '@reknit/wal';
 import type { InitialMember } from './cluster/identity.js';
 
 /** Keyspaces that every member hosts. Numbers are part of the log's format. */
@@ -19,7 +19,7 @@ export interface MemberObserver {
   /** The group has installed a snapshot that ends at this index. Entries decided beyond it stay decided. */
   installed(keyspace: KeyspaceName, applied: number): void;
   /** This member leads. */
-  leads(keyspace: KeyspaceName, round: number, log: GroupLog, epoch: number): void;
+  leads(keyspace: KeyspaceName, round: number, log: WalGroupLog, epoch: number): void;
   /** This member leads and knows every decided entry, the last of which is `commit`. From now on it answers reads and writes. */
   serves(keyspace: KeyspaceName, round: number, commit: number, epoch: number): void;
   /** Entries go into the log behind one of `previousRound`. */

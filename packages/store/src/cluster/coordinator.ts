@@ -1,7 +1,7 @@
 // The member's part in its cluster, apart from replication: the genesis, admitting new members, following configuration changes,
 // quarantining peers that lost writes, and leaving after a removal. None of it is on the path of a request.
 import type { ByteReader, Millis } from '@reknit/base';
-import type { NodeId, SuccessionStatus } from '@reknit/consensus';
+import type { NodeId, ReconfigurableStatus } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
 import { metMembers } from '../configuration/epoch-at-start.js';
 import { Reconfiguration } from '../configuration/reconfiguration.js';
@@ -167,7 +167,7 @@ export class ClusterCoordinator {
  * A leaving member keeps learning until it hears of its removal, so it has usually begun that epoch itself.
  * @param status the status of `_system` @param epoch the epoch of the newest configuration that this member knows
  */
-function firstEpochWithoutSelf(status: SuccessionStatus | undefined, epoch: number): Omit<Tombstone, 'reason'> {
+function firstEpochWithoutSelf(status: ReconfigurableStatus | undefined, epoch: number): Omit<Tombstone, 'reason'> {
   if (status?.handOver.kind === 'retired') {
     const { next, index } = status.handOver.end;
     return { epoch: next.epoch, index };

@@ -2,16 +2,16 @@
 // applied. A crash during a change may leave either one behind the other.
 import { assert } from '@reknit/base';
 import {
-  decodeStage,
+  type ConfigurationEpoch,
+  decodeConfigurationEpoch,
   type Epoch,
+  type EpochEnd,
   type Index,
   type NodeId,
-  type Stage,
-  type StageEnd,
   UnreadableLogError,
 } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
-import type { GroupLog } from '@reknit/wal';
+import type { WalGroupLog } from '@reknit/wal';
 import type { Genesis } from '../storage/data-directory.js';
 import { type EpochRecord, groupRecordOf } from './group-record.js';
 import { voterIds } from './plans.js';
@@ -19,9 +19,9 @@ import type { Configuration } from './record.js';
 
 export interface EpochAtStart {
   /** The epoch that the log is in. */
-  readonly stage: Stage;
+  readonly stage: ConfigurationEpoch;
   /** This is set if the state has already applied the end of that epoch. */
-  readonly stopped: StageEnd | undefined;
+  readonly stopped: EpochEnd | undefined;
   /** The epoch in force after the state's last entry. */
   readonly applied: EpochRecord;
   /** The epoch in which the cluster began. */
@@ -33,7 +33,7 @@ export interface EpochAtStart {
 /**
  * A member that joined later only starts its catch-up here. If all original voters are gone, it asks the current ones instead.
  */
-function firstEpoch({ voters, protocol }: Genesis, configuration: Configuration | undefined): Stage {
+function firstEpoch({ voters, protocol }: Genesis, configuration: Configuration | undefined): ConfigurationEpoch {
   const began = Object.keys(voters).sort() as NodeId[];
   const now = configuration === undefined ? began : voterIds(configuration.members);
   const shown = began.some((voter) => now.includes(voter)) ? began : now;
@@ -44,7 +44,7 @@ export const metMembers = ({ members }: Configuration): readonly NodeId[] =>
   members.filter(({ incarnation }) => incarnation !== undefined).map(({ id }) => id);
 
 /** Returns the members that have been met and do not vote in the epoch. */
-export const learnersOf = (configuration: Configuration, { voters }: Stage): readonly NodeId[] =>
+export const learnersOf = (configuration: Configuration, { voters }: ConfigurationEpoch): readonly NodeId[] =>
   metMembers(configuration).filter((id) => !voters.includes(id));
 
 /** @param configuration the newest known one, from which the learners are taken */
@@ -52,7 +52,7 @@ export function epochAtStart(
   self: NodeId,
   genesis: Genesis,
   space: KeySpace,
-  log: GroupLog,
+  log: WalGroupLog,
   configuration: Configuration | undefined,
 ): EpochAtStart {
   const first: EpochRecord = { stage: firstEpoch(genesis, configuration), start: 0, previous: undefined };
@@ -66,16 +66,16 @@ export function epochAtStart(
 }
 
 /** The stop-sign is not flushed with the state yet, so it stands in the log. */
-function namedInLog(log: GroupLog): Stage {
+function namedInLog(log: WalGroupLog): ConfigurationEpoch {
   const stopSign = log.read(log.epochStart, log.epochStart, 1)[0];
   if (stopSign === undefined) throw new UnreadableLogError(log.epochStart as Index);
   assert(stopSign.kind === 'stop-sign', 'an epoch of the log begins behind a stop-sign', () => log.epochStart);
-  return decodeStage(stopSign.payload);
+  return decodeConfigurationEpoch(stopSign.payload);
 }
 
-function before({ previous }: EpochRecord, epoch: number): Stage {
+function before({ previous }: EpochRecord, epoch: number): ConfigurationEpoch {
   assert(previous?.stage.epoch === epoch, 'a log is at most one stop-sign behind its state', () => epoch);
   return previous.stage;
 }
 
-const endOf = ({ stage, start }: EpochRecord, epoch: Epoch): StageEnd => ({ epoch, index: start as Index, next: stage });
+const endOf = ({ stage, start }: EpochRecord, epoch: Epoch): EpochEnd => ({ epoch, index: start as Index, next: stage });

@@ -1,13 +1,13 @@
 // The record that every group keeps beside its keys: its epoch (after the first), the raised alarms and, in `_system`, the
 // cluster's configuration. It is flushed with the state and is part of its snapshots.
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
-import type { NodeId, Stage } from '@reknit/consensus';
+import type { ConfigurationEpoch, NodeId } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
 import { type Configuration, configurationOf, storedConfiguration } from './record.js';
 
 /** An epoch, and where it began. */
 export interface EpochRecord {
-  readonly stage: Stage;
+  readonly stage: ConfigurationEpoch;
   /** The index of the stop-sign that began the epoch, or 0 for the first. */
   readonly start: number;
   /** The previous epoch is needed if the member restarts between the stop-sign and the durable beginning. */

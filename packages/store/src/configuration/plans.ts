@@ -1,6 +1,6 @@
 // Reads and describes a plan.
 import { unreachable } from '@reknit/base';
-import type { NodeId, Stage } from '@reknit/consensus';
+import type { ConfigurationEpoch, NodeId } from '@reknit/consensus';
 import type { Configuration, MemberRecord, Plan, PlannedChange } from './record.js';
 
 /** Returns the member that gains a vote, which must have caught up before the stop-sign. */
@@ -23,7 +23,10 @@ export const voterIds = (members: readonly MemberRecord[]): readonly NodeId[] =>
   members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 
 /** Returns the next epoch's voters and protocol: the planned ones, or the present ones if the plan was withdrawn. */
-export function aimOf({ members, protocol }: Configuration, plan: Plan): Pick<Stage, 'plan' | 'protocol' | 'voters'> {
+export function aimOf(
+  { members, protocol }: Configuration,
+  plan: Plan,
+): Pick<ConfigurationEpoch, 'plan' | 'protocol' | 'voters'> {
   const { id, withdrawal } = plan;
   if (withdrawal !== undefined) return { plan: withdrawal, protocol, voters: voterIds(members) };
   return { plan: id, protocol: plan.protocol, voters: plan.voters };

@@ -2,7 +2,7 @@
 // out that record in the groups that it leads. Nobody sends commands: every member keeps comparing what is with what is planned.
 // So a new leader continues where the old one died, and every step may be done twice.
 import { type ByteReader, type ByteWriter, FIRST_LEVEL, type Millis } from '@reknit/base';
-import type { Epoch, NodeId, Stage } from '@reknit/consensus';
+import type { ConfigurationEpoch, Epoch, NodeId } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { agentsIn } from '../cluster/agents.js';
 import { levelOf } from '../cluster/level.js';
@@ -217,12 +217,19 @@ export class Reconfiguration {
     );
   }
 
-  #nextEpoch(configuration: Configuration, plan: Plan, group: Group): Stage {
+  #nextEpoch(configuration: Configuration, plan: Plan, group: Group): ConfigurationEpoch {
     const epoch = (configuration.epoch + 1) as Epoch;
     const first = this.#host.group(ORDER[0]!)?.stage;
     // What the first group has decided holds for the others, whatever else was wanted meanwhile.
     const { plan: id, protocol, voters } = first?.epoch === epoch ? first : aimOf(configuration, plan);
-    const next: Stage = { epoch, protocol, voters, plan: id, learners: [], preferred: this.#preferred(voters, group) };
+    const next: ConfigurationEpoch = {
+      epoch,
+      protocol,
+      voters,
+      plan: id,
+      learners: [],
+      preferred: this.#preferred(voters, group),
+    };
     return { ...next, learners: learnersOf(configuration, next) };
   }
 

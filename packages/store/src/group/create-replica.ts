@@ -1,23 +1,30 @@
 // Creates a group's replica from what is on disk, and stores the pre-flight note that it must find again after a restart.
 
-import { type HardState, type Index, protocols, type Stage, Succession, type GroupLog as SuccessionLog } from '@reknit/consensus';
+import {
+  type ConfigurationEpoch,
+  type HardState,
+  type Index,
+  type MultiEpochLog,
+  protocols,
+  ReconfigurableReplica,
+} from '@reknit/consensus';
 import type { LogHardState } from '@reknit/wal';
 import type { KeyspaceName } from '../options.js';
 import type { DataDirectory, Prepared } from '../storage/data-directory.js';
 import type { GroupHost, GroupOptions } from './group-host.js';
 
-export function createReplica(host: GroupHost, { name, at, log, space }: GroupOptions): Succession {
-  return new Succession({
+export function createReplica(host: GroupHost, { name, at, log, space }: GroupOptions): ReconfigurableReplica {
+  return new ReconfigurableReplica({
     self: host.self,
     // The log's entries have the protocol's shape; only the brands of their numbers differ.
-    log: log as unknown as SuccessionLog,
+    log: log as unknown as MultiEpochLog,
     stage: at.stage,
     start: log.epochStart as Index,
     hardState: (log.hardState ?? NO_PROMISES) as HardState,
     applied: space.flushed.index as Index,
     stopped: at.stopped,
     guest: at.guest,
-    prepared: preparedFor(host.directory, name) as Pick<Stage, 'epoch' | 'plan'> | undefined,
+    prepared: preparedFor(host.directory, name) as Pick<ConfigurationEpoch, 'epoch' | 'plan'> | undefined,
     protocols,
     electionTimeout: host.options.electionTimeout,
     heartbeatInterval: host.options.heartbeatInterval,
@@ -28,7 +35,7 @@ export function createReplica(host: GroupHost, { name, at, log, space }: GroupOp
 const NO_PROMISES: LogHardState = { round: 0, vote: undefined, history: 0, commit: 0 };
 
 /** Durably notes that this member can run the epoch, or returns the reason why it cannot. */
-export function recordPrepared(directory: DataDirectory, keyspace: KeyspaceName, stage: Stage): string | undefined {
+export function recordPrepared(directory: DataDirectory, keyspace: KeyspaceName, stage: ConfigurationEpoch): string | undefined {
   const { protocol } = stage;
   if (protocols[protocol] === undefined) return `its version of Reknit does not know ${protocol}`;
   directory.writePrepared(keyspace, stage);

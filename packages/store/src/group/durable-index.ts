@@ -2,7 +2,7 @@
 // a state whose last entry is not in the log. An entry that is being replaced does not count: after a truncation, or when Paxos
 // accepts another value for a slot, a member may apply the new value before its own log has it.
 import type { StoreEffect } from '@reknit/consensus';
-import type { GroupLog } from '@reknit/wal';
+import type { WalGroupLog } from '@reknit/wal';
 
 type Stored = Pick<StoreEffect<unknown>, 'truncateFrom' | 'entries' | 'durableThrough'>;
 
@@ -11,7 +11,7 @@ export class DurableIndex {
   /** The first index that each pending effect writes or removes, in order. */
   readonly #writing: number[] = [];
 
-  constructor(log: Pick<GroupLog, 'heldThrough'>) {
+  constructor(log: Pick<WalGroupLog, 'heldThrough'>) {
     this.#through = log.heldThrough;
   }
 

@@ -4,7 +4,7 @@
 import { assert } from '@reknit/base';
 import type { AppliedPosition } from '@reknit/mvcc';
 import type { Runtime } from '@reknit/runtime';
-import type { GroupLog, LogIdentity, Wal } from '@reknit/wal';
+import type { LogIdentity, Wal, WalGroupLog } from '@reknit/wal';
 import type { EpochRecord } from '../configuration/group-record.js';
 import type { KeyspaceName } from '../options.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
@@ -28,7 +28,7 @@ export function fitLog(
   identity: LogIdentity,
   flushed: AppliedPosition,
   at: EpochRecord | undefined,
-): GroupLog {
+): WalGroupLog {
   const log = place.wal.groups.get(identity.group) ?? place.wal.createGroup(identity, { index: 0, round: 0 });
   if (fits(log, flushed)) return log;
   const notes = new InstallNotes(place.runtime, place.directory, name);
@@ -38,16 +38,17 @@ export function fitLog(
 }
 
 /** Slots that came early may lie beyond a hole which only the state passes: the replica could not begin there. */
-export const fits = (log: GroupLog, flushed: AppliedPosition): boolean => holds(log, flushed) && flushed.index <= log.heldThrough;
+export const fits = (log: WalGroupLog, flushed: AppliedPosition): boolean =>
+  holds(log, flushed) && flushed.index <= log.heldThrough;
 
 /** Rounds begin anew in each epoch, so an entry is identified by its epoch, round and index. */
-export const holds = (log: GroupLog, { epoch, index, round }: AppliedPosition): boolean =>
+export const holds = (log: WalGroupLog, { epoch, index, round }: AppliedPosition): boolean =>
   index === 0 ? log.base.index === 0 : log.roundAt(index) === round && log.epochAt(index) === epoch;
 
 /** Makes the log begin at a snapshot. @param at the snapshot's epoch, or undefined for the first */
 export function standAt(
   wal: Wal,
-  log: GroupLog,
+  log: WalGroupLog,
   { index, round }: AppliedPosition,
   at: EpochRecord | undefined,
   durable: () => void,
@@ -64,7 +65,7 @@ export function standAt(
   wal.beginEpoch(next, index, durable);
 }
 
-function misfit(name: KeyspaceName, log: GroupLog, flushed: AppliedPosition): StartError {
+function misfit(name: KeyspaceName, log: WalGroupLog, flushed: AppliedPosition): StartError {
   const { epoch, index, round } = flushed;
   if (index < log.base.index) {
     return new StartError(

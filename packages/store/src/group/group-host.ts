@@ -1,9 +1,9 @@
 // The interface between a group and the member that hosts it.
 import type { Millis } from '@reknit/base';
-import type { EngineMessage, Epoch, NodeId, StoreEffect, SuccessionEffects } from '@reknit/consensus';
+import type { EngineMessage, Epoch, NodeId, ReconfigurableEffects, StoreEffect } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
 import type { Runtime } from '@reknit/runtime';
-import type { GroupLog, LogAppend, Wal } from '@reknit/wal';
+import type { LogAppend, Wal, WalGroupLog } from '@reknit/wal';
 import type { EpochAtStart } from '../configuration/epoch-at-start.js';
 import type { Configuration } from '../configuration/record.js';
 import type { DiskSpace } from '../health/disk-space.js';
@@ -37,7 +37,7 @@ export interface GroupHost {
 /** A group's name and what `openGroup` found for it on disk. */
 export interface GroupOptions {
   readonly name: KeyspaceName;
-  readonly log: GroupLog;
+  readonly log: WalGroupLog;
   readonly space: KeySpace;
   /** The log's epoch, and how far the state is beyond it. */
   readonly at: EpochAtStart;
@@ -53,5 +53,5 @@ export interface Storing {
 /** `beginTurn` returns this, and `finishTurn` takes it. */
 export interface BegunTurn {
   readonly storing: Storing | undefined;
-  readonly effects: SuccessionEffects;
+  readonly effects: ReconfigurableEffects;
 }

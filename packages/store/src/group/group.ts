@@ -3,6 +3,7 @@
 import { assert, type ByteReader, type Millis, mayWrite } from '@reknit/base';
 import {
   type BeginEffect,
+  type ConfigurationEpoch,
   decodeControl,
   type EngineMessage,
   type Epoch,
@@ -10,17 +11,16 @@ import {
   type Index,
   type NodeId,
   type Protocol,
-  type Stage,
+  type ReconfigurableReplica,
+  type ReconfigurableStatus,
   type StopOutcome,
-  type Succession,
-  type SuccessionStatus,
 } from '@reknit/consensus';
 import { type KeySpace, WatchHub } from '@reknit/mvcc';
-import type { GroupId, GroupLog, LogIdentity } from '@reknit/wal';
+import type { GroupId, LogIdentity, WalGroupLog } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
 import { protocolNamed } from '../cluster/protocol.js';
 import { EtcdErrors } from '../errors.js';
-import { soonIf, type Timed } from '../member-clock.js';
+import type { Timed } from '../member-clock.js';
 import type { KeyspaceName } from '../options.js';
 import { PartKind } from '../peers/frames.js';
 import { Alarms } from './alarms.js';
@@ -44,7 +44,7 @@ export class Group implements Timed {
   readonly id: GroupId;
   readonly name: KeyspaceName;
   readonly space: KeySpace;
-  readonly log: GroupLog;
+  readonly log: WalGroupLog;
   readonly leases: GroupLeases;
   readonly watches: WatchHub;
   readonly leaderMonitor: LeaderMonitor;
@@ -53,13 +53,13 @@ export class Group implements Timed {
   /** A request waits this long for its outcome: 5 s plus two election time-outs, as in etcd. */
   readonly requestTimeout: Millis;
   readonly #host: GroupHost;
-  readonly #replica: Succession;
+  readonly #replica: ReconfigurableReplica;
   readonly #sender: GroupSender;
   readonly #logWriter: LogWriter;
   readonly #writes: Writes;
   readonly #reads: Reads;
   readonly #machine: StateMachine;
-  #status: SuccessionStatus;
+  #status: ReconfigurableStatus;
   #leaderLostAt: Millis = Number.NEGATIVE_INFINITY;
   #leaderChanges = 0;
   #met: readonly NodeId[] | undefined;
@@ -231,12 +231,12 @@ export class Group implements Timed {
 
   hasWork(): boolean {
     if (this.#writes.hasWork() || this.#reads.hasWork() || this.leases.hasWork() || this.#machine.midEntry) return true;
-    return !this.#replica.atRest || this.space.applied.index !== this.#status.commit;
+    return this.#replica.hasWork() || this.space.applied.index !== this.#status.commit;
   }
 
   nextDeadline(): Millis {
     const requests = Math.min(this.#writes.nextDeadline(), this.#reads.nextDeadline(), this.leases.nextDeadline());
-    return Math.min(requests, soonIf(this.#replica.restless), this.#replica.dueAt);
+    return Math.min(requests, this.#replica.nextDeadline());
   }
 
   /** @deprecated Use `nextDeadline()`. */
@@ -305,7 +305,7 @@ export class Group implements Timed {
   }
 
   /** A leader starts the pre-flight of that epoch. It repeats, and the status shows its result. */
-  prepare(stage: Stage): void {
+  prepare(stage: ConfigurationEpoch): void {
     this.#replica.prepare(stage);
     this.#host.wake();
   }
@@ -313,12 +313,12 @@ export class Group implements Timed {
   readonly cancelPrepare = (): void => this.#replica.cancelPrepare();
 
   /** A leader proposes the stop-sign that makes that epoch the next one. */
-  stop(stage: Stage): StopOutcome {
+  stop(stage: ConfigurationEpoch): StopOutcome {
     this.#host.wake();
     return this.#replica.stop(stage);
   }
 
-  #onPrepare(stage: Stage): void {
+  #onPrepare(stage: ConfigurationEpoch): void {
     const refusal = recordPrepared(this.#host.directory, this.name, stage);
     this.#replica.step({ kind: 'prepared', plan: stage.plan, refusal });
     this.#host.wake();
@@ -337,12 +337,12 @@ export class Group implements Timed {
   }
 
   /** The epoch in force at the last applied entry. */
-  get stage(): Stage {
+  get stage(): ConfigurationEpoch {
     return this.#machine.stage;
   }
 
   /** The replica's status at the end of the last turn. */
-  get status(): SuccessionStatus {
+  get status(): ReconfigurableStatus {
     return this.#status;
   }
 

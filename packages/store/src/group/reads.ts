@@ -3,10 +3,10 @@
 // barrier's index.
 
 import type { Millis } from '@reknit/base';
-import type { Index, ReadOutcome } from '@reknit/consensus';
+import type { Index, ReadOutcome, Schedulable } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
-import { type Schedulable, soonIf } from '../member-clock.js';
+import { soonIf } from '../member-clock.js';
 
 export interface ReadWaiter {
   /** Everything acknowledged before the read was submitted is applied. */

@@ -1,5 +1,5 @@
 // A state from another member takes the place of this one's: it is fetched and becomes current, and then the log gives way to it.
-import type { Index, Round, SnapshotOffer, SuccessionInput } from '@reknit/consensus';
+import type { Index, ReconfigurableInput, Round, SnapshotOffer } from '@reknit/consensus';
 import type { AppliedPosition } from '@reknit/mvcc';
 import { type EpochRecord, groupRecordOf } from '../configuration/group-record.js';
 import { PartKind } from '../peers/frames.js';
@@ -16,7 +16,7 @@ export interface InstallerCallbacks {
   flushSoon(): void;
   /** Everything derived from the old state is void. Returns the epoch in force at the new one. */
   replaced(position: AppliedPosition): EpochRecord;
-  step(input: SuccessionInput): void;
+  step(input: ReconfigurableInput): void;
 }
 
 export class SnapshotInstaller {

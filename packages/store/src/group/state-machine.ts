@@ -1,6 +1,6 @@
 // The apply step of one group. Decided entries change the keyspace in order, and each result goes to the parts that depend on it:
 // the waiting write, the watches, the leases and the alarms. Flushes and snapshot installs decide how far applying may go.
-import { decodeStage, type Entry, type Stage, type Succession } from '@reknit/consensus';
+import { type ConfigurationEpoch, decodeConfigurationEpoch, type Entry, type ReconfigurableReplica } from '@reknit/consensus';
 import { type AppliedPosition, CorruptRecordError, type KeySpace, type WatchHub } from '@reknit/mvcc';
 import { type EpochRecord, groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
 import { EtcdErrors } from '../errors.js';
@@ -18,7 +18,7 @@ import type { Writes } from './writes.js';
 
 /** The other parts of the same group. */
 export interface StateMachineParts {
-  readonly replica: Succession;
+  readonly replica: ReconfigurableReplica;
   readonly logWriter: LogWriter;
   readonly sender: GroupSender;
   readonly writes: Writes;
@@ -63,7 +63,7 @@ export class StateMachine {
   }
 
   /** The epoch in force at the last applied entry. */
-  get stage(): Stage {
+  get stage(): ConfigurationEpoch {
     return this.#epoch.stage;
   }
 
@@ -132,7 +132,7 @@ export class StateMachine {
 
   /** A write that the ending epoch accepted but did not decide is void, so it may be proposed again. */
   #onStopSign(entry: Entry): void {
-    const stage = decodeStage(entry.payload);
+    const stage = decodeConfigurationEpoch(entry.payload);
     this.#epoch = { stage, start: entry.index, previous: { stage: this.#epoch.stage, start: this.#epoch.start } };
     writeGroupRecord(this.#space, { ...groupRecordOf(this.#space), stage: this.#epoch });
     this.#parts.writes.onEpochEnded(stage.epoch - 1);

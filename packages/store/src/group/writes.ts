@@ -5,10 +5,10 @@
 // it is lost. It is never sent twice, unless the leader said that it did not propose it.
 
 import type { Millis } from '@reknit/base';
-import type { NodeId, Proposed } from '@reknit/consensus';
+import type { NodeId, Proposed, Schedulable } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
-import { type Schedulable, soonIf } from '../member-clock.js';
+import { soonIf } from '../member-clock.js';
 import type { ApplyResult } from './apply.js';
 import { EnvelopeSealer, type Operation, sequenceOf } from './envelope.js';
 import { type Admits, isAdmitted } from './write-admission.js';

@@ -12,7 +12,7 @@ import {
   type PagesHome,
 } from '@reknit/mvcc';
 import type { Logger } from '@reknit/runtime';
-import type { GroupLog } from '@reknit/wal';
+import type { WalGroupLog } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
 import { fits } from '../group/fit-log.js';
 import type { KeyspaceName, MemberOptions } from '../options.js';
@@ -27,7 +27,7 @@ export interface OpenStateOptions {
   readonly name: KeyspaceName;
   readonly branch: string;
   /** The keyspace's log, or undefined if there is none yet. */
-  readonly entries: GroupLog | undefined;
+  readonly entries: WalGroupLog | undefined;
 }
 
 /** Throws StartError, and the disk errors for which `isRefusal` holds. */
@@ -55,7 +55,7 @@ export function openState({ options, directory, log, name, branch, entries }: Op
 function openOrRenew(
   home: PagesHome,
   options: KeySpaceOptions,
-  entries: GroupLog | undefined,
+  entries: WalGroupLog | undefined,
   renewing: (cause: Error) => void,
 ): KeySpace {
   if (entries === undefined || !holdsAll(entries)) return openKeySpace(home, options);
@@ -85,4 +85,4 @@ function scrubbed(space: KeySpace): KeySpace {
 const isDamaged = (error: unknown): error is Error => error instanceof CorruptRecordError || error instanceof DamagedStateError;
 
 /** Tells whether the log holds every entry since the first, with no known damage. */
-export const holdsAll = (log: GroupLog): boolean => log.base.index === 0 && log.heldThrough > 0 && log.damaged.length === 0;
+export const holdsAll = (log: WalGroupLog): boolean => log.base.index === 0 && log.heldThrough > 0 && log.damaged.length === 0;

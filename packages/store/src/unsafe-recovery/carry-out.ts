@@ -6,10 +6,10 @@
 // members can have issued, and the gap is compacted, so no client takes a new revision for an old one. Every step can be
 // repeated, and the order is removed last.
 import { assert } from '@reknit/base';
-import { decodeStage, type Entry, type Epoch, type Index, UnreadableLogError } from '@reknit/consensus';
+import { decodeConfigurationEpoch, type Entry, type Epoch, type Index, UnreadableLogError } from '@reknit/consensus';
 import { CorruptRecordError, type KeySpace } from '@reknit/mvcc';
 import type { Logger, Runtime } from '@reknit/runtime';
-import type { GroupId, GroupLog, Wal } from '@reknit/wal';
+import type { GroupId, Wal, WalGroupLog } from '@reknit/wal';
 import { deriveCluster, findSelf } from '../cluster/identity.js';
 import { Membership } from '../cluster/membership.js';
 import { epochAtStart } from '../configuration/epoch-at-start.js';
@@ -89,7 +89,7 @@ interface OpenKeyspace {
   readonly name: KeyspaceName;
   readonly group: GroupId;
   readonly space: KeySpace;
-  readonly log: GroupLog;
+  readonly log: WalGroupLog;
   readonly first: EpochRecord;
 }
 
@@ -118,7 +118,7 @@ function catchUp({ space, log, first }: OpenKeyspace, logger: Logger, done: () =
   let stage = groupRecordOf(space).stage ?? first;
   const stopped = (entry: Entry): void => {
     const { stage: ended, start } = stage;
-    stage = { stage: decodeStage(entry.payload), start: entry.index, previous: { stage: ended, start } };
+    stage = { stage: decodeConfigurationEpoch(entry.payload), start: entry.index, previous: { stage: ended, start } };
     writeGroupRecord(space, { ...groupRecordOf(space), stage });
   };
   const nothing = (): void => undefined;

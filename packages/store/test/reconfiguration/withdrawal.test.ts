@@ -1,6 +1,6 @@
 // The way back from a plan whose stop-signs may be on their way: what cannot go on ends unchanged, and what was decided stays.
 import { newestLevel } from '@reknit/base';
-import type { Stage } from '@reknit/consensus';
+import type { ConfigurationEpoch } from '@reknit/consensus';
 import { describe, expect, it } from 'vitest';
 import { nodeIdOf } from '../../src/cluster/identity.js';
 import { levelOf } from '../../src/cluster/level.js';
@@ -83,7 +83,7 @@ function holdStopSigns({ member }: TestMember, isHeld: () => boolean): void {
   const group = member.group('default')!;
   const { stop } = group;
   const held = { accepted: false, reason: 'not-prepared', leader: undefined } as const;
-  Object.assign(group, { stop: (stage: Stage) => (isHeld() ? held : stop.call(group, stage)) });
+  Object.assign(group, { stop: (stage: ConfigurationEpoch) => (isHeld() ? held : stop.call(group, stage)) });
 }
 
 describeOverProtocols('a plan that is taken back while its stop-signs are on their way', () => {

@@ -2,10 +2,10 @@
 // Asking twice does no harm, so a question is repeated whenever the member that was asked is gone, silent or not the leader.
 
 import type { Millis } from '@reknit/base';
-import type { NodeId } from '@reknit/consensus';
+import type { NodeId, Schedulable } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';
-import { type Schedulable, soonIf } from '../../member-clock.js';
+import { soonIf } from '../../member-clock.js';
 
 /** With more open questions in one group, clients are told to slow down. */
 export const QUESTIONS_MAX: number = 1 << 17;

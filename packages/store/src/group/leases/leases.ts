@@ -3,10 +3,9 @@
 // question.
 
 import { type ByteReader, type ByteWriter, MalformedBytesError, type Millis, unreachable } from '@reknit/base';
-import type { NodeId, Proposed, SuccessionStatus } from '@reknit/consensus';
+import type { NodeId, Proposed, ReconfigurableStatus, Schedulable } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
 import { EtcdErrors } from '../../errors.js';
-import type { Schedulable } from '../../member-clock.js';
 import { PartKind } from '../../peers/frames.js';
 import { encodeExpiry, type LeaseResult } from '../apply-lease.js';
 import { EnvelopeSealer, Operation } from '../envelope.js';
@@ -23,7 +22,7 @@ export interface LeasesHost {
   now(): Millis;
   /** Returns the time by which questions time out. */
   ownTime(): Millis;
-  status(): SuccessionStatus;
+  status(): ReconfigurableStatus;
   read(waiter: ReadWaiter): void;
   propose(payloads: readonly Uint8Array[]): Proposed;
   /** Returns false if the part would be lost. */
@@ -94,7 +93,7 @@ export class GroupLeases implements Schedulable {
   }
 
   /** This is called at the end of each turn. By then a leader that may serve has applied its own first entry. */
-  observe(status: SuccessionStatus): void {
+  observe(status: ReconfigurableStatus): void {
     const { role, ready, leader, epoch } = status;
     this.#lessor.observe(role === 'leader' && ready ? termOf(status) : undefined, this.#host.now());
     if (epoch !== this.#epoch) this.#questions.onLeader(undefined);
@@ -202,7 +201,7 @@ export class GroupLeases implements Schedulable {
 const ROUNDS = 0x1_0000_0000;
 
 /** Combines epoch and round into one number, because rounds start again in each epoch. */
-const termOf = ({ epoch, round }: SuccessionStatus): number => epoch * ROUNDS + round;
+const termOf = ({ epoch, round }: ReconfigurableStatus): number => epoch * ROUNDS + round;
 
 const NOBODY_WAITS = 0;
 const KEEP_ALIVE = 1;
