@@ -4,7 +4,7 @@ import { PhiAccrual, type PhiOptions } from '../src/phi-accrual.js';
 
 const OPTIONS: PhiOptions = { interval: 100, acceptablePause: 0, deviationMin: 1, samplesMax: 100 };
 
-/** After these gaps; the silence begins at the result's time. */
+/** Feeds heartbeats with these gaps. The silence begins at the returned time. */
 function heardAfter(gaps: readonly number[], options: PhiOptions = OPTIONS): { accrual: PhiAccrual; at: number } {
   const accrual = new PhiAccrual(options, 0);
   let at = 0;

@@ -1,4 +1,4 @@
-// What all algorithms promise, tried on each of them.
+// Tests the common guarantees on each algorithm.
 import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import fc from 'fast-check';

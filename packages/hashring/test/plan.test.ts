@@ -163,7 +163,7 @@ test('every move says why', () => {
     else expect(why).toBe('rebalanced');
   }
   expect(new Set(plan.moves.map(({ why }) => why))).toContain('source-died');
-  // What restores lost replicas comes before what does not.
+  // Moves that restore lost replicas come before all others.
   const urgent = plan.moves.map(({ why }) => why === 'source-died');
   expect(urgent.lastIndexOf(true)).toBeLessThan(urgent.indexOf(false));
 });

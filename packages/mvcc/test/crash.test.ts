@@ -57,7 +57,7 @@ function compactNow(space: KeySpace, home: CrashingHome): void {
 const contents = (space: KeySpace, revision = 0): string[] =>
   granted(space.range(rangeOf({ ...ALL, revision }))).kvs.map((kv) => `${text(kv.key)}=${text(kv.value)}@${kv.modRevision}`);
 
-/** What an undisturbed member has. */
+/** The state of an undisturbed member. */
 const EXPECTED = (() => {
   const home = crashingHome();
   const space = open(home);
@@ -68,7 +68,7 @@ const EXPECTED = (() => {
   return { ...state, tables: dump(home.openCurrent().view(), ['index', 'records']) };
 })();
 
-/** What a member that never stopped has after each entry. */
+/** The state of a member that never stopped, after each entry. */
 const UNDISTURBED = (() => {
   const home = crashingHome();
   const space = open(home);

@@ -162,14 +162,14 @@ test('a page that is listed as free twice is found before LMDB gives it out twic
   const meta = bytes.readUInt32LE(152) > bytes.readUInt32LE(PAGE + 152) ? 0 : PAGE;
   const root = bytes.readUInt32LE(meta + 88) * PAGE;
   const lastNode = root + 24 + bytes.readUInt16LE(root + 24 + bytes.readUInt16LE(root + 20) - 2);
-  // Behind the node's header, its key and the length of the list.
+  // The list follows the node's header, its key and the list's length.
   const list = lastNode + 24;
   bytes.copy(bytes, list + 8, list, list + 8);
   writeFileSync(path, bytes);
   expect(open).toThrow(/called free twice/);
 });
 
-/** In place: the file is mapped. */
+/** Changes the file in place, because it is mapped. */
 function changeIndexLeaves(change: (page: Buffer) => void): void {
   const bytes = readFileSync(path);
   for (let at = 0; at < bytes.length; at += PAGE) {

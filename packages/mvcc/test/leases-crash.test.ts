@@ -56,7 +56,7 @@ function flushNow(space: KeySpace, home: CrashingHome): void {
 const describeLeases = (space: KeySpace): string[] =>
   [...space.leases].map((lease) => `${lease.id}@${lease.granted} ${lease.keys().map(text).join()}`).sort();
 
-/** What a member that never stopped has after each entry. */
+/** The state of a member that never stopped, after each entry. */
 const UNDISTURBED = (() => {
   const space = open(crashingHome());
   return [undefined, ...LOG].map((_, index) => {

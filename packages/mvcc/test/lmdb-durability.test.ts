@@ -1,5 +1,5 @@
-// What must be on the disk before anybody counts on it, and a disk that fails in the middle of a promotion: which generation is in
-// force must never be guessed.
+// Tests what must be durable before it is relied on, and a disk that fails during a promotion. The current generation must never
+// be guessed.
 import type * as FileSystem from 'node:fs';
 import { mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

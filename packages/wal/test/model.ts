@@ -1,5 +1,5 @@
-// What the log ought to hold: the state after each operation, as text. A log that was opened again must equal one of
-// these states, at or after the last one that was acknowledged.
+// A model of the log: its state after each operation, as text. A reopened log must equal one of these states, at or after the last
+// acknowledged one.
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import type { GroupId, LogEntry, LogHardState, LogIdentity, Wal, WalGroupLog } from '../src/index.js';
 import { appendOf, entryOf, identityOf, slotOf } from './support.js';
@@ -25,7 +25,7 @@ type ModelState = ReadonlyMap<number, ModelGroup>;
 
 export type Operation =
   | { readonly kind: 'append'; readonly group: number; readonly payloads: readonly Uint8Array[]; readonly vote: boolean }
-  /** At an index again: what follows goes, or, of a slot, only itself. */
+  /** Writes an index again. That removes all later entries, or for a slot only the old slot. */
   | { readonly kind: 'overwrite'; readonly group: number; readonly back: number; readonly payload: Uint8Array }
   /** Slots in any order, with holes. In an epoch without slots as one entry. */
   | { readonly kind: 'scatter'; readonly group: number; readonly at: readonly number[]; readonly payload: Uint8Array }
@@ -178,7 +178,7 @@ const rebase = (group: ModelGroup, base: ModelGroup['base']): ModelGroup => ({
 
 const voteOf = (round: number): LogHardState => ({ round, vote: `node-${round % 5}`, history: round - 1, commit: round });
 
-/** By reading everything, through files and cache. */
+/** Reads everything, through files and cache. */
 function contentsOf(wal: Wal): string {
   return [...wal.groups.values()]
     .map((log) => describeGroup(readAll(log)))
@@ -208,7 +208,7 @@ function readAll(log: WalGroupLog): ModelGroup {
   return found;
 }
 
-/** What the current replica sees is the current epoch's, on its own base. */
+/** Checks that the view shows only the current epoch, on its own base. */
 function expectView(log: WalGroupLog, { base, start, entries }: ModelGroup): void {
   const view = log.view();
   deepStrictEqual(view.base, base.index > start ? base : { index: start, round: 0 });

@@ -62,7 +62,7 @@ export class Bench {
     this.segmentBytes = options.segmentBytes ?? 64 * 1024;
   }
 
-  /** In a new process, after the end of the one before. */
+  /** Opens the log in a new process, after the previous one has ended. */
   tryOpen({ incarnation = INCARNATION, endAfterCalls }: { incarnation?: string; endAfterCalls?: number } = {}): WalOpened {
     if (this.machine.state !== 'ended') this.machine.kill();
     const { clock, disk } = this.machine.boot();
@@ -78,7 +78,7 @@ export class Bench {
     return opened.wal;
   }
 
-  /** Until nothing is left to happen. */
+  /** Runs until nothing is left to happen. */
   settle(): void {
     while (this.world.step());
   }
@@ -137,7 +137,7 @@ export class Bench {
   }
 }
 
-/** Where in the files this text stands. */
+/** Finds this text in the files. */
 export function find(bench: Bench, text: string): { path: string; offset: number } {
   const bytes = new TextEncoder().encode(text);
   for (const [path, file] of bench.files()) {

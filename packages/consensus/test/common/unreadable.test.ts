@@ -1,5 +1,4 @@
-// What a leader's disk has changed since it was written is there, and cannot be read: it is neither left out nor taken for
-// missing, and the leader leaves the lead to somebody who can read it.
+// A damaged entry in a leader's log is never skipped or treated as missing. The leader resigns in favour of one that can read it.
 import { describe, expect, it } from 'vitest';
 import { type Index, type NodeId, type Protocol, protocols } from '../../src/index.js';
 import { ELECTION_TIMEOUT, Sandbox } from '../support/sandbox.js';

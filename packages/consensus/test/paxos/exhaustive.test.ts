@@ -15,7 +15,7 @@ import { Sandbox } from '../support/sandbox.js';
 import { stabilize } from '../support/script.js';
 
 const STATES_MAX = Number(process.env.PAXOS_STATES ?? searchSize({ short: 4_000, long: 15_000 }));
-/** So many fewer states end a step earlier. */
+/** A smaller budget of states makes the search end one step earlier. */
 const STEPS_LESS = searchSize({ short: 1, long: 0 });
 
 class OpenReplica extends PaxosReplica {
@@ -43,14 +43,14 @@ function newWorld(): World {
   });
 }
 
-/** As if the leader had asked for it: no pre-vote, and no lease that protects anyone. Safety must not rest on them. */
+/** Campaigns as in a transfer, without pre-vote or leader lease. Safety must not depend on either. */
 function campaign(world: World, id: NodeId): void {
   const from = id === n1 ? n2 : n1;
   const { round } = world.member(id).replica!.status();
   world.step(id, { kind: 'message', from, message: { kind: 'timeout-now', round } });
 }
 
-/** Of a ballot that its receiver has durably left, or an answer that tells its receiver nothing new. */
+/** Whether the message is of a ballot that its receiver has durably left, or is an answer with nothing new. */
 function isSpent(world: World, from: NodeId, to: NodeId, message: PaxosMessage): boolean {
   const { hardState } = world.member(to);
   if (message.kind === 'pre-vote' || message.kind === 'pre-vote-answer' || message.round < hardState.round) return true;
@@ -77,7 +77,7 @@ function check(world: World): void {
   checkPromises(world);
 }
 
-/** Whoever leads knows all that was decided at ballots before its own. */
+/** Checks that a leader knows all that was decided at earlier ballots. */
 function checkLeaders(world: World): void {
   const { decided, decidedIn } = world.invariants;
   for (const { id } of world.leaders()) {
@@ -111,7 +111,7 @@ function checkBallots(world: World): void {
   }
 }
 
-/** Whoever has promised a ballot accepts nothing lower: a promise under way tells all that its sender holds from before. */
+/** Checks that an acceptor takes nothing below its promise: a promise in flight reports all that its sender holds from before. */
 function checkPromises(world: World): void {
   for (const [key, link] of world.links) {
     const { log } = openOf(world, key.split('>')[0] as NodeId);
@@ -156,7 +156,7 @@ function duel(): World {
   return world;
 }
 
-/** By the promise of one other, while all else that is under way stays so. */
+/** Elects it with the promise of one other voter, and leaves all other messages in flight. */
 function elect(world: World, id: NodeId, voter: NodeId): void {
   campaign(world, id);
   storeAll(world, id);

@@ -126,7 +126,7 @@ function expectSame({ slots, filled, disk, contiguous }: Model): void {
   );
 }
 
-/** In pages of a few slots. */
+/** Reads in pages of a few slots. */
 function readAll(slots: Slots, after: number): Entry[] {
   const whole: Entry[] = [];
   for (let more = true, from = after; more; from = whole.at(-1)?.index ?? from) {

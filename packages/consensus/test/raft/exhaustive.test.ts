@@ -12,7 +12,7 @@ import { Sandbox } from '../support/sandbox.js';
 import { stabilize } from '../support/script.js';
 
 const STATES_MAX = Number(process.env.RAFT_STATES ?? searchSize({ short: 5_000, long: 25_000 }));
-/** So many fewer states end a step earlier. */
+/** A smaller budget of states makes the search end one step earlier. */
 const STEPS_LESS = searchSize({ short: 1, long: 0 });
 
 class OpenReplica extends RaftReplica {
@@ -32,14 +32,14 @@ function newWorld(): World {
   return new Sandbox({ protocol: openRaft, voters: [n1, n2, n3], random: () => 0.5, limits: { messageBytesMax: 0 } });
 }
 
-/** As if the leader had asked for it: no pre-vote, and no lease that protects anyone. Safety must not rest on them. */
+/** Campaigns as in a transfer, without pre-vote or leader lease. Safety must not depend on either. */
 function campaign(world: World, id: NodeId): void {
   const from = id === n1 ? n2 : n1;
   const { round } = world.member(id).replica!.status();
   world.step(id, { kind: 'message', from, message: { kind: 'timeout-now', round } });
 }
 
-/** Of a round that its receiver has durably left, or an answer that tells the leader nothing new. */
+/** Whether the message is of a round that its receiver has durably left, or is an answer with nothing new. */
 function isSpent(world: World, from: NodeId, to: NodeId, message: RaftMessage): boolean {
   const { hardState, replica } = world.member(to);
   if (message.kind === 'pre-vote' || message.kind === 'pre-vote-answer' || message.round < hardState.round) return true;
@@ -116,7 +116,7 @@ function figureEight(): World {
   storeAll(world, n3);
   restart(world, n1);
   restart(world, n3);
-  // Once in vain in round 2, to come to round 3.
+  // It campaigns once in vain in round 2, to reach round 3.
   campaign(world, n1);
   storeAll(world, n1);
   restart(world, n1);
@@ -147,7 +147,7 @@ function deposed(): World {
   return world;
 }
 
-/** By the vote of one other, while all else that is under way stays so. */
+/** Elects it with the vote of one other voter, and leaves all other messages in flight. */
 function elect(world: World, id: NodeId, voter: NodeId): void {
   campaign(world, id);
   storeAll(world, id);

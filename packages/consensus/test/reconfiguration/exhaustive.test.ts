@@ -12,7 +12,7 @@ import { type Budgets, type Explored, explore } from '../support/explorer.js';
 import { SafetyViolation } from '../support/invariants.js';
 
 const STATES_MAX = Number(process.env.CONSENSUS_STATES ?? searchSize({ short: 150, long: 600 }));
-/** So many fewer states end a step earlier. */
+/** A smaller budget of states makes the search end one step earlier. */
 const STEPS_LESS = searchSize({ short: 1, long: 0 });
 const NAMES: readonly ProtocolName[] = ['raft', 'paxos', 'zab'];
 const [n1, n2, n3] = ['n1', 'n2', 'n3'] as [NodeId, NodeId, NodeId];
@@ -26,7 +26,7 @@ function led(from: ProtocolName): EpochSandbox {
   return world;
 }
 
-/** As if the leader had asked for it: no probe round, and no lease that protects anyone. Safety must not rest on them. */
+/** Campaigns as in a transfer, without pre-vote or leader lease. Safety must not depend on either. */
 function campaign(world: EpochSandbox, id: NodeId): void {
   const { replica } = world.member(id);
   const { epoch, round } = replica!.status();
@@ -41,7 +41,7 @@ function stopping(from: ProtocolName, to: ProtocolName): EpochSandbox {
   const world = led(from);
   world.propose(n1, ['a']);
   expect(world.stopUnprepared(n1, stageOf(2, [to, n1, n2, n3, 'preferred', n1]))).toMatchObject({ accepted: true });
-  // What remains of the pre-flight has no more to say.
+  // The remaining work of the pre-flight no longer matters.
   world.member(n1).pending = world.member(n1).pending.filter(({ kind }) => kind !== 'prepare');
   for (const [key, link] of world.links)
     world.links.set(
@@ -70,7 +70,7 @@ function decided(from: ProtocolName, to: ProtocolName): EpochSandbox {
   return world;
 }
 
-/** As `decided`, and n2, which does not know yet, leads the old epoch again by the vote of n3. */
+/** Works like `decided`. Then n2, which does not know yet, leads the old epoch again with the vote of n3. */
 function ledAgain(from: ProtocolName, to: ProtocolName): EpochSandbox {
   const world = decided(from, to);
   for (const key of ['n1>n2', 'n2>n1', 'n1>n3', 'n3>n1']) world.links.get(key)!.length = 0;
@@ -87,7 +87,7 @@ function ledAgain(from: ProtocolName, to: ProtocolName): EpochSandbox {
   return world;
 }
 
-/** Of an epoch that its receiver has left, of a round that it has durably left, or about what only leavers wait for. */
+/** Whether the message is of an epoch or round that its receiver has left for good, or matters only to leaving members. */
 function isSpent(world: EpochSandbox, _from: NodeId, to: NodeId, envelope: Envelope): boolean {
   const { log, replica } = world.member(to);
   if (replica === undefined) return true;
@@ -103,7 +103,7 @@ function isSpent(world: EpochSandbox, _from: NodeId, to: NodeId, envelope: Envel
   return envelope.epoch === log.stage.epoch && round < log.hardState.round;
 }
 
-/** Whoever leads an epoch holds all that the epochs before it decided. */
+/** Checks that the leader of an epoch holds all that earlier epochs decided. */
 function check(world: EpochSandbox): void {
   for (const { id, log } of world.leaders()) {
     for (const { entry, epoch } of world.invariants.decided.values()) {

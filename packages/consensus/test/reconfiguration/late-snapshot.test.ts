@@ -84,7 +84,7 @@ it.each([
   expect(replica!.status()).toMatchObject({ epoch: stage.epoch, round: 3 });
 });
 
-/** As if nobody else were there. */
+/** Settles these members as if no others existed. */
 function settleAmong(world: EpochSandbox, ids: readonly NodeId[]): void {
   for (let moved = true; moved; ) {
     moved = false;

@@ -17,7 +17,7 @@ import { ELECTION_TIMEOUT, HEARTBEAT_INTERVAL } from '../support/sandbox.js';
 const [n1, n2, n3] = ['n1', 'n2', 'n3'] as [NodeId, NodeId, NodeId];
 const NEXT = stageOf(2, ['zab', n1, n2, n3]);
 
-/** Of n2, at its next start. */
+/** The options for the next start of n2. */
 const START = {
   self: n2,
   start: noIndex,

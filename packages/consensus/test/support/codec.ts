@@ -1,4 +1,4 @@
-// What must hold of any protocol's messages as bytes.
+// The checks for the encoding of any protocol's messages.
 import { ByteReader, ByteWriter, MalformedBytesError } from '@reknit/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

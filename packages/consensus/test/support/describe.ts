@@ -41,13 +41,13 @@ export function describeOutbound({ to, message }: Outbound<unknown>): string {
 const describeValue = (value: unknown): string =>
   Array.isArray(value) ? `[${(value as Item[]).map(describeItem).join(' ')}]` : String(value ?? '-');
 
-/** Of Paxos: slots that are durable. */
+/** A range of durable Paxos slots. */
 interface Range {
   readonly first: Index;
   readonly last: Index;
 }
 
-/** Of Zab: where the entries of an epoch end. */
+/** The end of a Zab epoch's entries. */
 interface LogEnd {
   readonly index: Index;
   readonly round: Round;

@@ -1,4 +1,4 @@
-// What must hold across the epochs of a group, whatever happens: checked after each turn of any member.
+// The invariants across the epochs of a group. They are checked after each turn of any member.
 import type { ConfigurationEpoch, Entry, Epoch, Index, NodeId, ReconfigurableStatus } from '../../src/index.js';
 import { Past, SafetyViolation } from './invariants.js';
 
@@ -8,7 +8,7 @@ export interface Decision {
 }
 
 export class EpochInvariants {
-  /** By epoch and round. */
+  /** The leader of each epoch and round. */
   readonly leaders = new Map<string, NodeId>();
   readonly decided = new Map<Index, Decision>();
   /** The decided stop-sign of each epoch. */
@@ -16,7 +16,7 @@ export class EpochInvariants {
   highestDecided = 0 as Index;
   private readonly pasts = new Map<Epoch, Past>();
 
-  /** At most one leader in a round of an epoch. */
+  /** Checks that each round of an epoch has at most one leader. */
   observeStatus(id: NodeId, status: ReconfigurableStatus): void {
     const { role, epoch, round } = status;
     if (role !== 'leader') return;

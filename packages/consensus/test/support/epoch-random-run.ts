@@ -18,7 +18,7 @@ export interface StageReport {
   readonly crashes: number;
   readonly rotten: number;
   readonly stages: number;
-  /** From one protocol to another, as `raft→zab`. */
+  /** The changes of protocol, such as `raft→zab`. */
   readonly changes: readonly string[];
   readonly decided: number;
   readonly reads: number;
@@ -42,7 +42,7 @@ class EpochRandomRun {
   readonly #names: readonly ProtocolName[];
   readonly #cut = new Set<string>();
   readonly #gone = new Set<NodeId>();
-  /** What it has written when its member crashes. */
+  /** Decides how much the disk has written when its member crashes. */
   readonly #disk: () => number;
   readonly #rot: { readonly chance: number; readonly random: () => number };
   readonly #chaos: {
@@ -182,7 +182,7 @@ class EpochRandomRun {
     joinStage(this.#world, `n${++this.#members}` as NodeId, this.#pick(leaders).id);
   }
 
-  /** For good. */
+  /** Takes members out for good. */
   #leave(): void {
     for (const { id, replica } of this.#world.members.values()) {
       if (replica !== undefined && mayLeave(replica)) {

@@ -43,11 +43,11 @@ type Writing =
   | { readonly kind: 'begin'; readonly begin: BeginEffect }
   | { readonly kind: 'prepare'; readonly plan: string };
 
-/** What its host's state machine has made durable. */
+/** The durable state of a member's state machine. */
 interface State {
   readonly index: Index;
   readonly round: Round;
-  /** Of the entry at `index`. */
+  /** The epoch of the entry at `index`. */
   readonly epoch: Epoch;
   readonly stopped: EpochEnd | undefined;
 }
@@ -55,7 +55,7 @@ interface State {
 export interface EpochMember {
   readonly id: NodeId;
   log: MemoryEpochLog;
-  /** Undefined while crashed. */
+  /** It is undefined while the member is down. */
   replica: ReconfigurableReplica | undefined;
   pending: Writing[];
   delivered: Index;
@@ -64,7 +64,7 @@ export interface EpochMember {
   install: SnapshotOffer | undefined;
   /** It must never speak in this epoch, or one before, again. */
   silentIn: Epoch;
-  /** Of that, what a crash cannot take back. */
+  /** The part of that which a crash cannot take back. */
   sealedIn: Epoch;
   ended: Epoch[];
   now: number;
@@ -167,7 +167,7 @@ export class EpochSandbox {
     return outcome;
   }
 
-  /** As if all its voters had said so. */
+  /** Proposes the stop-sign as if all voters had passed the pre-flight. */
   stopUnprepared(id: NodeId, stage: ConfigurationEpoch): StopOutcome | undefined {
     const { replica, now } = this.member(id);
     replica?.prepare(stage);
@@ -486,7 +486,7 @@ function newMember(id: NodeId, stage: ConfigurationEpoch): EpochMember {
   };
 }
 
-/** In force after its state; undefined when it no longer knows, for its state lies before the epoch that it runs. */
+/** Returns the epoch in force after the member's state, or undefined if that state lies before the epoch that it runs. */
 function stageAfter({ log, state }: EpochMember): { readonly stage: ConfigurationEpoch; readonly start: Index } | undefined {
   if (state.index < log.start) return undefined;
   if (state.stopped?.epoch === log.stage.epoch) return { stage: state.stopped.next, start: state.index };

@@ -124,7 +124,7 @@ class EpochScript {
   }
 }
 
-/** In a fixed order: all messages by link, then all disks. */
+/** Settles in a fixed order: all messages by link, then all disks. */
 export function settleEpochs(world: EpochSandbox): void {
   const ids = [...world.members.keys()];
   for (let steps = 0; steps < STEPS_MAX; steps++) {
@@ -136,7 +136,7 @@ export function settleEpochs(world: EpochSandbox): void {
   throw new Error(`still moving after ${STEPS_MAX} rounds`);
 }
 
-/** Of the epoch that `like` is in, as all who are in it learn. */
+/** Adds a learner to the epoch that `like` is in, and tells all members of that epoch. */
 export function joinStage(world: EpochSandbox, id: NodeId, like: NodeId): void {
   const { stage } = world.member(like).log;
   const same = [...world.members.values()].filter(({ log }) => log.stage.epoch === stage.epoch);

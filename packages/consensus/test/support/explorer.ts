@@ -11,7 +11,7 @@ export interface Budgets {
   readonly reads: number;
 }
 
-/** What the explorer needs of a sandbox. */
+/** The part of a sandbox that the explorer uses. */
 export interface World<Message> {
   readonly members: ReadonlyMap<NodeId, { readonly pending: readonly unknown[] }>;
   readonly links: Map<string, Message[]>;
@@ -162,7 +162,7 @@ function actionsOf<Message, Sandbox extends World<Message>>(
   return actions;
 }
 
-/** What is under way to and from it stays: messages may arrive from, and for, an earlier life. */
+/** Messages to and from the member stay in flight, so they may arrive across the restart. */
 function crashAndRestart<Message>(sandbox: World<Message>, id: NodeId): void {
   sandbox.crash(id, 'links-remain');
   sandbox.start(id);

@@ -1,22 +1,22 @@
-// What must hold whatever happens: checked after each turn of any replica of a sandbox.
+// The invariants that are checked after each turn of any replica of a sandbox.
 import type { Entry, Index, NodeId, ReplicaStatus, Round } from '../../src/index.js';
 
 export class SafetyViolation extends Error {}
 
 export interface Decision {
   readonly id: NodeId;
-  /** That this replica is in. */
+  /** The replica's current round. */
   readonly round: Round;
   readonly entry: Entry;
   readonly majority: number;
 }
 
 /**
- * Of one configuration. What a leader that was ready did not know is never decided: clients have been told that it failed, and have
- * written and read since.
+ * Checks, within one configuration, that an entry which a ready leader did not know is never decided. Clients have been told that
+ * it failed, and have written and read since.
  */
 export class Past {
-  /** Of the highest round that had one: when it first was. */
+  /** The highest round that had a ready leader, and the commit index when it became ready. */
   private ready = { round: 0 as Round, commit: 0 as Index };
 
   observeStatus({ ready, round, commit }: ReplicaStatus): void {

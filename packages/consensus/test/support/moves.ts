@@ -1,4 +1,4 @@
-// What explorations make of a sandbox before they begin.
+// Helpers that prepare a sandbox for an exploration.
 import type { NodeId } from '../../src/index.js';
 import type { Sandbox } from './sandbox.js';
 
@@ -10,7 +10,7 @@ export function clearLinks<Message>(world: Sandbox<Message>): void {
   for (const link of world.links.values()) link.length = 0;
 }
 
-/** What is under way to and from it stays. */
+/** Messages to and from the member stay in flight. */
 export function restart<Message>(world: Sandbox<Message>, id: NodeId): void {
   world.crash(id, 'links-remain');
   world.start(id);

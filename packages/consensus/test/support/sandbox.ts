@@ -45,12 +45,12 @@ export interface Member<Message> {
   readonly id: NodeId;
   log: MemoryLog;
   hardState: HardState;
-  /** Undefined while crashed. */
+  /** It is undefined while the member is down. */
   replica: Replica<Message> | undefined;
   /** Handed out and not yet durable. */
   pending: StoreEffect<Message>[];
   delivered: Index;
-  /** As the last decided entry about them said. */
+  /** The learners that the last decided entry about them named. */
   learners: readonly NodeId[];
   install: SnapshotOffer | undefined;
   now: number;

@@ -168,7 +168,7 @@ class Script<Message> {
   }
 }
 
-/** In a fixed order: all messages by link, then all disks. */
+/** Settles in a fixed order: all messages by link, then all disks. */
 export function stabilize<Message>(sandbox: Sandbox<Message>, stalledDisks: readonly string[] = []): void {
   const ids = [...sandbox.members.keys()];
   for (let steps = 0; steps < STEPS_MAX; steps++) {

@@ -20,7 +20,7 @@ export class Timed<Message> {
   readonly #due: Due[] = [];
   /** Links that carry nothing. */
   readonly #cut = new Set<string>();
-  /** On top of LINK_MS, at most: how long messages wait behind other work of a busy machine. */
+  /** The most that a message waits in addition to LINK_MS, behind other work of a busy machine. */
   delayMax = 0;
   now = 0;
 

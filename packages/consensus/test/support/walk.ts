@@ -111,7 +111,7 @@ class Walk<Message> {
     }
   }
 
-  /** As if its leader had asked it to: no probe comes first. Safety must not rest on probes. */
+  /** Campaigns as in a transfer, without pre-vote. Safety must not depend on it. */
   #campaign(id: NodeId): void {
     const from = this.#pick(this.#ids.filter((other) => other !== id));
     const { round } = this.#sandbox.member(id).replica!.status();
@@ -119,7 +119,7 @@ class Walk<Message> {
     this.#sandbox.step(id, { kind: 'message', from, message: { kind: 'timeout-now', round } as Message });
   }
 
-  /** What is under way to and from it stays. */
+  /** Messages to and from the member stay in flight. */
   #crash(id: NodeId): void {
     this.#sandbox.crash(id, 'links-remain');
     this.#sandbox.start(id);

@@ -12,7 +12,7 @@ import { Sandbox } from '../support/sandbox.js';
 import { stabilize } from '../support/script.js';
 
 const STATES_MAX = Number(process.env.ZAB_STATES ?? searchSize({ short: 5_000, long: 25_000 }));
-/** So many fewer states end a step earlier. */
+/** A smaller budget of states makes the search end one step earlier. */
 const STEPS_LESS = searchSize({ short: 1, long: 0 });
 
 class OpenReplica extends ZabReplica {
@@ -40,14 +40,14 @@ function newWorld(): World {
   });
 }
 
-/** As if the leader had asked for it: no probe round, and no lease that protects anyone. Safety must not rest on them. */
+/** Campaigns as in a transfer, without pre-vote or leader lease. Safety must not depend on either. */
 function campaign(world: World, id: NodeId): void {
   const from = id === n1 ? n2 : n1;
   const { round } = world.member(id).replica!.status();
   world.step(id, { kind: 'message', from, message: { kind: 'timeout-now', round } });
 }
 
-/** Of an epoch that its receiver has durably left, of a session that is over, or an answer that tells the leader nothing new. */
+/** Whether the message is of an epoch that its receiver has durably left or of an ended session, or is an answer with nothing new. */
 function isSpent(world: World, from: NodeId, to: NodeId, message: ZabMessage): boolean {
   const { hardState } = world.member(to);
   if (message.kind === 'pre-vote' || message.kind === 'pre-vote-answer' || message.round < hardState.round) return true;
@@ -81,8 +81,8 @@ function check(world: World): void {
 }
 
 /**
- * Whoever leads holds all that was decided in epochs before its own. And the epoch is never on a disk before the log: who has it
- * durably as its currentEpoch durably holds the whole history that it began with.
+ * Checks that a leader holds all that earlier epochs decided, and that a replica with a durable currentEpoch also durably holds
+ * that epoch's whole initial history.
  */
 function checkLeader(world: World, id: NodeId): void {
   const { log, round, role } = openOf(world, id);
@@ -216,7 +216,7 @@ function deposed(): World {
   return world;
 }
 
-/** By the promise of one other, while all else that is under way stays so. */
+/** Elects it with the promise of one other voter, and leaves all other messages in flight. */
 function elect(world: World, id: NodeId, voter: NodeId): void {
   campaign(world, id);
   storeAll(world, id);

@@ -80,7 +80,7 @@ export class SwimWorld {
     return this.members.get(observer)?.members.find(({ name }) => name === of)?.standing;
   }
 
-  /** What all others believe of one. */
+  /** Returns what all other nodes believe of this one. */
   opinions(of: string): readonly (string | undefined)[] {
     return [...this.members.keys()].filter((name) => name !== of).map((name) => this.standing(name, of));
   }

@@ -8,7 +8,7 @@ describe.each(backEnds())('watchers over $name', ({ name, newHome }) => {
   test('each sees exactly the changes it asked for, in order, each revision whole, or learns that they are compacted', async () => {
     await fc.assert(
       fc.asyncProperty(watchHistory, (steps) => runWatchHistory(newHome(), steps)),
-      // On LMDB the same with less patience: its transactions are real.
+      // LMDB gets fewer runs, because its transactions are real.
       { numRuns: name === 'memory' ? 150 : 30 },
     );
   });

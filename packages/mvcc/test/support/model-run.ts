@@ -159,7 +159,7 @@ const leasesOf = (space: KeySpace): unknown[] =>
     return lease === undefined ? [] : [{ id, ttl: lease.ttl, keys: lease.keys().map(text) }];
   });
 
-/** What a watcher is told who begins at the compact revision: all of it is still there. */
+/** Returns the events of a watch from the compact revision, all of which must still be there. */
 function changesOf(space: KeySpace): string[] {
   const told: string[] = [];
   const changes = space.changesFrom(Math.max(space.compactRevision, 1));
@@ -252,7 +252,7 @@ class ModelRun {
     deepStrictEqual(read(this.#space, request), this.#model.range(request));
   }
 
-  /** On memory a crash, which a flush under way may survive in part; elsewhere an orderly end. */
+  /** In memory this is a crash, which a flush may survive in part. On other back ends it is an orderly close. */
   async #restart(share: number): Promise<void> {
     if (isCrashable(this.#home)) {
       this.#home.crash((writes) => Math.floor(share * (writes.length + 1)));
