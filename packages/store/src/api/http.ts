@@ -1,7 +1,7 @@
-// The plain HTTP routes of the client port: etcd's health check, the version, metrics, and the identity proof by which an
+// The plain HTTP routes of the client port: etcd's health checks, the version, metrics, and the identity proof by which an
 // agent checks that the expected process listens on this port.
 
-import { MalformedBytesError, type Millis, toHex } from '@reknit/base';
+import { MalformedBytesError, toHex } from '@reknit/base';
 import type { HttpHandler, HttpRequest, HttpResponse } from '@reknit/grpc';
 import type { Wal } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
@@ -14,14 +14,13 @@ import { decodeRecoveryOrder, takeRecoveryOrder } from '../unsafe-recovery/order
 import type { RecoveryMember } from '../unsafe-recovery/report.js';
 import { holdingsOf } from '../unsafe-recovery/report.js';
 import type { ApiMember } from './context.js';
+import { type HealthObserver, healthRoutes } from './health-checks.js';
 import { ETCD_API_VERSION, ETCD_CLUSTER_VERSION } from './maintenance.js';
 
 const JSON_HEADERS = { 'content-type': 'application/json' } as const;
 const TEXT_HEADERS = { 'content-type': 'text/plain; charset=utf-8' } as const;
 /** A challenge is only a nonce, so a longer one is refused. */
 const CHALLENGE_CHARACTERS_MAX = 128;
-/** Probes of load balancers and orchestrators give up after a second or two, so a later answer is useless. */
-const HEALTH_WITHIN: Millis = 1000;
 
 /** The part of a member that the HTTP routes use. `StoreMember` implements it. */
 export type HttpMember = ApiMember &
@@ -37,40 +36,35 @@ export type HttpMember = ApiMember &
 
 type Metrics = () => Promise<{ readonly contentType: string; readonly text: string }>;
 
+type GetRoute = (query: string, respond: (response: HttpResponse) => void) => void;
+
 /** @param metrics the Prometheus text, gathered when it is asked for */
-export function httpHandler(member: HttpMember, metrics: Metrics): HttpHandler {
+export function httpHandler(member: HttpMember, metrics: Metrics, onCheck: HealthObserver = () => undefined): HttpHandler {
+  const routes = new Map<string, GetRoute>([
+    ...healthRoutes(member, onCheck),
+    ['/version', (_query, respond) => respond(json(200, version(member)))],
+    ['/metrics', (_query, respond) => gathered(metrics, respond)],
+    ['/reknit/replicas', (_query, respond) => respond(json(200, replicas(member)))],
+    ['/reknit/vitals', (_query, respond) => respond(json(200, vitals(member)))],
+    ['/reknit/scrub', (_query, respond) => scrub(member, respond)],
+    ['/reknit/identity', (query, respond) => respond(identity(member, query))],
+  ]);
   return (request, respond) => {
-    const [path, query = ''] = request.path.split('?');
+    const [path = '', query = ''] = request.path.split('?');
     if (path === '/reknit/unsafe-recovery') return respond(unsafeRecovery(member, request));
-    if (request.method !== 'GET')
-      return respond({ status: 405, headers: { allow: 'GET', ...TEXT_HEADERS }, body: 'Method Not Allowed\n' });
-    switch (path) {
-      case '/health':
-        return health(member, query, respond);
-      case '/version':
-        return respond(
-          json(200, {
-            etcdserver: ETCD_API_VERSION,
-            etcdcluster: clusterVersion(member),
-            storage: ETCD_CLUSTER_VERSION,
-            reknit: { level: levelOf(member.reconfiguration.applied), knows: member.level },
-          }),
-        );
-      case '/metrics':
-        return gathered(metrics, respond);
-      case '/reknit/replicas':
-        return respond(json(200, replicas(member)));
-      case '/reknit/vitals':
-        return respond(json(200, vitals(member)));
-      case '/reknit/scrub':
-        return scrub(member, respond);
-      case '/reknit/identity':
-        return respond(identity(member, query));
-      default:
-        return respond({ status: 404, headers: TEXT_HEADERS, body: '404 page not found\n' });
-    }
+    const route = routes.get(path);
+    if (route === undefined) return respond({ status: 404, headers: TEXT_HEADERS, body: '404 page not found\n' });
+    if (request.method === 'GET') return route(query, respond);
+    respond({ status: 405, headers: { allow: 'GET', ...TEXT_HEADERS }, body: 'Method Not Allowed\n' });
   };
 }
+
+const version = (member: HttpMember): unknown => ({
+  etcdserver: ETCD_API_VERSION,
+  etcdcluster: clusterVersion(member),
+  storage: ETCD_CLUSTER_VERSION,
+  reknit: { level: levelOf(member.reconfiguration.applied), knows: member.level },
+});
 
 /** As in etcd, the cluster version is decided once all members have reported their level. */
 const clusterVersion = (member: HttpMember): string =>
@@ -104,29 +98,12 @@ const messageOf = (error: unknown): string => (error instanceof Error ? error.me
 
 const json = (status: number, value: unknown): HttpResponse => ({ status, headers: JSON_HEADERS, body: JSON.stringify(value) });
 
-/** A member is healthy if it can serve a linearizable read now, or a local one with `serializable=true`. */
-function health(member: HttpMember, query: string, respond: (response: HttpResponse) => void): void {
-  const group = member.group('default');
-  const sick = (reason: string): void => respond(json(503, { health: 'false', reason }));
-  const well = (): void => respond(json(200, { health: 'true', reason: '' }));
-  if (member.closed || group === undefined) return sick('RAFT NO LEADER');
-  const alarm = group.alarms.raised.find(({ kind }) => !excluded(query, kind.toUpperCase()));
-  if (alarm !== undefined) return sick(`ALARM ${alarm.kind.toUpperCase()}`);
-  if (member.scrubber.stateDamaged && !excluded(query, 'CORRUPT')) return sick('ALARM CORRUPT');
-  if (parameter(query, 'serializable') === 'true') return well();
-  if (!group.hasLeader) return sick('RAFT NO LEADER');
-  group.read({ ready: well, failed: (failure) => sick(`RANGE ERROR:${failure.message}`) }, HEALTH_WITHIN);
-}
-
 /** Reads all that this member has stored, and answers with the damage that it knows of then. */
 function scrub(member: HttpMember, respond: (response: HttpResponse) => void): void {
   member.scrubber.scrubNow((damaged) =>
     respond(damaged === undefined ? json(503, { error: 'the member does not run' }) : json(200, { damaged })),
   );
 }
-
-/** As in etcd, a probe ignores an alarm with `exclude=NOSPACE`. The parameter may be repeated. */
-const excluded = (query: string, name: string): boolean => query.split('&').includes(`exclude=${name}`);
 
 /** Reports the member's own health. The delay of the answer also shows the caller how busy the event loop is. */
 function vitals(member: HttpMember): unknown {

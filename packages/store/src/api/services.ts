@@ -7,15 +7,13 @@ import { OpenCalls } from './concurrency/open-calls.js';
 import { configurationMethods } from './configuration.js';
 import type { ApiMember } from './context.js';
 import { electionMethods, observeHandler } from './election.js';
+import { healthMethods } from './health-service.js';
 import { kvMethods } from './kv.js';
 import { keepAliveHandler } from './lease/keep-alive.js';
 import { leaseMethods } from './lease/lease-service.js';
 import { lockMethods } from './lock.js';
 import { maintenanceMethods } from './maintenance.js';
 import { watchHandler } from './watch/watch-service.js';
-
-/** grpc.health.v1.HealthCheckResponse { status: SERVING }. */
-const SERVING = new Uint8Array([0x08, 0x01]);
 
 /**
  * Every other unary method may change something, so an undecided call ends with an error that etcd's client does not retry. That
@@ -31,10 +29,9 @@ const READS: ReadonlySet<string> = new Set([
   'Hash',
   'HashKV',
   'Show',
-  'Check',
 ]);
 
-export function servicesOf(member: ApiMember): Services {
+export function servicesOf(member: ApiMember & { readonly isReady: boolean }): Services {
   const services = new Map<string, Method>();
   const add = (service: string, methods: Readonly<Record<string, UnaryHandler>>): void => {
     for (const [name, handle] of Object.entries(methods)) {
@@ -53,6 +50,6 @@ export function servicesOf(member: ApiMember): Services {
   add('etcdserverpb.Maintenance', maintenanceMethods(member));
   add('etcdserverpb.Cluster', clusterMethods(member));
   add('reknit.v1.Configuration', configurationMethods(member));
-  add('grpc.health.v1.Health', { Check: (_bytes, _context, reply) => reply.ok(SERVING) });
+  for (const [path, method] of healthMethods(member, services)) services.set(path, method);
   return services;
 }
