@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net';
 import type { Order } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type Holdings, type Place, UnsafeRecovery } from '../src/node/unsafe-recovery.js';
+import type { MemberAddress } from '../src/node/clients.js';
+import { type Holdings, UnsafeRecovery } from '../src/node/unsafe-recovery.js';
 import { httpAsk } from '../src/probes/http-ask.js';
 import { type Scratch, scratchDirectory } from './support/scratch.js';
 
@@ -36,7 +37,7 @@ afterEach(() => {
 });
 
 /** @param report undefined: it lives, with an empty directory */
-async function member(name: string, report: Holdings | undefined, answer = 202): Promise<Place> {
+async function member(name: string, report: Holdings | undefined, answer = 202): Promise<MemberAddress> {
   const server = http.createServer((request, response) => {
     if (request.method === 'GET') {
       response.statusCode = report === undefined ? 503 : 200;
@@ -53,10 +54,10 @@ async function member(name: string, report: Holdings | undefined, answer = 202):
   return { name, clientUrl: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-const GONE: Place = { name: 'n3', clientUrl: 'http://127.0.0.1:1' };
+const GONE: MemberAddress = { name: 'n3', clientUrl: 'http://127.0.0.1:1' };
 
 /** The first of them by name holds most. */
-const recoveryOf = (members: readonly Place[]): UnsafeRecovery =>
+const recoveryOf = (members: readonly MemberAddress[]): UnsafeRecovery =>
   new UnsafeRecovery({
     ask: httpAsk,
     disk,
@@ -67,7 +68,7 @@ const recoveryOf = (members: readonly Place[]): UnsafeRecovery =>
     },
   });
 
-const acting = (place: Place) => ({ ...place, dataDir: scratch.path, args: [] });
+const acting = (place: MemberAddress) => ({ ...place, dataDir: scratch.path, args: [] });
 
 describe('what going on alone would come to', () => {
   it('names who is given up, what may be lost, and what everybody else had to say', async () => {

@@ -15,7 +15,7 @@ export function createInstruments(): Instruments {
 // Measures the free space of a file system. A call that hangs, as on a dead network file system, holds one of libuv's
 // four threads, so it is never repeated while it lasts.
 
-export class DiskRoom {
+class DiskRoom {
   /** The paths with a call in flight. */
   readonly #asking: Set<string> = new Set();
 

@@ -201,7 +201,7 @@ const DIGEST_BYTES = 8;
 const COST = { N: 2 ** 14, r: 8, p: 1 };
 
 /** The number of instances does not count, so a component that is scaled keeps its digest. */
-export function digestOf(name: string, fields: Fields): string {
+function digestOf(name: string, fields: Fields): string {
   const names = fields.names.filter((each) => each !== 'instances').toSorted();
   const declaration = JSON.stringify(names.map((each) => [each, fields.get(each).plain()]));
   return scryptSync(declaration, `reknit component ${name}`, DIGEST_BYTES, COST).toString('hex');

@@ -42,14 +42,14 @@ export const modeMarkOf = ({ mode, until = 0, by }: Restraint): ModeMark => ({
   by,
 });
 
-export function entryToSet(restraint: Restraint, at: number): JournalEntry {
+function entryToSet(restraint: Restraint, at: number): JournalEntry {
   const { scope, command, until = at, by } = restraint;
   return command === 'pause'
     ? { kind: 'pause', at, scope, pause: { until, by } }
     : { kind: 'mode', at, scope, mark: modeMarkOf(restraint) };
 }
 
-export const entryToLift = ({ scope, command }: Restraint, at: number): JournalEntry =>
+const entryToLift = ({ scope, command }: Restraint, at: number): JournalEntry =>
   command === 'pause' ? { kind: 'pause', at, scope, pause: null } : { kind: 'mode', at, scope, mark: null };
 
 export const subjectOf = (scope: string): { readonly subject?: string } => (scope === EVERYTHING ? {} : { subject: scope });

@@ -100,7 +100,7 @@ export function addSignalGauges(registry: Registry, { subjects, signals }: Signa
 
 // Gauges that are read when somebody asks, and hold nothing in between.
 
-export function gauge(registry: Registry, name: string, help: string, read: () => number): void {
+function gauge(registry: Registry, name: string, help: string, read: () => number): void {
   new Gauge({
     name,
     help,
@@ -114,7 +114,7 @@ export function gauge(registry: Registry, name: string, help: string, read: () =
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
 /** Label sets that no longer apply disappear at the next read. */
-export function gauges(
+function gauges(
   registry: Registry,
   name: string,
   help: string,
