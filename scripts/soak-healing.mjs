@@ -23,12 +23,12 @@ const USAGE = `npm run soak:healing -- [--only PART] [--hours H] [--kinds K,L] [
 
 const HOUR_MS = 3_600_000;
 const PARTS = ['faults', 'kills', 'hours'];
-/** Found out by comparing members, which an agent that sees one of them cannot: only where all are in the care of one agent. */
+/** These faults are found by comparing members, so they need one agent that supervises all of them. */
 const BY_COMPARISON = ['isolation', 'one-link', 'one-way', 'slow-disk', 'wrong-clock'];
-/** Nothing is mended, so nobody is killed while mending. */
+/** These faults need no repair, so no agent is killed during one. */
 const OF_NO_CLASS = ['short-pause', 'slow-links', 'nothing'];
 const PROTOCOLS = ['raft', 'paxos', 'zab'];
-/** The same agent back at once, and only after its session in the store is over and the next controller has taken its work. */
+/** The agent comes back at once, or only after its session has expired and the next controller has taken over. */
 const BACK_AFTER_MS = [200, 15_000];
 
 const { values } = parseArgs({
@@ -92,7 +92,7 @@ const runsOf = {
       protocol: protocols[at % protocols.length],
       agents: at % 2 === 0 ? 'each' : 'one',
       faults: [],
-      company: true,
+      sampleServices: true,
       probes: at % 4 < 2 ? 'default' : 'quick',
       quietFor: HOUR_MS,
     })),

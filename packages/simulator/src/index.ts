@@ -24,7 +24,7 @@ export {
 } from './checkers/revision-order.js';
 export type { InitialStates, KnownState, LinearizabilityVerdict } from './checkers/verdict.js';
 export type { Coverage } from './cluster/coverage.js';
-export type { SimulationOptions, SimulationReport } from './cluster/options.js';
+export type { RunObserver, SeenMessage, SimulationOptions, SimulationReport } from './cluster/options.js';
 export {
   FAULT_KINDS,
   type FaultKind,
@@ -36,7 +36,6 @@ export {
   type WorkloadKind,
 } from './cluster/plan.js';
 export { etcdRepeatsWrite } from './cluster/repeating-call.js';
-export type { RunObserver, SeenMessage } from './cluster/run-observer.js';
 export { runSimulation } from './cluster/simulation.js';
 export type { Violation, ViolationRule } from './cluster/violation.js';
 export { countOutcomes, History, type HistoryCounts } from './history/history.js';
@@ -59,8 +58,8 @@ export { type Availability, availabilityOf, type RecoveryTimes } from './recover
 export { describeReport, describeSummary, type ReplayOptions, replayCommand, reportToJson } from './run/describe.js';
 export { type SeedsSummary, SeedsTotals } from './run/seeds-totals.js';
 export { SHRINK_ATTEMPTS_DEFAULT, type ShrinkLimits, type ShrinkStep, type Shrunk, shrink } from './run/shrink.js';
+export type { FinalState } from './workloads/read-back.js';
 export {
-  type FinalState,
   type RegisterWorkload,
   type RegisterWorkloadOptions,
   registerWorkload,

@@ -2,20 +2,20 @@
 // Members are taken to fail independently, which real ones do not quite: see docs/concepts/quorum-and-availability.md.
 import { assert } from '@reknit/base';
 
-/** Members that form a majority: any two such sets share one. */
+/** Returns the size of a majority. Any two majorities share a member. */
 export function quorumSize(members: number): number {
   assertMembers(members);
   return Math.floor(members / 2) + 1;
 }
 
-/** Members that may fail while a majority remains: ⌊(n − 1) / 2⌋. */
+/** Returns the number of members that may fail while a majority remains: ⌊(n − 1) / 2⌋. */
 export function faultTolerance(members: number): number {
   return members - quorumSize(members);
 }
 
 /**
- * The share of time in which a majority is up: Σ C(n, k) · aᵏ · (1 − a)ⁿ⁻ᵏ for k from the quorum to n.
- * @param memberAvailability of each member on its own, from 0 to 1; MTTF / (MTTF + MTTR)
+ * Returns the share of time in which a majority is up: Σ C(n, k) · aᵏ · (1 − a)ⁿ⁻ᵏ for k from the quorum to n.
+ * @param memberAvailability The availability of one member, MTTF / (MTTF + MTTR), from 0 to 1.
  */
 export function majorityAvailability(members: number, memberAvailability: number): number {
   assert(memberAvailability >= 0, 'an availability is not negative', () => ({ memberAvailability }));

@@ -1,34 +1,34 @@
-// What the times of recovery make of availability: a group of members that fail and are repaired is a Markov chain over how many are
-// down, a birth-death process (Trivedi, "Probability and Statistics with Reliability, Queuing, and Computer Science Applications",
-// chapter 8). The group serves while a majority is up, but for a short outage each time that its leader fails.
+// This file computes availability from recovery times. The number of members that are down is a birth-death Markov chain
+// (Trivedi, "Probability and Statistics with Reliability, Queuing, and Computer Science Applications", chapter 8). The group
+// serves while a majority is up, except for a short outage whenever its leader fails.
 //
-// Surprising: only the mean time to repair matters to members that are repaired independently, not how it is spread. So a few
-// faults that wait for a human can outweigh all that heal in a second.
+// If members are repaired independently, only the mean time to repair matters, not its distribution. So a few faults that wait
+// for a human can outweigh all that heal in a second.
 import { assert } from '@reknit/base';
 import { faultTolerance } from './quorum-availability.js';
 
 export interface RecoveryTimes {
   readonly members: number;
-  /** Mean time from one fault of a member to its next, in milliseconds, like all times here. */
+  /** The mean time between two faults of a member, in milliseconds like all times here. */
   readonly mttf: number;
-  /** Mean time from a fault until the member is back and has caught up. */
+  /** The mean time from a fault until the member is back and has caught up. */
   readonly mttr: number;
-  /** Mean time from a fault of the leader until clients are served again; 0: nobody notices. */
+  /** The mean time from a fault of the leader until clients are served again, or 0 if they notice nothing. */
   readonly mttm: number;
-  /** The share of faults that is rightly seen and healed without a human. Default 1. */
+  /** The share of faults that is detected and repaired without a human. The default is 1. */
   readonly coverage?: number;
-  /** Mean time until a human has healed one of the others. Default: as `mttr`. */
+  /** The mean time in which a human repairs one of the other faults. The default is `mttr`. */
   readonly mttrByHuman?: number;
-  /** How many members may be under repair at once: the brakes of an engine. Default: all. */
+  /** The number of members that the engine's brakes allow to be under repair at once. The default is all. */
   readonly repairsAtOnce?: number;
 }
 
 export interface Availability {
   /** The share of time in which clients are served. */
   readonly share: number;
-  /** Of time without a majority. */
+  /** The share of time without a majority. */
   readonly withoutMajority: number;
-  /** Of time in which a majority elects. */
+  /** The share of time in which a majority is electing a leader. */
   readonly electing: number;
   /** The share of time in which the next fault would leave a majority. */
   readonly bearsAnother: number;
@@ -44,15 +44,15 @@ export function availabilityOf(times: RecoveryTimes): Availability {
   const tolerated = faultTolerance(members);
   const withMajority = sumOf(down.slice(0, tolerated + 1));
   const bearsAnother = sumOf(down.slice(0, tolerated));
-  // The leader fails as often as each member; where that costs the majority, there is nobody left to elect.
+  // The leader fails as often as any member. If that costs the majority, no election follows.
   const electing = bearsAnother * Math.min(1, mttm / mttf);
   return { share: withMajority - electing, withoutMajority: 1 - withMajority, electing, bearsAnother };
 }
 
 /**
- * The long-run probabilities of 0 … n members down. From k down, n − k may fail, and at most so many are being repaired: balance
- * between k and k + 1 gives p(k + 1) / p(k) = (n − k) · λ / (min(k + 1, repairsAtOnce) · μ).
- * @param load λ/μ: mean time to repair over mean time between faults
+ * Returns the long-run probabilities that 0 … n members are down. With k down, n − k may fail and at most `repairsAtOnce` are
+ * being repaired, so p(k + 1) / p(k) = (n − k) · λ / (min(k + 1, repairsAtOnce) · μ). `load` is λ/μ, the mean time to repair
+ * divided by the mean time between faults.
  */
 function downDistribution({ members, repairsAtOnce, load }: Chain): readonly number[] {
   const weights = [1];

@@ -1,11 +1,12 @@
-// Finds a put that was decided twice. Linearizability finds it only if a client happens to see both copies.
+// This check finds a put that was decided twice. The linearizability checker finds it only if a client happens to see both
+// copies.
 import { toBinaryString } from '@reknit/base';
 import type { PutRequest } from '@reknit/etcd-api';
 
-/** The values of the register workload differ within so many bytes; the rest is padding. */
+/** The values of the register workload differ within this many bytes; the rest is padding. */
 const UNIQUE_BYTES = 24;
 
-/** @param prefix of the keys to which no value is written twice @returns takes each decided put once */
+/** Returns a function to call once for each decided put. No value may be written twice to the keys under `prefix`. */
 export function appliedOnce(prefix: string, violate: (detail: string) => void): (put: PutRequest, index: number) => void {
   const indexes = new Map<string, number>();
   return ({ key, value }, index) => {

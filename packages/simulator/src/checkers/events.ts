@@ -6,10 +6,10 @@ export interface EventHandlers {
   onReturn(operation: Operation): void;
 }
 
-/** Linear: a recorder numbers its events without gaps. */
+/** This takes linear time, because a recorder numbers its events without gaps. */
 export function sweepEvents(operations: readonly Operation[], handlers: EventHandlers): void {
   const last = operations.reduce((most, { invokeEvent, returnEvent }) => Math.max(most, returnEvent ?? invokeEvent), -1);
-  /** 0 nothing, n + 1 the invocation of operation n, -(n + 1) its return. */
+  /** Each slot holds 0 for no event, n + 1 for the invocation of operation n, or -(n + 1) for its return. */
   const events = new Int32Array(last + 1);
   for (const [index, { invokeEvent, returnEvent }] of operations.entries()) {
     events[invokeEvent] = index + 1;

@@ -1,22 +1,23 @@
-// What a recovery engine made of a fault, by its own records, held against what was really done: was it rightly named, mended or
-// rightly handed to a human, and everything else left alone? Serves drills on real processes and runs in virtual time.
+// This file compares the recovery engine's incident records with the fault that was really injected: was the diagnosis right,
+// was the fault repaired or correctly escalated, and was everything else left alone? Drills on real processes and simulated runs
+// both use it.
 import type { FaultName, Incident, Verdict } from '@reknit/recovery';
 
-/** What a good recovery engine makes of a fault, of which it is told nothing. */
+/** The expected reaction of the recovery engine, which is not told about the fault. */
 export interface Expectation {
-  /** For people. */
+  /** The name of the fault in reports. */
   readonly kind: string;
-  /** The right diagnosis. 'silence': no incident at all, or one that ends for want of evidence. */
+  /** The right diagnosis. 'silence' means no incident at all, or one that ends for lack of evidence. */
   readonly right: FaultName | 'silence';
   /**
-   * What the engine should do. 'escalate': leave the subject down, ask a human, and let the others serve; once the cause is gone
-   * and it is started by hand, verify it. 'outlast': what it can do lessens the harm and does not take the cause away;
-   * once that is gone the incident ends well, whether or not a human was asked meanwhile.
+   * The expected response. With 'escalate' the engine leaves the subject down and asks a human, and verifies it once it was
+   * started by hand. With 'outlast' it can only limit the harm; the incident must end well once the cause is gone, whether or
+   * not a human was asked.
    */
   readonly response: 'heal' | 'outlast' | 'escalate' | 'nothing';
-  /** Others are struck with it, and incidents of theirs that are named as rightly are no false alarms. */
+  /** The fault affects other subjects too, so their correctly diagnosed incidents are not false alarms. */
   readonly spreads?: 'to others';
-  /** Right names of incidents of those others, beside its own. */
+  /** Further diagnoses that are right for those other subjects. */
   readonly alsoRight?: readonly FaultName[];
 }
 
@@ -25,22 +26,22 @@ export type Diagnosed = Verdict | 'silence';
 export interface Handling {
   readonly diagnosedAs: Diagnosed;
   readonly rightlyNamed: boolean;
-  /** Of the fault, oldest first. */
+  /** The incidents that belong to the fault, oldest first. */
   readonly incidents: readonly Incident[];
-  /** The one of them that counts; undefined: there is none. */
+  /** The incident that is judged, if there is one. */
   readonly decisive: Incident | undefined;
-  /** Steps taken on a subject that nothing had happened to. */
+  /** The number of repair steps taken on subjects that had no fault. */
   readonly falseActions: number;
   readonly objections: readonly string[];
 }
 
-/** @param incidents opened since the fault, of whatever subject, in the order in which they were heard of */
+/** @param incidents All incidents opened since the fault, of any subject, in the order of their arrival. */
 export function judgeHandling(fault: Expectation, victim: string, incidents: readonly Incident[]): Handling {
   const ofFault = fault.right === 'silence' ? [] : incidents.filter((incident) => isOfFault(fault, victim, incident));
   const others = incidents.filter((incident) => !ofFault.includes(incident));
   const decisive = ofFault.findLast(({ subject }) => subject === victim) ?? ofFault.at(-1);
   const diagnosedAs = fault.right === 'silence' ? nameOf(others.at(-1)) : nameOf(decisive);
-  // What stands on another is spared where that is mended in time: then there is its name only to judge.
+  // A dependant needs no repair if its dependency recovers in time. Then only the diagnosis is judged.
   const spared = fault.response === 'outlast' && decisive !== undefined && decisive.subject !== victim;
   const rightlyNamed = spared ? isRightOfOthers(fault, diagnosedAs) : isRight(fault, diagnosedAs);
   const falseActions = others.reduce((sum, { runs }) => sum + runs.length, 0);
@@ -53,14 +54,14 @@ export function judgeHandling(fault: Expectation, victim: string, incidents: rea
   return { diagnosedAs, rightlyNamed, incidents: ofFault, decisive, falseActions, objections };
 }
 
-/** Those of the victim; and of others that the fault strikes too, as long as they are named as rightly. */
+/** An incident belongs to the fault if it is the victim's, or a correctly diagnosed one of another affected subject. */
 const isOfFault = (fault: Expectation, victim: string, incident: Incident): boolean =>
   incident.subject === victim || (fault.spreads === 'to others' && isRightOfOthers(fault, nameOf(incident)));
 
 const isRightOfOthers = (fault: Expectation, diagnosedAs: Diagnosed): boolean =>
   isRight(fault, diagnosedAs) || (fault.alsoRight as readonly Diagnosed[] | undefined)?.includes(diagnosedAs) === true;
 
-/** What goes away by itself may have gone before it was verified. */
+/** A transient fault may be gone before it is verified. */
 const isDone = (response: Expectation['response'], kind: Incident['phase']['kind']): boolean =>
   kind === 'resolved' || (response === 'outlast' && kind === 'expired');
 
@@ -75,7 +76,7 @@ function responseObjections({ response }: Expectation, incidents: readonly Incid
   ];
 }
 
-/** Of an incident that went away before anything was known: the engine says as much. */
+/** An incident that ended before it had a diagnosis counts as silence. */
 const nameOf = (incident: Incident | undefined): Diagnosed =>
   incident === undefined ? 'silence' : (incident.diagnosis?.verdict ?? 'not-enough-evidence');
 

@@ -1,4 +1,4 @@
-// All checkers over one history, and one answer.
+// This file runs all checkers over one history and combines their verdicts.
 import type { Operation } from '../history/operation.js';
 import { checkLinearizability, type LinearizabilityOptions } from './linearizability/check.js';
 import { checkLostAndStale, type FinalRead, type LostAndStale } from './lost-and-stale.js';
@@ -6,14 +6,14 @@ import { checkRevisionOrder, type RevisionVerdict } from './revision-order.js';
 import type { LinearizabilityVerdict } from './verdict.js';
 
 export interface Judgement {
-  /** Everything was checked and nothing found. */
+  /** Everything was checked and nothing was found. */
   readonly clean: boolean;
   readonly linearizability: LinearizabilityVerdict;
   readonly revisions: RevisionVerdict;
   readonly writes: LostAndStale;
 }
 
-/** @param final each key as read back once the workload had drained */
+/** @param final Each key as it was read back after the workload had drained. */
 export function judgeHistory(
   operations: readonly Operation[],
   final: ReadonlyMap<string, FinalRead>,

@@ -15,11 +15,14 @@ export interface LeaseViolation {
 }
 
 export interface LeaseWorld {
-  /** When each lease that is gone went, as decided. */
+  /** The time at which the removal of each lease was decided. */
   readonly removals: ReadonlyMap<bigint, Millis>;
-  /** Leases that are still there in the end, long after the last keep-alive on a healthy cluster. */
+  /** The leases that still exist at the end, long after their last keep-alive on a healthy cluster. */
   readonly remaining: Iterable<bigint>;
-  /** Of all machines' clocks, in their seconds for each second of the clients: a fast clock may end a lease so much early. */
+  /**
+   * The rate of the fastest machine's clock relative to the clients' clock. A fast clock may end a lease early by this
+   * factor.
+   */
   readonly fastestClock: number;
 }
 
@@ -47,7 +50,7 @@ function checkHeld(record: LeaseRecord, { removals, fastestClock }: LeaseWorld, 
     add('held', id, `${seenGone.how} at ${seenGone.at}, but held until ${held}`);
 }
 
-/** What was acknowledged after the end is the other rule's. */
+/** A keep-alive that was acknowledged after the removal violates the rule "ended" instead. */
 const isPredated = ({ proofs }: LeaseRecord, removed: Millis): boolean => proofs.at(-1)!.sent > removed;
 
 function checkEnded({ id, proofs, seenGone }: LeaseRecord, { removals }: LeaseWorld, add: Add): void {

@@ -1,7 +1,6 @@
-// Linearizability of lists that are only appended to. Since elements are unique, a list tells its whole history: every list that
-// was seen must be a beginning of the longest one, and its length says at which point of the order its operation took effect. So
-// no search is needed: the order is given, and real time either agrees with it or does not. Appends of unknown outcome count
-// where somebody saw their element, and nowhere else.
+// This file checks the linearizability of append-only lists. Elements are unique, so every observed list must be a prefix of the
+// longest one, and its length says where in the order its operation took effect. No search is needed: the order is given, and
+// real time either agrees with it or not. An append of unknown outcome counts only if somebody saw its element.
 import type { ListOperation } from '../history/list-log.js';
 import { groupByKey } from './verdict.js';
 
@@ -52,7 +51,7 @@ function checkElements(key: string, operations: readonly ListOperation[]): ListV
   return undefined;
 }
 
-/** The length before its effect that an operation shows, where it shows one. */
+/** Checks that the order of the lengths agrees with real time. */
 function checkRealTime(key: string, operations: readonly ListOperation[]): ListViolation | undefined {
   const placeOf = new Map(longestOf(operations).map((element, at) => [element, at] as const));
   const events = eventsOf(operations);
@@ -78,7 +77,7 @@ function checkRealTime(key: string, operations: readonly ListOperation[]): ListV
   return undefined;
 }
 
-/** How long the list was, at most, when the operation took effect. */
+/** Returns the length that the list had when the operation took effect, as far as its answer shows it. */
 function leastBefore({ element, outcome }: ListOperation, placeOf: ReadonlyMap<string, number>): number {
   const place = element === undefined ? undefined : placeOf.get(element);
   if (place !== undefined) return place;

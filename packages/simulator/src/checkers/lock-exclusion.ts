@@ -9,9 +9,9 @@ export interface Holding {
   readonly lock: string;
   readonly client: number;
   readonly token: number;
-  /** When it learned that it holds the lock. */
+  /** The time at which the session learned that it holds the lock. */
   readonly from: Millis;
-  /** When it gave it up, or could no longer rely on its lease. */
+  /** The time at which it released the lock, or could no longer rely on its lease. */
   readonly until: Millis;
 }
 
@@ -35,7 +35,7 @@ export function checkExclusion(holdings: readonly Holding[]): readonly LockViola
   return violations;
 }
 
-/** @param tokenOf the token under which a value was written; undefined where none was needed */
+/** @param tokenOf Returns the token under which a value was written, or undefined if it needed none. */
 export function checkFencing(
   history: RevisionHistory,
   guarded: ReadonlySet<string>,

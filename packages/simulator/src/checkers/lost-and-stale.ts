@@ -17,7 +17,7 @@ export interface FinalRead {
 
 export interface LostWrite {
   readonly write: Operation;
-  /** How the store denies it. */
+  /** The evidence that the write is lost. */
   readonly reason: string;
 }
 
@@ -27,16 +27,16 @@ export interface StaleRead {
 }
 
 export interface LostAndStale {
-  /** Writes that were answered and took effect. */
+  /** The number of writes that were answered and took effect. */
   readonly acknowledged: number;
   readonly lost: number;
   readonly stale: number;
   readonly unknown: number;
   readonly failed: number;
-  /** 'incomplete': keys with acknowledged writes that the final read does not cover, so that a loss could hide there. */
+  /** 'incomplete' means that the final read missed keys with acknowledged writes, so a loss could be hidden. */
   readonly verdict: 'clean' | 'violated' | 'incomplete';
   readonly unread: readonly string[];
-  /** At most `EXAMPLES_MAX` of each. */
+  /** Each list holds at most `EXAMPLES_MAX` entries. */
   readonly examples: { readonly lost: readonly LostWrite[]; readonly stale: readonly StaleRead[] };
 }
 
@@ -69,16 +69,16 @@ export function checkLostAndStale(operations: readonly Operation[], final: Reado
 const isAcknowledged = ({ outcome }: Operation): boolean => outcome.kind === 'ok' && outcome.wrote && outcome.revision > 0;
 const revisionOf = ({ outcome }: Operation): number => (outcome.kind === 'ok' ? outcome.revision : 0);
 
-/** The store's word that at revision `at` the newest change of the key was the one of revision `mod`. */
+/** The store's claim that at revision `at` the newest change of the key had revision `mod`. */
 interface Denial {
   readonly at: number;
   readonly mod: number;
   readonly value: string | undefined;
-  /** Undefined: the final read. */
+  /** The operation that got this answer, or undefined for the final read. */
   readonly by: Operation | undefined;
 }
 
-/** @param writes by revision */
+/** @param writes They must be sorted by revision. */
 function denials(ofKey: readonly Operation[], writes: readonly Operation[], final: FinalRead | undefined): readonly Denial[] {
   const found: Denial[] = [];
   const deletable = ofKey.some(({ kind, outcome }) => kind === 'delete' && outcome.kind === 'unknown');
@@ -101,7 +101,7 @@ const newestUpTo = (writes: readonly Operation[], at: number): number => {
   return newest === undefined ? 0 : revisionOf(newest);
 };
 
-/** @param writes by revision */
+/** @param writes They must be sorted by revision. */
 function findLost(writes: readonly Operation[], found: readonly Denial[], lost: LostWrite[]): void {
   const denied = new Map<Operation, Denial>();
   for (const denial of found) {
@@ -142,7 +142,7 @@ function findStale(operations: readonly Operation[]): readonly StaleRead[] {
 const isFreshRead = ({ kind, consistency, outcome }: Operation): boolean =>
   kind === 'get' && consistency === 'linearizable' && outcome.kind === 'ok' && outcome.revision > 0;
 
-/** Absence is older only if the read was answered from before the write: else somebody may have deleted the key since. */
+/** An absent key is stale only if the read was answered from before the write. Otherwise somebody may have deleted it since. */
 function isOlder({ outcome }: Operation, newer: Operation): boolean {
   if (outcome.kind !== 'ok') return false;
   if (outcome.seen.kind === 'value') return outcome.seen.modRevision < revisionOf(newer);

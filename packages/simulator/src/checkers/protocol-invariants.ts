@@ -13,15 +13,15 @@ export interface LogEntryEvent {
   readonly group: string;
   readonly index: number;
   readonly round: number;
-  /** Of the stage that it was stored in: rounds begin anew in the next one. Undefined: there is one only. */
+  /** The configuration epoch in which it was stored, if there are several. Rounds start again in each epoch. */
   readonly epoch?: number | undefined;
-  /** Of a Paxos slot: the ballot at which this copy was accepted. */
+  /** The ballot at which this copy of a Paxos slot was accepted. */
   readonly ballot?: number | undefined;
-  /** Of the entry's kind and payload. */
+  /** A hash of the entry's kind and payload. */
   readonly hash: number;
 }
 
-/** A new leader's whole log, what is not yet stored included. */
+/** The whole log of a new leader, including entries that are not yet stored. */
 export interface LeaderLog {
   readonly base: { readonly index: number };
   roundAt(index: number): number | undefined;
@@ -52,14 +52,17 @@ export interface ProtocolInvariants {
   }): InvariantViolation | undefined;
   /** A leader knows all that was ever decided, up to `commit`. */
   onServing(event: Serving & { readonly group: string }): void;
-  /** `previousRound`: of the entry before it in the same log; undefined where that is unknown (below the base). */
+  /** `previousRound` is the round of the preceding entry in the same log, or undefined below the log's base. */
   onStored(event: LogEntryEvent & { readonly previousRound: number | undefined }): InvariantViolation | undefined;
-  /** In order and without gaps from where the node started; protocol entries included. */
+  /** Entries arrive in order and without gaps from where the node started, including the protocol's own entries. */
   onCommitted(event: LogEntryEvent & { readonly endsStage?: boolean }): InvariantViolation | undefined;
   onApplied(event: LogEntryEvent): InvariantViolation | undefined;
-  /** The node began a life with this applied: commits and applications go on from there. */
+  /** The node started with this index applied. Commits and applications continue from there. */
   onStarted(event: Applied): void;
-  /** It loaded a snapshot with this applied. While that came it may have learned of more that is decided: it learns that only once. */
+  /**
+   * The node loaded a snapshot with this index applied. Commits that it learned of during the transfer are not reported
+   * again.
+   */
   onInstalled(event: Applied): void;
 }
 
@@ -79,7 +82,7 @@ interface Decided {
   readonly round: number;
   readonly hash: number;
   readonly node: string;
-  /** Highest term that had a leader when it was first seen decided: its own leader's, or a later one's. */
+  /** The highest term that had a leader when the entry was first seen decided. It may be later than the entry's own. */
   readonly term: number;
 }
 
@@ -89,22 +92,22 @@ interface StoredEntry extends Pick<LogEntryEvent, 'node' | 'epoch' | 'round' | '
 
 class Group {
   readonly leaders: Map<number, string> = new Map();
-  /** By index: one of each epoch and round. */
+  /** For each index, one entry per epoch and round. */
   readonly stored: Map<number, StoredEntry[]> = new Map();
-  /** By slot: one of each epoch and ballot. */
+  /** For each slot, one entry per epoch and ballot. */
   readonly accepted: Map<number, LogEntryEvent[]> = new Map();
   readonly decided: Map<number, Decided> = new Map();
   readonly committed: Map<string, number> = new Map();
   readonly applied: Map<string, number> = new Map();
   lastDecided = 0;
   term = 0;
-  /** Of the highest round of the highest epoch that had one. */
+  /** The serving leader with the highest epoch and round so far. */
   serving: Serving = { epoch: 0, round: 0, commit: 0 };
-  /** Of the last stage that is known to have ended. */
-  stageEnd = 0;
+  /** The last index of the latest configuration epoch that is known to have ended. */
+  epochEnd = 0;
 }
 
-/** @param onViolation hears of each as it happens */
+/** @param onViolation It is called for each violation as it happens. */
 export function createProtocolInvariants(
   onViolation: (violation: InvariantViolation) => void = () => undefined,
 ): ProtocolInvariants {
@@ -197,7 +200,7 @@ class Observer implements ProtocolInvariants {
       return this.#violate('commit order', `${group}: ${node} commits index ${index} after ${last}`);
     }
     const violation = this.#decide(event, 'commits');
-    if (event.endsStage === true) state.stageEnd = Math.max(state.stageEnd, index);
+    if (event.endsStage === true) state.epochEnd = Math.max(state.epochEnd, index);
     return violation;
   }
 
@@ -239,9 +242,9 @@ class Observer implements ProtocolInvariants {
     );
   }
 
-  #checkPast({ serving, stageEnd }: Group, { node, group, index, round }: LogEntryEvent): InvariantViolation | undefined {
-    const isOfLaterStage = stageEnd > serving.commit && index > stageEnd;
-    if (index <= serving.commit || round >= serving.round || isOfLaterStage) return undefined;
+  #checkPast({ serving, epochEnd }: Group, { node, group, index, round }: LogEntryEvent): InvariantViolation | undefined {
+    const isOfLaterEpoch = epochEnd > serving.commit && index > epochEnd;
+    if (index <= serving.commit || round >= serving.round || isOfLaterEpoch) return undefined;
     return this.#violate(
       'closed past',
       `${group}: ${node} decides index ${index} of round ${round}, and the leader of round ${serving.round} served without it, from ${serving.commit} on`,

@@ -19,10 +19,10 @@ export interface RevisionViolation {
 
 export type RevisionVerdict =
   | { readonly kind: 'ordered' }
-  /** At least one and at most `VIOLATIONS_MAX`; `count` counts them all. */
+  /** The list holds between one and `VIOLATIONS_MAX` entries, and `count` counts them all. */
   | { readonly kind: 'violation'; readonly violations: readonly RevisionViolation[]; readonly count: number };
 
-/** Enough to see a pattern; one fault can break thousands of answers. */
+/** This is enough to see a pattern. One fault can break thousands of answers. */
 const VIOLATIONS_MAX = 20;
 
 export function checkRevisionOrder(operations: readonly Operation[]): RevisionVerdict {
@@ -49,10 +49,10 @@ class Report {
   }
 }
 
-/** What one answer says a revision did. */
+/** The change that one answer attributes to a revision. */
 interface Change {
   readonly key: string;
-  /** Undefined: a deletion. */
+  /** The written value, or undefined for a deletion. */
   readonly value: string | undefined;
   readonly by: Operation;
 }

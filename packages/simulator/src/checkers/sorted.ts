@@ -1,4 +1,4 @@
-/** The first index of `items`, which ascend, whose number is at least `least`; their count if there is none. */
+/** Returns the first index of the ascending `items` whose number is at least `least`, or their count if there is none. */
 export function firstAtLeast<T>(items: readonly T[], numberOf: (item: T) => number, least: number): number {
   let low = 0;
   let high = items.length;

@@ -26,7 +26,7 @@ export function checkTransactions(operations: readonly TransactionOperation[]): 
 
 type Revisions = ReadonlyMap<TransactionOperation, number>;
 
-/** Where each transaction that took effect stands: by its own answer, or by what others saw of it. */
+/** Finds the revision of each transaction that took effect, from its own answer or from what others saw. */
 function placeWrites(
   operations: readonly TransactionOperation[],
   writers: ReadonlyMap<string, TransactionOperation>,
@@ -86,7 +86,7 @@ function versionsOf(revisions: Revisions): ReadonlyMap<string, readonly Version[
   return versions;
 }
 
-/** What was seen at a revision is the newest there was; a transaction that wrote sees what stood before its own revision. */
+/** Each read must show the newest value at its revision. A transaction that wrote must see the state before its own revision. */
 function checkReads(
   operations: readonly TransactionOperation[],
   versions: ReadonlyMap<string, readonly Version[]>,

@@ -5,7 +5,7 @@ export type LinearizabilityVerdict =
   | {
       readonly kind: 'violation';
       readonly key: string;
-      /** As few as were found that no order explains, whatever else happened; by invocation. */
+      /** The smallest set found that no order explains, sorted by invocation. */
       readonly operations: readonly Operation[];
       readonly reason: string;
     }
@@ -15,7 +15,7 @@ export type LinearizabilityVerdict =
 /** A key whose state is known: before the history began, or after it ended. */
 export type KnownState = Exclude<Seen, { readonly kind: 'unobserved' }>;
 
-/** Keys that are not in it are absent. */
+/** Keys that are not in the map are absent. */
 export type InitialStates = ReadonlyMap<string, KnownState>;
 
 export function groupByKey<Keyed extends { readonly key: string }>(

@@ -16,13 +16,13 @@ export interface WatchViolation {
 }
 
 export interface WatchVerdict {
-  /** The first one: what follows upon it is mostly its echo. */
+  /** Only the first violation is kept, because later ones are mostly its consequences. */
   readonly violation: WatchViolation | undefined;
   readonly events: number;
   readonly marks: number;
 }
 
-/** @param due up to which revision a watch that is open in the end must have seen everything */
+/** @param due A watch that is still open at the end must have seen everything up to this revision. */
 export function checkWatch({ spec, steps }: WatchLog, history: RevisionHistory, due: number): WatchVerdict {
   const check = new WatchCheck(spec, history);
   for (const step of steps) {
@@ -40,11 +40,11 @@ class WatchCheck {
   readonly #spec: WatchSpec;
   readonly #history: RevisionHistory;
   #open = false;
-  /** The lowest revision that may still come: whatever matches below it has come, or was not asked for. */
+  /** The lowest revision that may still come. Every requested event below it has arrived. */
   #next = 0;
   #from = 0;
   #mark = 0;
-  /** Of the revision whose last fragment has not come. */
+  /** The events of the revision whose last fragment is still missing. */
   #pieces: SeenEvent[] = [];
 
   constructor(spec: WatchSpec, history: RevisionHistory) {
@@ -167,7 +167,7 @@ class WatchCheck {
     );
   }
 
-  /** From what is due next up to `until`. */
+  /** Returns the first revision between the next due one and `until` that the watcher should have seen. */
   #firstMissing(until: number): number | undefined {
     const end = Math.min(until, this.#history.last);
     for (let revision = this.#next; revision <= end; revision++) if (this.#matching(revision).length > 0) return revision;

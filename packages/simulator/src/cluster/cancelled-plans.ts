@@ -1,5 +1,5 @@
-// A change is either cancelled or carried out: no stop-sign is ever decided for a plan of which somebody was told that it is
-// cancelled (stop-signs, rule 7), whichever of the two comes first.
+// A change is either cancelled or carried out. No stop-sign may be decided for a plan that was reported as cancelled
+// (stop-signs, rule 7), whichever of the two comes first.
 import { decodeStage } from '@reknit/consensus';
 import type { LogEntry } from '@reknit/wal';
 
@@ -17,7 +17,7 @@ export class CancelledPlans {
     this.#compare(plan);
   }
 
-  /** Of any keyspace, by any member. */
+  /** Call it for each entry that any member decides in any keyspace. */
   onDecided({ kind, payload }: LogEntry): void {
     if (kind !== 'stop-sign') return;
     const { plan } = decodeStage(payload);
@@ -26,6 +26,7 @@ export class CancelledPlans {
   }
 
   #compare(plan: string): void {
-    if (this.#cancelled.has(plan) && this.#stopped.has(plan)) this.#violated(`${plan} was cancelled, and ends a stage`);
+    if (this.#cancelled.has(plan) && this.#stopped.has(plan))
+      this.#violated(`${plan} was cancelled, and ends a configuration epoch`);
   }
 }

@@ -1,43 +1,43 @@
-// What a run has been through: a quiet run is no evidence, and must not look like one.
+// These counters show what happened in a run. A quiet run proves little, and its report must show that it was quiet.
 import type { Logger } from '@reknit/runtime';
 
 export interface Coverage {
-  /** Leaders that took office. */
+  /** The number of leaders that took office. */
   elections: number;
-  /** Processes that were started, the first ones included. */
+  /** The number of process starts, including the first ones. */
   starts: number;
-  /** Entries of a member's log that gave way to others. */
+  /** The number of log entries that were replaced by others. */
   overwritten: number;
   snapshotsFetched: number;
   snapshotsInstalled: number;
-  /** Unfinished writes that a start found at the end of its log. */
+  /** The number of unfinished writes that a starting member found at the end of its log. */
   tornTails: number;
   segmentsRemoved: number;
-  /** Batches of a state's tables that became durable. */
+  /** The number of batches of state that became durable. */
   pageWrites: number;
-  /** Writes through a member that did not lead. */
+  /** The number of writes through a member that did not lead. */
   forwarded: number;
-  /** That watchers saw and that were checked, and progress marks likewise. */
+  /** The number of checked events that watchers saw. The next field counts progress marks. */
   watchEvents: number;
   watchMarks: number;
-  /** Watch streams that were cut and opened again. */
+  /** The number of watch streams that were cut and reopened. */
   watchCuts: number;
-  /** Responses that were followed by the rest of their revision. */
+  /** The number of responses that held only a part of their revision. */
   watchFragments: number;
-  /** Watches that began below a compaction. */
+  /** The number of watches that began below a compaction. */
   watchesCompacted: number;
   leasesGranted: number;
   keepAlives: number;
-  /** Leases that nobody revoked. */
+  /** The number of leases that ended without being revoked. */
   leasesExpired: number;
   locksHeld: number;
   fencedWrites: number;
-  /** Writes under a token that were refused: the holder's time was over. */
+  /** The number of writes that were refused because their fencing token was outdated. */
   fencedOff: number;
-  /** Reads of lists and appends to them; reads and transfers of several accounts at once. */
+  /** The number of list reads and appends. The next field counts transactions over several accounts. */
   listOperations: number;
   transactions: number;
-  /** Changes that came into force. */
+  /** This field and the following ones count configuration changes that took effect. */
   protocolSwitches: number;
   membersAdded: number;
   membersRemoved: number;
@@ -77,7 +77,7 @@ export const newCoverage = (): Coverage => ({
   plansCancelled: 0,
 });
 
-/** What members tell only their log. */
+/** These events are counted from the members' log messages. */
 const COUNTED: Readonly<Record<string, 'snapshotsFetched' | 'snapshotsInstalled' | 'tornTails'>> = {
   'fetching a snapshot': 'snapshotsFetched',
   'snapshot installed': 'snapshotsInstalled',

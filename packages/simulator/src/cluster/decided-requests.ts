@@ -1,4 +1,4 @@
-// What the group's decided requests mean, told by a model that takes each entry once, from whichever member hands it out first.
+// A model computes the effect of the decided requests. It takes each entry once, from the first member that commits it.
 import { ByteReader, type Millis, unreachable } from '@reknit/base';
 import {
   decodeCompactionRequest,
@@ -48,7 +48,7 @@ export class DecidedRequests {
         return this.model.revoke(at, decodeLeaseRevokeRequest(request).ID);
       case Operation.leaseExpiry:
         return this.#expire(new ByteReader(request), entry, at);
-      // Of the cluster: they change no key.
+      // Changes of the cluster's configuration change no key.
       case Operation.configure:
       case Operation.alarm:
         return;
@@ -57,7 +57,7 @@ export class DecidedRequests {
     }
   }
 
-  /** What a leader says counts only in its own round, and only for the life of the lease that it meant. */
+  /** A leader's expiry counts only in its own round, and only for the grant of the lease that it named. */
   #expire(claim: ByteReader, entry: LogEntry, at: Millis): void {
     claim.u32();
     const round = claim.u64();

@@ -1,13 +1,14 @@
-// What the members of a healed cluster hold in the end: all the same, and what the decided requests mean.
+// At the end of a run all members must hold the same state, and it must match the model of the decided requests.
+import { toBinaryString } from '@reknit/base';
+import { createRangeRequest } from '@reknit/etcd-api';
 import type { KeySpace } from '@reknit/mvcc';
 import type { KeySpaceModel } from '../model/key-space-model.js';
-import { compareWithModel } from './model-comparison.js';
 import type { SimulatedMember } from './simulated-member.js';
 import type { Violation } from './violation.js';
 
 const KEYSPACES = ['_system', 'default'] as const;
 
-/** One leader for all, and each has applied what it knows to be decided. */
+/** Tells whether all members have the same leader, and each has applied all that it knows to be decided. */
 export const haveConverged = (members: readonly SimulatedMember[]): boolean =>
   members.every(({ member }) => {
     const group = member?.group('default');
@@ -19,14 +20,14 @@ export function haveAppliedTheSame(members: readonly SimulatedMember[]): boolean
   return new Set(indexes).size === 1;
 }
 
-/** Of members that have applied the same. */
+/** The members must have applied the same entries. */
 export const compareHashes = (members: readonly SimulatedMember[]): readonly Violation[] =>
   KEYSPACES.flatMap((keyspace) => {
     const hashes = members.map(({ member }) => hashOf(member!.group(keyspace)!.space));
     return new Set(hashes).size > 1 ? [{ rule: 'equal states', detail: `${keyspace}: ${hashes.join(', ')}` }] : [];
   });
 
-/** Of members that have applied the same. */
+/** The members must have applied the same entries. */
 export function compareStates(members: readonly SimulatedMember[], model: KeySpaceModel): readonly Violation[] {
   const violations = [...compareHashes(members)];
   for (const { name, member } of members) {
@@ -52,3 +53,26 @@ function hashOf(space: KeySpace): string {
     if (result !== undefined) return JSON.stringify(result);
   }
 }
+
+const EVERYTHING = createRangeRequest({ key: new Uint8Array(1), rangeEnd: new Uint8Array(1) });
+
+/** Returns the first difference between a member's state and the model of the decided requests. */
+function compareWithModel(space: KeySpace, model: KeySpaceModel): string | undefined {
+  if (space.revision !== model.history.last) return `revision ${space.revision} instead of ${model.history.last}`;
+  const range = space.range(EVERYTHING);
+  if (!range.ok) return range.error;
+  const leases = [...space.leases].map(({ id }) => id);
+  if (leases.length !== model.leases.size || !leases.every((id) => model.leases.has(id)))
+    return `leases ${leases.join()} instead of ${[...model.leases.keys()].join()}`;
+  if (range.value.kvs.length !== model.keys.size) return `${range.value.kvs.length} keys instead of ${model.keys.size}`;
+  for (const { key: bytes, value, createRevision, modRevision, version, lease } of range.value.kvs) {
+    const key = toBinaryString(bytes);
+    const expected = model.keys.get(key);
+    const held = { value: toBinaryString(value), createRevision, modRevision, version, lease };
+    if (textOf(held) !== textOf(expected)) return `${key} is ${textOf(held)} instead of ${textOf(expected)}`;
+  }
+  return undefined;
+}
+
+const textOf = (version: object | undefined): string =>
+  version === undefined ? 'absent' : Object.values(version).join(', ').slice(0, 200);

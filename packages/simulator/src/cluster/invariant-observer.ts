@@ -1,4 +1,4 @@
-// Leads what a member's observer sees to the invariants of the protocols, and counts what it tells about the run.
+// This observer passes a member's events to the protocol invariants, and counts them for the run's coverage.
 import { crc32c } from '@reknit/base';
 import type { KeyspaceName, MemberObserver } from '@reknit/store';
 import type { LogEntry } from '@reknit/wal';
@@ -45,7 +45,7 @@ export function createInvariantObserver({
       lastStored.set(group, entries.at(-1)!.index);
       let previous = previousRound;
       for (const entry of entries) {
-        // What stands before a slot says nothing about it.
+        // In Paxos the preceding slot says nothing about this one.
         const follows = entry.ballot === undefined ? previous : undefined;
         invariants.onStored({ ...event(group, entry, epoch), previousRound: follows });
         previous = entry.round;
@@ -59,7 +59,7 @@ export function createInvariantObserver({
   };
 }
 
-/** Rounds begin anew in each stage of a group; this rises for ever. */
+/** Rounds start again in each configuration epoch, but this number always rises. */
 const termOf = (epoch: number, round: number): number => epoch * TWO_32 + round;
 
 const TWO_32 = 2 ** 32;

@@ -1,11 +1,11 @@
-// The files of a member's log on its simulated disk, seen from outside.
+// These functions inspect the log files on a member's simulated disk.
 import { type Machine, type Prng, SECTOR_BYTES } from '@reknit/runtime/simulated';
 
-/** Not of data that were set aside. */
+/** This does not match data that were set aside. */
 const SEGMENT_PATH = /^\/data\/wal\/wal-([0-9a-f]{16})\.log$/;
 const SEGMENT_HEADER_BYTES = 512;
 
-/** Over all lives; what is there no more was superseded, or needed by no group. */
+/** Counts over all restarts. A missing segment was superseded, or no group needed it any more. */
 export function countRemovedSegments({ disk }: Machine): number {
   const sequences = [...disk.tree.files('entries').keys()].flatMap((path) => {
     const match = SEGMENT_PATH.exec(path);
@@ -14,7 +14,7 @@ export function countRemovedSegments({ disk }: Machine): number {
   return Math.max(0, ...sequences) - sequences.length;
 }
 
-/** @returns undefined where there is none. 'not-last': in a segment behind which there is another one that is used */
+/** Picks a random byte of the log, if there is one. With 'not-last' it lies in a segment that another used segment follows. */
 export function anyLogByte(
   { disk }: Machine,
   prng: Prng,
@@ -27,13 +27,13 @@ export function anyLogByte(
   return { path: chosen.path, offset: SEGMENT_HEADER_BYTES + prng.below(chosen.end - SEGMENT_HEADER_BYTES) };
 }
 
-/** Of the newest segment that is used: acknowledged long ago, with more behind it that was too. */
+/** Returns the middle of the newest used segment. It was acknowledged long ago, and so were the records after it. */
 export function middleOfLog({ disk }: Machine): { readonly path: string; readonly offset: number } {
   const { path, end } = usedSegments(disk).at(-1)!;
   return { path, offset: Math.floor((SEGMENT_HEADER_BYTES + end) / 2) };
 }
 
-/** The later half of the newest segment that is used: acknowledged as the rest was. @returns offsets of its sectors */
+/** Returns the offsets of the sectors in the later half of the newest used segment. They were all acknowledged. */
 export function laterHalfOfLog({ disk }: Machine): { readonly path: string; readonly sectors: readonly number[] } {
   const { path, end } = usedSegments(disk).at(-1)!;
   const used = Math.ceil((end - SEGMENT_HEADER_BYTES) / SECTOR_BYTES);
@@ -47,7 +47,7 @@ const usedSegments = (disk: Machine['disk']): readonly { readonly path: string; 
     .map(([path, inode]) => ({ path, end: endOf(inode.read(0, inode.size)) }))
     .filter(({ end }) => end > SEGMENT_HEADER_BYTES);
 
-/** Behind the last byte that is not zero: a segment is preallocated. */
+/** Returns the offset after the last byte that is not zero, because a segment is preallocated. */
 function endOf(bytes: Uint8Array): number {
   let end = bytes.length;
   while (end > 0 && bytes[end - 1] === 0) end--;

@@ -1,57 +1,80 @@
-// What a run is asked for, and what it reports.
+// These types hold the options of a run and its report.
+
 import type { Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { Logger } from '@reknit/runtime';
 import type { TraceListener } from '@reknit/runtime/simulated';
 import type { Judgement } from '../checkers/judge.js';
 import type { FaultEvent } from '../faults/nemesis.js';
+import type { Operation } from '../history/operation.js';
 import type { Coverage } from './coverage.js';
 import type { FaultKind, FaultPlan, WorkloadKind } from './plan.js';
-import type { RunObserver } from './run-observer.js';
 import type { Violation } from './violation.js';
 
 export interface SimulationOptions {
   readonly seed: number;
-  /** Default 'raft'. */
+  /** The default is 'raft'. */
   readonly protocol?: ProtocolName;
-  /** Default 3. */
+  /** The default is 3. */
   readonly members?: number;
-  /** Default 16: enough that writers contend at every member. */
+  /** The default is 16, which is enough for writers to contend at every member. */
   readonly clients?: number;
-  /** Default 12. */
+  /** The default is 12. */
   readonly keys?: number;
-  /** Virtual time under faults. Default 15 s. In a longer run clients rest longer between operations, up to ten times as long. */
+  /** The virtual time under faults, 15 s by default. In a longer run clients pause up to ten times as long between operations. */
   readonly duration?: Millis;
-  /** Mean pause between a client's operations, instead of what the seed draws and the duration makes of it. */
+  /** The mean pause between a client's operations. By default it follows from the seed and the duration. */
   readonly thinkTime?: Millis;
-  /** Exactly these kinds, instead of what the seed draws. */
+  /** The kinds of fault to inject. By default the seed draws them. */
   readonly faults?: readonly FaultKind[];
-  /** Numbers of fault events that do not happen. */
+  /** The numbers of the fault events to skip. */
   readonly without?: readonly number[];
-  /** Exactly these beside the registers, instead of what the seed draws. */
+  /** The workloads to run beside the registers. By default the seed draws them. */
   readonly workloads?: readonly WorkloadKind[];
   readonly trace?: TraceListener;
   readonly observer?: RunObserver;
-  /** Log lines of all members. */
+  /** Returns the logger of a member. */
   readonly log?: (member: string) => Logger;
 }
 
 export interface SimulationReport {
   readonly seed: number;
   readonly protocol: ProtocolName;
-  /** Empty when nothing was violated. */
+  /** The list is empty if nothing was violated. */
   readonly violations: readonly Violation[];
   readonly plan: FaultPlan;
-  /** How often each kind of fault struck; of those that go on all the time, how many frames or writes they spoilt. */
+  /** The number of events of each kind of fault. For continuous faults it is the number of affected frames or writes. */
   readonly fired: Readonly<Record<string, number>>;
-  /** One by one, in their order. */
+  /** The fault events in their order. */
   readonly faults: readonly FaultEvent[];
   readonly coverage: Readonly<Coverage>;
   readonly operations: number;
   readonly acknowledged: number;
   readonly unknown: number;
   readonly virtualMs: Millis;
-  /** Equal for two runs exactly if the same happened in both. */
+  /** Two runs have the same digest exactly if the same happened in both. */
   readonly digest: string;
   readonly judgement: Judgement | undefined;
+}
+
+export interface SeenMessage {
+  readonly from: string;
+  readonly to: string;
+  readonly sentAt: Millis;
+  readonly at: Millis;
+  readonly bytes: number;
+}
+
+export interface RunObserver {
+  /** Gets the names of all members before anything happens. */
+  begins(members: readonly string[]): void;
+  fault(event: FaultEvent): void;
+  /** A frame arrived. */
+  message(message: SeenMessage): void;
+  /** A process began or ended. */
+  life(at: Millis, member: string, state: 'up' | 'down'): void;
+  leads(at: Millis, member: string, keyspace: string, round: number): void;
+  violation(at: Millis, violation: Violation): void;
+  /** Gets the clients' operations at the end of the run. */
+  ends(at: Millis, operations: readonly Operation[]): void;
 }

@@ -1,6 +1,6 @@
-// What goes wrong in a run, drawn anew by each seed (swarm testing, Groce et al. 2012): which kinds of fault it has at all,
-// how often, for how long, and on what kind of cluster. A run with few kinds goes deep where a run with all of them would
-// only thrash; half of the runs follow a theme, kinds that are dangerous together.
+// Each seed draws its own fault plan (swarm testing, Groce et al. 2012): the kinds of fault, their frequency and duration, and
+// the cluster's settings. A run with few kinds goes deep where a run with all of them would only thrash. Half of the runs follow
+// a theme, which is a set of kinds that are dangerous together.
 import type { Millis } from '@reknit/base';
 import type { NetworkFaults, Prng } from '@reknit/runtime/simulated';
 
@@ -51,7 +51,7 @@ export const FAULT_KINDS = [
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** What goes wrong all the time, with a rate that the seed draws; the others strike at moments of their own. */
+/** These faults occur continuously, at a rate that the seed draws. All others are separate events. */
 type AmbientKind = 'loss' | 'duplication' | 'reorder' | 'damage' | 'torn-writes' | 'clock-drift';
 
 export type EventKind = Exclude<FaultKind, AmbientKind>;
@@ -65,14 +65,14 @@ export const AMBIENT_KINDS: ReadonlySet<string> = new Set<AmbientKind>([
   'clock-drift',
 ]);
 
-/** Of a comma-separated list, or 'none'. @returns the first name that is no fault, where there is one */
+/** Parses a comma-separated list, or 'none'. If a name is not a fault, it returns the first such name. */
 export function parseFaults(text: string): { readonly faults: readonly FaultKind[] } | { readonly unknown: string } {
   if (text === 'none') return { faults: [] };
   const parsed = parseKinds(text, FAULT_KINDS);
   return 'kinds' in parsed ? { faults: parsed.kinds } : parsed;
 }
 
-/** Of a comma-separated list, or 'none'. @returns the first name that is no workload, where there is one */
+/** Parses a comma-separated list, or 'none'. If a name is not a workload, it returns the first such name. */
 export function parseWorkloads(text: string): { readonly workloads: readonly WorkloadKind[] } | { readonly unknown: string } {
   if (text === 'none') return { workloads: [] };
   const parsed = parseKinds(text, WORKLOAD_KINDS);
@@ -91,35 +91,35 @@ function parseKinds<Kind extends string>(
 
 export interface FaultPlan {
   readonly kinds: readonly FaultKind[];
-  /** Mean pause between two events. */
+  /** The mean pause between two events. */
   readonly meanPauseMs: Millis;
-  /** Chance that the next event comes within milliseconds instead. */
+  /** The probability that the next event comes within milliseconds instead. */
   readonly burst: number;
   readonly network: Partial<NetworkFaults>;
   /**
-   * Chance that a crash keeps a sector that was not synced: the higher, the fewer holes has an unfinished write. Sectors
-   * themselves are written whole or not at all: the log rests on that, and takes anything else for damage.
+   * The probability that a crash keeps a sector that was not synced. Each sector is written whole or not at all: the log
+   * relies on that, and treats anything else as damage.
    */
   readonly keepSector: number;
-  /** How far a monotonic clock may be off, as a share: hundred times what quartz does, so that it shows in seconds. */
+  /** The largest relative error of a monotonic clock. It is a hundred times that of quartz, so that it shows within seconds. */
   readonly clockDrift: number;
   readonly cluster: ClusterPlan;
   readonly load: LoadPlan;
 }
 
-/** What clients do beside reading and writing registers. */
+/** The workloads that can run beside the registers. */
 export const WORKLOAD_KINDS = ['watches', 'leases', 'locks', 'compactions', 'lists', 'transactions'] as const;
 
 export type WorkloadKind = (typeof WORKLOAD_KINDS)[number];
 
 export interface LoadPlan {
   readonly kinds: readonly WorkloadKind[];
-  /** Mean pause of a client of registers between two operations. */
+  /** The mean pause of a register client between two operations. */
   readonly thinkTime: Millis;
   readonly watchStreams: number;
   readonly leaseClients: number;
   readonly lockClients: number;
-  /** Mean pause between two compactions; 0: none. */
+  /** The mean pause between two compactions, or 0 for no compactions. */
   readonly compactEveryMs: Millis;
   readonly listClients: number;
   readonly transactionClients: number;
@@ -133,7 +133,7 @@ export interface ClusterPlan {
   readonly catchupEntries: number;
   readonly segmentBytes: number;
   readonly watchProgressInterval: Millis;
-  /** Also where watchers that allow it get fragments. */
+  /** This is also the size at which watch responses are split into fragments. */
   readonly requestBytesMax: number;
   /** Values are padded to a random length up to this. */
   readonly valueBytesMax: number;
@@ -141,45 +141,47 @@ export interface ClusterPlan {
 
 const CLOCK_DRIFT_MAX = 0.05;
 
-/** With 16 clients: 100 operations a second, in half of the runs, or some 25, or 5. Members of a quiet cluster sleep between them. */
+/**
+ * With 16 clients these give 100 operations a second (in half of the runs), about 25, or 5. Members of a quiet cluster sleep
+ * in between.
+ */
 const THINK_TIMES: readonly Millis[] = [150, 150, 600, 3000];
 
 const THEMES: readonly (readonly FaultKind[])[] = [
-  // Promises that were given before they were kept.
+  // These find acknowledgements that were sent before the data were durable.
   ['short-reigns', 'slow-disk', 'power-loss'],
   ['power-loss-all', 'slow-disk', 'torn-writes'],
-  // Leaders that do not know that they are none any more.
+  // These produce leaders that do not know that they were deposed.
   ['deaf-leader', 'isolate-leader'],
   ['short-reigns', 'partition'],
   ['figure-eight'],
-  // Members that come back far behind.
+  // These make members come back far behind.
   ['exile', 'transfer'],
   ['slow-death', 'power-loss'],
   ['outage', 'kill'],
   ['outage', 'slow-disk', 'power-loss'],
-  // Those who wake up and do not know how late it is.
+  // These make members resume without knowing how much time has passed.
   ['pause-leader', 'stall'],
   ['pause-leader', 'clock-drift', 'clock-jump', 'isolate-leader'],
-  // Leaders that go because they are asked to, in the middle of everything.
+  // These transfer leadership in the middle of other faults.
   ['transfer', 'delay', 'kill'],
-  // Stages that end while leaders do, and while nobody reaches everybody.
+  // These end configuration epochs while leaders fail and the network is split.
   ['protocol-switch', 'isolate-leader', 'kill'],
   ['protocol-switch', 'power-loss-all', 'partial-partition'],
   ['member-replace', 'kill', 'partition', 'learner', 'one-step-replace'],
   ['member-replace', 'protocol-switch', 'wiped-disk', 'plan-cancelled'],
-  // Who reaches whom is not the same for all.
+  // These give the members different views of who is reachable.
   ['partial-partition', 'one-way-cut', 'clog'],
-  // Disks that do not keep, or do not take, what they are given.
+  // These make disks lose or refuse writes.
   ['bit-rot', 'lost-write', 'power-loss'],
   ['full-disk', 'failed-sync', 'kill'],
-  // Logs that end in the middle of a write.
+  // These leave logs that end in the middle of a write.
   ['power-loss', 'power-loss-all', 'restart-storm', 'torn-writes', 'slow-disk'],
 ];
 
 /**
- * Each kind draws from a generator of its own: naming fewer of them changes nothing about the rest.
- * @param kinds exactly these, instead of what the seed draws
- * @param workloads likewise
+ * Each kind draws from its own generator, so leaving one out does not change the others. `kinds` and `workloads` replace the
+ * seed's choice.
  */
 export function drawPlan(prng: Prng, kinds?: readonly FaultKind[], workloads?: readonly WorkloadKind[]): FaultPlan {
   const drawn = kinds ?? drawKinds(prng.fork('kinds'));
@@ -246,7 +248,7 @@ function drawLoad(prng: Prng, workloads: readonly WorkloadKind[] | undefined): L
   };
 }
 
-/** How many of the seeds have it. */
+/** The share of seeds that have each workload. */
 const SHARES: Readonly<Record<WorkloadKind, number>> = {
   watches: 0.7,
   leases: 0.6,

@@ -1,5 +1,5 @@
-// A unary call as etcd's Go client makes it: it tells the server how much time is left, and sends the request again after any
-// answer that it takes to mean "nothing was done". A member that gives such an answer wrongly has a write applied twice.
+// This file imitates a unary call of etcd's Go client. It tells the server how much time is left, and sends the request again
+// after any answer that it takes to mean "nothing was done". If a member gives such an answer wrongly, a write is applied twice.
 import type { Millis } from '@reknit/base';
 import { type Failure, Status } from '@reknit/grpc';
 import type { Prng, World } from '@reknit/runtime/simulated';
@@ -21,23 +21,23 @@ export function etcdRepeatsWrite(
 export interface Caller {
   readonly world: World;
   readonly prng: Prng;
-  /** A request is repeated at any of them. */
+  /** A repeated request may go to any of these members. */
   readonly members: readonly SimulatedMember[];
   readonly keyspace: string;
 }
 
 export interface RepeatedRequest {
-  /** It gets the first attempt. */
+  /** This member gets the first attempt. */
   readonly member: SimulatedMember;
   readonly path: string;
   readonly message: Uint8Array;
-  /** It covers all attempts together. */
+  /** The timeout covers all attempts together. */
   readonly timeout: Millis;
 }
 
 export type CallResult = Uint8Array | Failure | 'connection refused' | 'connection reset' | 'no answer in time';
 
-/** Calls back once. @returns cancels the call, which then does not call back */
+/** Calls back once, and returns a function that cancels the call. A cancelled call does not call back. */
 export function repeatingCall(caller: Caller, request: RepeatedRequest, done: (result: CallResult) => void): () => void {
   const { world, prng, members, keyspace } = caller;
   const deadline = world.now + request.timeout;

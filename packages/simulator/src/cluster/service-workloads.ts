@@ -1,5 +1,5 @@
-// Everything that clients do in a run beside reading and writing registers: watches, leases, locks, compactions, as the plan
-// has drawn them; and the verdict on what they saw, against the model of what was decided.
+// This file runs the workloads beside the registers (watches, leases, locks and compactions) as the plan has drawn them, and
+// checks what their clients saw against the model of the decided requests.
 import type { Millis } from '@reknit/base';
 import { createCompactionRequest, encodeCompactionRequest } from '@reknit/etcd-api';
 import type { Prng, World } from '@reknit/runtime/simulated';
@@ -30,12 +30,12 @@ export interface ServiceWorkloadsOptions {
   readonly members: readonly SimulatedMember[];
   readonly model: KeySpaceModel;
   readonly load: LoadPlan;
-  /** The registers' keys, which watchers look at, and the prefix that they have in common. */
+  /** The keys of the registers, which the watchers watch. The next field is their common prefix. */
   readonly keys: readonly string[];
   readonly prefix: string;
-  /** Of every client: `ClientWorld.leisure`. */
-  readonly leisure: number;
-  /** Of the members' clocks. */
+  /** See `ClientWorld.pauseFactor`. */
+  readonly pauseFactor: number;
+  /** The rate of the fastest member's clock. */
   readonly fastestClock: number;
   readonly violate: (rule: Violation['rule'], detail: string) => void;
 }
@@ -44,9 +44,9 @@ const LOCKS = ['lock-0', 'lock-1'];
 const LISTS = ['list-0', 'list-1'];
 const ACCOUNTS = ['account-0', 'account-1', 'account-2', 'account-3'];
 const WATCHES_PER_STREAM_MAX = 3;
-/** Revisions that a compaction leaves; mostly far fewer, so that it overtakes whoever was away. */
+/** A compaction keeps at most this many revisions. It usually keeps far fewer, so that it overtakes watchers that were away. */
 const KEPT_REVISIONS_MAX = 300;
-/** Each rule is shown by so many of its violations at most. */
+/** At most this many violations of each rule are reported. */
 const SHOWN_MAX = 3;
 
 export class ServiceWorkloads {
@@ -102,7 +102,7 @@ export class ServiceWorkloads {
     if (this.#compacting) this.#compactLater(this.#clients('compact', 1)[0]!);
   }
 
-  /** Leases are left to themselves, watchers come to the end. */
+  /** Stops renewing leases, and lets the watchers catch up. */
   stop(): void {
     this.#compacting = false;
     this.#leases.stop();
@@ -112,7 +112,7 @@ export class ServiceWorkloads {
     this.#watches.settle();
   }
 
-  /** Nobody's lease is left, and every watcher has seen all that happened. */
+  /** No lease is left, and every watcher has seen every change. */
   get settled(): boolean {
     const { model } = this.#options;
     return model.leases.size === 0 && this.#watches.isThrough(model.history.last);
@@ -198,7 +198,7 @@ export class ServiceWorkloads {
   }
 
   #client(name: string, first: number) {
-    const { world, prng, leisure } = this.#options;
+    const { world, prng, pauseFactor } = this.#options;
     const own = prng.fork(name);
     const clock: ClientWorld['clock'] = {
       now: () => world.now,
@@ -208,7 +208,7 @@ export class ServiceWorkloads {
         return { cancel: () => void (live = false) };
       },
     };
-    return { clock, random: () => own.next(), leisure, channel: this.#channel(`${name} channel`, first), log: this.#log };
+    return { clock, random: () => own.next(), pauseFactor, channel: this.#channel(`${name} channel`, first), log: this.#log };
   }
 
   #channel(name: string, first: number): SimulatedChannel {

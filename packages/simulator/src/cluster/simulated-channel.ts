@@ -1,4 +1,4 @@
-// A client's way to the members of a simulated cluster, over links that never break but with the member's process.
+// A channel connects a client to the members of a simulated cluster. Its links break only when the member's process ends.
 import type { Millis } from '@reknit/base';
 import type { Prng, World } from '@reknit/runtime/simulated';
 import type { Answer, Channel, ClientStream, StreamClient } from '../workloads/channel.js';
@@ -6,14 +6,14 @@ import { type CallResult, repeatingCall } from './repeating-call.js';
 import type { SimulatedMember } from './simulated-member.js';
 import { SimulatedStream } from './simulated-stream.js';
 
-/** After this a client stops waiting. */
+/** A client stops waiting after this time. */
 const TIMEOUT_MS = 2000;
 
 export interface SimulatedChannelOptions {
   readonly world: World;
   readonly prng: Prng;
   readonly members: readonly SimulatedMember[];
-  /** Index of the member that it leads to first. */
+  /** The index of the member that the channel uses first. */
   readonly first: number;
   readonly keyspace: string;
 }

@@ -1,5 +1,5 @@
-// A client in the simulation: speaks the etcd API in its real bytes to one member, over a link with latency that breaks when
-// the member's process ends.
+// A simulated client sends real etcd API messages to one member, over a link that has latency and breaks when the member's
+// process ends.
 import { fromBinaryString, toBinaryString } from '@reknit/base';
 import {
   createCompare,
@@ -26,9 +26,9 @@ import type { Coverage } from './coverage.js';
 import { type CallResult, repeatingCall } from './repeating-call.js';
 import type { SimulatedMember } from './simulated-member.js';
 
-/** After this a client stops waiting; the outcome of a write is then unknown. */
+/** A client stops waiting after this time. The outcome of a write is then unknown. */
 const TIMEOUT_MS = 2000;
-/** Every eighth client waits only so long, so that many stalls outlast a deadline. */
+/** Every eighth client waits only this long, so that many stalls outlast a deadline. */
 const SHORT_TIMEOUT_MS = 300;
 const COMPARE_MOD = 2;
 
@@ -36,7 +36,7 @@ export interface SimulatedClientOptions {
   readonly world: World;
   readonly prng: Prng;
   readonly members: readonly SimulatedMember[];
-  /** Index of the member that it asks first. */
+  /** The index of the member that the client asks first. */
   readonly first: number;
   readonly keyspace: string;
   readonly coverage: Coverage;

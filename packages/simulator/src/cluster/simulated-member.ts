@@ -1,5 +1,5 @@
-// One member of a simulated cluster: the store's own code on a simulated machine, through all of its lives. The machine's
-// disk and the memory pages stand for what survives; everything else goes with the process.
+// A simulated member runs the store's own code on a simulated machine, across restarts. The machine's disk and the memory pages
+// survive the end of the process, and everything else is lost.
 import { type Millis, utf8Encode } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { Call, Failure } from '@reknit/grpc';
@@ -25,7 +25,7 @@ import { SimulatedServer } from './simulated-server.js';
 import type { SimulatedStream } from './simulated-stream.js';
 import type { Violation } from './violation.js';
 
-/** What a member may answer to a disk that lost or damaged what it held: it stays away, and the others go on without it. */
+/** A member may refuse to start with these codes if its disk lost or damaged data. The others continue without it. */
 const DAMAGE_CODES: ReadonlySet<StartError['code']> = new Set([
   'log-damaged',
   'lost-write',
@@ -33,7 +33,7 @@ const DAMAGE_CODES: ReadonlySet<StartError['code']> = new Set([
   'data-directory-foreign',
   'cluster-already-initialised',
 ]);
-/** What it may answer to a cluster that has removed it, or has never let it in. */
+/** A member may refuse to start with these codes if the cluster has removed it or never admitted it. */
 const REMOVAL_CODES: ReadonlySet<StartError['code']> = new Set([
   'member-removed',
   'not-admitted',
@@ -42,13 +42,13 @@ const REMOVAL_CODES: ReadonlySet<StartError['code']> = new Set([
 ]);
 export const CLUSTER_SECRET: Uint8Array = utf8Encode('the secret of the simulation');
 const REFUSED_EXIT_CODE = 1;
-/** Between two slices of a state's flush to its pages: virtual time for crashes to fall into. */
+/** The pause between two slices of a flush of the state, so that crashes can happen in between. */
 const PAGE_WRITE_MS = 2;
 
 export interface SimulatedMemberOptions {
   readonly machine: Machine;
   readonly cluster: readonly InitialMember[];
-  /** 'existing': it joins a cluster that runs and has announced it. */
+  /** With 'existing' it joins a running cluster to which it was added. */
   readonly state: 'new' | 'existing';
   readonly plan: ClusterPlan;
   readonly protocol: ProtocolName;
@@ -56,19 +56,19 @@ export interface SimulatedMemberOptions {
   readonly observer: MemberObserver;
   readonly coverage: Coverage;
   readonly onLife?: (state: 'up' | 'down') => void;
-  /** The process ended by itself: legitimate only where the disk was made to fail. */
+  /** It is called when the process ends by itself, which is legitimate only after an injected disk fault. */
   readonly onFatal: (violation: Violation) => void;
   readonly log: Logger | undefined;
-  /** What the process leaves behind when it ends by itself, for who finds it gone. */
+  /** These hooks write what an ending process leaves behind for the agent. */
   readonly traces?: Traces;
-  /** Hours in life; here so that what rots is found within a run. */
+  /** The interval of the scrubber. It is hours in production, and short here so that damage is found within a run. */
   readonly scrubEvery: Millis;
 }
 
-/** All are called while the process still lives. */
+/** All hooks are called while the process is still alive. */
 export interface Traces {
   serves(runtime: Runtime): void;
-  /** @returns 'expected' when it may refuse: then the process ends, and the member may be started again */
+  /** Returns 'expected' if the member may refuse to start. The process then ends, and may be started again. */
   refused(runtime: Runtime, error: StartError): 'expected' | 'unexpected';
   fatal(runtime: Runtime, end: { readonly reason: string; readonly bootId: string }): void;
 }
@@ -91,12 +91,12 @@ export class SimulatedMember {
   readonly #prng: Prng;
   readonly #log: Logger;
   readonly #homes: Map<KeyspaceName, MemoryPagesHome> = new Map();
-  /** Of the process that runs or is about to. */
+  /** The runtime of the current or the starting process. */
   #runtime: Runtime | undefined;
   #life: Life = { kind: 'down' };
   #open: Set<() => void> = new Set();
   #mourners: Set<(exit: ProcessExit) => void> = new Set();
-  /** What its disk was made to do: the member may end itself, or refuse to start, for that reason and for no other. */
+  /** The injected faults for which the member may end itself or refuse to start. Any other reason is a violation. */
   readonly #excused: { failures: boolean; damage: boolean; removal: boolean } = {
     failures: false,
     damage: false,
@@ -126,12 +126,12 @@ export class SimulatedMember {
     return this.#life.kind === 'up' ? this.#life.member : undefined;
   }
 
-  /** Of its life now. */
+  /** The current process, if there is one. */
   get process(): ProcessIdentity | undefined {
     return this.#runtime?.processes.self;
   }
 
-  /** At the end of its life now. @returns ends the watch */
+  /** Calls back when the current process ends, and returns a function that cancels this. */
   onceEnded(callback: (exit: ProcessExit) => void): () => void {
     this.#mourners.add(callback);
     return () => void this.#mourners.delete(callback);
@@ -141,12 +141,12 @@ export class SimulatedMember {
     return this.member?.group('default')?.status.role === 'leader';
   }
 
-  /** Its disk is damaged beyond what the member takes: it is out for the rest of the run. */
+  /** The member refuses its damaged disk, and stays down for the rest of the run. */
   get lost(): boolean {
     return this.#lost;
   }
 
-  /** @param change of its options, for this life */
+  /** @param change It overrides the member's options for this process only. */
   start(change: Partial<MemberOptions> = {}): void {
     if (this.#life.kind !== 'down' || this.#lost) return;
     this.#options.coverage.starts++;
@@ -172,7 +172,7 @@ export class SimulatedMember {
     joinCluster(runtime, options, (error) => this.#goOn(runtime, options, error));
   }
 
-  /** What was ordered while the cluster had lost its majority is carried out first. */
+  /** An unsafe recovery that was ordered is carried out before the member starts. */
   #recover(runtime: Runtime, options: MemberOptions): void {
     this.#life = { kind: 'preparing' };
     carryOutRecovery(runtime, options, (error) => this.#goOn(runtime, options, error));
@@ -204,37 +204,37 @@ export class SimulatedMember {
     }
   }
 
-  /** As kill -9: what the kernel was handed survives. */
+  /** Ends the process like kill -9: what was handed to the kernel survives. */
   kill(): void {
     this.machine.kill();
   }
 
-  /** As a loss of power: only what was synced survives. */
+  /** Ends the process like a power loss: only what was synced survives. */
   crash(peers: PeersSee = this.#prng.chance(0.5) ? 'silent' : 'ended'): void {
     this.machine.crash(peers);
   }
 
-  /** A new, empty disk takes the place of the one that it had. */
+  /** Replaces the disk with an empty one. */
   wipe(): void {
     this.machine.crash();
     this.machine.disk.wipe();
     this.forgetPages();
   }
 
-  /** They lie in its data directory, which is there no more. */
+  /** Drops the state's pages, because the data directory that held them is gone. */
   forgetPages(): void {
     this.#homes.clear();
     this.#stateRots = false;
   }
 
-  /** Flips a bit in a stored row of the clients' keyspace. @returns false where that table has none yet */
+  /** Flips a bit in a stored row of the clients' keyspace. Returns false if the table has no row yet. */
   rotState(table: 'records' | 'index', prng: Prng = this.#prng): boolean {
     const flipped = this.#home('default').damage('flip', table, (below) => prng.below(below));
     this.#stateRots ||= flipped;
     return flipped;
   }
 
-  /** If its state rots: it is killed, and a row is hidden. The start must rebuild the state or refuse it. */
+  /** If the state was damaged, this kills the member and hides a row. The next start must rebuild the state or refuse it. */
   restartOnRottenState(): void {
     if (!this.#stateRots) return;
     this.#stateRots = false;
@@ -243,27 +243,27 @@ export class SimulatedMember {
     this.start();
   }
 
-  /** From now on its disk may fail it. */
+  /** From now on the member may end because of disk errors. */
   excuseFailures(): void {
     this.#excused.failures = true;
   }
 
-  /** From now on its disk may have lost, or changed, what it held. */
+  /** From now on the member may find lost or changed data on its disk. */
   excuseDamage(): void {
     this.#excused.damage = true;
   }
 
-  /** From now on it may hear that it is no member, any more or at all. */
+  /** From now on the member may learn that it was removed or never added. */
   excuseRemoval(): void {
     this.#excused.removal = true;
   }
 
-  /** Of the member in its cluster; undefined before its first start. */
+  /** The member's id in its cluster, or undefined before its first start. */
   get id(): bigint | undefined {
     return this.#id;
   }
 
-  /** Whatever a fault has done to it is over. */
+  /** Ends the effects of all faults on this member. */
   restore(): void {
     this.machine.disk.mend();
     this.machine.resume();
@@ -271,7 +271,10 @@ export class SimulatedMember {
     this.start();
   }
 
-  /** @returns cancels the call; undefined when nothing listens here: the request was certainly not received */
+  /**
+   * Returns a function that cancels the call, or undefined if nothing listens. In that case the request was certainly not
+   * received.
+   */
   call(
     path: string,
     request: Uint8Array,
@@ -297,7 +300,7 @@ export class SimulatedMember {
     };
   }
 
-  /** A stream that has arrived here; it breaks when the process ends. */
+  /** Accepts a stream, which breaks when the process ends. */
   accept(path: string, stream: SimulatedStream): void {
     const life = this.#life;
     if (life.kind !== 'up') return stream.reset();
@@ -329,7 +332,7 @@ export class SimulatedMember {
       ...MEMBER_DEFAULTS,
       ...this.#options.plan,
       name: this.name,
-      // The flag says something at the genesis only.
+      // The protocol flag matters only when the cluster is created.
       ...(this.#options.state === 'new' ? { protocol: this.#options.protocol } : {}),
       dataDirectory: '/data',
       initialCluster: this.#options.cluster,

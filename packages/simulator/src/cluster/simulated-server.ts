@@ -1,5 +1,5 @@
-// The unary calls of one simulated process. They run through the gRPC server's own `Call` and its wheel of deadlines, on the
-// process's clock; only HTTP/2 is left out.
+// This server handles the unary calls of one simulated process. They run through the gRPC server's own `Call` and deadline
+// wheel, on the process's clock. Only HTTP/2 is left out.
 import { concatBytes, type Millis } from '@reknit/base';
 import { Call, type CallEnvironment, type CallWire, type Failure, type Method, RequestBudget, Ticker } from '@reknit/grpc';
 import type { Clock } from '@reknit/runtime';

@@ -1,12 +1,12 @@
-// A bidirectional call between a client outside of the simulated network and a member's process: messages of each direction
-// keep their order and take some latency; a client that reads slowly fills the window, and the server is told to wait. When
-// the process ends what it had sent still arrives, then the stream breaks.
+// This is a bidirectional call between a client outside the simulated network and a member's process. Messages keep their order
+// in each direction and have latency. A client that reads slowly fills the window, and the server is told to wait. When the
+// process ends, what it had sent still arrives, and then the stream breaks.
 import type { Millis } from '@reknit/base';
 import type { BidirectionalHandler, CallContext, Failure, RequestStream, StreamReply } from '@reknit/grpc';
 import type { Machine, Prng, World } from '@reknit/runtime/simulated';
 import type { ClientStream, StreamClient } from '../workloads/channel.js';
 
-/** What may be on its way to a client that does not read: small, so that slow clients are met in short runs. */
+/** The limit on bytes in flight to a client that does not read. It is small, so that short runs reach it. */
 const WINDOW_BYTES = 4 * 1024;
 
 export interface SimulatedStreamOptions {
@@ -20,7 +20,7 @@ export interface SimulatedStreamOptions {
 export class SimulatedStream implements ClientStream {
   readonly #options: SimulatedStreamOptions;
   #requests: RequestStream | undefined;
-  /** Both directions are done, or the client is not interested any more. */
+  /** Both directions have ended, or the client has cancelled. */
   #closedHere = false;
   #closedThere = false;
   #arrivesThere: Millis = 0;
@@ -34,19 +34,19 @@ export class SimulatedStream implements ClientStream {
     this.#options = options;
   }
 
-  /** On its way before any request. */
+  /** The connection travels ahead of any request. */
   connect(arrived: () => void): void {
     const { world } = this.#options;
     this.#arrivesThere = world.now + this.#latency();
     world.after(this.#arrivesThere - world.now, arrived);
   }
 
-  /** In the process, which has taken the call. */
+  /** Runs in the process that has accepted the call. */
   begin(handle: BidirectionalHandler): void {
     if (!this.#closedThere) this.#requests = handle(this.#context(), this.#reply());
   }
 
-  /** The process is gone, or was not there. */
+  /** Breaks the stream because the process has ended or was not running. */
   reset(): void {
     if (this.#closedThere) return;
     this.#closedThere = true;

@@ -1,5 +1,5 @@
-// One seed, one run: a cluster of real members on simulated machines, a checked workload, and a nemesis; then everything is
-// healed, the cluster must converge within a bound, and the history is judged. The same seed gives the same run to the byte.
+// One run simulates a cluster of real members under a checked workload and injected faults. Then all faults end, the cluster
+// must converge within a time limit, and the history is checked. The same seed gives the same run, byte for byte.
 import type { Millis } from '@reknit/base';
 import { createWorld, type Machine, type Prng, type World } from '@reknit/runtime/simulated';
 import type { InitialMember, KeyspaceName } from '@reknit/store';
@@ -9,7 +9,8 @@ import { type Judgement, judgeHistory } from '../checkers/judge.js';
 import { createProtocolInvariants, type ProtocolInvariants } from '../checkers/protocol-invariants.js';
 import { Nemesis } from '../faults/nemesis.js';
 import { History } from '../history/history.js';
-import { type FinalState, PAUSE_AFTER_FAILURE, type RegisterWorkload, registerWorkload } from '../workloads/register-workload.js';
+import type { FinalState } from '../workloads/read-back.js';
+import { PAUSE_AFTER_FAILURE, type RegisterWorkload, registerWorkload } from '../workloads/register-workload.js';
 import { checkBounds } from './bounds.js';
 import { CancelledPlans } from './cancelled-plans.js';
 import { type Coverage, newCoverage } from './coverage.js';
@@ -25,21 +26,24 @@ import { SimulatedMember } from './simulated-member.js';
 import type { Violation } from './violation.js';
 
 const CLIENTS = 16;
-/** That may join a run: each costs as much as another member. */
+/** At most this many members join during a run, because each one slows it down. */
 const NEWCOMERS_MAX = 2;
-/** Time to elect the first leaders before the workload and the faults begin. */
+/** The time for electing the first leaders before the workload and the faults begin. */
 const WARM_UP: Millis = 2000;
-/** A healed cluster must serve again, and be of one mind, within this: far above what elections and catching up need. */
+/**
+ * After the faults the cluster must serve and converge within this time, which is far more than elections and catching up
+ * need.
+ */
 const CONVERGE_WITHIN: Millis = 30_000;
-/** Beside it, what leases need that are left to themselves: a new leader gives each its whole time anew. */
+/** Abandoned leases get this extra time to expire, because a new leader gives each its full TTL again. */
 const SETTLE_WITHIN: Millis = 30_000;
 const DRAIN_PATIENCE: Millis = 10_000;
 const STEP: Millis = 50;
 const BOUNDS_EVERY: Millis = 500;
 const KEY_PREFIX = 'key-';
 const DURATION: Millis = 15_000;
-/** Beyond that a cluster would have nothing to do. */
-const LEISURE_MAX = 10;
+/** With longer pauses the cluster would have nothing to do. */
+const PAUSE_FACTOR_MAX = 10;
 const SCRUB_EVERY: Millis = 4000;
 
 export function runSimulation(options: SimulationOptions): SimulationReport {
@@ -50,7 +54,7 @@ class Simulation {
   readonly #options: SimulationOptions;
   readonly #world: World;
   readonly #plan: FaultPlan;
-  /** Those that join later come to it. */
+  /** Members that join later are appended. */
   readonly #members: SimulatedMember[];
   readonly #nemesis: Nemesis;
   readonly #history = new History();
@@ -68,7 +72,7 @@ class Simulation {
   constructor(options: SimulationOptions) {
     this.#options = options;
     const { observer } = options;
-    // The plan is part of the seed, but the world wants its disks' faults before it exists.
+    // The plan follows from the seed, but the world needs the disk faults at its creation, so a draft world draws it.
     const draft = createWorld({ seed: options.seed });
     this.#plan = drawPlan(draft.prng('plan'), options.faults, options.workloads);
     this.#world = createWorld({
@@ -130,7 +134,7 @@ class Simulation {
     this.#await(duration, () => false);
   }
 
-  /** A member that is about to join: announced by whoever asks for it, and not started. Undefined where the run has had its share. */
+  /** Creates a member that is about to join but is not started. Returns undefined if the run has reached `NEWCOMERS_MAX`. */
   #recruit(): SimulatedMember | undefined {
     const { members: initial = 3 } = this.#options;
     if (this.#members.length >= initial + NEWCOMERS_MAX) return undefined;
@@ -165,8 +169,8 @@ class Simulation {
       onLife: (life) => observer?.life(this.#world.now, node, life),
       onFatal: ({ rule, detail }) => this.#violate(rule, detail),
       log: log?.(node),
-      // All that is stored is read each time, and a long run has more of it.
-      scrubEvery: this.#leisure * SCRUB_EVERY,
+      // Each scrub reads all stored data, and a long run has more of it.
+      scrubEvery: this.#pauseFactor * SCRUB_EVERY,
     });
   }
 
@@ -186,16 +190,16 @@ class Simulation {
       load: this.#plan.load,
       keys: this.#keys(),
       prefix: KEY_PREFIX,
-      leisure: this.#leisure,
+      pauseFactor: this.#pauseFactor,
       fastestClock: 1 + this.#plan.clockDrift,
       violate: (rule, detail) => this.#violate(rule, detail),
     });
   }
 
-  /** What a run costs is its operations: a longer one spreads about as many over its time. */
-  get #leisure(): number {
+  /** The cost of a run depends on its operations, so a longer run spreads about the same number over its time. */
+  get #pauseFactor(): number {
     const { duration = DURATION } = this.#options;
-    return Math.min(LEISURE_MAX, Math.max(1, duration / DURATION));
+    return Math.min(PAUSE_FACTOR_MAX, Math.max(1, duration / DURATION));
   }
 
   #keys(): readonly string[] {
@@ -203,7 +207,7 @@ class Simulation {
   }
 
   #createWorkload(prng: Prng): RegisterWorkload {
-    const { clients = CLIENTS, thinkTime = this.#leisure * this.#plan.load.thinkTime } = this.#options;
+    const { clients = CLIENTS, thinkTime = this.#pauseFactor * this.#plan.load.thinkTime } = this.#options;
     const shared = { world: this.#world, members: this.#members, keyspace: 'default', coverage: this.#coverage };
     return registerWorkload({
       clients: Array.from(
@@ -222,7 +226,7 @@ class Simulation {
       },
       random: () => prng.next(),
       thinkTime,
-      pauseAfterFailure: this.#leisure * PAUSE_AFTER_FAILURE,
+      pauseAfterFailure: this.#pauseFactor * PAUSE_AFTER_FAILURE,
       valueBytesMax: this.#plan.cluster.valueBytesMax,
     });
   }
@@ -237,7 +241,7 @@ class Simulation {
     this.#options.observer?.violation(this.#world.now, violation);
   }
 
-  /** Those whose disks kept what they were given, and who are in the cluster: a newcomer may be let in later, or never. */
+  /** The members that are in the cluster and whose disks are undamaged. A newcomer may be admitted later, or never. */
   get #core(): readonly SimulatedMember[] {
     return this.#members.filter(({ lost, state }) => !lost && state !== 'preparing');
   }
@@ -282,7 +286,7 @@ class Simulation {
     for (const { rule, detail } of compareStates(this.#core, this.#decided.model)) this.#violate(rule, detail);
   }
 
-  /** Until it is so, or time is up, or something is violated. */
+  /** Runs until the condition holds, the time is up, or something is violated. */
   #await(patience: Millis, done: () => boolean): void {
     const deadline = this.#world.now + patience;
     while (this.#world.now < deadline && !this.#violated && !done()) {
@@ -333,7 +337,7 @@ class Simulation {
   }
 }
 
-/** The message, and the innermost places of our own code without their folders, which differ from machine to machine. */
+/** Returns the message and the innermost stack frames of our code, without their folders, which differ between machines. */
 function placeOf(error: Error): string {
   const places = (error.stack ?? '')
     .split('\n')

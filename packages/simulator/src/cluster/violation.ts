@@ -5,32 +5,32 @@ import type { ProtocolInvariant } from '../checkers/protocol-invariants.js';
 import type { TransactionRule } from '../checkers/transaction-order.js';
 import type { WatchRule } from '../checkers/watch-guarantees.js';
 
-/** Which promise was broken. */
+/** The name of the broken guarantee. */
 export type ViolationRule =
   | ProtocolInvariant
   | 'linearizability'
   | 'revision order'
   | 'lost write'
   | 'stale read'
-  /** A write that a client made once stands twice in the log. */
+  /** A write that a client made once appears twice in the log. */
   | 'applied twice'
   | 'equal states'
-  /** The members' state is what the decided requests mean. */
+  /** The members' state differs from the model of the decided requests. */
   | 'meaning'
   | `watch: ${WatchRule}`
   | `lease: ${LeaseRule}`
   | `lock: ${LockRule}`
   | `list: ${ListRule}`
   | `transaction: ${TransactionRule}`
-  /** A change that was cancelled comes into force. */
+  /** A cancelled change took effect. */
   | 'cancelled change'
-  /** No queue grows beyond what the load explains. */
+  /** A queue grew beyond what the load explains. */
   | 'bounded memory'
-  /** A healed cluster serves again, and is of one mind, within a bound. */
+  /** The cluster did not serve and converge in time after the faults. */
   | 'convergence'
-  /** A member's own assertion, or any other exception. */
+  /** A member failed an assertion or threw another exception. */
   | 'exception'
-  /** A member ended itself though its disk never failed. */
+  /** A member ended itself although its disk never failed. */
   | 'fatal error'
   | 'refused start';
 

@@ -1,110 +1,113 @@
-// Disks that are slow, full, broken, or that do not keep what they were given. Slow and full ones recover; what a disk has
-// damaged, a member may refuse to start with: then it is out, and the others must do without it.
+// These faults make disks slow, full or broken, or make them lose data. Slow and full disks recover. A member may refuse to
+// start on damaged data, and then the others must continue without it.
 import { SECTOR_BYTES } from '@reknit/runtime/simulated';
 import { anyLogByte } from '../cluster/log-files.js';
+import type { Fault } from './fault-context.js';
 import { disarmAlarms } from './operator.js';
-import type { Fault } from './stage.js';
 
 /** A disk this much slower takes 20 ms to a second and a half for one sync. */
 const SLOW_FACTOR_MIN = 100;
 const SLOW_FACTOR_MEAN = 700;
-/** Somewhere in it the state is flushed. */
+/** This spread is wide enough to include a flush of the state. */
 const SLOW_DEATH_MS_SPREAD = 7000;
-/** Room that a disk which is about to be full still has: for a few batches, or for less than one. */
+/** A nearly full disk has at most this much room: enough for a few batches, or less than one. */
 const ROOM_BYTES_MAX = 96 * 1024;
-/** How often the disks of all members fill at the same time. */
+/** The share of events in which the disks of all members fill at the same time. */
 const ALL_FULL = 0.4;
 
-export const slowDisk: Fault = (stage) => {
-  for (const { machine } of stage.members) {
-    if (!stage.prng.chance(0.5)) continue;
-    machine.disk.slowFactor = SLOW_FACTOR_MIN + stage.prng.tail(SLOW_FACTOR_MEAN);
-    stage.after(stage.duration, () => {
+export const slowDisk: Fault = (context) => {
+  for (const { machine } of context.members) {
+    if (!context.prng.chance(0.5)) continue;
+    machine.disk.slowFactor = SLOW_FACTOR_MIN + context.prng.tail(SLOW_FACTOR_MEAN);
+    context.after(context.duration, () => {
       machine.disk.slowFactor = 1;
     });
   }
 };
 
-/** The log falls behind what the others decide, until the power fails: what was applied meanwhile was not durable here. */
-export const slowDeath: Fault = (stage) => {
-  const { victim, prng } = stage;
+/**
+ * The log falls behind the decided entries until the power fails, so the entries applied meanwhile were not durable on this
+ * member.
+ */
+export const slowDeath: Fault = (context) => {
+  const { victim, prng } = context;
   if (!victim.up) return 'missed';
   victim.machine.disk.slowFactor = SLOW_FACTOR_MIN + prng.tail(SLOW_FACTOR_MEAN);
-  stage.after(300 + prng.next() * SLOW_DEATH_MS_SPREAD, () => {
+  context.after(300 + prng.next() * SLOW_DEATH_MS_SPREAD, () => {
     victim.machine.disk.slowFactor = 1;
     victim.crash();
-    stage.after(prng.tail(500), () => victim.start());
+    context.after(prng.tail(500), () => victim.start());
   });
   return undefined;
 };
 
-/** The next sync reports an error and keeps nothing: the member must end itself and come back by its log. */
-export const failedSync: Fault = (stage) => {
-  const { victim } = stage;
+/** The next sync fails and keeps nothing. The member must end itself and recover from its log. */
+export const failedSync: Fault = (context) => {
+  const { victim } = context;
   victim.excuseFailures();
   victim.machine.disk.failNextSync();
-  stage.after(stage.duration, () => victim.start());
+  context.after(context.duration, () => victim.start());
 };
 
 /**
- * For a while there is hardly any room, on one disk or on all of them; who cannot go on ends itself, and comes back when there
- * is. Where a majority has none, writes are refused until somebody disarms the alarm.
+ * One disk or all disks are nearly full for a while. A member that cannot continue ends itself, and comes back when there is
+ * room. If a majority has no room, writes are refused until somebody disarms the alarm.
  */
-export const fullDisk: Fault = (stage) => {
-  const { victim, prng } = stage;
+export const fullDisk: Fault = (context) => {
+  const { victim, prng } = context;
   const room = prng.next() * ROOM_BYTES_MAX;
-  const struck = prng.chance(ALL_FULL) ? stage.members : [victim];
+  const struck = prng.chance(ALL_FULL) ? context.members : [victim];
   for (const member of struck) {
     const { disk } = member.machine;
     member.excuseFailures();
     disk.capacityBytes = disk.usedBytes() + room;
-    stage.after(stage.duration * 2, () => {
+    context.after(context.duration * 2, () => {
       disk.capacityBytes = Number.POSITIVE_INFINITY;
       member.start();
     });
   }
-  stage.world.after(stage.duration * 2, () => disarmAlarms(stage));
+  context.world.after(context.duration * 2, () => disarmAlarms(context));
 };
 
-/** One bit of the log flips where it lies. */
-export const bitRot: Fault = (stage) => {
-  const victim = stage.theatre.expendable;
-  const place = victim && anyLogByte(victim.machine, stage.prng, 'any');
+/** One bit of the stored log flips. */
+export const bitRot: Fault = (context) => {
+  const victim = context.environment.expendable;
+  const place = victim && anyLogByte(victim.machine, context.prng, 'any');
   if (victim === undefined || place === undefined) return 'missed';
   victim.excuseDamage();
-  victim.machine.disk.corrupt(place.path, place.offset, 1 << stage.prng.below(8));
+  victim.machine.disk.corrupt(place.path, place.offset, 1 << context.prng.below(8));
   return undefined;
 };
 
-/** A sector that was acknowledged never arrived; others after it did. */
-export const lostWrite: Fault = (stage) => {
-  const victim = stage.theatre.expendable;
-  const place = victim && anyLogByte(victim.machine, stage.prng, 'not-last');
+/** An acknowledged sector never reached the disk, but later ones did. */
+export const lostWrite: Fault = (context) => {
+  const victim = context.environment.expendable;
+  const place = victim && anyLogByte(victim.machine, context.prng, 'not-last');
   if (victim === undefined || place === undefined) return 'missed';
   victim.excuseDamage();
   const sector = place.offset - (place.offset % SECTOR_BYTES);
   victim.machine.disk.eraseSector(place.path, sector);
-  if (stage.prng.chance(0.7)) victim.crash();
-  stage.after(stage.prng.tail(800), () => victim.start());
+  if (context.prng.chance(0.7)) victim.crash();
+  context.after(context.prng.tail(800), () => victim.start());
   return undefined;
 };
 
-/** A file of the log is cut within its content while the member is down. */
-export const cutLog: Fault = (stage) => {
-  const victim = stage.theatre.expendable;
-  const place = victim && anyLogByte(victim.machine, stage.prng, 'any');
+/** A log file is truncated within its content while the member is down. */
+export const cutLog: Fault = (context) => {
+  const victim = context.environment.expendable;
+  const place = victim && anyLogByte(victim.machine, context.prng, 'any');
   if (victim === undefined || place === undefined) return 'missed';
   victim.excuseDamage();
   victim.kill();
   victim.machine.disk.cut(place.path, place.offset);
-  stage.after(stage.prng.tail(800), () => victim.start());
+  context.after(context.prng.tail(800), () => victim.start());
   return undefined;
 };
 
-/** A sector of the log stands in the place of another one, or the two have changed places. */
-export const misplacedWrite: Fault = (stage) => {
-  const { prng } = stage;
-  const victim = stage.theatre.expendable;
+/** A sector of the log overwrites another one, or the two are swapped. */
+export const misplacedWrite: Fault = (context) => {
+  const { prng } = context;
+  const victim = context.environment.expendable;
   const place = victim && anyLogByte(victim.machine, prng, 'not-last');
   if (victim === undefined || place === undefined) return 'missed';
   victim.excuseDamage();
@@ -113,26 +116,26 @@ export const misplacedWrite: Fault = (stage) => {
   if (prng.chance(0.5)) victim.machine.disk.repeatBlock(place.path, from, to, SECTOR_BYTES);
   else victim.machine.disk.swapBlocks(place.path, from, to, SECTOR_BYTES);
   if (prng.chance(0.7)) victim.crash();
-  stage.after(prng.tail(800), () => victim.start());
+  context.after(prng.tail(800), () => victim.start());
   return undefined;
 };
 
-/** Rows of the state rot under the running member. Later it is restarted, and a damaged page hides a row by then. */
-export const stateRot: Fault = (stage) => {
-  const victim = stage.theatre.expendable;
-  const table = stage.prng.chance(0.5) ? 'records' : 'index';
-  if (victim === undefined || !victim.rotState(table, stage.prng)) return 'missed';
+/** Rows of the state are damaged while the member runs. It is restarted later, and by then a damaged page hides a row. */
+export const stateRot: Fault = (context) => {
+  const victim = context.environment.expendable;
+  const table = context.prng.chance(0.5) ? 'records' : 'index';
+  if (victim === undefined || !victim.rotState(table, context.prng)) return 'missed';
   victim.excuseDamage();
-  stage.after(stage.duration * 4, () => victim.restartOnRottenState());
+  context.after(context.duration * 4, () => victim.restartOnRottenState());
   return undefined;
 };
 
-/** A new, empty disk under the old name: it must not be taken for the old one. */
-export const wipedDisk: Fault = (stage) => {
-  const victim = stage.theatre.expendable;
+/** The member gets an empty disk under its old name. It must not be taken for the old member. */
+export const wipedDisk: Fault = (context) => {
+  const victim = context.environment.expendable;
   if (victim === undefined || victim.lost) return 'missed';
   victim.excuseDamage();
   victim.wipe();
-  stage.after(stage.prng.tail(800), () => victim.start());
+  context.after(context.prng.tail(800), () => victim.start());
   return undefined;
 };

@@ -1,26 +1,26 @@
-// Figure 8 of the Raft paper (Ongaro & Ousterhout 2014), played out on three members, because chance hardly ever finds it:
-// A alone holds an entry; B is elected without it and alone holds the entry of its own term at the same place; A leads again,
-// and spreads its old entry before the entry of its new term is on its disk. Should the old entry now count as decided, B
-// proves the opposite, since it can still be elected. Cluster members may thwart each step; then the play ends.
+// This fault stages figure 8 of the Raft paper (Ongaro & Ousterhout 2014) on three members, because chance hardly ever finds it.
+// A alone holds an entry. B is elected without it, and alone holds an entry of its own term at the same index. A leads again,
+// and replicates its old entry before the entry of its new term is on its disk. If the old entry now counts as decided, B
+// disproves that, since it can still be elected. If the members prevent a step, the scenario ends.
 import { type Millis, unreachable } from '@reknit/base';
 import type { Prng, World } from '@reknit/runtime/simulated';
 import type { SimulatedMember } from '../cluster/simulated-member.js';
 
-/** So slow that an entry reaches the others, and their answers return, long before it is written here. */
+/** With this factor an entry reaches the others, and their answers return, long before it is written locally. */
 const SLOW_FACTOR = 400;
 
-type Scene =
+type FaultScene =
   | { readonly kind: 'none' }
   | { readonly kind: 'without-a'; readonly a: SimulatedMember }
   | { readonly kind: 'without-b'; readonly a: SimulatedMember; readonly b: SimulatedMember };
 
-const NONE: Scene = { kind: 'none' };
+const NONE: FaultScene = { kind: 'none' };
 
 export class FigureEight {
   readonly #world: World;
   readonly #prng: Prng;
   readonly #members: readonly SimulatedMember[];
-  #scene: Scene = NONE;
+  #scene: FaultScene = NONE;
   #plays = 0;
 
   constructor(world: World, prng: Prng, members: readonly SimulatedMember[]) {

@@ -1,18 +1,18 @@
-// Leaders that go: because they are asked to, or because they hardly survive their election.
-import type { Fault } from './stage.js';
+// These faults change the leader, by a transfer or by ending it right after its election.
+import type { Fault } from './fault-context.js';
 
-/** Of both keyspaces or of one, while the others write. */
-export const transfer: Fault = (stage) => {
-  for (const member of stage.members) {
+/** Transfers the leadership of one keyspace or both while clients write. */
+export const transfer: Fault = (context) => {
+  for (const member of context.members) {
     for (const group of member.member?.groups ?? []) {
-      if (group.status.role !== 'leader' || stage.prng.chance(0.3)) continue;
-      const heir = stage.anyOtherThan(member).member;
+      if (group.status.role !== 'leader' || context.prng.chance(0.3)) continue;
+      const heir = context.anyOtherThan(member).member;
       if (heir !== undefined) group.transfer(heir.self.nodeId);
     }
   }
 };
 
-export const shortReigns: Fault = ({ theatre, prng, electionTimeout }) =>
-  theatre.reigns.begin(electionTimeout * (3 + prng.next() * 12));
+export const shortReigns: Fault = ({ environment, prng, electionTimeout }) =>
+  environment.reigns.begin(electionTimeout * (3 + prng.next() * 12));
 
-export const figureEight: Fault = ({ theatre, electionTimeout }) => theatre.figureEight.begin(electionTimeout);
+export const figureEight: Fault = ({ environment, electionTimeout }) => environment.figureEight.begin(electionTimeout);

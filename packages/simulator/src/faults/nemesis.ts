@@ -1,21 +1,20 @@
-// Carries out a plan of faults. What it does is drawn from the seed alone; what it looks at is only who leads. Events are
-// numbered, and each draws from a generator of its own: one can be left out of a replay, or a whole kind of them, and the
-// others still happen as they did.
+// The nemesis carries out a fault plan. Its choices come from the seed alone, and it observes only who leads. Events are
+// numbered and each has its own generator, so a replay can skip one event or a whole kind without changing the others.
 import type { Millis } from '@reknit/base';
 import type { Prng, World } from '@reknit/runtime/simulated';
 import type { KeyspaceName } from '@reknit/store';
 import { AMBIENT_KINDS, type EventKind, type FaultPlan } from '../cluster/plan.js';
 import type { SimulatedMember } from '../cluster/simulated-member.js';
+import { type ConfigurationChange, FaultContext, type FaultEnvironment } from './fault-context.js';
 import { FigureEight } from './figure-eight.js';
 import { FAULTS } from './registry.js';
 import { ShortReigns } from './short-reigns.js';
-import { type ConfigurationChange, Stage, type Theatre } from './stage.js';
 
-/** By its machine's init system. */
+/** The machine's init system restarts a member after this time. */
 const START_AGAIN: Millis = 50;
 
 export interface FaultEvent {
-  /** From 1. */
+  /** Events are numbered from 1. */
   readonly number: number;
   readonly at: Millis;
   readonly kind: EventKind;
@@ -26,7 +25,7 @@ export interface NemesisOptions {
   readonly prng: Prng;
   readonly members: readonly SimulatedMember[];
   readonly plan: FaultPlan;
-  /** Numbers of events that are left out. */
+  /** The numbers of the events to skip. */
   readonly without: ReadonlySet<number>;
   readonly onFault: (event: FaultEvent) => void;
   readonly recruit: () => SimulatedMember | undefined;
@@ -34,7 +33,7 @@ export interface NemesisOptions {
   readonly onCancelled: (plan: string) => void;
 }
 
-export class Nemesis implements Theatre {
+export class Nemesis implements FaultEnvironment {
   readonly events: FaultEvent[] = [];
   readonly world: World;
   readonly members: readonly SimulatedMember[];
@@ -77,7 +76,7 @@ export class Nemesis implements Theatre {
     if (this.#kinds.length > 0) this.#next();
   }
 
-  /** Everything is healed and every member is started again. */
+  /** Ends all faults and starts every member again. */
   stop(): void {
     this.running = false;
     this.reigns.stop();
@@ -86,18 +85,18 @@ export class Nemesis implements Theatre {
     this.world.heal();
     for (const member of this.members) {
       member.restore();
-      // A write that had failed while it was stopped ends it now.
+      // A write that failed while the member was stopped ends it now.
       member.onceEnded(() => this.world.after(START_AGAIN, () => member.start()));
     }
   }
 
-  /** From within the member's own turn. */
+  /** It is called from within the member's own turn. */
   onLeader(name: string, keyspace: KeyspaceName): void {
     this.reigns.onLeader(name);
     if (keyspace === 'default') this.figureEight.onLeader(name);
   }
 
-  /** How often each kind struck. */
+  /** Returns the number of events of each kind. */
   fired(): Map<EventKind, number> {
     const counts = new Map<EventKind, number>();
     for (const { kind } of this.events) counts.set(kind, (counts.get(kind) ?? 0) + 1);
@@ -118,13 +117,13 @@ export class Nemesis implements Theatre {
     const prng = this.#prng.fork(`event ${number}`);
     const kind = this.#kindOf(prng);
     if (this.#without.has(number)) return;
-    if (FAULTS[kind](new Stage(this, prng)) === 'missed') return;
+    if (FAULTS[kind](new FaultContext(this, prng)) === 'missed') return;
     const event = { number, at: this.world.now, kind };
     this.events.push(event);
     this.#onFault(event);
   }
 
-  /** By rendezvous: a kind that is dropped leaves the events of the others what they were. */
+  /** Rendezvous hashing picks the kind, so that dropping one kind does not change the events of the others. */
   #kindOf(prng: Prng): EventKind {
     const drawn = this.#kinds.map((kind) => ({ kind, weight: prng.fork(kind).next() }));
     return drawn.reduce((best, one) => (one.weight > best.weight ? one : best)).kind;

@@ -1,73 +1,73 @@
-// Links that carry nothing, in one direction or in both, between some members or between halves of the cluster; and links on
-// which everything takes long.
+// These faults cut links in one direction or both, between some members or between halves of the cluster, or make them slow.
 import type { SimulatedMember } from '../cluster/simulated-member.js';
-import type { Fault, Stage } from './stage.js';
+import type { Fault, FaultContext } from './fault-context.js';
 
-/** Mean of what a slow network adds to each message: up to the order of an election time-out. */
+/** The upper limit of the mean delay that a slow network adds to each message. It is of the order of an election timeout. */
 const DELAY_MEAN_MS_MAX = 60;
 /** A state is flushed every few seconds, and the log's base moves after it. */
 const EXILE_MS_MIN = 4000;
 const EXILE_MS_SPREAD = 6000;
 
-export const partition: Fault = (stage) => {
+export const partition: Fault = (context) => {
   const sides: string[][] = [[], []];
-  for (const { name } of stage.members) sides[stage.prng.below(2)]!.push(name);
-  stage.world.partition(sides);
-  stage.healAfter(stage.duration);
+  for (const { name } of context.members) sides[context.prng.below(2)]!.push(name);
+  context.world.partition(sides);
+  context.healAfter(context.duration);
 };
 
-/** Some pairs do not reach each other, though both may reach a third: what is connected is not transitive any more. */
-export const partialPartition: Fault = (stage) => {
-  const { members, prng, world } = stage;
+/** Some pairs cannot reach each other, although both may reach a third member. */
+export const partialPartition: Fault = (context) => {
+  const { members, prng, world } = context;
   for (const [at, { name }] of members.entries()) {
     for (const other of members.slice(at + 1)) if (prng.chance(0.5)) world.cut(name, other.name);
   }
-  stage.healAfter(stage.duration * 2);
+  context.healAfter(context.duration * 2);
 };
 
-export const isolateLeader: Fault = (stage) => {
-  isolate(stage, stage.leaderOrVictim);
-  stage.healAfter(stage.duration);
+export const isolateLeader: Fault = (context) => {
+  isolate(context, context.leaderOrVictim);
+  context.healAfter(context.duration);
 };
 
 /**
- * What the leader hears is old and what it says is lost: the answers that keep it in office wait in a queue on their way
- * while the others, to whom it has fallen silent, may elect its successor.
+ * The leader receives old messages and its own are lost. Delayed answers keep it in office while the others may elect its
+ * successor.
  */
-export const deafLeader: Fault = (stage) => {
-  const { electionTimeout, prng, world } = stage;
-  const leader = stage.leaderOrVictim;
+export const deafLeader: Fault = (context) => {
+  const { electionTimeout, prng, world } = context;
+  const leader = context.leaderOrVictim;
   const queued = electionTimeout * (0.6 + prng.next() * 0.35);
   const mute = queued * 0.3 * prng.next();
-  const others = stage.othersThan(leader);
+  const others = context.othersThan(leader);
   for (const { name } of others) world.clog(name, leader.name, queued, { direction: 'a-to-b' });
-  stage.after(mute, () => {
+  context.after(mute, () => {
     for (const { name } of others) world.cut(leader.name, name, { direction: 'a-to-b' });
   });
-  stage.after(queued + 3, () => isolate(stage, leader));
-  stage.healAfter(queued + electionTimeout * (1 + prng.next() * 2));
+  context.after(queued + 3, () => isolate(context, leader));
+  context.healAfter(queued + electionTimeout * (1 + prng.next() * 2));
 };
 
-export const oneWayCut: Fault = (stage) => {
-  const { victim, prng, world } = stage;
-  world.cut(victim.name, stage.anyOtherThan(victim).name, { direction: prng.chance(0.5) ? 'a-to-b' : 'b-to-a' });
-  stage.healAfter(stage.duration);
+export const oneWayCut: Fault = (context) => {
+  const { victim, prng, world } = context;
+  world.cut(victim.name, context.anyOtherThan(victim).name, { direction: prng.chance(0.5) ? 'a-to-b' : 'b-to-a' });
+  context.healAfter(context.duration);
 };
 
-export const clog: Fault = (stage) => stage.world.clog(stage.victim.name, stage.anyOtherThan(stage.victim).name, stage.duration);
+export const clog: Fault = (context) =>
+  context.world.clog(context.victim.name, context.anyOtherThan(context.victim).name, context.duration);
 
-/** One member loses all others for so long that their logs' base passes it; its clients stay, and its watchers wait. */
-export const exile: Fault = (stage) => {
-  isolate(stage, stage.victim);
-  stage.healAfter(EXILE_MS_MIN + stage.prng.next() * EXILE_MS_SPREAD);
+/** One member is cut off until the base of the others' logs has passed it. Its clients stay, and its watchers wait. */
+export const exile: Fault = (context) => {
+  isolate(context, context.victim);
+  context.healAfter(EXILE_MS_MIN + context.prng.next() * EXILE_MS_SPREAD);
 };
 
-/** Every message takes its time, each another one. */
-export const delay: Fault = (stage) => {
-  stage.world.networkFaults({ latencyTailMs: 1 + stage.prng.next() * DELAY_MEAN_MS_MAX });
-  stage.world.after(stage.duration, () => stage.world.networkFaults({ latencyTailMs: 0.2 }));
+/** Each message gets its own random delay. */
+export const delay: Fault = (context) => {
+  context.world.networkFaults({ latencyTailMs: 1 + context.prng.next() * DELAY_MEAN_MS_MAX });
+  context.world.after(context.duration, () => context.world.networkFaults({ latencyTailMs: 0.2 }));
 };
 
-function isolate(stage: Stage, victim: SimulatedMember): void {
-  for (const other of stage.othersThan(victim)) stage.world.cut(victim.name, other.name);
+function isolate(context: FaultContext, victim: SimulatedMember): void {
+  for (const other of context.othersThan(victim)) context.world.cut(victim.name, other.name);
 }

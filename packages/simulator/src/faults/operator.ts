@@ -1,22 +1,22 @@
-// What a person does after a fault that the cluster does not end by itself, through the API like any other client.
+// This file does what an operator would do after a fault that the cluster cannot end by itself, through the normal API.
 import type { Millis } from '@reknit/base';
 import { AlarmAction, type AlarmMember, createAlarmRequest, decodeAlarmResponse, encodeAlarmRequest } from '@reknit/etcd-api';
 import type { SimulatedMember } from '../cluster/simulated-member.js';
-import type { Stage } from './stage.js';
+import type { FaultContext } from './fault-context.js';
 
 const LOOK_EVERY: Millis = 500;
-/** An alarm may still be on its way into the log when the room is back. */
+/** The operator looks several times, because an alarm may still be on its way into the log when the disk has room again. */
 const LOOKS = 12;
 
-/** Disarms what is raised, also once everything else is healed. */
-export function disarmAlarms(stage: Stage, looks: number = LOOKS): void {
-  const member = stage.members.find(({ up }) => up);
+/** Disarms all raised alarms, even after the faults have ended. */
+export function disarmAlarms(context: FaultContext, looks: number = LOOKS): void {
+  const member = context.members.find(({ up }) => up);
   if (member !== undefined) {
     ask(member, {}, (alarms) => {
       for (const { memberID, alarm } of alarms) ask(member, { action: AlarmAction.DEACTIVATE, memberID, alarm }, () => undefined);
     });
   }
-  if (looks > 1) stage.world.after(LOOK_EVERY, () => disarmAlarms(stage, looks - 1));
+  if (looks > 1) context.world.after(LOOK_EVERY, () => disarmAlarms(context, looks - 1));
 }
 
 function ask(

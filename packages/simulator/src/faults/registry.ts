@@ -1,12 +1,12 @@
-// Every kind of fault that strikes at moments of its own, by name. A new one is a function in a file of this folder, and a
-// line here; what goes wrong all the time (loss, duplication, clocks that drift) is part of the plan instead.
+// This table names every kind of fault that occurs as an event. To add one, write a function in this folder and list it here.
+// Continuous faults (loss, duplication, clock drift) are part of the plan instead.
 import type { EventKind } from '../cluster/plan.js';
 import * as disks from './disks.js';
+import type { Fault } from './fault-context.js';
 import * as leadership from './leadership.js';
 import * as network from './network.js';
 import * as processes from './processes.js';
 import * as reconfiguration from './reconfiguration.js';
-import type { Fault } from './stage.js';
 import * as time from './time.js';
 
 export const FAULTS: Readonly<Record<EventKind, Fault>> = {

@@ -1,6 +1,6 @@
-// A time in which hardly any leader survives its election: at the moment when one is elected its words may be cut off, and
-// within a few milliseconds it, or those who voted for it, may lose power. What a leader had alone, and what was promised
-// and not yet written, is so put to the test in each round (Ongaro & Ousterhout 2014, figure 8).
+// During this fault hardly any leader survives its election. Its messages may be cut off the moment it is elected, and within
+// milliseconds it or its voters may lose power. This tests entries that only a leader had, and promises that were not yet
+// written (Ongaro & Ousterhout 2014, figure 8).
 import type { Millis } from '@reknit/base';
 import type { Prng, World } from '@reknit/runtime/simulated';
 import type { SimulatedMember } from '../cluster/simulated-member.js';
@@ -26,7 +26,7 @@ export class ShortReigns {
     this.#world.after(duration, () => this.#end());
   }
 
-  /** Whoever survived its election does not stay for long. */
+  /** A leader that survived its election is soon deposed. */
   #depose(): void {
     if (!this.#active) return;
     const leader = this.#members.find((member) => member.leads);
@@ -49,7 +49,7 @@ export class ShortReigns {
     for (const other of others) if (this.#prng.chance(0.2)) this.#fellAfter(this.#prng.tail(4), other);
   }
 
-  /** Those who elected it lose power before they can have written that they did, and are left to themselves. */
+  /** The voters lose power before they can have written their votes, and are then cut off from the leader. */
   #forget(name: string, others: readonly SimulatedMember[]): void {
     for (const other of others) this.#world.cut(name, other.name);
     for (const other of others) {

@@ -1,9 +1,9 @@
-// The way of the project's own client to simulated members: its calls in the API's real bytes, through the members' services. Calls that
-// change something are effects of the agent that makes them; answers to an agent that has died meanwhile reach nobody.
+// This transport connects the project's own client to simulated members, with real API messages. A call that changes something
+// counts as an effect of the calling agent, and answers to a dead agent are dropped.
 import type { CallOutcome, CallRequest, PendingCall, Transport } from '@reknit/client';
 import type { Failure } from '@reknit/grpc';
 import { SimulatedStream } from '../cluster/simulated-stream.js';
-import { latency, nameAt, type Surroundings } from './surroundings.js';
+import { type AgentContext, latency, nameAt } from './agent-context.js';
 
 /** Every other call changes something. */
 const READS: ReadonlySet<string> = new Set([
@@ -17,14 +17,14 @@ const KEEP_ALIVE = '/etcdserverpb.Lease/LeaseKeepAlive';
 
 const UNHEARD: PendingCall = { cancel: () => 'sent' };
 
-export function clientTransport(options: Surroundings): Transport {
-  const { world, life, stir } = options;
+export function clientTransport(options: AgentContext): Transport {
+  const { world, life, onActivity } = options;
   return {
     call: (request, done) => {
       if (READS.has(request.path) ? !life.alive : !life.mayAct()) return UNHEARD;
       const call = new Call(
         life.hears((outcome: CallOutcome) => {
-          stir();
+          onActivity();
           done(outcome);
         }),
       );
@@ -38,7 +38,7 @@ export function clientTransport(options: Surroundings): Transport {
     now: () => world.now,
     after: (delayMs, callback) => {
       const hear = life.hears(() => {
-        stir();
+        onActivity();
         callback();
       });
       let wanted = true;
@@ -80,11 +80,11 @@ const BROKEN: CallOutcome = { kind: 'lost', cause: 'the connection broke' };
 const REFUSED: CallOutcome = { kind: 'unsent', cause: 'connection refused' };
 
 function send(
-  { world, prng, patients }: Surroundings,
+  { world, prng, supervisedMembers }: AgentContext,
   { endpoint, path, message, metadata, timeoutMs }: CallRequest,
   call: Call,
 ): void {
-  const { member } = patients.find(({ name }) => name === nameAt(endpoint))!;
+  const { member } = supervisedMembers.find(({ name }) => name === nameAt(endpoint))!;
   const later = (act: () => void): void => world.after(latency(prng), act);
   later(() => {
     call.sent = true;
@@ -101,9 +101,13 @@ function send(
   });
 }
 
-/** One message over a stream, and its one answer. */
-function exchange({ world, prng, patients }: Surroundings, { endpoint, path, message, metadata }: CallRequest, call: Call): void {
-  const { member } = patients.find(({ name }) => name === nameAt(endpoint))!;
+/** Sends one message over a stream and waits for its one answer. */
+function exchange(
+  { world, prng, supervisedMembers }: AgentContext,
+  { endpoint, path, message, metadata }: CallRequest,
+  call: Call,
+): void {
+  const { member } = supervisedMembers.find(({ name }) => name === nameAt(endpoint))!;
   call.sent = true;
   const stream = new SimulatedStream({
     world,

@@ -1,7 +1,8 @@
-// Whole machines in virtual time: members under load, and agents that heal them with the members' own store as their memory.
+// This cluster simulates whole machines: members under load, and agents that heal them and keep their records in the members'
+// store.
 //
-// Surprising: the engine waits by promises, the world knows none. After each event that reached an agent its promises go on,
-// a fixed number of turns far beyond what a chain of them needs; so the run stays a function of the seed.
+// The engine waits on promises, which the simulated world does not know. So after each event that reached an agent, the run lets
+// a fixed number of promise turns pass, far more than any chain needs. This keeps the run a function of its seed.
 import type { Millis } from '@reknit/base';
 import type { Transport } from '@reknit/client';
 import { type EngineSettings, further, type Incident } from '@reknit/recovery';
@@ -14,77 +15,84 @@ import { SimulatedClient } from '../cluster/simulated-client.js';
 import { SimulatedMember } from '../cluster/simulated-member.js';
 import { History } from '../history/history.js';
 import { type RegisterWorkload, registerWorkload } from '../workloads/register-workload.js';
-import { AgentLife } from './agent-life.js';
+import { ActionLog } from './action-log.js';
+import { AgentLifetime } from './agent-lifetime.js';
 import { clientTransport } from './client-transport.js';
-import { Company } from './company/company.js';
-import { Deeds } from './deeds.js';
 import { componentStruckBy } from './faults/catalogue.js';
 import type { HealingOptions } from './options.js';
-import { Patient, processTraces } from './patient.js';
+import { SampleServices } from './sample-services/sample-services.js';
 import { SimulatedAgent, type SimulatedAgentOptions } from './simulated-agent.js';
+import { processTraces, SupervisedMember } from './supervised-member.js';
 
 const MEMBERS = 3;
 const CLIENTS = 2;
-/** The longest chains need less than 12: from there on more of them change nothing in a run. */
+/** The longest promise chains need fewer than 12 turns, and more turns do not change a run. */
 const PROMISE_TURNS = 32;
 const SETTINGS: Partial<EngineSettings> = { verification: { soakMs: 1000, timeoutMs: 60_000, retryMs: 50 } };
-/** Years of life in hours; each look reads all that a member holds. */
+/** Each scrub reads all of a member's data, so it is rare enough for runs of several hours. */
 const SCRUB_EVERY_MS = 60_000;
 
 export class HealingCluster {
   readonly world: World;
-  readonly patients: readonly Patient[];
+  readonly supervisedMembers: readonly SupervisedMember[];
   readonly agents: readonly SimulatedAgent[];
-  /** Beside the members, where a run asks for it. */
-  readonly company: Company | undefined;
-  readonly deeds: Deeds = new Deeds();
+  /** The sample services beside the members, if the run has them. */
+  readonly sampleServices: SampleServices | undefined;
+  readonly actions: ActionLog = new ActionLog();
   readonly history: History = new History();
   readonly workload: RegisterWorkload;
-  /** What the members themselves did against their rules. */
+  /** The violations by the members themselves. */
   readonly violations: string[] = [];
-  /** By id, in the order in which they were heard of: the furthest that any agent told of each. */
+  /** The latest known state of each incident, by id, in the order of their first reports. */
   readonly incidents: Map<string, Incident> = new Map();
-  /** Something was done to a member, for which it may refuse to start. */
+  /** A fault was injected for which a member may refuse to start. */
   mayRefuse = false;
   readonly #options: HealingOptions;
   readonly #invariants = createProtocolInvariants(({ invariant, reason }) => this.violations.push(`${invariant}: ${reason}`));
-  #stirred = false;
+  #hasActivity = false;
 
   constructor(options: HealingOptions) {
     this.#options = options;
     this.world = createWorld({ seed: options.seed });
-    this.patients = Array.from({ length: MEMBERS }, (_, at) => new Patient(this.world, this.#newMember(`n${at + 1}`)));
-    const cares =
+    this.supervisedMembers = Array.from(
+      { length: MEMBERS },
+      (_, at) => new SupervisedMember(this.world, this.#newMember(`n${at + 1}`)),
+    );
+    const scopes =
       options.agents === 'one'
-        ? [{ name: 'agent of all', machine: this.world.machine('host'), inCare: this.patients }]
-        : this.patients.map((patient) => ({
-            name: `agent of ${patient.name}`,
-            machine: patient.member.machine,
-            inCare: [patient],
+        ? [{ name: 'agent of all', machine: this.world.machine('host'), supervised: this.supervisedMembers }]
+        : this.supervisedMembers.map((supervisedMember) => ({
+            name: `agent of ${supervisedMember.name}`,
+            machine: supervisedMember.member.machine,
+            supervised: [supervisedMember],
           }));
-    this.company = needsCompany(options) ? new Company(this.world, cares[0]!.machine, options.probes) : undefined;
-    this.agents = cares.map((care, at) => this.#newAgent({ ...care, company: at === 0 ? this.company : undefined }));
+    this.sampleServices = needsSampleServices(options)
+      ? new SampleServices(this.world, scopes[0]!.machine, options.probes)
+      : undefined;
+    this.agents = scopes.map((scope, at) =>
+      this.#newAgent({ ...scope, sampleServices: at === 0 ? this.sampleServices : undefined }),
+    );
     this.workload = this.#newWorkload();
   }
 
-  readonly stir = (): void => {
-    this.#stirred = true;
+  readonly onActivity = (): void => {
+    this.#hasActivity = true;
   };
 
-  /** The way to the members of somebody who never dies. */
+  /** Returns a transport for a client that is never killed. */
   transport(of: string): Transport {
-    const { world, patients, stir } = this;
-    const life = new AgentLife(Number.POSITIVE_INFINITY, () => undefined);
-    return clientTransport({ world, prng: world.prng(of), patients, life, stir });
+    const { world, supervisedMembers, onActivity } = this;
+    const life = new AgentLifetime(Number.POSITIVE_INFINITY, () => undefined);
+    return clientTransport({ world, prng: world.prng(of), supervisedMembers, life, onActivity });
   }
 
-  agentOf(patient: Patient): SimulatedAgent {
-    return this.agents.find((agent) => agent.caresFor(patient))!;
+  agentOf(supervisedMember: SupervisedMember): SimulatedAgent {
+    return this.agents.find((agent) => agent.caresFor(supervisedMember))!;
   }
 
-  /** Members serve, and every agent that lives is content. */
+  /** The members serve, and no living agent sees a problem. */
   get isWell(): boolean {
-    const serve = this.patients.every(({ member }) => member.member?.group('default')?.hasLeader === true);
+    const serve = this.supervisedMembers.every(({ member }) => member.member?.group('default')?.hasLeader === true);
     return serve && this.agents.every((agent) => !agent.alive || agent.content);
   }
 
@@ -103,8 +111,8 @@ export class HealingCluster {
     world.after(duration, () => void (reached = true));
     while (!reached) {
       world.step();
-      if (!this.#stirred) continue;
-      this.#stirred = false;
+      if (!this.#hasActivity) continue;
+      this.#hasActivity = false;
       for (let turn = 0; turn < PROMISE_TURNS; turn++) await undefined;
     }
   }
@@ -144,15 +152,15 @@ export class HealingCluster {
     });
   }
 
-  #newAgent(care: Pick<SimulatedAgentOptions, 'name' | 'machine' | 'inCare' | 'company'>): SimulatedAgent {
+  #newAgent(scope: Pick<SimulatedAgentOptions, 'name' | 'machine' | 'supervised' | 'sampleServices'>): SimulatedAgent {
     return new SimulatedAgent({
-      ...care,
+      ...scope,
       world: this.world,
-      prng: this.world.prng(care.name),
-      patients: this.patients,
-      deeds: this.deeds,
+      prng: this.world.prng(scope.name),
+      supervisedMembers: this.supervisedMembers,
+      actions: this.actions,
       settings: SETTINGS,
-      stir: this.stir,
+      onActivity: this.onActivity,
       onEvent: ({ about, text }, agent) => {
         this.#options.onEvent?.(this.world.now, agent, text);
         if ('incident' in about) this.#noteIncident(about.incident);
@@ -169,7 +177,7 @@ export class HealingCluster {
     const { operationsPerSecond = 10 } = this.#options;
     const { world, history } = this;
     const prng = world.prng('workload');
-    const members = this.patients.map(({ member }) => member);
+    const members = this.supervisedMembers.map(({ member }) => member);
     const shared = { world, members, keyspace: 'default', coverage: newCoverage() };
     return registerWorkload({
       clients: Array.from(
@@ -192,5 +200,5 @@ export class HealingCluster {
   }
 }
 
-const needsCompany = ({ company, faults }: HealingOptions): boolean =>
-  company ?? faults.some(({ kind }) => componentStruckBy(kind) !== undefined);
+const needsSampleServices = ({ sampleServices, company, faults }: HealingOptions): boolean =>
+  sampleServices ?? company ?? faults.some(({ kind }) => componentStruckBy(kind) !== undefined);

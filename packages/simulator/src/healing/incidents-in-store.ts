@@ -1,10 +1,10 @@
-// What the store holds of incidents, looked at again and again: the place where they outlive the agents that opened them.
+// This class polls the incidents in the store, where they outlive the agents that opened them.
 import type { Millis } from '@reknit/base';
 import { createEtcdStoreClient } from '@reknit/drivers';
 import { decodeIncident, INCIDENT_PREFIX, type Incident, isClosed, type StoreClient } from '@reknit/recovery';
 import type { World } from '@reknit/runtime/simulated';
+import { endpointOf } from './agent-context.js';
 import type { HealingCluster } from './healing-cluster.js';
-import { endpointOf } from './surroundings.js';
 
 const LOOK_EVERY: Millis = 500;
 const CALL_TIMEOUT: Millis = 2000;
@@ -16,7 +16,7 @@ export class IncidentsInStore {
 
   constructor(cluster: HealingCluster) {
     this.#world = cluster.world;
-    const endpoints = cluster.patients.map(({ name }) => endpointOf(name));
+    const endpoints = cluster.supervisedMembers.map(({ name }) => endpointOf(name));
     this.#store = createEtcdStoreClient(endpoints, { transport: cluster.transport('looks at the store') });
   }
 
@@ -24,7 +24,7 @@ export class IncidentsInStore {
     this.#world.after(LOOK_EVERY, () => void this.#look(this.#world.now));
   }
 
-  /** None is open, by a look that began after this moment. */
+  /** Tells whether a poll that began after this moment found no open incident. */
   areClosedSince(moment: Millis): boolean {
     return this.#seen !== undefined && this.#seen.at > moment && this.#seen.incidents.every(isClosed);
   }
@@ -40,7 +40,7 @@ export class IncidentsInStore {
       const incidents = values.flatMap((found) => (found === undefined ? [] : [decodeIncident(found.value)]));
       this.#seen = { at, incidents: incidents.filter((incident) => incident !== undefined) };
     } catch {
-      // It does not serve now: the next look.
+      // The store does not serve now, so the next poll tries again.
     }
     this.begin();
   }

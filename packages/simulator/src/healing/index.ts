@@ -1,4 +1,4 @@
-// Healing in virtual time. An entry point of its own: it brings the driver of members and the client, which know Node.js.
+// Simulated healing has its own entry point, because it imports the members' driver and the client, which depend on Node.js.
 export { HEALING_FAULT_KINDS, type HealingFaultKind } from './faults/catalogue.js';
 export { runHealing } from './healing-run.js';
 export type { HealingOptions, HealingReport, Strike } from './options.js';

@@ -1,20 +1,22 @@
-// What the driver of members asks of its machine, in virtual time: HTTP answered by the members' own code, the kernel's view of a process,
-// the room on a disk. A stopped process lets a question wait, a dead one refuses it; answers to the dead reach nobody.
+// This is the simulated platform of the members' driver: HTTP answered by the members' own code, the kernel's view of a process,
+// and free disk space. A stopped process leaves a request waiting, a dead one refuses it, and answers to a dead agent are
+// dropped.
 import { type Millis, utf8Decode, utf8Encode } from '@reknit/base';
 import type { HttpOutcome, HttpQuestion, NodePlatform } from '@reknit/drivers';
 import type { HttpResponse } from '@reknit/grpc';
 import { httpHandler } from '@reknit/store';
+import { type AgentContext, latency, nameAt } from './agent-context.js';
 import { clientTransport } from './client-transport.js';
-import type { Patient } from './patient.js';
-import { latency, nameAt, type Surroundings } from './surroundings.js';
+import type { SupervisedMember } from './supervised-member.js';
 
 const noMetrics = (): Promise<never> => Promise.reject(new Error('a simulated member gathers none'));
 
-export function memberPlatform(options: Surroundings): NodePlatform {
-  const { world, patients, prng, life, stir } = options;
+export function memberPlatform(options: AgentContext): NodePlatform {
+  const { world, supervisedMembers, prng, life, onActivity } = options;
   const get = (url: string, timeoutMs: Millis): Promise<HttpOutcome> =>
     new Promise((resolve) => ask(options, { url, timeoutMs }, resolve));
-  const ofPid = (pid: number): Patient | undefined => patients.find(({ member }) => member.process?.pid === pid);
+  const ofPid = (pid: number): SupervisedMember | undefined =>
+    supervisedMembers.find(({ member }) => member.process?.pid === pid);
   return {
     get,
     line: (url) => ({ get: (timeoutMs) => get(url, timeoutMs) }),
@@ -28,19 +30,20 @@ export function memberPlatform(options: Surroundings): NodePlatform {
       }),
     room: (path) =>
       new Promise((resolve) => {
-        const { disk } = patients.find(({ name }) => path.startsWith(`/${name}/`))!.member.machine;
+        const { disk } = supervisedMembers.find(({ name }) => path.startsWith(`/${name}/`))!.member.machine;
         const freeBytes = disk.freeBytes();
         const hear = life.hears(resolve);
         world.after(latency(prng), () => {
-          stir();
+          onActivity();
           hear({ freeBytes, totalBytes: freeBytes + disk.usedBytes() });
         });
       }),
     findPidByLaunch: (token) =>
-      patients.map((patient) => patient.launchedBy(token)).find((process) => process !== undefined)?.pid,
+      supervisedMembers.map((supervisedMember) => supervisedMember.launchedBy(token)).find((process) => process !== undefined)
+        ?.pid,
     readEffort: (pid) => {
-      const patient = ofPid(pid);
-      return patient === undefined ? undefined : { ranMs: patient.ranMs, queuedMs: 0 };
+      const supervisedMember = ofPid(pid);
+      return supervisedMember === undefined ? undefined : { ranMs: supervisedMember.ranMs, queuedMs: 0 };
     },
     lookAt: () => [],
     randomBytes: (length) => prng.bytes(length),
@@ -49,14 +52,14 @@ export function memberPlatform(options: Surroundings): NodePlatform {
 }
 
 function ask(
-  { world, prng, patients, life, stir }: Surroundings,
+  { world, prng, supervisedMembers, life, onActivity }: AgentContext,
   { url, method = 'GET', body = '', timeoutMs }: Omit<HttpQuestion, 'bodyBytesMax'>,
   resolve: (outcome: HttpOutcome) => void,
 ): void {
-  const { member } = patients.find(({ name }) => name === nameAt(url))!;
+  const { member } = supervisedMembers.find(({ name }) => name === nameAt(url))!;
   let open = true;
   const hear = life.hears((outcome: HttpOutcome) => {
-    stir();
+    onActivity();
     resolve(outcome);
   });
   const settle = (outcome: HttpOutcome): void => {

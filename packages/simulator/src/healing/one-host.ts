@@ -1,31 +1,32 @@
-// The machines of the members in an agent's care, as the one host that its driver knows: their processes in one table, their disks
-// below `/NAME`. Signals and starts are effects, at which the agent may die, and deeds, which the rules of healing are checked against.
+// The driver knows only one host, so this file presents the machines of an agent's members as one: their processes in one table,
+// and their disks below `/NAME`. Signals and starts are effects at which the agent may die, and they are recorded for the
+// checks.
 import type { Disk, DiskFile, Processes, ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
-import type { AgentLife } from './agent-life.js';
-import type { Deed, Deeds } from './deeds.js';
-import { DATA_DIRECTORY, type Patient } from './patient.js';
+import type { ActionLog, AgentAction } from './action-log.js';
+import type { AgentLifetime } from './agent-lifetime.js';
+import { DATA_DIRECTORY, type SupervisedMember } from './supervised-member.js';
 
-/** A member in somebody's care, and a process on its machine that acts there for them. */
-export interface Ward {
-  readonly patient: Patient;
-  readonly hands: Runtime;
+/** A supervised member, and a process on its machine that acts there for the agent. */
+export interface MemberAccess {
+  readonly supervisedMember: SupervisedMember;
+  readonly runtime: Runtime;
 }
 
 export interface OneHostOptions {
-  /** Of the agent itself. */
+  /** The agent's own runtime. */
   readonly own: Runtime;
-  readonly wards: ReadonlyMap<string, Ward>;
-  readonly life: AgentLife;
+  readonly accesses: ReadonlyMap<string, MemberAccess>;
+  readonly life: AgentLifetime;
   readonly agent: string;
-  readonly deeds: Deeds;
+  readonly actions: ActionLog;
   readonly now: () => number;
-  /** In the environment of each process that it starts. */
+  /** This variable is set in the environment of each process that the agent starts. */
   readonly launchVariable: string;
 }
 
-/** What a dead agent's start would have given, had it happened. */
+/** A start by a dead agent does not happen, and returns this placeholder. */
 const NO_PROCESS: ProcessIdentity = { pid: 0, startTime: 0 };
-/** The second of one name finds the data directory locked, and ends. */
+/** A second process of the same member finds the data directory locked, and exits. */
 const LOCKED_OUT = { code: 1, signal: undefined };
 
 export const oneHost = (options: OneHostOptions): Runtime => ({
@@ -35,42 +36,46 @@ export const oneHost = (options: OneHostOptions): Runtime => ({
 });
 
 function processesOf(options: OneHostOptions): Processes {
-  const { own, wards, life } = options;
-  const handsOn = ({ pid }: ProcessIdentity): Ward | undefined =>
-    [...wards.values()].find(({ hands }) => hands.processes.identify(pid) !== undefined);
+  const { own, accesses, life } = options;
+  const accessTo = ({ pid }: ProcessIdentity): MemberAccess | undefined =>
+    [...accesses.values()].find(({ runtime }) => runtime.processes.identify(pid) !== undefined);
   const tell = (callback: () => void): void => void own.clock.soon(callback);
-  const note = (deed: Omit<Deed, 'at' | 'agent'>): Deed => ({ at: options.now(), agent: options.agent, ...deed });
+  const note = (action: Omit<AgentAction, 'at' | 'agent'>): AgentAction => ({
+    at: options.now(),
+    agent: options.agent,
+    ...action,
+  });
   return {
     self: own.processes.self,
     spawn: (spawn, onExit) => {
       if (!life.mayAct()) return NO_PROCESS;
-      const { patient, hands } = wards.get(nameIn(spawn))!;
-      const deed = note({ kind: 'start', subject: patient.name, token: spawn.env?.[options.launchVariable] ?? '' });
-      options.deeds.add(deed);
-      if (patient.member.process !== undefined) {
-        options.deeds.collision(deed);
+      const { supervisedMember, runtime } = accesses.get(nameIn(spawn))!;
+      const action = note({ kind: 'start', subject: supervisedMember.name, token: spawn.env?.[options.launchVariable] ?? '' });
+      options.actions.add(action);
+      if (supervisedMember.member.process !== undefined) {
+        options.actions.collision(action);
         tell(() => onExit(LOCKED_OUT));
         return NO_PROCESS;
       }
-      if (!hands.disk.exists(DATA_DIRECTORY)) patient.member.forgetPages();
+      if (!runtime.disk.exists(DATA_DIRECTORY)) supervisedMember.member.forgetPages();
       const joins = spawn.args.includes('--initial-cluster-state=existing');
       const flags = joins ? { initialClusterState: 'existing' as const } : {};
-      return patient.start(deed.token!, flags, (exit) => tell(() => onExit(exit)));
+      return supervisedMember.start(action.token!, flags, (exit) => tell(() => onExit(exit)));
     },
-    identify: (pid) => handsOn({ pid, startTime: 0 })?.hands.processes.identify(pid),
+    identify: (pid) => accessTo({ pid, startTime: 0 })?.runtime.processes.identify(pid),
     state: (process) => {
-      const ward = handsOn(process);
-      return ward === undefined ? 'gone' : ward.patient.seen(ward.hands.processes.state(process));
+      const access = accessTo(process);
+      return access === undefined ? 'gone' : access.supervisedMember.seen(access.runtime.processes.state(process));
     },
     signal: (process, signal) => {
-      const ward = handsOn(process);
-      if (ward === undefined || !life.mayAct()) return false;
-      options.deeds.add(note({ kind: signal === 'SIGKILL' ? 'fence' : 'stop', subject: ward.patient.name }));
-      return ward.hands.processes.signal(process, signal);
+      const access = accessTo(process);
+      if (access === undefined || !life.mayAct()) return false;
+      options.actions.add(note({ kind: signal === 'SIGKILL' ? 'fence' : 'stop', subject: access.supervisedMember.name }));
+      return access.runtime.processes.signal(process, signal);
     },
     watch: (process, onGone) => {
-      const ward = handsOn(process) ?? [...wards.values()][0]!;
-      return ward.hands.processes.watch(process, () => tell(onGone));
+      const access = accessTo(process) ?? [...accesses.values()][0]!;
+      return access.runtime.processes.watch(process, () => tell(onGone));
     },
   };
 }
@@ -79,13 +84,13 @@ const nameIn = ({ args }: SpawnOptions): string => args[args.indexOf('--name') +
 
 const NOTHING_READ = new Uint8Array(0);
 
-function diskOf({ own, wards, life }: OneHostOptions): Disk {
-  /** What a dead process asks for, it does not get; whatever it would have made of that does not happen either. */
+function diskOf({ own, accesses, life }: OneHostOptions): Disk {
+  /** A dead agent's disk access does not happen, and returns `dead`. */
   const at = <Result>(path: string, dead: Result, use: (disk: Disk, path: string) => Result): Result => {
     if (!life.alive) return dead;
     const [, name = '', rest = ''] = /^\/([^/]+)(.*)$/.exec(path) ?? [];
-    const ward = wards.get(name);
-    return ward === undefined ? use(own.disk, path) : use(ward.hands.disk, rest === '' ? '/' : rest);
+    const access = accesses.get(name);
+    return access === undefined ? use(own.disk, path) : use(access.runtime.disk, rest === '' ? '/' : rest);
   };
   const effect = (path: string, use: (disk: Disk, path: string) => void): void => {
     if (life.mayAct()) at(path, undefined, use);
@@ -114,8 +119,8 @@ function diskOf({ own, wards, life }: OneHostOptions): Disk {
   };
 }
 
-/** @param file undefined: opened by the dead */
-function fileOf(file: DiskFile | undefined, path: string, life: AgentLife): DiskFile {
+/** @param file It is undefined if a dead agent opened it. */
+function fileOf(file: DiskFile | undefined, path: string, life: AgentLifetime): DiskFile {
   const look = <Result>(dead: Result, use: (file: DiskFile) => Result): Result =>
     file === undefined || !life.alive ? dead : use(file);
   const effect = (use: (file: DiskFile) => void): void => {

@@ -1,4 +1,4 @@
-// A human who looks now and then at the plans that wait for an approval, and agrees to each.
+// The simulated operator regularly approves every plan that waits for an approval.
 import type { Millis } from '@reknit/base';
 import type { HealingCluster } from './healing-cluster.js';
 
@@ -13,15 +13,15 @@ export class Operator {
   }
 
   look(): void {
-    const { world, agents, stir } = this.#cluster;
+    const { world, agents, onActivity } = this.#cluster;
     if (world.now < this.#looksAt) return;
     this.#looksAt = world.now + LOOK_EVERY;
-    // Something has changed meanwhile: the next look finds the plan as it is then.
+    // The plan has changed meanwhile. The next poll finds its new version.
     const refused = (): void => undefined;
     for (const { engine } of agents)
       for (const { id, phase } of engine?.incidents() ?? [])
         if (phase.kind === 'awaiting-approval')
           void engine?.approve(id, { by: 'the operator', fingerprint: phase.fingerprint }).catch(refused);
-    stir();
+    onActivity();
   }
 }

@@ -2,53 +2,55 @@ import type { Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { Incident } from '@reknit/recovery';
 import type { Diagnosed } from '../checkers/handling.js';
-import type { Deed } from './deeds.js';
+import type { AgentAction } from './action-log.js';
 import type { HealingFaultKind } from './faults/catalogue.js';
-import type { Doom } from './simulated-agent.js';
+import type { PlannedDeath } from './simulated-agent.js';
 
-/** 'power-loss' takes the machine with the agent on it: only where each machine has one. */
+/** 'power-loss' also ends the agent on that machine, so it needs one agent per machine. */
 export type StruckKind = HealingFaultKind | 'power-loss';
 
 export interface HealingOptions {
   readonly seed: number;
-  /** Default 'raft'. */
+  /** The default is 'raft'. */
   readonly protocol?: ProtocolName;
   /**
-   * Default 'each': one on each machine, for the member there. 'one': all members are in the care of one agent, as when they share a
-   * host; only it sees both ends of a link.
+   * With 'each', the default, every machine has an agent for its member. With 'one' a single agent supervises all members, as
+   * on a shared host; only such an agent sees both ends of a link.
    */
   readonly agents?: 'each' | 'one';
-  /** Whether declared components run beside the members, in the first agent's care. Default: where a fault is theirs. */
+  /** Whether the first agent also supervises sample services. By default it does if one of the faults hits them. */
+  readonly sampleServices?: boolean;
+  /** @deprecated Use `sampleServices`. */
   readonly company?: boolean;
-  /** How those components are probed: five times a second (the default here), or as reknit.yaml does by default. */
+  /** The sample services are probed five times a second ('quick', the default here), or at reknit.yaml's default rate. */
   readonly probes?: 'quick' | 'default';
-  /** Strike one after another, each once the one before is mended. */
+  /** Each fault is injected after the previous one was repaired. */
   readonly faults: readonly Strike[];
-  /** Without faults: how long nothing is to happen. Default none. */
+  /** The length of a period without faults, in which the engine must do nothing. By default there is none. */
   readonly quietFor?: Millis;
-  /** Of the life of the patient's agent that begins with the first fault. */
-  readonly doom?: Doom;
+  /** The planned death of the victim's agent, with effects counted from the first fault. */
+  readonly doom?: PlannedDeath;
   readonly onEvent?: (at: Millis, agent: string, text: string) => void;
-  /** Default 10 a second from two clients. */
+  /** The default is 10 a second, from two clients. */
   readonly operationsPerSecond?: number;
 }
 
 export interface Strike {
   readonly kind: StruckKind;
-  /** 'controller': the member on the machine of the elected agent; 'leader': of the clients' keyspace. */
+  /** 'controller' is the member on the elected agent's machine, and 'leader' is the leader of the clients' keyspace. */
   readonly whom: 'controller' | 'other' | 'leader' | 'follower';
 }
 
 export interface HealingReport {
   readonly seed: number;
-  /** Empty when all is well. */
+  /** The list is empty if nothing was violated. */
   readonly violations: readonly string[];
-  /** Of each fault, what the engine took it for. */
+  /** The engine's diagnosis of each fault. */
   readonly diagnosed: readonly Diagnosed[];
-  /** Of the patient's agent, from the first fault until everything was mended: where it could have been killed. */
+  /** The number of effects of the victim's agent from the first fault to the last repair. It could be killed at each of them. */
   readonly effects: number;
   readonly incidents: readonly Incident[];
-  readonly deeds: readonly Deed[];
+  readonly actions: readonly AgentAction[];
   readonly operations: number;
   readonly virtualMs: Millis;
   readonly digest: string;

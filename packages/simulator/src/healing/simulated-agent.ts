@@ -1,55 +1,55 @@
-// One agent through all of its lives: the engine and the driver of members as they are in production, over the journal on the disk of its
-// machine. Its init system starts it again when it was killed, after a while or never.
+// A simulated agent runs the production engine and members' driver across restarts, with its journal on its machine's disk.
+// After a kill its init system starts it again, later or never.
 //
-// Surprising: on other machines than its own it acts through a process there. Several members in the care of one agent stand for
-// several on one host, each with a disk and links of its own, so that faults can strike one alone.
+// On other machines it acts through a process there. Several members under one agent stand for members on one host, but each has
+// its own disk and links, so that a fault can hit one alone.
+
 import type { Millis } from '@reknit/base';
 import { combineDrivers, createEtcdStoreClient, createNodeDriver, LAUNCH_VARIABLE, type NodeSpec } from '@reknit/drivers';
 import { Engine, type EngineEvent, type EngineSettings, Journal } from '@reknit/recovery';
-import type { Runtime } from '@reknit/runtime';
+import type { Clock, Runtime } from '@reknit/runtime';
 import type { Machine, Prng, World } from '@reknit/runtime/simulated';
 import { lastResortOf } from '@reknit/store';
 import { CLUSTER_SECRET } from '../cluster/simulated-member.js';
-import { AgentLife } from './agent-life.js';
-import type { Company } from './company/company.js';
-import { companyDriver } from './company/company-care.js';
-import type { Deeds } from './deeds.js';
+import type { ActionLog } from './action-log.js';
+import { endpointOf } from './agent-context.js';
+import { AgentLifetime } from './agent-lifetime.js';
 import { memberPlatform } from './member-platform.js';
-import { oneHost, type Ward } from './one-host.js';
-import { DATA_DIRECTORY, LOG_FILE, type Patient } from './patient.js';
-import { stirringClock } from './stirring-clock.js';
-import { endpointOf } from './surroundings.js';
+import { type MemberAccess, oneHost } from './one-host.js';
+import type { SampleServices } from './sample-services/sample-services.js';
+import { sampleServicesDriver } from './sample-services/sample-services-driver.js';
+import { DATA_DIRECTORY, LOG_FILE, type SupervisedMember } from './supervised-member.js';
 
 export interface SimulatedAgentOptions {
   readonly name: string;
   readonly world: World;
   readonly prng: Prng;
   readonly machine: Machine;
-  readonly inCare: readonly Patient[];
-  readonly patients: readonly Patient[];
-  /** On its machine, and in its care too. */
-  readonly company: Company | undefined;
-  readonly deeds: Deeds;
+  readonly supervised: readonly SupervisedMember[];
+  readonly supervisedMembers: readonly SupervisedMember[];
+  /** The sample services on this agent's machine, which it supervises too. */
+  readonly sampleServices: SampleServices | undefined;
+  readonly actions: ActionLog;
   readonly settings: Partial<EngineSettings>;
-  readonly stir: () => void;
+  readonly onActivity: () => void;
   readonly onEvent: (event: EngineEvent, agent: string) => void;
 }
 
-/** How a life ends, and whether another follows. */
-export interface Doom {
-  /** The effect that does not happen any more, counted from 1 over this life. */
+/** The planned death of an agent, and its restart. */
+export interface PlannedDeath {
+  /** The number of the first effect that does not happen, counted from 1 since the agent's start. */
   readonly atEffect: number;
-  /** Undefined: never. */
+  /** The agent is never restarted if this is undefined. */
   readonly againAfter: Millis | undefined;
 }
 
-const IMMORTAL: Doom = { atEffect: Number.POSITIVE_INFINITY, againAfter: undefined };
+const IMMORTAL: PlannedDeath = { atEffect: Number.POSITIVE_INFINITY, againAfter: undefined };
 
 export class SimulatedAgent {
   readonly name: string;
   readonly #options: SimulatedAgentOptions;
-  readonly #hands: Map<string, Runtime> = new Map();
-  #life: AgentLife | undefined;
+  readonly #runtimes: Map<string, Runtime> = new Map();
+  #life: AgentLifetime | undefined;
   #engine: Engine | undefined;
   #lives = 0;
 
@@ -57,20 +57,20 @@ export class SimulatedAgent {
     this.name = options.name;
     this.#options = options;
     options.world.program(this.name, (runtime) => this.#begin(runtime));
-    for (const { name } of options.inCare)
-      options.world.program(this.#handsOn(name), (runtime) => void this.#hands.set(name, runtime));
+    for (const { name } of options.supervised)
+      options.world.program(this.#remoteProgramOn(name), (runtime) => void this.#runtimes.set(name, runtime));
   }
 
   get alive(): boolean {
     return this.#life?.alive ?? false;
   }
 
-  /** Undefined while it is dead. */
+  /** The engine is undefined while the agent is dead. */
   get engine(): Engine | undefined {
     return this.alive ? this.#engine : undefined;
   }
 
-  /** Who is in its care is well. */
+  /** All subjects of this agent are healthy. */
   get content(): boolean {
     return this.engine?.status().subjects.every(({ state }) => state === 'living') ?? false;
   }
@@ -83,19 +83,19 @@ export class SimulatedAgent {
     return this.#life?.effects ?? 0;
   }
 
-  caresFor(patient: Patient): boolean {
-    return this.#options.inCare.includes(patient);
+  caresFor(supervisedMember: SupervisedMember): boolean {
+    return this.#options.supervised.includes(supervisedMember);
   }
 
-  start(doom: Doom = IMMORTAL): void {
-    const { machine, inCare, world } = this.#options;
+  start(doom: PlannedDeath = IMMORTAL): void {
+    const { machine, supervised, world } = this.#options;
     this.#lives++;
     this.#engine = undefined;
-    const elsewhere = inCare.filter(({ member }) => member.machine !== machine);
-    const hands = elsewhere.map(({ name, member }) => member.machine.spawn(this.#handsOn(name), []));
+    const elsewhere = supervised.filter(({ member }) => member.machine !== machine);
+    const remotes = elsewhere.map(({ name, member }) => member.machine.spawn(this.#remoteProgramOn(name), []));
     const process = machine.spawn(this.name, []);
-    const all = [process, ...hands];
-    this.#life = new AgentLife(doom.atEffect, () => {
+    const all = [process, ...remotes];
+    this.#life = new AgentLifetime(doom.atEffect, () => {
       for (const each of all) each.end({ code: undefined, signal: 'SIGKILL' }, 'ended');
       if (doom.againAfter !== undefined) world.after(doom.againAfter, () => this.start());
     });
@@ -108,41 +108,49 @@ export class SimulatedAgent {
     if (againAfter !== undefined) this.#options.world.after(againAfter, () => this.start());
   }
 
-  #handsOn(name: string): string {
+  #remoteProgramOn(name: string): string {
     return `${this.name} on ${name}`;
   }
 
   #begin(ofProcess: Runtime): void {
-    const { world, inCare, patients, company, deeds, settings, stir, onEvent } = this.#options;
+    const { world, supervised, supervisedMembers, sampleServices, actions, settings, onActivity, onEvent } = this.#options;
     const prng = this.#options.prng.fork(`life ${this.#lives}`);
     const life = this.#life!;
-    const own: Runtime = { ...ofProcess, clock: stirringClock(ofProcess.clock, stir) };
-    const wards = new Map(
-      inCare.map((patient): [string, Ward] => [patient.name, { patient, hands: this.#hands.get(patient.name) ?? own }]),
+    const own: Runtime = { ...ofProcess, clock: notifyingClock(ofProcess.clock, onActivity) };
+    const accesses = new Map(
+      supervised.map((supervisedMember): [string, MemberAccess] => [
+        supervisedMember.name,
+        { supervisedMember, runtime: this.#runtimes.get(supervisedMember.name) ?? own },
+      ]),
     );
     const now = (): Millis => world.now;
-    const runtime = oneHost({ own, wards, life, agent: this.name, deeds, now, launchVariable: LAUNCH_VARIABLE });
-    const platform = memberPlatform({ world, prng, patients, life, stir });
-    const nodes = inCare.map(specOf);
+    const runtime = oneHost({ own, accesses, life, agent: this.name, actions, now, launchVariable: LAUNCH_VARIABLE });
+    const platform = memberPlatform({ world, prng, supervisedMembers, life, onActivity });
+    const nodes = supervised.map(specOf);
     const { transport } = platform;
-    const otherEndpoints = patients.filter((patient) => !inCare.includes(patient)).map(({ name }) => endpointOf(name));
+    const otherEndpoints = supervisedMembers
+      .filter((supervisedMember) => !supervised.includes(supervisedMember))
+      .map(({ name }) => endpointOf(name));
     const drivers = [
       createNodeDriver({ runtime, nodes, secret: CLUSTER_SECRET, otherUrls: otherEndpoints, lastResort, platform }),
     ];
-    const care = { runtime: { ...runtime, processes: own.processes }, agent: this.name, world, prng, life, deeds, stir };
-    stir();
+    const scope = { runtime: { ...runtime, processes: own.processes }, agent: this.name, world, prng, life, actions, onActivity };
+    onActivity();
     const engine = new Engine({
       runtime,
-      driver: combineDrivers([...drivers, ...(company === undefined ? [] : [companyDriver({ ...care, company })])]),
+      driver: combineDrivers([
+        ...drivers,
+        ...(sampleServices === undefined ? [] : [sampleServicesDriver({ ...scope, sampleServices })]),
+      ]),
       store: createEtcdStoreClient(
-        patients.map(({ name }) => endpointOf(name)),
+        supervisedMembers.map(({ name }) => endpointOf(name)),
         { ...(transport === undefined ? {} : { transport }) },
       ),
       journal: Journal.open(runtime, '/agent'),
       observer: this.name,
       otherEndpoints,
       settings,
-      // What the dead go on to tell has not happened.
+      // Events that the code of a dead agent still reports are dropped.
       onEvent: (event) => life.alive && onEvent(event, this.name),
     });
     this.#engine = engine;
@@ -152,7 +160,7 @@ export class SimulatedAgent {
 
 const lastResort = lastResortOf(CLUSTER_SECRET);
 
-const specOf = ({ name }: Patient): NodeSpec => ({
+const specOf = ({ name }: SupervisedMember): NodeSpec => ({
   name,
   command: 'reknit',
   args: ['--name', name, '--initial-advertise-peer-urls', `http://${name}:2380`],
@@ -160,3 +168,17 @@ const specOf = ({ name }: Patient): NodeSpec => ({
   dataDir: `/${name}${DATA_DIRECTORY}`,
   logFile: `/${name}${LOG_FILE}`,
 });
+
+/** Reports each callback to the run, which then lets the agent's promises settle before the next event. */
+function notifyingClock(clock: Clock, onActivity: () => void): Clock {
+  const notifying = (callback: () => void) => () => {
+    onActivity();
+    callback();
+  };
+  return {
+    now: () => clock.now(),
+    wall: () => clock.wall(),
+    after: (delay, callback) => clock.after(delay, notifying(callback)),
+    soon: (callback) => clock.soon(notifying(callback)),
+  };
+}

@@ -3,16 +3,16 @@
 import { assert, type Millis } from '@reknit/base';
 import { type Operation, type OperationRequest, type Outcome, PENDING } from './operation.js';
 
-/** About 250 bytes each: half a gigabyte at most, an hour and more of the demo's load. */
+/** An operation takes about 250 bytes, so this is half a gigabyte, or more than an hour of the demo's load. */
 const CAPACITY_DEFAULT = 2_000_000;
 
 export interface HistoryCounts {
-  /** Writes that were answered and took effect. */
+  /** The number of writes that were answered and took effect. */
   readonly acknowledged: number;
-  /** Answered operations that changed nothing: reads, refused comparisons, deletions of nothing. */
+  /** The number of answered operations that changed nothing: reads, failed comparisons, and deletions of absent keys. */
   readonly read: number;
   readonly failed: number;
-  /** Unanswered ones among them. */
+  /** The number of operations with unknown outcome, including unanswered ones. */
   readonly unknown: number;
 }
 
@@ -35,7 +35,7 @@ export class History {
     return this.#operations.length >= this.capacity;
   }
 
-  /** Call it before the request leaves. @returns the id to finish it with */
+  /** Call it before the request leaves. It returns the id for `finish`. */
   begin(client: number, request: OperationRequest, now: Millis): number {
     assert(!this.full, 'a history with room takes the operation', () => ({ capacity: this.capacity }));
     const id = this.#operations.length;
@@ -56,7 +56,7 @@ export class History {
     return id;
   }
 
-  /** Call it when the answer has come, before anything that follows from it is invoked; once for each operation. */
+  /** Call it once for each operation when its answer has come, before invoking anything that follows from it. */
   finish(id: number, outcome: Outcome, now: Millis): void {
     const operation = this.#operations[id];
     assert(operation !== undefined, 'an operation begins before it finishes', () => ({ id }));
@@ -66,7 +66,7 @@ export class History {
     operation.outcome = outcome;
   }
 
-  /** Takes over an operation that was recorded elsewhere, with the event numbers it got there; ids follow each other. */
+  /** Adds an operation that was recorded elsewhere, with its original event numbers. Ids must be consecutive. */
   restore(operation: Operation): void {
     assert(!this.full, 'a history with room takes the operation', () => ({ capacity: this.capacity }));
     assert(operation.id === this.#operations.length, 'restored operations come in order', () => operation);
@@ -75,8 +75,8 @@ export class History {
   }
 
   /**
-   * A new history that goes on where this one ends, once no operation is under way: with the writes whose outcome is
-   * unknown, which may yet take effect, and nothing else. Judge it with the final reads of this one as `initial`.
+   * Returns a history that continues this one, once no operation is under way. It contains only the writes of unknown
+   * outcome, which may still take effect. Check it with the final reads of this one as `initial`.
    */
   successor(): History {
     const next = new History(this.capacity);

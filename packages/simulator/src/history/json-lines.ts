@@ -1,5 +1,5 @@
-// A history as JSON lines, one operation a line, so that it can be kept beside an incident, cut with text tools and judged
-// again later. What is read back is foreign input: a line that is not an operation is refused with its number.
+// A history is stored as JSON lines, one operation per line, so that it can be kept beside an incident, cut with text tools and
+// checked again later. Reading treats it as foreign input, and refuses a malformed line with its number.
 import { History } from './history.js';
 import type { Operation, Outcome, Seen } from './operation.js';
 
@@ -13,12 +13,12 @@ export class MalformedHistoryError extends Error {
   }
 }
 
-/** Without line ends. */
+/** The lines have no line ends. */
 export function* historyToLines(operations: readonly Operation[]): Generator<string> {
   for (const operation of operations) yield JSON.stringify(operation);
 }
 
-/** Empty lines are skipped. Throws MalformedHistoryError. */
+/** Skips empty lines, and throws MalformedHistoryError for bad ones. */
 export function historyFromLines(lines: Iterable<string>): History {
   const history = new History();
   let number = 0;

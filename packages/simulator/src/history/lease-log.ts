@@ -1,5 +1,5 @@
-// What clients know of their leases: plain data for `checkLeases`. A client counts from when it asked, never from the answer:
-// what it asked for happened later at the earliest, so what it takes for alive is alive.
+// This log holds what clients know of their leases, for `checkLeases`. A client counts the TTL from its request, never from the
+// answer. The renewal cannot have happened earlier, so a lease that the client considers alive is alive.
 import { assert, type Millis } from '@reknit/base';
 
 export interface LeaseProof {
@@ -9,13 +9,13 @@ export interface LeaseProof {
 
 export interface LeaseRecord {
   readonly id: bigint;
-  /** As granted. */
+  /** The TTL that the server granted. */
   readonly ttl: Millis;
   /** The grant and every acknowledged keep-alive. */
   readonly proofs: readonly LeaseProof[];
-  /** When somebody first asked to revoke it. */
+  /** The time at which somebody first asked to revoke the lease. */
   readonly revokeSent: Millis | undefined;
-  /** When a client first learned that the lease, or a key that was attached to it, is gone. */
+  /** The time at which a client first learned that the lease, or one of its keys, is gone. */
   readonly seenGone: { readonly at: Millis; readonly how: string } | undefined;
 }
 
@@ -51,7 +51,7 @@ export class LeaseLog {
     if (record !== undefined) record.seenGone ??= { at, how };
   }
 
-  /** Until when the client may rely on it, by a server's clock that is this much faster than its own at most. */
+  /** Returns the time until which the client may rely on the lease, if no server's clock is faster than `fastestClock`. */
   provenUntil(id: bigint, fastestClock: number): Millis {
     const record = this.#records.get(id);
     return record === undefined ? Number.NEGATIVE_INFINITY : provenUntil(record, fastestClock);

@@ -1,19 +1,19 @@
-// What clients saw of lists that they append to: plain data for `checkLists`. Times are numbers of events, as in a history.
+// This log holds what clients saw of append-only lists, for `checkLists`. Times are event numbers, as in a history.
 
 export interface ListOperation {
   readonly client: number;
   readonly key: string;
-  /** What it was to append; undefined: it only read. Unique among all. */
+  /** The unique element to append, or undefined for a read. */
   readonly element: string | undefined;
   readonly invokeEvent: number;
   returnEvent: number | undefined;
-  /** Undefined: nobody knows whether it took effect. */
+  /** It is undefined if nobody knows whether the operation took effect. */
   outcome: ListOutcome | undefined;
 }
 
 export interface ListOutcome {
   readonly appended: boolean;
-  /** As it was read, or as the append left it. */
+  /** The list as it was read, or as the append left it. */
   readonly list: readonly string[];
 }
 

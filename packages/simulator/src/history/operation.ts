@@ -1,7 +1,7 @@
-// One operation of a client on one key, as the client saw it. Plain data: everything a checker may rest on, nothing else.
+// An operation is one request of a client on one key, as the client saw it. It holds all that a checker may rely on.
 //
-// Real time is told by event numbers, not by clocks: one recorder numbers each invocation and each return as it happens,
-// so "A returned before B was invoked" is exact and has no ties. The times beside them are for people.
+// Event numbers give the real-time order: one recorder numbers each invocation and each return, so "A returned before B was
+// invoked" is exact and has no ties. The times beside them are only for reports.
 import type { Millis } from '@reknit/base';
 
 /** 'cas' is a transaction that compares the mod revision and then puts; its failure branch reads the key. */
@@ -13,9 +13,9 @@ export type Consistency = 'linearizable' | 'serializable';
 export interface OperationRequest {
   readonly kind: OperationKind;
   readonly key: string;
-  /** What a put or a cas writes; unique in the history, so that a read tells whose write it saw. Undefined otherwise. */
+  /** The value that a put or a cas writes. It is unique in the history, so that a read tells whose write it saw. */
   readonly value: string | undefined;
-  /** Of a cas: the mod revision compared with; 0 demands that the key is absent. 0 otherwise. */
+  /** The mod revision that a cas compares with, where 0 demands an absent key. It is 0 for other operations. */
   readonly expected: number;
   readonly consistency: Consistency;
 }
@@ -32,17 +32,17 @@ export type Outcome =
       readonly kind: 'ok';
       /** The key was changed: every put, a delete that found the key, a cas whose comparison held. */
       readonly wrote: boolean;
-      /** The header's revision; of an operation that wrote it is the new mod revision. 0: the store has no revisions. */
+      /** The header's revision, which for a write is the new mod revision. It is 0 if the store has no revisions. */
       readonly revision: number;
       readonly seen: Seen;
     }
-  /** Definitely without effect, now and later. */
+  /** The operation has no effect, now or later. */
   | { readonly kind: 'failed'; readonly reason: string }
-  /** May have taken effect, may do so at any later time, or never. An operation without an answer is one of these. */
+  /** The operation may have taken effect, or may do so at any later time. This includes operations without an answer. */
   | { readonly kind: 'unknown'; readonly reason: string };
 
 export interface Operation extends OperationRequest {
-  /** Position in the history. */
+  /** The position in the history. */
   readonly id: number;
   readonly client: number;
   readonly invokeEvent: number;
@@ -55,10 +55,10 @@ export interface Operation extends OperationRequest {
 export const ABSENT: Seen = { kind: 'absent' };
 export const UNOBSERVED: Seen = { kind: 'unobserved' };
 
-/** What every operation's outcome is until its answer comes. */
+/** Every operation has this outcome until its answer comes. */
 export const PENDING: Outcome = { kind: 'unknown', reason: 'no answer' };
 
-/** For messages to people: who did what, when, and what came back. */
+/** Describes who did what, when, and with which result. */
 export function describeOperation(operation: Operation): string {
   const { id, client, kind, key, value, expected } = operation;
   const written = value === undefined ? '' : ` ← ${JSON.stringify(value)}`;

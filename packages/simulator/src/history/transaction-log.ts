@@ -1,28 +1,28 @@
-// What clients saw of transactions over several keys: plain data for `checkTransactions`. Times are numbers of events.
+// This log holds what clients saw of transactions over several keys, for `checkTransactions`. Times are event numbers.
 
 export interface SeenKey {
   readonly key: string;
-  /** '' where the key was absent. */
+  /** It is empty if the key was absent. */
   readonly value: string;
-  /** 0: absent. */
+  /** It is 0 if the key was absent. */
   readonly modRevision: number;
 }
 
 export interface TransactionOperation {
   readonly client: number;
-  /** What it was to write, all of it or nothing; values are unique among all. Empty: it only read. */
+  /** The intended writes, with unique values. The list is empty for a read-only transaction. */
   readonly writes: readonly { readonly key: string; readonly value: string }[];
   readonly invokeEvent: number;
   returnEvent: number | undefined;
-  /** Undefined: nobody knows whether it took effect. */
+  /** It is undefined if nobody knows whether the transaction took effect. */
   outcome: TransactionOutcome | undefined;
 }
 
 export interface TransactionOutcome {
   readonly wrote: boolean;
-  /** Of the store, at which it took effect. */
+  /** The store's revision at which the transaction took effect. */
   readonly revision: number;
-  /** As they were before its own writes. */
+  /** The keys as they were before the transaction's own writes. */
   readonly seen: readonly SeenKey[];
 }
 

@@ -1,15 +1,15 @@
-// What one watcher asked for and saw, through all the streams that it needed: plain data for `checkWatch`.
+// This log holds what one watcher asked for and saw across all of its streams, for `checkWatch`.
 import type { Millis } from '@reknit/base';
 
 export interface WatchSpec {
   readonly id: number;
-  /** A binary string, as is `rangeEnd`; the latter as in requests. */
+  /** `key` and `rangeEnd` are binary strings with the same meaning as in requests. */
   readonly key: string;
   readonly rangeEnd: string;
   readonly without: 'nothing' | 'puts' | 'deletes';
-  /** Events carry the key as it was before. */
+  /** Events carry the previous version of the key. */
   readonly previous: boolean;
-  /** A revision may come in several responses, where all but the last say so. */
+  /** A revision may come in several responses, and all but the last are marked as fragments. */
   readonly fragment: boolean;
 }
 
@@ -24,7 +24,7 @@ export interface SeenVersion {
 export interface SeenEvent {
   readonly kind: 'put' | 'delete';
   readonly key: string;
-  /** Of a deletion only the mod revision means something. */
+  /** For a deletion only the mod revision is meaningful. */
   readonly now: SeenVersion;
   readonly before: SeenVersion | undefined;
 }
@@ -34,7 +34,7 @@ export type WatchStep =
       readonly kind: 'created';
       readonly at: Millis;
       readonly member: string;
-      /** As requested; 0: from now on. */
+      /** The requested start revision, where 0 means the current one. */
       readonly from: number;
       /** The answer's header revision. */
       readonly revision: number;
@@ -42,9 +42,9 @@ export type WatchStep =
   | { readonly kind: 'events'; readonly at: Millis; readonly events: readonly SeenEvent[]; readonly more: boolean }
   /** Everything up to this revision has come. */
   | { readonly kind: 'progress'; readonly at: Millis; readonly revision: number }
-  /** The server ended the watch, since it began below this. */
+  /** The server ended the watch because it began below this revision. */
   | { readonly kind: 'compacted'; readonly at: Millis; readonly revision: number }
-  /** The stream ended, whatever ended it. */
+  /** The stream ended, for whatever reason. */
   | { readonly kind: 'cut'; readonly at: Millis };
 
 export interface WatchLog {

@@ -1,5 +1,5 @@
-// A key space in its simplest form: what the decided requests of a group mean, written down a second time and
-// independently of the store, so that neither can be wrong alone. It knows the requests that workloads make, and refuses the rest.
+// This is the simplest model of a key space. It is written independently of the store, so that a bug in either shows as a
+// difference. It knows the requests that the workloads make, and refuses all others.
 import { assert, type Millis, toBinaryString, unreachable } from '@reknit/base';
 import {
   type Compare,
@@ -14,16 +14,16 @@ import { type Change, inRange, RevisionHistory, type Version } from './revision-
 
 export interface LeaseModel {
   readonly id: bigint;
-  /** Index of the entry. */
+  /** The index of the entry that granted the lease. */
   readonly grantedBy: number;
-  /** Sorted only when they are deleted. */
+  /** The keys are sorted only when they are deleted. */
   readonly keys: Set<string>;
 }
 
 export class KeySpaceModel {
   readonly history: RevisionHistory = new RevisionHistory();
   readonly leases: Map<bigint, LeaseModel> = new Map();
-  /** When each lease that is gone went. */
+  /** The time at which each removed lease ended. */
   readonly removals: Map<bigint, Millis> = new Map();
   readonly #keys: Map<string, Version> = new Map();
   #changes: Change[] = [];

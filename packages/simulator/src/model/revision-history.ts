@@ -1,30 +1,30 @@
-// The one linear history of a keyspace: what each revision changed. Revisions follow each other without gaps; the first
-// write of an empty keyspace has revision 2. What watchers saw is judged against it.
+// This is the linear history of a keyspace: the changes of each revision. Revisions have no gaps, and the first write has
+// revision 2. Watchers are checked against it.
 import { assert, type Millis } from '@reknit/base';
 
 export interface Version {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Changes since its creation. */
+  /** The number of changes since the key was created. */
   readonly version: number;
-  /** 0n: none. */
+  /** It is 0n if the key has no lease. */
   readonly lease: bigint;
 }
 
 /** One key's change; keys are binary strings. */
 export interface Change {
   readonly key: string;
-  /** Undefined: it was deleted. */
+  /** It is undefined if the key was deleted. */
   readonly now: Version | undefined;
   readonly before: Version | undefined;
 }
 
 export interface Revision {
   readonly revision: number;
-  /** When it was first known to be decided. */
+  /** The time at which the revision was first known to be decided. */
   readonly at: Millis;
-  /** At least one, in the order of its operations. */
+  /** There is at least one change, and they are in the order of the operations. */
   readonly changes: readonly Change[];
 }
 
@@ -34,12 +34,12 @@ export class RevisionHistory {
   readonly #revisions: Revision[] = [];
   #compacted = 0;
 
-  /** The newest, or 1 while there is none. */
+  /** The newest revision, or 1 if nothing was written. */
   get last(): number {
     return this.#revisions.length + FIRST_REVISION - 1;
   }
 
-  /** Revisions below it need not be shown any more; 0: all are. */
+  /** Revisions below this one may be gone. It is 0 before the first compaction. */
   get compacted(): number {
     return this.#compacted;
   }
@@ -62,7 +62,10 @@ export class RevisionHistory {
   }
 }
 
-/** Whether a key lies in a range as requests give it: no end is the one key, a zero byte as end is everything from there on. */
+/**
+ * Tells whether a key lies in a request's range. An empty end means the one key, and a zero byte means all keys from there
+ * on.
+ */
 export function inRange(key: string, from: string, end: string): boolean {
   if (end === '') return key === from;
   return key >= from && (end === '\0' || key < end);

@@ -1,4 +1,4 @@
-// The page's script, as text: it draws what lies in the visible part of the run on one canvas.
+// This is the source text of the page's script, which draws the visible part of the run on one canvas.
 export const PAGE_SCRIPT = `
 const data = JSON.parse(document.getElementById('data').textContent);
 const canvas = document.getElementById('run');

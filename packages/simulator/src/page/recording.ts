@@ -1,12 +1,12 @@
-// Everything of a run that its page shows: lives, leaders, faults, messages, operations and what was violated. Bounded: of the
-// messages the latest are kept, since what led to a violation stands near the end.
+// A recording holds all that a run's page shows: processes, leaders, faults, messages, operations and violations. It keeps only
+// the latest messages, because the cause of a violation is near the end.
 import type { Millis } from '@reknit/base';
-import type { RunObserver, SeenMessage } from '../cluster/run-observer.js';
+import type { RunObserver, SeenMessage } from '../cluster/options.js';
 import type { Violation } from '../cluster/violation.js';
 import type { FaultEvent } from '../faults/nemesis.js';
 import type { Operation } from '../history/operation.js';
 
-/** Some ten virtual seconds of a loaded cluster, a few megabytes of page. */
+/** This is about ten virtual seconds of a loaded cluster, or a few megabytes of page. */
 const MESSAGES_MAX = 20_000;
 
 export interface Reign {
@@ -29,7 +29,7 @@ export class Recording implements RunObserver {
   readonly faults: FaultEvent[] = [];
   readonly violations: { readonly at: Millis; readonly violation: Violation }[] = [];
   operations: readonly Operation[] = [];
-  /** How many came before those that are kept. */
+  /** The number of earlier messages that were dropped. */
   messagesDropped = 0;
   endedAt: Millis = 0;
   #messages: SeenMessage[] = [];

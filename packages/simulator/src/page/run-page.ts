@@ -1,15 +1,15 @@
-// A run as one page that needs nothing else: a time line a member, with lives, leaders, faults and messages; below it the clients'
-// operations, a line each, and those that the violation is about. It is drawn by the page's own script from the data within it.
+// This file renders a run as one self-contained page. Each member has a timeline with its processes, leadership, faults and
+// messages. Below are the clients' operations, with those of the violation marked. The page's script draws it from embedded
+// data.
 import type { SimulationReport } from '../cluster/options.js';
 import type { Operation } from '../history/operation.js';
 import { PAGE_SCRIPT } from './page-script.js';
-import { PAGE_STYLE } from './page-style.js';
 import type { Recording } from './recording.js';
 
 export interface RunPageOptions {
   readonly report: SimulationReport;
   readonly recording: Recording;
-  /** How to see the run again. */
+  /** The command that replays the run. */
   readonly replay: string;
 }
 
@@ -65,7 +65,7 @@ function dataOf(report: SimulationReport, recording: Recording): string {
   return JSON.stringify(data).replaceAll('<', '\\u003c');
 }
 
-/** The few operations that no order explains. */
+/** Returns the few operations that no order explains. */
 function blamed({ judgement }: SimulationReport): readonly Operation[] {
   return judgement?.linearizability.kind === 'violation' ? judgement.linearizability.operations : [];
 }
@@ -82,3 +82,23 @@ const shortened = (value: string): string => (value.length > 24 ? `${value.slice
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
 const escaped = (text: string): string => text.replace(/[&<>"]/g, (character) => ESCAPES[character]!);
+
+const PAGE_STYLE = `
+:root { color-scheme: light dark; --text: #1d2733; --faint: #8a97a6; --paper: #ffffff; --up: #c9d6e3; --leads: #2f7d4f;
+  --fault: #c77700; --message: #7aa5d6; --done: #5b6b7d; --unknown: #b58900; --wrong: #d02f2f; }
+@media (prefers-color-scheme: dark) { :root { --text: #e4ebf2; --faint: #7d8a98; --paper: #12171d; --up: #33414f;
+  --leads: #4fb37a; --fault: #f0a030; --message: #44688f; --done: #93a3b5; --unknown: #d8b040; --wrong: #ff6b6b; } }
+body { margin: 1.5rem; background: var(--paper); color: var(--text); font: 15px/1.5 system-ui, sans-serif; }
+h1 { margin: 0; font-size: 1.4rem; }
+p { margin: .3rem 0; }
+code { font-size: .9em; overflow-wrap: anywhere; }
+canvas { display: block; width: 100%; margin-top: .8rem; cursor: grab; }
+#under { min-height: 1.5em; font-variant-numeric: tabular-nums; }
+.violations { margin: .4rem 0; padding-left: 1.2rem; overflow-wrap: anywhere; }
+.violations b, .violated, .wrong { color: var(--wrong); }
+.clean { color: var(--leads); }
+.keys { color: var(--faint); }
+.keys span::before { content: ''; display: inline-block; width: .8em; height: .8em; margin: 0 .3em 0 .8em; border-radius: 2px; background: currentColor; }
+.keys .up { color: var(--up); } .keys .leads { color: var(--leads); } .keys .fault { color: var(--fault); }
+.keys .message { color: var(--message); } .keys .done { color: var(--done); } .keys .unknown { color: var(--unknown); }
+`;

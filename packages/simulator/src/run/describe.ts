@@ -1,9 +1,9 @@
-// Reports as lines for people and as plain data for programs.
+// This file formats reports as text and as JSON.
 import { formatDuration } from '@reknit/base';
 import type { SimulationOptions, SimulationReport } from '../cluster/options.js';
 import type { SeedsSummary } from './seeds-totals.js';
 
-/** What was asked for beside the seed: part of the replay command, since it shapes the run. */
+/** The options beside the seed shape the run, so they are part of the replay command. */
 export type ReplayOptions = Omit<SimulationOptions, 'seed' | 'trace' | 'observer' | 'log'>;
 
 export function replayCommand(seed: number, options: ReplayOptions = {}): string {
@@ -23,7 +23,7 @@ export function replayCommand(seed: number, options: ReplayOptions = {}): string
   return ['reknit simulate --seed', seed, ...given].join(' ');
 }
 
-/** One line for a clean run; for another one its violations and how to see them again. */
+/** Returns one line for a clean run, and otherwise the violations and the replay command. */
 export function describeReport(report: SimulationReport, options: ReplayOptions = {}): readonly string[] {
   const { seed, protocol, violations, operations, acknowledged, unknown, virtualMs, fired, coverage, digest } = report;
   const verdict = violations.length === 0 ? 'clean' : 'VIOLATED';
@@ -51,13 +51,13 @@ export function describeSummary(summary: SeedsSummary): readonly string[] {
   ];
 }
 
-/** The history itself is left out: it is as long as the run. */
+/** The history is left out, because it grows with the run. */
 export function reportToJson(report: SimulationReport): Readonly<Record<string, unknown>> {
   const { judgement, faults: _, ...rest } = report;
   return { ...rest, judgement: verdictOf(judgement) };
 }
 
-/** 'unknown': nothing was found, and not everything could be searched. */
+/** 'unknown' means that nothing was found, but the search was incomplete. */
 function verdictOf(judgement: SimulationReport['judgement']): 'none' | 'clean' | 'unknown' | 'violated' {
   if (judgement === undefined) return 'none';
   if (judgement.clean) return 'clean';

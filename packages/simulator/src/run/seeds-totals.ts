@@ -4,7 +4,7 @@ import type { Coverage } from '../cluster/coverage.js';
 import type { SimulationReport } from '../cluster/options.js';
 
 export interface SeedsSummary {
-  /** A seed counts once, on however many protocols it ran. */
+  /** A seed counts once, even if it ran on several protocols. */
   readonly seeds: number;
   readonly runs: number;
   readonly failed: readonly { readonly protocol: ProtocolName; readonly seed: number }[];
@@ -15,7 +15,7 @@ export interface SeedsSummary {
   readonly coverage: Readonly<Record<keyof Coverage, number>>;
 }
 
-/** Sums up what came from one process or from several. */
+/** Sums up the reports of one or several processes. */
 export class SeedsTotals {
   readonly #failed: { protocol: ProtocolName; seed: number }[] = [];
   readonly #distinct = new Set<number>();

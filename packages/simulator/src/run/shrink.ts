@@ -1,12 +1,13 @@
-// Makes a failing run small: fewer kinds of fault, fewer events of them, fewer clients and keys, less time; as long as it breaks
-// the same rule. Each try is a whole run, so they are bounded; what is left is a replay that a person can follow.
+// This file shrinks a failing run to fewer kinds of fault, fewer events, fewer clients and keys, and less time, as long as it
+// breaks the same rule. Each attempt is a whole run, so their number is limited. The result is a replay that a person can
+// follow.
 import type { SimulationOptions, SimulationReport } from '../cluster/options.js';
 import { runSimulation } from '../cluster/simulation.js';
 
 export interface ShrinkLimits {
-  /** Runs at most: each takes about as long as the failing one, mostly less. */
+  /** The limit on runs. Each takes at most about as long as the failing one. */
   readonly attemptsMax: number;
-  /** Asked before each of them. */
+  /** It is asked before each run. */
   readonly goesOn: () => boolean;
   readonly onStep?: (step: ShrinkStep) => void;
 }
@@ -25,13 +26,13 @@ export interface Shrunk {
 
 export const SHRINK_ATTEMPTS_DEFAULT = 150;
 
-/** Before the first fault a cluster needs to begin; and a bit of room, since what is cut short runs differently. */
+/** The cluster needs time to start before the first fault, and a shortened run behaves slightly differently. */
 const DURATION_MIN = 500;
 const WARM_UP = 2000;
 
 type Run = (options: SimulationOptions) => SimulationReport;
 
-/** @param report of a run with `options` that broke a rule */
+/** @param report The report of a run with `options` that broke a rule. */
 export function shrink(
   options: SimulationOptions,
   report: SimulationReport,
@@ -78,7 +79,7 @@ class Shrinker implements Shrunk {
     this.#shorten();
   }
 
-  /** To where it broke, then by halves. */
+  /** Shortens the run to the time of the violation, and then by halves. */
   #shorten(): void {
     const duration = this.options.duration ?? 15_000;
     const broken = Math.ceil(this.report.virtualMs - WARM_UP);
@@ -99,7 +100,7 @@ class Shrinker implements Shrunk {
     }));
   }
 
-  /** Delta debugging (Zeller & Hildebrandt 2002): leaves out halves, then quarters, and so on down to single ones. */
+  /** Leaves out halves, then quarters, and so on down to single items (delta debugging, Zeller & Hildebrandt 2002). */
   #fewer<T>(what: string, all: readonly T[], change: (kept: readonly T[]) => Partial<SimulationOptions>): void {
     let kept = all;
     for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {

@@ -1,5 +1,5 @@
-// How a client's requests reach a store, in the API's bytes: implemented by the simulator in virtual time. A channel leads to
-// one member at a time; `move` takes it, perhaps, to another one.
+// A channel carries a client's encoded requests to one member at a time, and `move` may switch to another member. The simulator
+// implements it in virtual time.
 import type { Millis } from '@reknit/base';
 import type { Failure } from '@reknit/grpc';
 import type { Clock } from '@reknit/runtime';
@@ -7,44 +7,44 @@ import type { Clock } from '@reknit/runtime';
 export type Answer =
   | { readonly kind: 'ok'; readonly response: Uint8Array }
   | { readonly kind: 'failed'; readonly failure: Failure }
-  /** Lost, or too late. */
+  /** The answer was lost or came too late. */
   | { readonly kind: 'none' };
 
 /** Nothing comes after `onClose`, and neither is called from within a call of the client. */
 export interface StreamClient {
   onMessage(response: Uint8Array): void;
-  /** The server's failure, or undefined where the connection broke or the server ended the stream. */
+  /** Gets the server's failure, or undefined if the connection broke or the server ended the stream. */
   onClose(failure: Failure | undefined): void;
 }
 
 export interface ClientStream {
   send(request: Uint8Array): void;
-  /** For so long the client reads nothing. */
+  /** The client reads nothing for this time. */
   stall(duration: Millis): void;
-  /** The client hears nothing more, its close included. */
+  /** The client gets no more callbacks, not even `onClose`. */
   cancel(): void;
 }
 
 export interface Channel {
-  /** The name of the member that it leads to. */
+  /** The name of the current member. */
   readonly member: string;
-  /** Calls back once. @returns cancels the call: it does not call back then */
+  /** Calls back once, and returns a function that cancels the call. A cancelled call does not call back. */
   call(path: string, request: Uint8Array, done: (answer: Answer) => void, timeout?: Millis): () => void;
   open(path: string, client: StreamClient): ClientStream;
   move(): void;
 }
 
-/** What a workload's client lives in. */
+/** The environment of a workload's client. */
 export interface ClientWorld {
   readonly clock: Pick<Clock, 'now' | 'after'>;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform number in [0, 1). */
   readonly random: () => number;
-  /** How much longer than usual it rests between two things that it does. */
-  readonly leisure: number;
+  /** The factor by which the client's pauses are longer than usual. */
+  readonly pauseFactor: number;
 }
 
-/** A duration with this mean, between half of it and one and a half. */
+/** Returns a random duration between half and one and a half times the mean. */
 export const around = ({ random }: ClientWorld, mean: Millis): Millis => mean * (0.5 + random());
 
-/** Before the next thing that it does. */
-export const rest = (client: ClientWorld, usual: Millis): Millis => client.leisure * around(client, usual);
+/** Returns the pause before the client's next action. */
+export const rest = (client: ClientWorld, usual: Millis): Millis => client.pauseFactor * around(client, usual);

@@ -1,5 +1,5 @@
-// A lease and the stream that keeps it alive, as a careful client does it: by its own deadline, which it counts from when it
-// sent what was acknowledged. A stream that breaks is opened again, perhaps at another member.
+// This session keeps a lease alive as a careful client does: it counts its own deadline from when it sent the acknowledged
+// request. It reopens a broken stream, perhaps at another member.
 import { assert, type Millis } from '@reknit/base';
 import {
   createLeaseGrantRequest,
@@ -20,10 +20,10 @@ export interface LeaseClient extends ClientWorld {
 }
 
 const REOPEN_PAUSE: Millis = 50;
-/** A member that leaves a keep-alive unanswered for this share of the TTL is left for another one. */
+/** The session moves to another member if a keep-alive stays unanswered for this share of the TTL. */
 const PATIENCE = 0.3;
 
-/** @param done with nothing when the grant was refused, or its answer lost: such a lease nobody keeps alive */
+/** @param done It gets undefined if the grant was refused or its answer was lost. Nobody keeps such a lease alive. */
 export function grantLease(client: LeaseClient, ttlSeconds: number, done: (session: LeaseSession | undefined) => void): void {
   const { channel, clock, log } = client;
   const sent = clock.now();
@@ -45,7 +45,7 @@ export class LeaseSession {
   readonly id: bigint;
   readonly ttl: Millis;
   readonly #client: LeaseClient;
-  /** When each keep-alive left that has no answer yet: they are answered in order. */
+  /** The send times of the unanswered keep-alives. They are answered in order. */
   #unanswered: Millis[] = [];
   #stream: ClientStream | undefined;
   #interval: Millis = 0;
@@ -58,7 +58,7 @@ export class LeaseSession {
     this.ttl = ttl;
   }
 
-  /** A keep-alive was answered with nothing left. */
+  /** A keep-alive was answered with a TTL of zero. */
   get gone(): boolean {
     return this.#gone;
   }
@@ -71,7 +71,7 @@ export class LeaseSession {
     this.#beat();
   }
 
-  /** From now on the lease is left to itself. */
+  /** Stops renewing the lease. */
   abandon(): void {
     this.#kept = false;
     this.#stream?.cancel();

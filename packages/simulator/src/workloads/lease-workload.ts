@@ -1,5 +1,5 @@
-// Clients that are granted leases, attach keys to them, keep them alive for a while, look at their keys, and then revoke them
-// or leave them to themselves: what `checkLeases` needs. Each client has one lease at a time.
+// These clients get leases, attach keys, keep them alive for a while, read the keys, and then revoke or abandon the leases. Each
+// client has one lease at a time. `checkLeases` checks the result.
 import { fromBinaryString, type Millis } from '@reknit/base';
 import {
   createLeaseTimeToLiveRequest,
@@ -15,9 +15,9 @@ import { around, type Channel, rest } from './channel.js';
 import { grantLease, type LeaseClient, type LeaseSession } from './lease-session.js';
 
 export interface LeaseWorkloadClient extends LeaseClient {
-  /** For what is not the keep-alive stream's: led to members of its own. */
+  /** This channel carries everything except the keep-alive stream, and picks its members independently. */
   readonly other: Channel;
-  /** Where its keys lie. */
+  /** The prefix of the client's keys. */
   readonly prefix: string;
 }
 
@@ -25,7 +25,7 @@ const TTL_SECONDS_MAX = 3;
 const PAUSE: Millis = 200;
 const LIFE: Millis = 2500;
 const LOOK_EVERY: Millis = 400;
-/** For so long a client that revoked its lease still sends keep-alives, which must not be acknowledged once it is gone. */
+/** A client keeps sending keep-alives this long after revoking its lease. None may be acknowledged once the lease is gone. */
 const AFTERLIFE: Millis = 400;
 const AFTERLIFE_INTERVAL: Millis = 30;
 
@@ -44,7 +44,7 @@ export class LeaseWorkload {
     for (const client of this.#clients) this.#begin(client);
   }
 
-  /** Every lease is left to itself. */
+  /** Abandons every lease. */
   stop(): void {
     this.#running = false;
     for (const session of this.#sessions.values()) session.abandon();
@@ -90,7 +90,7 @@ export class LeaseWorkload {
     });
   }
 
-  /** Again and again while the client has the lease, and once more after that. */
+  /** Reads the keys repeatedly while the client has the lease, and once more afterwards. */
   #look(client: LeaseWorkloadClient, session: LeaseSession, key: Uint8Array): void {
     client.clock.after(around(client, LOOK_EVERY), () => {
       if (client.random() < 0.5) this.#lookAtKey(client, session, key);

@@ -1,5 +1,5 @@
-// Clients that append to lists, and read them. A list is the value of one key; an append reads it, and puts it back longer by one
-// if nobody came in between. Elements are unique, so that a list tells who came before whom.
+// These clients append to lists and read them. A list is the value of one key. An append reads it, and writes it back with one
+// more element if it has not changed meanwhile. Elements are unique, so a list shows the order of the appends.
 import { fromBinaryString, type Millis, toBinaryString } from '@reknit/base';
 import {
   createCompare,

@@ -1,6 +1,6 @@
-// Clients that contend for locks, some by the Lock service and some as etcd's own clients do by themselves: a key under the
-// lock's prefix, attached to a lease; the lowest create revision holds. Whoever holds a lock writes under it, with its create revision as fencing token: a
-// transaction that demands that the holder's key is still the one it made.
+// These clients contend for locks, some through the Lock service and some as etcd's clients do by themselves: each puts a key
+// with a lease under the lock's prefix, and the lowest create revision wins. The holder writes with its create revision as the
+// fencing token, in a transaction that demands that its key is still the one it created.
 import { fromBinaryString, type Millis, toBinaryString } from '@reknit/base';
 import {
   CompareTarget,
@@ -30,7 +30,7 @@ import { grantLease, type LeaseClient, type LeaseSession } from './lease-session
 export interface LockWorkloadOptions {
   readonly clients: readonly LeaseClient[];
   readonly locks: readonly string[];
-  /** How much faster than the clients' a server's clock may go. */
+  /** The largest rate of a server's clock relative to the clients' clock. */
   readonly fastestClock: number;
   readonly onViolation: (rule: LockRule, reason: string) => void;
 }
@@ -40,15 +40,18 @@ const POLL: Millis = 100;
 const PAUSE: Millis = 150;
 const HELD_FOR: Millis = 700;
 const WRITE_EVERY: Millis = 80;
-/** Some are not seen again: their locks come free by expiry only. */
+/** This share of the holders disappears, so their locks are released only by expiry. */
 const VANISHES = 0.25;
-/** Of those who contend, so many leave it to the Lock service, and wait for it for so long. */
+/** This share of the contenders uses the Lock service. The next constant says how long they wait. */
 const BY_SERVICE = 0.5;
 const SERVICE_PATIENCE: Millis = 4000;
-/** Beside its patient call such a session has hasty ones, one after another, and goes on with them while it has the lock. */
+/**
+ * This share of those sessions also makes calls with short deadlines, one after another, and continues while it holds the
+ * lock.
+ */
 const HASTE = 0.8;
 const HASTY_PATIENCE: Millis = 60;
-/** Some stand still for longer than their lease lives, and then write as if nothing had happened. */
+/** This share of the holders pauses for longer than its lease, and then writes as if nothing had happened. */
 const STALLS = 0.2;
 
 /** The key that is written under a lock. */
@@ -73,12 +76,12 @@ export class LockWorkload {
     return this.#holdings;
   }
 
-  /** Acknowledged ones. */
+  /** The number of acknowledged writes under a lock. */
   get fencedWrites(): number {
     return this.#fencedWrites;
   }
 
-  /** Writes that were refused since the holder's key is gone. */
+  /** The number of writes that were refused because the holder's key was gone. */
   get fencedOff(): number {
     return this.#fencedOff;
   }
@@ -123,12 +126,12 @@ interface ContenderEvents {
   held(holding: Holding): void;
   wrote(): void;
   fencedOff(): void;
-  /** The service told it something that is not so. */
+  /** Reports that the service gave a false answer. */
   wronged(reason: string): void;
   done(): void;
 }
 
-/** One attempt of one client: from its key to the end of its session. */
+/** One attempt of one client, from the creation of its key to the end of its session. */
 class Contender {
   readonly #client: LeaseClient;
   readonly #index: number;
@@ -163,14 +166,14 @@ class Contender {
     this.#prefixEnd = fromBinaryString(`${lock}0`);
   }
 
-  /** By the service: it answers once the lock is held. */
+  /** Asks the Lock service, which answers once the lock is held. */
   ask(): void {
     this.#byService = true;
     this.#callLock((answer) => (answer.kind === 'ok' ? this.#wait() : this.#leave('lost')));
     this.#askInHaste();
   }
 
-  /** What gives up must not take the lock from the patient call, which may be at another member. */
+  /** A call that gives up must not take the lock from the waiting call, which may be at another member. */
   #askInHaste(): void {
     if (this.#over || this.#client.random() >= HASTE) return;
     this.#client.channel.move();
@@ -186,7 +189,7 @@ class Contender {
     return this.#client.channel.call('/v3lockpb.Lock/Lock', request, answered, SERVICE_PATIENCE);
   }
 
-  /** Its key may exist already: an answer was lost, and the put is repeated under the condition that it is not there. */
+  /** The key may already exist if an answer was lost, so the put is conditional on its absence. */
   enter(): void {
     const key = this.#key;
     const absent = createCompare({ key, target: CompareTarget.CREATE, createRevision: 0 });
@@ -201,7 +204,7 @@ class Contender {
     });
   }
 
-  /** Until none that is older than its own is there. */
+  /** Waits until no key is older than the client's own. */
   #wait(): void {
     if (this.#ended()) return;
     const request = createRangeRequest({
@@ -248,7 +251,7 @@ class Contender {
       this.#hold(from);
       return this.#leave(random() < VANISHES ? 'vanish' : 'unlock');
     }
-    // It goes on writing when its lease may be gone: that is what the token is for.
+    // The client keeps writing when its lease may be gone, which is the case that the token is for.
     const value = fromBinaryString(guardedValue(this.#token, this.#index, ++this.#writes));
     const held = createCompare({ key: this.#key, target: CompareTarget.CREATE, createRevision: this.#token });
     const put = createRequestOp({ requestPut: createPutRequest({ key: fromBinaryString(guardedKey(this.#lock)), value }) });
@@ -293,7 +296,7 @@ class Contender {
 
   #retry(refused: boolean, again: () => void): void {
     if (this.#ended()) return;
-    // The lease is gone: nothing was put.
+    // The lease is gone, so nothing was put.
     if (refused && this.#token === 0 && this.#client.random() < 0.5) return this.#leave('lost');
     this.#client.channel.move();
     this.#later(POLL, again);

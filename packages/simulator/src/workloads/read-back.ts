@@ -1,14 +1,26 @@
-// The state in the end: one linearizable read of every key, recorded like any other operation. The clients share the keys;
-// a key whose read fails goes back into the queue, so a client whose member is down does not hide it.
+// At the end every key is read once, linearizably, and recorded like any other operation. The clients share the keys. A key
+// whose read fails goes back into the queue, so a client whose member is down does not hide it.
 import type { Millis } from '@reknit/base';
-import type { Timer } from '@reknit/runtime';
+import type { Clock, Timer } from '@reknit/runtime';
 import type { FinalRead } from '../checkers/lost-and-stale.js';
+import type { History } from '../history/history.js';
 import type { OperationRequest, Outcome } from '../history/operation.js';
-import type { FinalState, RegisterWorkloadOptions } from './register-workload.js';
+import type { WorkloadClient } from './workload-client.js';
 
-type ReadBackOptions = Pick<RegisterWorkloadOptions, 'clients' | 'keys' | 'history' | 'clock'>;
+export interface FinalState {
+  readonly reads: ReadonlyMap<string, FinalRead>;
+  /** The keys that could not be read in time. */
+  readonly unread: readonly string[];
+}
 
-/** Between two attempts of a client whose read failed. */
+interface ReadBackOptions {
+  readonly clients: readonly WorkloadClient[];
+  readonly keys: readonly string[];
+  readonly history: History;
+  readonly clock: Pick<Clock, 'now' | 'after'>;
+}
+
+/** A client waits this long after a failed read. */
 const RETRY_PAUSE: Millis = 10;
 
 export class ReadBack {
@@ -16,7 +28,7 @@ export class ReadBack {
   readonly #done: (final: FinalState) => void;
   readonly #keys: ReadonlySet<string>;
   readonly #queue: string[];
-  /** Clients that found nothing left to do: they take over what fails elsewhere. */
+  /** These clients have nothing left to do, and take over reads that fail elsewhere. */
   readonly #idle: number[] = [];
   readonly #reads: Map<string, FinalRead> = new Map();
   readonly #deadline: Timer;
@@ -30,7 +42,7 @@ export class ReadBack {
     this.#deadline = options.clock.after(patience, () => this.#finish());
   }
 
-  /** This client has nothing under way: it may read. */
+  /** Adds a client that has no operation under way. */
   join(client: number): void {
     const { history, clients, clock } = this.#options;
     if (this.#finished || history.full) return;

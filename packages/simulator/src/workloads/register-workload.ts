@@ -1,15 +1,14 @@
-// Clients that read, write, compare-and-set and delete registers, each one operation at a time as fast as the store answers.
-// Every written value is unique, and every operation is recorded: what `checkers/` needs to judge the store. Some keys are
-// hot, so that writers contend; the others are cold, so that old values have time to be lost.
+// These clients read, write, compare-and-set and delete registers, each one operation at a time. Every written value is unique
+// and every operation is recorded, as the checkers require. Some keys are hot, so that writers contend. The others are cold, so
+// that old values have time to be lost.
 import { assert, type Millis } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
-import type { FinalRead } from '../checkers/lost-and-stale.js';
 import type { History } from '../history/history.js';
 import type { OperationKind, OperationRequest, Outcome } from '../history/operation.js';
-import { ReadBack } from './read-back.js';
+import { type FinalState, ReadBack } from './read-back.js';
 import type { WorkloadClient } from './workload-client.js';
 
-/** Relative shares. A cas by a client that has not yet seen a key reads it instead. */
+/** The relative shares of the operations. A cas by a client that has not yet seen the key becomes a read. */
 export type WorkloadMix = Readonly<Record<OperationKind, number>>;
 
 export interface RegisterWorkloadOptions {
@@ -17,37 +16,31 @@ export interface RegisterWorkloadOptions {
   readonly keys: readonly string[];
   readonly history: History;
   readonly clock: Pick<Clock, 'now' | 'after'>;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform number in [0, 1). */
   readonly random: () => number;
   readonly mix?: WorkloadMix;
-  /** The first so many keys are hot. Default 4. */
+  /** This many keys at the start of the list are hot. The default is 4. */
   readonly hotKeys?: number;
-  /** Share of operations that go to hot keys. Default 0.5. */
+  /** The share of operations that go to hot keys. The default is 0.5. */
   readonly hotShare?: number;
-  /** Between an answer and the client's next operation. Default 0: at once. */
+  /** The pause between an answer and the client's next operation. The default is 0. */
   readonly thinkTime?: Millis;
-  /** Instead of the think time after anything but an answer: a store that is down is not asked in a tight loop. Default 10 ms. */
+  /** The pause after a failure, so that a store that is down is not asked in a tight loop. The default is 10 ms. */
   readonly pauseAfterFailure?: Millis;
-  /** Begins every value: distinguishes workloads that follow each other on the same keys. Default 'c'. */
+  /** This prefix of every value distinguishes workloads that follow each other on the same keys. The default is 'c'. */
   readonly valuePrefix?: string;
-  /** Values are padded to a random length up to this. Default: not at all. */
+  /** Values are padded to a random length up to this. By default they are not padded. */
   readonly valueBytesMax?: number;
-}
-
-export interface FinalState {
-  readonly reads: ReadonlyMap<string, FinalRead>;
-  /** Keys that could not be read in time. */
-  readonly unread: readonly string[];
 }
 
 export interface RegisterWorkload {
   start(): void;
   /**
-   * No new operations; calls back when all that are under way are answered, or `patience` has passed: those without an
-   * answer then stay unknown.
+   * Starts no new operations, and calls back when all running ones are answered or `patience` has passed. Unanswered ones
+   * stay unknown.
    */
   stop(patience: Millis, drained: () => void): void;
-  /** Reads every key linearizably, after `drained`, as part of the history; repeats what fails until `patience` has passed. */
+  /** Call it after `drained`. It reads every key linearizably as part of the history, and retries until `patience` has passed. */
   readBack(patience: Millis, done: (final: FinalState) => void): void;
 }
 
@@ -72,7 +65,7 @@ class Workload implements RegisterWorkload {
   readonly #drivers: readonly Driver[];
   #phase: Phase = { kind: 'idle' };
   readonly #busy: Set<number> = new Set();
-  /** While a client is told what to do. */
+  /** It is true during a call of a client's `execute`. */
   #executing = false;
 
   constructor(options: RegisterWorkloadOptions) {
@@ -101,7 +94,7 @@ class Workload implements RegisterWorkload {
     for (const { client } of this.#drivers) if (!this.#busy.has(client)) readBack.join(client);
   }
 
-  /** A full history ends the workload as `stop` would: its clients fall silent. */
+  /** A full history ends the workload as `stop` would. */
   #issue(driver: Driver): void {
     const { history, clock, clients } = this.#options;
     if (this.#phase.kind !== 'running' || history.full) return;
@@ -140,7 +133,7 @@ class Workload implements RegisterWorkload {
   }
 }
 
-/** What one client asks for next, and what it remembers. */
+/** Chooses one client's next operation from what that client has seen. */
 class Driver {
   readonly client: number;
   readonly #options: RegisterWorkloadOptions;

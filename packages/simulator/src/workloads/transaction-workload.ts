@@ -1,5 +1,5 @@
-// Clients that move amounts between accounts, and look at all of them at once. A transfer reads two accounts, and writes both if
-// neither has changed; a look reads every account in one transaction. Every value carries the number of its transfer.
+// These clients move amounts between accounts, and read all accounts at once. A transfer reads two accounts, and writes both if
+// neither has changed. Every value carries the number of its transfer.
 import { fromBinaryString, type Millis, toBinaryString } from '@reknit/base';
 import {
   createCompare,
@@ -79,7 +79,10 @@ export class TransactionWorkload {
     this.#execute(client, writes, request, keys, () => this.#again(client));
   }
 
-  /** The success branch puts and tells what stood there before, the failure branch reads: either tells each of `keys`, in their order. */
+  /**
+   * The success branch puts and returns the previous values, and the failure branch reads. Both report each of `keys`, in
+   * order.
+   */
   #execute(
     client: number,
     writes: readonly { readonly key: string; readonly value: string }[],
@@ -103,7 +106,7 @@ export class TransactionWorkload {
   }
 }
 
-/** What the accounts hold together is always the same. */
+/** The sum of all accounts never changes. */
 export const sumOf = (seen: readonly SeenKey[]): number => seen.reduce((sum, account) => sum + balanceOf(account), 0);
 
 const balanceOf = ({ value }: SeenKey): number => (value === '' ? 0 : Number.parseInt(value, 10));

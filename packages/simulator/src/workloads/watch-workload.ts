@@ -1,6 +1,6 @@
-// Watchers that see whatever happens to the store: of one key, of a prefix, of everything; from now or from history; with
-// filters, previous versions and fragments. Their streams are cut again and again, read slowly, asked for progress marks, and
-// opened again at any member where they ended: at the revision after the last one that they know to be complete.
+// These watchers watch one key, a prefix or everything, from now or from history, with filters, previous versions and fragments.
+// Their streams are cut repeatedly, read slowly and asked for progress marks. Each is reopened at any member, at the revision
+// after the last one that is known to be complete.
 import { fromBinaryString, type Millis, toBinaryString } from '@reknit/base';
 import {
   createWatchCreateRequest,
@@ -23,11 +23,11 @@ export interface WatchClient extends ClientWorld {
 
 export interface WatchWorkloadOptions {
   readonly clients: readonly WatchClient[];
-  /** Some keys, and the prefix that most of them have. */
+  /** Some keys to watch. The next field is the prefix that most of them have. */
   readonly keys: readonly string[];
   readonly prefix: string;
   readonly watchesPerStreamMax: number;
-  /** Something else than the API allows. */
+  /** It is called when the server does something that the API does not allow. */
   readonly onProtocolError: (reason: string) => void;
 }
 
@@ -57,12 +57,12 @@ export class WatchWorkload {
     for (const stream of this.#streams) stream.start();
   }
 
-  /** No more cuts and stalls: every stream comes to the end of what happened. */
+  /** Stops cutting and stalling, so that every stream catches up. */
   settle(): void {
     for (const stream of this.#streams) stream.settle();
   }
 
-  /** Every watch is told that it has seen everything up to this revision. */
+  /** Tells whether every watch has been told that it has seen everything up to this revision. */
   isThrough(revision: number): boolean {
     return this.#streams.every((stream) => stream.isThrough(revision));
   }
@@ -88,11 +88,11 @@ function drawSpec({ random }: ClientWorld, id: number, keys: readonly string[], 
 
 const endOf = (prefix: string): string => prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
 
-/** One watch on a stream that comes and goes. */
+/** One watch, which outlives its streams. */
 interface Watch {
   readonly spec: WatchSpec;
   readonly steps: WatchStep[];
-  /** 0: from now on, whenever that is. */
+  /** The next revision to ask for, where 0 means the current one. */
   next: number;
   phase: 'absent' | 'asked' | 'open';
 }
@@ -102,7 +102,7 @@ class WatchStream {
   readonly #watches: ReadonlyMap<bigint, Watch>;
   readonly #onProtocolError: (reason: string) => void;
   #stream: ClientStream | undefined;
-  /** Counts streams: what was planned for an earlier one is void. */
+  /** This counts the streams, so that timers of an earlier stream are ignored. */
   #life = 0;
   #settled = false;
 
@@ -226,7 +226,7 @@ class WatchStream {
     watch.next = Math.max(watch.next, more ? last : last + 1);
   }
 
-  /** Of one that was asked for again after a compaction the server may not know yet when it speaks of the others. */
+  /** A progress mark for the stream may not yet cover a watch that was recreated after a compaction. */
   #onStreamProgress(revision: number): void {
     this.#onProgress(
       [...this.#watches.values()].filter(({ phase }) => phase === 'open'),

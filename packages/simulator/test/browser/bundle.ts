@@ -7,7 +7,7 @@ const ENTRY = fileURLToPath(new URL('./run-in-page.ts', import.meta.url));
 
 export interface Bundle {
   readonly code: string;
-  /** Modules that the bundle would need from its surroundings. */
+  /** Modules that the bundle would need from its context. */
   readonly imports: readonly string[];
 }
 

@@ -20,5 +20,8 @@ it('a plan that somebody was told is cancelled, and that ends a stage, is a viol
   expect(found).toEqual([]);
   plans.onDecided(stopSign('taken back'));
   plans.onCancelled('carried out');
-  expect(found).toEqual(['taken back was cancelled, and ends a stage', 'carried out was cancelled, and ends a stage']);
+  expect(found).toEqual([
+    'taken back was cancelled, and ends a configuration epoch',
+    'carried out was cancelled, and ends a stage',
+  ]);
 });

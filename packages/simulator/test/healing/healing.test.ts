@@ -38,15 +38,15 @@ describe.each(PROTOCOLS)('healing of a cluster on %s', (protocol) => {
   );
 
   test('a machine that lost power comes back, and its agent starts the member', async () => {
-    const { violations, deeds } = await runHealing({ seed: 2, protocol, faults: [{ kind: 'power-loss', whom: 'other' }] });
+    const { violations, actions } = await runHealing({ seed: 2, protocol, faults: [{ kind: 'power-loss', whom: 'other' }] });
     expect(violations).toEqual([]);
-    expect(deeds.map(({ kind }) => kind)).toEqual(['start', 'start', 'start', 'start']);
+    expect(actions.map(({ kind }) => kind)).toEqual(['start', 'start', 'start', 'start']);
   });
 
   test.each(['each', 'one'] as const)('nothing is done to a cluster that is well (agents: %s)', async (agents) => {
-    const { violations, deeds, incidents } = await runHealing({ seed: 3, protocol, agents, faults: [], quietFor: 120_000 });
+    const { violations, actions, incidents } = await runHealing({ seed: 3, protocol, agents, faults: [], quietFor: 120_000 });
     expect(violations).toEqual([]);
-    expect(deeds.map(({ kind }) => kind)).toEqual(['start', 'start', 'start']);
+    expect(actions.map(({ kind }) => kind)).toEqual(['start', 'start', 'start']);
     expect(incidents).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
-// Linearizability of each key on its own; being local, it holds of the whole store exactly if it holds of every key
-// (Herlihy & Wing 1990, theorem 1). The budget bounds the search; when it runs out the verdict says so.
+// Each key is checked on its own. Linearizability is a local property, so the whole store has it exactly if every key has it
+// (Herlihy & Wing 1990, theorem 1). A budget bounds the search, and the verdict says so if it runs out.
 import { ABSENT, type Operation } from '../../history/operation.js';
 import { groupByKey, type InitialStates, type KnownState, type LinearizabilityVerdict } from '../verdict.js';
 import { explainViolation } from './explain.js';
@@ -10,8 +10,8 @@ import { RegisterSearch } from './search.js';
 export interface LinearizabilityOptions {
   readonly initial?: InitialStates;
   /**
-   * Configurations that all searches together may visit; a history needs about one an operation unless it is ambiguous.
-   * A key may use half of what is left. Default: a million and four an operation; ten seconds or so at the worst.
+   * The number of configurations that all searches together may visit; an unambiguous history needs about one per operation.
+   * A key may use half of what is left. The default is a million plus four per operation, about ten seconds at worst.
    */
   readonly visitsMax?: number;
 }

@@ -1,9 +1,9 @@
-// Says in words what is wrong with a minimal violation, where it has one of the well-known shapes.
+// This file describes a minimal violation in words, if it has one of the well-known shapes.
 import { describeOperation, type Operation } from '../../history/operation.js';
 import type { KnownState } from '../verdict.js';
 import { type Naming, namingsOf } from './namings.js';
 
-/** @param operations the minimal ones; `all` those of the key, to tell a failed writer from none at all */
+/** `operations` are the minimal ones. `all` are those of the key, and tell a failed writer from a missing one. */
 export function explainViolation(operations: readonly Operation[], all: readonly Operation[], initial: KnownState): string {
   for (const operation of operations) {
     const reason = explainUnwritten(operation, all, initial) ?? explainStale(operation, operations);

@@ -1,6 +1,6 @@
-// Shrinks a violation to a few operations that no order explains (delta debugging). What remains is a proof by itself:
-// leaving an operation out also leaves out, or makes blind, all that saw its effect, so a linearization of the whole
-// history would still be one of what remains.
+// This file shrinks a violation to a few operations that no order explains (delta debugging). The result is a proof by itself:
+// leaving an operation out also removes, or makes blind, all that saw its effect, so a linearization of the whole history would
+// also be one of the remainder.
 
 import { type Operation, UNOBSERVED } from '../../history/operation.js';
 import type { KnownState } from '../verdict.js';
@@ -8,17 +8,17 @@ import { namingsOf } from './namings.js';
 import { prepareRegister } from './prepare.js';
 import { RegisterSearch } from './search.js';
 
-/** Searches per violation. Several thousand operations come down to a handful in about a hundred. */
+/** The limit on searches per violation. Several thousand operations shrink to a handful in about a hundred. */
 const ATTEMPTS_MAX = 400;
-/** Configurations in one of them; those that take longer count as not explaining. */
+/** The limit on configurations in one search. A search that exceeds it counts as showing no violation. */
 const ATTEMPT_VISITS_MAX = 200_000;
-/** Configurations in all of them: bounds the wait to a second or so. */
+/** The limit on configurations in all searches, which bounds the wait to about a second. */
 const VISITS_MAX = 2_000_000;
 /** Most violations involve operations that are close to each other. */
 const WINDOW_MIN = 32;
 const WINDOW_GROWTH = 4;
 
-/** @param operations of one key, not linearizable. @returns those of them that explain it, by invocation */
+/** Takes the operations of one key that are not linearizable, and returns the few that show it, ordered by invocation. */
 export function minimiseViolation(operations: readonly Operation[], stuck: Operation, initial: KnownState): readonly Operation[] {
   const minimiser = new Minimiser(initial);
   const minimal = minimiser.run(operations, stuck);
@@ -40,7 +40,7 @@ class Minimiser {
     return this.#shrink(this.#lastWindow(candidates, stuck.returnEvent ?? Infinity) ?? candidates);
   }
 
-  /** The shortest of some stretches before the point where the search was stuck that explains it. */
+  /** Returns the shortest of several windows before the point where the search was stuck that still shows the violation. */
   #lastWindow(operations: readonly Operation[], end: number): readonly Operation[] | undefined {
     const before = operations.filter(({ invokeEvent }) => invokeEvent < end);
     for (let size = WINDOW_MIN; ; size *= WINDOW_GROWTH) {
@@ -84,20 +84,20 @@ class Minimiser {
   }
 }
 
-/** What the operations that are left out would have told the others. */
+/** The facts that the omitted operations would have contributed. */
 interface Omitted {
   readonly values: ReadonlySet<string>;
   readonly revisions: ReadonlySet<number>;
-  /** Values are among them: a comparison with a revision that nothing names may have met one. */
+  /** The omitted operations include writes, so a comparison with an unnamed revision may have matched one of them. */
   readonly anyRevision: boolean;
-  /** Revisions that some answer connects with a value. */
+  /** The revisions that some answer connects with a value. */
   readonly named: ReadonlySet<number>;
   readonly anyWrite: boolean;
-  /** Event at which the first omitted deletion was invoked. */
+  /** The event at which the first omitted deletion was invoked. */
   readonly firstDeletion: number;
 }
 
-/** Keeps linearizable what is: `operations` are of one key. */
+/** Removes operations of one key in such a way that a linearizable history stays linearizable. */
 export function leaveOut(operations: readonly Operation[], out: ReadonlySet<Operation>): readonly Operation[] {
   const omitted = omit(operations, out);
   return operations.flatMap((operation) => (out.has(operation) ? [] : keepWithout(operation, omitted)));
@@ -126,7 +126,7 @@ function keepWithout(operation: Operation, omitted: Omitted): readonly Operation
   return kind === 'get' || (outcome.kind === 'ok' && !outcome.wrote) ? [] : [makeBlind(operation)];
 }
 
-/** Whether its result rests on a state that an omitted operation may have left. */
+/** Tells whether the result depends on a state that an omitted operation may have left. */
 function dependsOn({ kind, expected, outcome, returnEvent }: Operation, omitted: Omitted): boolean {
   const end = outcome.kind === 'ok' ? (returnEvent ?? Infinity) : Infinity;
   const sawNothing = omitted.firstDeletion < end;
@@ -143,7 +143,7 @@ function comparesWith(expected: number, omitted: Omitted, sawNothing: boolean): 
   return omitted.named.has(expected) ? omitted.revisions.has(expected) : omitted.anyRevision;
 }
 
-/** The same effect without a condition and without a look at what was there; a deletion becomes a put of nothing. */
+/** Returns the same write without its condition and without reading the old value. A deletion becomes a put of nothing. */
 function makeBlind(operation: Operation): Operation {
   const { outcome } = operation;
   return { ...operation, kind: 'put', expected: 0, outcome: outcome.kind === 'ok' ? { ...outcome, seen: UNOBSERVED } : outcome };

@@ -1,13 +1,13 @@
 import type { Operation } from '../../history/operation.js';
 
-/** An answer's word that this value has this mod revision. */
+/** An answer's claim that this value has this mod revision. */
 export interface Naming {
   readonly value: string;
   readonly revision: number;
   readonly by: Operation;
 }
 
-/** What one operation saw, and then what it wrote. Without revisions nothing is named. */
+/** Returns the claims of one operation: first about what it saw, then about what it wrote. Without revisions there are none. */
 export function namingsOf(operation: Operation): readonly Naming[] {
   const { value, outcome } = operation;
   if (outcome.kind !== 'ok' || outcome.revision === 0) return [];

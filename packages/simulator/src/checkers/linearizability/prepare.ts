@@ -7,26 +7,26 @@ import type { Operation, Seen } from '../../history/operation.js';
 import { ABSENT_VALUE, type RegisterOp, type RegisterState, UNRESOLVED, UNSEEN } from './register.js';
 
 export interface RegisterProblem {
-  /** Must have happened; by invocation. */
+  /** The operations that must have happened, ordered by invocation. */
   readonly required: readonly RegisterOp[];
-  /** May have happened; by invocation. */
+  /** The operations that may have happened, ordered by invocation. */
   readonly optional: readonly RegisterOp[];
   readonly kins: number;
-  /** How many required operations saw each value; counted only where one write can have left it, else 0. */
+  /** The number of required operations that saw each value. It is 0 for a value that several writes could have left. */
   readonly observers: Int32Array;
   readonly initial: RegisterState;
 }
 
 interface Sighting {
   readonly modRevision: number;
-  /** Event at which the first operation that saw the value had returned. */
+  /** The event at which the first operation that saw the value returned. */
   readonly returned: number;
 }
 
-/** What the answers of one key tell together. */
+/** The facts that all answers for one key give together. */
 interface Evidence {
   readonly hasRevisions: boolean;
-  /** Writes that may have happened, by value: where it is one, the value tells whose write was seen. */
+  /** The number of possible writes of each value. If it is one, the value identifies the write that was seen. */
   readonly writers: ReadonlyMap<string, number>;
   readonly sightings: ReadonlyMap<string, Sighting>;
   /** Some answer depends on a state that it does not name. */
@@ -78,7 +78,7 @@ function noteSighting(sightings: Map<string, Sighting>, value: string, sighting:
 const mustHaveHappened = ({ value, outcome }: Operation, sightings: ReadonlyMap<string, Sighting>): boolean =>
   outcome.kind === 'ok' || (value !== undefined && sightings.has(value));
 
-/** @param revisions those that name a state; undefined where the store has none */
+/** @param revisions The revisions that name a state, or undefined if the store has no revisions. */
 function isBlind({ kind, expected, outcome }: Operation, revisions: ReadonlySet<number> | undefined): boolean {
   if (outcome.kind === 'ok' && outcome.seen.kind !== 'unobserved') return false;
   if (kind === 'delete') return outcome.kind === 'ok' && outcome.wrote;
@@ -147,7 +147,7 @@ class ProblemBuilder {
     });
   }
 
-  /** Nobody said so, but it happened. */
+  /** This write got no answer, but somebody saw its value, so it happened. */
   #addSeen(operation: Operation): void {
     const sighting = this.#sightingOf(operation);
     this.#required.push({

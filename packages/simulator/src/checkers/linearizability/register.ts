@@ -7,11 +7,11 @@ import { unreachable } from '@reknit/base';
 import type { Operation, OperationKind } from '../../history/operation.js';
 
 export interface RegisterState {
-  /** Interned; 0: the key is absent. */
+  /** The interned value, or 0 if the key is absent. */
   readonly value: number;
-  /** 0: absent. */
+  /** The mod revision, or 0 if the key is absent. */
   readonly mod: number;
-  /** Lower bound while `mod` is unresolved. */
+  /** The lower bound of `mod` while it is unresolved. */
   readonly modMin: number;
   /** The store is known to have reached this revision: the next write has a higher one. */
   readonly floor: number;
@@ -21,24 +21,24 @@ export interface RegisterState {
 export interface RegisterOp {
   readonly source: Operation;
   readonly kind: OperationKind;
-  /** What it writes, interned; 0 for a delete, or for a deletion that is taken as a put of nothing. */
+  /** The interned value that it writes. It is 0 for a deletion. */
   readonly value: number;
   readonly expected: number;
-  /** Of a required operation: it changed the key. */
+  /** Whether a required operation changed the key. */
   readonly wrote: boolean;
   /** It need not have happened. */
   readonly optional: boolean;
-  /** Interned; 0 it saw nothing; UNSEEN it did not look. */
+  /** The interned value that it saw: 0 if the key was absent, UNSEEN if it did not look. */
   readonly seenValue: number;
-  /** 0: not told. */
+  /** The mod revision that it saw, or 0 if the answer did not tell. */
   readonly seenMod: number;
-  /** Its place in the store's order: its own revision, or the one it read at. 0: not told. */
+  /** Its position in the store's order: its own revision, or the one at which it read. It is 0 if the answer did not tell. */
   readonly position: number;
-  /** How far a write without a position moves the floor: 1 where the store has revisions, else 0. */
+  /** A write without a position raises the floor by this much: 1 if the store has revisions, otherwise 0. */
   readonly advance: number;
   readonly invoke: number;
   readonly returns: number;
-  /** Optional operations of one kin are interchangeable, but for when they were invoked. */
+  /** Optional operations of one kin are interchangeable, except for the time of their invocation. */
   readonly kin: number;
 }
 
@@ -46,19 +46,19 @@ export const ABSENT_VALUE = 0;
 export const UNSEEN = -1;
 export const UNRESOLVED = -1;
 
-/** Undefined: impossible in this state. The same object: nothing changed. */
+/** Returns the next state: the same object if nothing changed, or undefined if the operation is impossible in this state. */
 export function step(state: RegisterState, op: RegisterOp): RegisterState | undefined {
   const before = observe(state, op);
   if (before === undefined) return undefined;
   const effect = effectOf(before, op);
   if (effect === 'impossible') return undefined;
   if (effect === 'reads') return read(before, op);
-  // Where the store has no revisions, what a comparison expected says no more than that there was a value.
+  // If the store has no revisions, the expected revision of a comparison only says that there was a value.
   const tells = op.kind === 'cas' && before.mod === UNRESOLVED && op.advance > 0;
   return write(tells ? resolve(before, op.expected) : before, op);
 }
 
-/** The write that left this state turns out to have had this revision. */
+/** Records that the write which left this state had this revision. */
 const resolve = (state: RegisterState, mod: number): RegisterState => ({
   value: state.value,
   mod,

@@ -17,11 +17,11 @@ import { ABSENT_VALUE, type RegisterOp, type RegisterState, step, UNSEEN } from 
 
 export type SearchResult =
   | { readonly kind: 'linearizable' }
-  /** `stuck`: where the longest linearization ends, the operation that must come next and cannot. */
+  /** `stuck` is the operation that must follow the longest linearization and cannot. */
   | { readonly kind: 'violation'; readonly stuck: Operation }
   | { readonly kind: 'exhausted' };
 
-/** Configurations that may still be visited; the search takes from it. */
+/** The number of configurations that may still be visited. The search decrements it. */
 export interface SearchBudget {
   left: number;
 }
@@ -33,13 +33,13 @@ interface Frame {
   readonly high: number;
   readonly nextRanked: number;
   readonly afterOptional: boolean;
-  /** Indexes of required operations, and ~index of optional ones. */
+  /** The indexes of required operations, and ~index for optional ones. */
   candidates: readonly number[];
   tried: number;
   optionalListed: boolean;
 }
 
-/** What varies among visits that agree in the required operations taken, the value and its revision. Less is better in all. */
+/** Visits with the same required operations, value and revision differ only in these fields. Less is better in each. */
 interface Visit {
   readonly modMin: number;
   readonly floor: number;
@@ -54,15 +54,15 @@ export class RegisterSearch {
   readonly #budget: SearchBudget;
   readonly #taken: Uint8Array;
   readonly #used: Uint8Array;
-  /** How many of each kin are used. */
+  /** The number of used operations of each kin. */
   readonly #usedOfKin: Int32Array;
-  /** Required operations that have a position, in its order. */
+  /** The required operations that have a position, sorted by it. */
   readonly #ranked: readonly number[];
-  /** Required operations that have yet to see a value. */
+  /** For each value, the number of required operations that have yet to see it. */
   readonly #observers: Int32Array;
   readonly #visited: Map<string, Visit[]> = new Map();
   readonly #path: Frame[] = [];
-  /** Everything below is taken, nothing from `high` on. */
+  /** Every operation below `#low` is taken, and none from `#high` on. */
   #low = 0;
   #high = 0;
   #nextRanked = 0;
@@ -121,7 +121,7 @@ export class RegisterSearch {
     return frame.candidates[frame.tried++];
   }
 
-  /** False: was here before. */
+  /** Returns false if the search has been here before. */
   #enter(state: RegisterState, afterOptional: boolean): boolean {
     const window = this.#window();
     const forced = this.#findForced(state, window);
@@ -146,7 +146,7 @@ export class RegisterSearch {
     if (parent !== undefined) this.#untake(parent.candidates[parent.tried - 1]!, parent);
   }
 
-  /** Required operations that may come next as far as real time goes. */
+  /** Returns the required operations that real time allows to come next. */
   #window(): readonly number[] {
     const { required } = this.#problem;
     const window: number[] = [];
@@ -177,7 +177,7 @@ export class RegisterSearch {
     });
   }
 
-  /** No other operation must come first by its position. */
+  /** Tells whether no other operation must come first by its position. */
   #inOrder(index: number): boolean {
     const { required } = this.#problem;
     const op = required[index]!;
@@ -185,7 +185,7 @@ export class RegisterSearch {
     return op.position === 0 || first === undefined || rank(op) === rank(required[first]!);
   }
 
-  /** The earliest unused one of each kin, if it was invoked in time. */
+  /** Returns the earliest unused operation of each kin, if it was invoked in time. */
   #optionalCandidates(): readonly number[] {
     const { required, optional } = this.#problem;
     const earliestReturn = this.#window().reduce((least, index) => Math.min(least, required[index]!.returns), Infinity);
@@ -239,7 +239,10 @@ export class RegisterSearch {
     if (seenValue > ABSENT_VALUE && this.#problem.observers[seenValue]! > 0) this.#observers[seenValue]! += change;
   }
 
-  /** False: a visit that could do as much, or more, has been here. Kin are interchangeable: their numbers stand for the set. */
+  /**
+   * Returns false if an earlier visit could do at least as much. Operations of one kin are interchangeable, so counts stand
+   * for sets.
+   */
   #remember(state: RegisterState, afterOptional: boolean): boolean {
     const place = this.#place(state);
     const visit = { modMin: state.modMin, floor: state.floor, afterOptional, usedOfKin: this.#usedOfKin };
@@ -267,7 +270,7 @@ function covers(earlier: Visit, later: Visit): boolean {
 
 const looksAtNothing = (op: RegisterOp): boolean => !op.optional && op.kind === 'put' && op.seenValue === UNSEEN;
 
-/** Of two operations at one revision the write is first: the other read what it left. */
+/** If two operations have the same revision, the write comes first, because the other one read its result. */
 const rank = (op: RegisterOp): number => op.position * 2 + (op.wrote ? 0 : 1);
 
 function rankByPosition(required: readonly RegisterOp[]): readonly number[] {

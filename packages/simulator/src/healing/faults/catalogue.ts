@@ -1,4 +1,4 @@
-// All faults that a healing run can make, by name.
+// This table names all faults that a healing run can inject.
 import { BAD_CHANGE, COMPONENT_CRASH, DEPENDENCY_DOWN, PORT_TAKEN } from './components.js';
 import type { HealingFault } from './healing-fault.js';
 import { ISOLATION, ONE_LINK, ONE_WAY, SLOW_LINKS } from './links.js';
@@ -90,6 +90,6 @@ export const HEALING_FAULTS: Readonly<Record<HealingFaultKind, HealingFault>> = 
   nothing: NOTHING,
 };
 
-/** Undefined: a member is struck. */
+/** Returns undefined if the fault hits a member. */
 export const componentStruckBy = (kind: HealingFaultKind | 'power-loss'): string | undefined =>
   kind === 'power-loss' ? undefined : HEALING_FAULTS[kind].subject;

@@ -1,5 +1,5 @@
-// Faults of declared components, beside the members.
-import { DATABASE_SUBJECT, FRONT_SUBJECT } from '../company/company.js';
+// These faults hit declared components instead of members.
+import { DATABASE_SUBJECT, FRONT_SUBJECT } from '../sample-services/sample-services.js';
 import type { HealingFault } from './healing-fault.js';
 
 export const COMPONENT_CRASH: HealingFault = {
@@ -7,10 +7,10 @@ export const COMPONENT_CRASH: HealingFault = {
   subject: FRONT_SUBJECT,
   right: 'crash',
   response: 'heal',
-  strike: ({ company }) => company?.processOf(FRONT_SUBJECT)?.end({ code: undefined, signal: 'SIGKILL' }, 'ended'),
+  strike: ({ sampleServices }) => sampleServices?.processOf(FRONT_SUBJECT)?.end({ code: undefined, signal: 'SIGKILL' }, 'ended'),
 };
 
-/** What stands on it falls ill too, and is left alone: only the one that hangs is mended. */
+/** The dependant fails too, but must be left alone. Only the hung component is repaired. */
 export const DEPENDENCY_DOWN: HealingFault = {
   kind: 'dependency-down',
   subject: DATABASE_SUBJECT,
@@ -18,27 +18,27 @@ export const DEPENDENCY_DOWN: HealingFault = {
   alsoRight: ['dependency-down'],
   response: 'heal',
   spreads: 'to others',
-  strike: ({ company }) => company?.processOf(DATABASE_SUBJECT)?.stop(),
+  strike: ({ sampleServices }) => sampleServices?.processOf(DATABASE_SUBJECT)?.stop(),
 };
 
-/** It ends at each start until it is run on another port. */
+/** The program exits at each start until it is moved to another port. */
 export const PORT_TAKEN: HealingFault = {
   kind: 'port-taken',
   subject: FRONT_SUBJECT,
   right: 'crash-loop',
   response: 'heal',
   strike: (scene) => {
-    scene.company?.takePort();
+    scene.sampleServices?.takePort();
     COMPONENT_CRASH.strike(scene);
   },
 };
 
-/** It ran well until somebody changed how it is to be run; nobody noticed until it had to start. */
+/** The declaration was changed for the worse while the program ran, and this shows only at its next start. */
 export const BAD_CHANGE: HealingFault = {
   kind: 'bad-change',
   subject: FRONT_SUBJECT,
   right: 'config-error',
   response: 'heal',
-  declare: ({ company }) => company?.declareBadly(),
+  declare: ({ sampleServices }) => sampleServices?.declareBadly(),
   strike: COMPONENT_CRASH.strike,
 };

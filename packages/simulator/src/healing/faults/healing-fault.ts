@@ -1,40 +1,41 @@
-// A fault that a run in virtual time makes, by the names that drills on real processes have for the same, and what a good recovery engine
-// makes of it.
+// These types describe a simulated fault and the expected reaction of the recovery engine. The names are those of the drills on
+// real processes.
 import type { Millis } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import type { FaultName } from '@reknit/recovery';
 import type { Prng, World } from '@reknit/runtime/simulated';
 import type { Expectation } from '../../checkers/handling.js';
-import type { Company } from '../company/company.js';
-import type { Patient } from '../patient.js';
+import type { SampleServices } from '../sample-services/sample-services.js';
+import type { SupervisedMember } from '../supervised-member.js';
 
-export interface Scene {
+export interface FaultScene {
   readonly world: World;
   readonly prng: Prng;
-  readonly patients: readonly Patient[];
-  readonly victim: Patient;
-  readonly company: Company | undefined;
-  /** Somebody from outside. */
+  readonly supervisedMembers: readonly SupervisedMember[];
+  readonly victim: SupervisedMember;
+  readonly sampleServices: SampleServices | undefined;
+  /** An external client. */
   readonly client: Client;
   after(delay: Millis, act: () => void): void;
 }
 
 export interface HealingFault extends Expectation {
-  /** The component that is struck; absent: the chosen member. */
+  /** The component that is hit. Without it the chosen member is hit. */
   readonly subject?: string;
-  /** What it looks like to a controller that finishes the work of a dead agent, without a look at the member's own traces. */
+  /** The diagnosis of a controller that takes over from a dead agent and cannot read the member's local files. */
   readonly fromOutside?: FaultName;
-  /** Whoever was to be chosen: it is made for this one. */
+  /** The fault always hits a member in this role, whichever one was requested. */
   readonly strikes?: 'leader' | 'follower';
-  /** What is planned against it waits for a human, who agrees. */
+  /** The repair waits for an approval, which the simulated operator gives. */
   readonly approved?: true;
-  /** It ends by itself: an agent that was dead meanwhile has nothing to see. */
+  /** The fault ends by itself after this time, so an agent that was dead meanwhile sees nothing. */
   readonly passesAfter?: Millis;
-  /** What is declared changes first; the agent begins anew with it. */
-  readonly declare?: (scene: Scene) => void;
-  readonly strike: (scene: Scene) => void;
-  /** Takes its cause away, whether or not the engine has dealt with it. Absent: there is none that stays. */
-  readonly relent?: (scene: Scene) => void;
+  /** Changes the declaration before the fault. The agent is restarted with it. */
+  readonly declare?: (scene: FaultScene) => void;
+  readonly strike: (scene: FaultScene) => void;
+  /** Removes the cause, whether or not the engine has dealt with it. It is absent if no cause remains. */
+  readonly removeCause?: (scene: FaultScene) => void;
 }
 
-export const othersIn = ({ patients, victim }: Scene): readonly Patient[] => patients.filter((patient) => patient !== victim);
+export const othersIn = ({ supervisedMembers, victim }: FaultScene): readonly SupervisedMember[] =>
+  supervisedMembers.filter((supervisedMember) => supervisedMember !== victim);

@@ -1,16 +1,16 @@
-// Faults of the links between members, while every member itself is well.
+// These faults hit the links between healthy members.
 import type { Millis } from '@reknit/base';
 import type { Direction } from '@reknit/runtime/simulated';
-import type { Patient } from '../patient.js';
-import { type HealingFault, othersIn, type Scene } from './healing-fault.js';
+import type { SupervisedMember } from '../supervised-member.js';
+import { type FaultScene, type HealingFault, othersIn } from './healing-fault.js';
 
-/** Long enough to be seen for what it is by everybody. */
+/** This is long enough for every observer to diagnose the cut. */
 const CUT_MS: Millis = 10_000;
 const SLOW_MS: Millis = 6000;
-/** A bad road to another town: no reason to do anything. */
+/** This is the delay of a poor wide-area link, which is no reason to act. */
 const DELAY_MS: Millis = 40;
 
-function cut({ world, victim, after }: Scene, others: readonly Patient[], direction: Direction): void {
+function cut({ world, victim, after }: FaultScene, others: readonly SupervisedMember[], direction: Direction): void {
   for (const { name } of others) {
     world.cut(victim.name, name, { direction });
     after(CUT_MS, () => world.heal(victim.name, name));
@@ -25,7 +25,7 @@ export const ISOLATION: HealingFault = {
   strike: (scene) => cut(scene, othersIn(scene), 'both'),
 };
 
-/** Of a link both ends are struck. */
+/** A link fault affects both ends. */
 const OF_A_LINK = { right: 'partial-partition', response: 'outlast', spreads: 'to others', passesAfter: CUT_MS } as const;
 
 export const ONE_LINK: HealingFault = {
@@ -44,12 +44,12 @@ export const SLOW_LINKS: HealingFault = {
   kind: 'slow-links',
   right: 'silence',
   response: 'nothing',
-  strike: (scene) => dawdle(scene, SLOW_MS),
+  strike: (scene) => delayInBursts(scene, SLOW_MS),
 };
 
-/** What it sends waits, and leaves together with what came after it. */
-function dawdle(scene: Scene, left: Millis): void {
+/** Holds the victim's messages back, and releases them in bursts. */
+function delayInBursts(scene: FaultScene, left: Millis): void {
   const { world, victim, after } = scene;
   for (const { name } of othersIn(scene)) world.clog(victim.name, name, DELAY_MS, { direction: 'a-to-b' });
-  if (left > DELAY_MS) after(DELAY_MS, () => dawdle(scene, left - DELAY_MS));
+  if (left > DELAY_MS) after(DELAY_MS, () => delayInBursts(scene, left - DELAY_MS));
 }

@@ -1,38 +1,38 @@
-// Faults of who uses the store.
+// These faults hit the clients of the store.
 import type { Millis } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import type { HealingFault, Scene } from './healing-fault.js';
+import type { FaultScene, HealingFault } from './healing-fault.js';
 
 const TTL_S = 120;
 const RENEWED_EVERY: Millis = 10_000;
-/** Long enough to be seen renewing. */
+/** The holder lives long enough to be seen renewing its lease. */
 const HOLDER_LIVES: Millis = 35_000;
-/** Until the lock is certainly its own: at the latest the lease ends. */
+/** The waiter lives until it certainly has the lock, which is at the latest when the holder's lease ends. */
 const WAITER_LIVES: Millis = HOLDER_LIVES + TTL_S * 1000;
 
-/** Who holds a lock dies, with a lease that will last for minutes; another one waits. */
+/** The holder of a lock dies while its lease will last for minutes, and another client waits. */
 export const LEAKED_LOCK: HealingFault = {
   kind: 'leaked-lock',
   right: 'leaked-lock',
   response: 'heal',
   strikes: 'leader',
   approved: true,
-  // Who has not seen the holder renew does not know that it is gone.
+  // An agent that has not seen the holder renew cannot know that it is gone.
   passesAfter: WAITER_LIVES,
   strike: (scene) => void contend(scene),
 };
 
-async function contend(scene: Scene): Promise<void> {
+async function contend(scene: FaultScene): Promise<void> {
   await compete(scene, HOLDER_LIVES);
   await compete(scene, WAITER_LIVES);
 }
 
-/** As etcd's clients do it: a key that is named after its lease. */
-async function compete({ client, after }: Scene, livesFor: Millis): Promise<void> {
+/** Competes as etcd's clients do, with a key that is named after the lease. */
+async function compete({ client, after }: FaultScene, livesFor: Millis): Promise<void> {
   const { ID: lease } = await client.leases.grant({ ttl: TTL_S });
   await client.kv.put({ key: `jobs/${lease.toString(16)}`, value: '', lease });
   for (let at = RENEWED_EVERY; at < livesFor; at += RENEWED_EVERY) after(at, () => void renew(client, lease));
 }
 
-/** One that fails is made up for by the next. */
+/** A failed renewal is made up for by the next one. */
 const renew = (client: Client, lease: bigint): Promise<unknown> => client.leases.keepAliveOnce(lease).catch(() => undefined);

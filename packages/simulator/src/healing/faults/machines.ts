@@ -1,14 +1,14 @@
-// Faults of a member's disk and of its wall clock.
+// These faults hit a member's disk and its wall clock.
 import type { Millis } from '@reknit/base';
 import { laterHalfOfLog, middleOfLog } from '../../cluster/log-files.js';
-import { DATA_DIRECTORY, type Patient } from '../patient.js';
+import { DATA_DIRECTORY, type SupervisedMember } from '../supervised-member.js';
 import { type HealingFault, othersIn } from './healing-fault.js';
 
 const SLOW_MS: Millis = 12_000;
-/** A sync takes a quarter of a millisecond on a disk that is well, and on this one seconds. */
+/** A sync takes a quarter of a millisecond on a healthy disk, and seconds on this one. */
 const SLOW_FACTOR = 3000;
 const FULL_MS: Millis = 8000;
-/** For a batch or two. */
+/** This is room for a batch or two. */
 const ROOM_BYTES = 4096;
 const UNMOUNTED = '/unmounted';
 const OFFSET_MS: Millis = 5 * 60_000;
@@ -43,7 +43,7 @@ export const FULL_DISK: HealingFault = {
   },
 };
 
-/** It ends at once, as it has to: what the page cache says after a failed sync is worth nothing. */
+/** The member must exit at once, because the page cache cannot be trusted after a failed sync. */
 export const FAILED_SYNC: HealingFault = {
   kind: 'failed-sync',
   right: 'crash',
@@ -54,7 +54,7 @@ export const FAILED_SYNC: HealingFault = {
   },
 };
 
-/** Nobody was told of what the half write held; the next life cuts it off, and says so. */
+/** The half-written data were never acknowledged. The next start truncates them and logs that. */
 export const TORN_TAIL: HealingFault = {
   kind: 'torn-tail',
   right: 'torn-tail',
@@ -64,7 +64,7 @@ export const TORN_TAIL: HealingFault = {
   strike: ({ victim: { member } }) => member.machine.disk.tearNextWrite('.log', () => member.kill()),
 };
 
-/** Struck while it is down, in what it acknowledged long ago. */
+/** Long-acknowledged data are damaged while the member is down. */
 export const ROT: HealingFault = {
   kind: 'rot',
   right: 'corruption',
@@ -76,7 +76,7 @@ export const ROT: HealingFault = {
   },
 };
 
-/** A file of its log is cut in the middle while it is down. */
+/** A log file is truncated in the middle while the member is down. */
 export const CUT_LOG: HealingFault = {
   kind: 'cut-log',
   right: 'corruption',
@@ -88,7 +88,7 @@ export const CUT_LOG: HealingFault = {
   },
 };
 
-/** What it said to be stored never was: its log ends before what it has acknowledged, as its leader knows. */
+/** Acknowledged data never reached the disk, so the log ends before the position that the leader knows. */
 export const LOST_WRITE: HealingFault = {
   kind: 'lost-write',
   right: 'lost-write',
@@ -101,7 +101,7 @@ export const LOST_WRITE: HealingFault = {
   },
 };
 
-/** It is not mounted when the member starts again. */
+/** The disk is not mounted when the member starts again. */
 export const LOST_DISK: HealingFault = {
   kind: 'lost-disk',
   right: 'disk-lost',
@@ -110,8 +110,8 @@ export const LOST_DISK: HealingFault = {
 };
 
 /**
- * Two of three lose their data for good. The one that is left has led, so it holds whatever was acknowledged; that this is so, and that
- * the others are given up, is for a human to say, who may be asked about those others too before that.
+ * Two of three members lose their data for good. The survivor was the leader, so it holds everything acknowledged. A human
+ * must confirm that and give the others up, and may be asked about those two first.
  */
 export const LOST_MAJORITY: HealingFault = {
   kind: 'lost-majority',
@@ -126,7 +126,7 @@ export const LOST_MAJORITY: HealingFault = {
   },
 };
 
-function loseData({ member }: Patient): void {
+function loseData({ member }: SupervisedMember): void {
   member.kill();
   member.machine.disk.tree.rename(DATA_DIRECTORY, UNMOUNTED);
   member.forgetPages();

@@ -1,10 +1,10 @@
-// Faults of a member's process.
+// These faults hit a member's process.
 import type { Millis } from '@reknit/base';
-import type { HealingFault, Scene } from './healing-fault.js';
+import type { FaultScene, HealingFault } from './healing-fault.js';
 
-/** As long as a large garbage collection: a detector that takes this for a hang restarts healthy members. */
+/** This is as long as a large garbage collection. A detector that takes it for a hang restarts healthy members. */
 const SHORT_PAUSE_MS: Millis = 150;
-/** Several times what an engine should wait for a loop to turn again. */
+/** This is several times as long as the engine should wait for a blocked event loop. */
 const BLOCKED_MS: Millis = 30_000;
 const EXIT_CODE = 37;
 
@@ -20,8 +20,8 @@ export const CRASH_ALL: HealingFault = {
   right: 'crash',
   response: 'heal',
   spreads: 'to others',
-  strike: ({ patients }) => {
-    for (const { member } of patients) member.kill();
+  strike: ({ supervisedMembers }) => {
+    for (const { member } of supervisedMembers) member.kill();
   },
 };
 
@@ -61,12 +61,12 @@ export const CRASH_LOOP: HealingFault = {
     victim.exitsWith = EXIT_CODE;
     victim.member.kill();
   },
-  relent: ({ victim }) => {
+  removeCause: ({ victim }) => {
     victim.exitsWith = undefined;
   },
 };
 
-/** Its flags were changed while it ran, to what its data do not bear; nobody noticed until it had to start. */
+/** The member's flags were changed while it ran, and no longer fit its data. This shows only at its next start. */
 export const CONFIG_ERROR: HealingFault = {
   kind: 'config-error',
   right: 'config-error',
@@ -76,7 +76,7 @@ export const CONFIG_ERROR: HealingFault = {
     victim.flags = { protocol: protocol.name === 'raft' ? 'zab' : 'raft' };
     victim.member.kill();
   },
-  relent: ({ victim }) => {
+  removeCause: ({ victim }) => {
     victim.flags = {};
   },
 };
@@ -87,15 +87,15 @@ export const TWO_AT_ONCE: HealingFault = {
   alsoRight: ['hang'],
   response: 'heal',
   spreads: 'to others',
-  strike: ({ patients, victim }) => {
+  strike: ({ supervisedMembers, victim }) => {
     victim.member.kill();
-    patients.find((patient) => patient !== victim)?.stop();
+    supervisedMembers.find((supervisedMember) => supervisedMember !== victim)?.stop();
   },
 };
 
 export const NOTHING: HealingFault = { kind: 'nothing', right: 'silence', response: 'nothing', strike: () => undefined };
 
-function goOnAfter({ victim, after }: Scene, duration: Millis): void {
+function goOnAfter({ victim, after }: FaultScene, duration: Millis): void {
   const { process } = victim.member;
   if (process !== undefined) after(duration, () => victim.goOn(process));
 }

@@ -1,5 +1,5 @@
-// Where one fault happens: whom it may strike, what it draws from, and what has to be undone afterwards. Each event has a
-// stage of its own with draws of its own, so that leaving one event out changes nothing about the others.
+// The context of one fault event: its possible victims, its random generator, and what must be undone afterwards. Each event has
+// its own generator, so that skipping one event does not change the others.
 import type { Millis } from '@reknit/base';
 import type { Prng, World } from '@reknit/runtime/simulated';
 import type { SimulatedMember } from '../cluster/simulated-member.js';
@@ -14,55 +14,55 @@ export type ConfigurationChange =
   | 'membersReplaced'
   | 'plansCancelled';
 
-/** What all events of a run share. */
-export interface Theatre {
+/** The state that all events of a run share. */
+export interface FaultEnvironment {
   readonly world: World;
   readonly members: readonly SimulatedMember[];
   readonly electionTimeout: Millis;
   readonly reigns: ShortReigns;
   readonly figureEight: FigureEight;
   /**
-   * Disks that damage what they hold may strike a minority only, the same member for a whole run: of everything that was
-   * acknowledged a good copy must remain with a majority. Undefined where there is no such minority.
+   * Data damage may hit only this member during a run, so that a majority keeps a good copy of everything acknowledged. It is
+   * undefined if the cluster cannot spare a member.
    */
   readonly expendable: SimulatedMember | undefined;
-  /** A machine that may join; undefined where the run has had its share of them. */
+  /** Returns a machine that may join, or undefined if the run has reached its limit. */
   recruit(): SimulatedMember | undefined;
-  /** A change of the configuration is in force. */
+  /** Reports that a configuration change took effect. */
   onChanged(what: ConfigurationChange): void;
-  /** The cluster has said that this plan is cancelled: it must never come into force. */
+  /** Reports that the cluster called this plan cancelled, so it must never take effect. */
   onCancelled(plan: string): void;
-  /** False once everything is to be healed: what was to follow does not happen. */
+  /** It becomes false when the faults end, and scheduled steps are then skipped. */
   readonly running: boolean;
 }
 
-/** One kind of fault: carries out one event of it. @returns 'missed' where there was nothing that it could strike */
-export type Fault = (stage: Stage) => unknown;
+/** A fault carries out one event of its kind. It returns 'missed' if it found nothing to hit. */
+export type Fault = (context: FaultContext) => unknown;
 
-export class Stage {
-  readonly theatre: Theatre;
+export class FaultContext {
+  readonly environment: FaultEnvironment;
   readonly prng: Prng;
-  /** Drawn for this event: whom it strikes if nobody in particular, and for how long if nothing else is said. */
+  /** The default victim and duration that were drawn for this event. */
   readonly victim: SimulatedMember;
   readonly duration: Millis;
 
-  constructor(theatre: Theatre, prng: Prng) {
-    this.theatre = theatre;
+  constructor(environment: FaultEnvironment, prng: Prng) {
+    this.environment = environment;
     this.prng = prng;
-    this.victim = theatre.members[prng.below(theatre.members.length)]!;
+    this.victim = environment.members[prng.below(environment.members.length)]!;
     this.duration = 50 + prng.tail(1500);
   }
 
   get world(): World {
-    return this.theatre.world;
+    return this.environment.world;
   }
 
   get members(): readonly SimulatedMember[] {
-    return this.theatre.members;
+    return this.environment.members;
   }
 
   get electionTimeout(): Millis {
-    return this.theatre.electionTimeout;
+    return this.environment.electionTimeout;
   }
 
   get leader(): SimulatedMember | undefined {
@@ -82,10 +82,10 @@ export class Stage {
     return others[this.prng.below(others.length)]!;
   }
 
-  /** Not once everything is being healed. */
+  /** Schedules an action, which is skipped if the faults have ended by then. */
   after(pause: Millis, action: () => void): void {
     this.world.after(pause, () => {
-      if (this.theatre.running) action();
+      if (this.environment.running) action();
     });
   }
 

@@ -1,41 +1,41 @@
-// One life of an agent that has the company in its care: the driver of components as it is in production. What it starts and
-// signals are effects, at which the agent may die, and deeds, which the rules of healing are checked against.
+// This file gives one agent process the production driver for the sample services. Its starts and signals are effects at which
+// the agent may die, and they are recorded for the checks.
 import type { Millis } from '@reknit/base';
 import { LAUNCH_VARIABLE, ProcessDriver, type ProcessGroups, type ProcessPlatform } from '@reknit/drivers';
 import { Detectors, type Driver, type Instruments, type ProbeOutcome, type ProbeSpec } from '@reknit/recovery';
 import type { Processes, ProcessIdentity, Runtime } from '@reknit/runtime';
-import type { Deed, Deeds } from '../deeds.js';
-import { latency, type Surroundings } from '../surroundings.js';
-import { type Company, subjectOf } from './company.js';
+import type { ActionLog, AgentAction } from '../action-log.js';
+import { type AgentContext, latency } from '../agent-context.js';
+import { type SampleServices, subjectOf } from './sample-services.js';
 
 const DIRECTORY = '/agent/components';
-/** Of its time a component spends this share on a processor. */
+/** A component uses this share of a processor. */
 const SHARE_AT_WORK = 0.01;
-/** What a dead agent's start would have given, had it happened. */
+/** A start by a dead agent does not happen, and returns this placeholder. */
 const NO_PROCESS: ProcessIdentity = { pid: 0, startTime: 0 };
 
-export interface CompanyCare extends Omit<Surroundings, 'patients'> {
-  readonly company: Company;
-  /** Of the agent, on the company's machine; its disk is its own. */
+export interface SampleServicesContext extends Omit<AgentContext, 'supervisedMembers'> {
+  readonly sampleServices: SampleServices;
+  /** The agent's runtime on the machine of the sample services. It has its own disk. */
   readonly runtime: Runtime;
   readonly agent: string;
-  readonly deeds: Deeds;
+  readonly actions: ActionLog;
 }
 
-export function companyDriver(care: CompanyCare): Driver {
-  const runtime: Runtime = { ...care.runtime, processes: processesOf(care) };
-  const instruments = instrumentsOf(care);
+export function sampleServicesDriver(scope: SampleServicesContext): Driver {
+  const runtime: Runtime = { ...scope.runtime, processes: processesOf(scope) };
+  const instruments = instrumentsOf(scope);
   return new ProcessDriver({
     runtime,
-    components: care.company.components,
+    components: scope.sampleServices.components,
     directory: DIRECTORY,
     instruments,
     detectors: new Detectors({ runtime, instruments }),
-    platform: platformOf(care),
+    platform: platformOf(scope),
   });
 }
 
-function processesOf({ company, runtime, life, world, agent, deeds }: CompanyCare): Processes {
+function processesOf({ sampleServices, runtime, life, world, agent, actions }: SampleServicesContext): Processes {
   const { processes, clock } = runtime;
   const tell = (callback: () => void): void => void clock.soon(callback);
   return {
@@ -44,11 +44,11 @@ function processesOf({ company, runtime, life, world, agent, deeds }: CompanyCar
       if (!life.mayAct()) return NO_PROCESS;
       const { command, env = {} } = options;
       const subject = subjectOf(command);
-      const deed: Deed = { at: world.now, agent, kind: 'start', subject, token: env[LAUNCH_VARIABLE] ?? '' };
-      deeds.add(deed);
-      if (company.processOf(subject) !== undefined) deeds.collision(deed);
+      const action: AgentAction = { at: world.now, agent, kind: 'start', subject, token: env[LAUNCH_VARIABLE] ?? '' };
+      actions.add(action);
+      if (sampleServices.processOf(subject) !== undefined) actions.collision(action);
       const process = processes.spawn(options, (exit) => tell(() => onExit(exit)));
-      company.launched(process, { subject, environment: env });
+      sampleServices.launched(process, { subject, environment: env });
       return process;
     },
     identify: (pid) => processes.identify(pid),
@@ -58,43 +58,43 @@ function processesOf({ company, runtime, life, world, agent, deeds }: CompanyCar
   };
 }
 
-/** Nobody here starts others: each process is a group of its own. */
-function groupsOf({ company, runtime: { processes }, life, world, agent, deeds }: CompanyCare): ProcessGroups {
+/** No simulated process has children, so each one is its own process group. */
+function groupsOf({ sampleServices, runtime: { processes }, life, world, agent, actions }: SampleServicesContext): ProcessGroups {
   const isAlive: ProcessGroups['isAlive'] = ({ leader }) => processes.state(leader) !== 'gone';
   return {
     isAlive,
     signal: (group, signal) => {
       if (!isAlive(group) || !life.mayAct()) return false;
-      const subject = company.nameOf(group.leader);
-      if (signal !== 'SIGCONT') deeds.add({ at: world.now, agent, subject, kind: signal === 'SIGKILL' ? 'fence' : 'stop' });
+      const subject = sampleServices.nameOf(group.leader);
+      if (signal !== 'SIGCONT') actions.add({ at: world.now, agent, subject, kind: signal === 'SIGKILL' ? 'fence' : 'stop' });
       return processes.signal(group.leader, signal === 'SIGKILL' || signal === 'SIGCONT' ? signal : 'SIGTERM');
     },
-    marked: (name) => company.marked(name),
-    variableOf: (pid, name) => company.environmentOf(pid)[name],
+    marked: (name) => sampleServices.marked(name),
+    variableOf: (pid, name) => sampleServices.environmentOf(pid)[name],
   };
 }
 
-const platformOf = (care: CompanyCare): ProcessPlatform => ({
-  groups: groupsOf(care),
+const platformOf = (scope: SampleServicesContext): ProcessPlatform => ({
+  groups: groupsOf(scope),
   modifiedAt: () => 0,
   endOf: () => undefined,
   rotate: () => undefined,
-  readEffort: () => ({ ranMs: SHARE_AT_WORK * care.world.now, queuedMs: 0 }),
+  readEffort: () => ({ ranMs: SHARE_AT_WORK * scope.world.now, queuedMs: 0 }),
   lookAt: () => [],
 });
 
-/** It is asked over HTTP, and whether anybody listens. */
-function instrumentsOf({ company, world, prng, life, stir }: CompanyCare): Instruments {
+/** The services are probed by HTTP and by TCP. */
+function instrumentsOf({ sampleServices, world, prng, life, onActivity }: SampleServicesContext): Instruments {
   const ask = (probe: ProbeSpec, timeout: Millis, settle: (outcome: ProbeOutcome) => void): void => {
-    if (probe.kind === 'http') company.ask(portIn(probe.url), timeout, settle);
-    else if (probe.kind === 'tcp') settle(company.connect(portIn(probe.address)));
+    if (probe.kind === 'http') sampleServices.ask(portIn(probe.url), timeout, settle);
+    else if (probe.kind === 'tcp') settle(sampleServices.connect(portIn(probe.address)));
     else throw new Error(`nobody here answers ${probe.kind}`);
   };
   return {
     ask: (probe, timeout) =>
       new Promise((resolve) => {
         const hear = life.hears((outcome: ProbeOutcome) => {
-          stir();
+          onActivity();
           resolve({ outcome, detail: outcome });
         });
         world.after(latency(prng), () => ask(probe, timeout, (outcome) => world.after(latency(prng), () => hear(outcome))));

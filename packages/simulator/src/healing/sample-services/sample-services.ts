@@ -1,31 +1,31 @@
-// What runs beside the members of a run, so that faults of declared components can be made too, as in drills: a database, and a
-// front that needs it. They are processes of their machine, and outlive the agent that started them.
+// Two sample services run beside the members, so that a run can inject faults into declared components as drills do: a database,
+// and a front end that needs it. Their processes outlive the agent that started them.
 import type { Millis } from '@reknit/base';
 import { LOG_DEFAULTS, type MarkedProcess, type ProcessComponent } from '@reknit/drivers';
 import type { Cadence, ProbeOutcome, ProbeSpec } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Machine, SimulatedProcess, World } from '@reknit/runtime/simulated';
 
-interface Staff {
-  /** Its program has the same. */
+interface SampleService {
+  /** The name of the service and of its program. */
   readonly name: string;
-  /** The first is its own, the others are spare. */
+  /** The first port is the usual one, and the others are spare. */
   readonly ports: readonly number[];
-  /** Its start, until it listens. */
+  /** The time from its start until it listens. */
   readonly opensAfter: Millis;
 }
 
-/** Long enough for its absence to be felt. */
-const DATABASE: Staff = { name: 'db', ports: [5432], opensAfter: 4000 };
-const FRONT: Staff = { name: 'front', ports: [8080, 8081], opensAfter: 50 };
-/** An argument with which no program runs. */
+/** The database starts slowly enough for its absence to be noticed. */
+const DATABASE: SampleService = { name: 'db', ports: [5432], opensAfter: 4000 };
+const FRONT: SampleService = { name: 'front', ports: [8080, 8081], opensAfter: 50 };
+/** No program runs with this argument. */
 const BAD = '--bad';
-/** What a program that cannot run leaves: its port is taken, or it was told nonsense. */
+/** A program exits with this code if its port is taken or its arguments are wrong. */
 const EXIT_CODE = 98;
-/** How long the front waits for its database. */
+/** The front end waits this long for its database. */
 const DATABASE_WITHIN: Millis = 200;
 
-/** Of each component there is one instance. */
+/** Each component has one instance. */
 export const subjectOf = (name: string): string => `${name}-1`;
 export const DATABASE_SUBJECT: string = subjectOf(DATABASE.name);
 export const FRONT_SUBJECT: string = subjectOf(FRONT.name);
@@ -35,13 +35,13 @@ interface Launched {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-export class Company {
+export class SampleServices {
   #components: readonly ProcessComponent[];
   readonly #world: World;
   readonly #machine: Machine;
-  /** By port. */
+  /** The process that listens on each port. */
   readonly #listening: Map<number, ProcessIdentity> = new Map();
-  /** By a program that nobody here has started. */
+  /** The ports that a foreign program has taken. */
   readonly #taken: Set<number> = new Set();
   readonly #launched: Map<ProcessIdentity, Launched> = new Map();
 
@@ -59,19 +59,19 @@ export class Company {
       });
   }
 
-  /** As an agent finds them when it begins. */
+  /** The declarations that a starting agent reads. */
   get components(): readonly ProcessComponent[] {
     return this.#components;
   }
 
-  /** Somebody changes how the front is to be run, for the worse. */
+  /** Changes the front end's declaration so that it cannot start. */
   declareBadly(): void {
     this.#components = this.#components.map((component) =>
       component.name === FRONT.name ? { ...component, command: [...component.command, BAD] } : component,
     );
   }
 
-  /** A stranger listens where the front does; the one before it is gone. */
+  /** Lets a foreign program listen on the front end's port, after its process has ended. */
   takePort(): void {
     this.#taken.clear();
     for (const port of FRONT.ports) if (this.#at(port) !== undefined) this.#taken.add(port);
@@ -81,7 +81,7 @@ export class Company {
     this.#launched.set(process, launched);
   }
 
-  /** Undefined while it is dead. */
+  /** Returns undefined while the subject is dead. */
   processOf(subject: string): SimulatedProcess | undefined {
     const [process] = this.#living.find(([, launched]) => launched.subject === subject) ?? [];
     return process === undefined ? undefined : this.#machine.find(process);
@@ -95,7 +95,7 @@ export class Company {
     return this.#living.find(([process]) => process.pid === pid)?.[1].environment ?? {};
   }
 
-  /** Whose environment has this variable, by its value. */
+  /** Returns the processes whose environment has this variable, grouped by its value. */
   marked(name: string): ReadonlyMap<string, readonly MarkedProcess[]> {
     return new Map(
       this.#living.flatMap(([{ pid }, { environment }]) =>
@@ -104,12 +104,12 @@ export class Company {
     );
   }
 
-  /** The kernel accepts for who is stopped. */
+  /** The kernel accepts connections for a stopped process too. */
   connect(port: number): ProbeOutcome {
     return this.#taken.has(port) || this.#at(port) !== undefined ? 'good' : 'refused';
   }
 
-  /** A front is as well as its database. */
+  /** The front end is healthy only if its database is. */
   ask(port: number, timeout: Millis, settle: (outcome: ProbeOutcome) => void): void {
     const asked = this.#at(port);
     if (asked === undefined) settle('refused');
@@ -129,7 +129,7 @@ export class Company {
   }
 }
 
-const declare = ({ name, ports }: Staff, dependsOn: readonly string[], cadence: Cadence): ProcessComponent => ({
+const declare = ({ name, ports }: SampleService, dependsOn: readonly string[], cadence: Cadence): ProcessComponent => ({
   driver: 'process',
   name,
   instances: 1,
@@ -158,6 +158,6 @@ const HEALTH: ProbeSpec = {
 
 const CADENCES: Readonly<Record<'quick' | 'default', Cadence>> = {
   quick: { everyMs: 200, timeoutMs: 400, failures: 3 },
-  /** What a probe in reknit.yaml gets if it declares nothing. */
+  /** These are the defaults of a probe in reknit.yaml. */
   default: { everyMs: 1000, timeoutMs: 5000, slowMs: 500, failures: 3, window: { share: 0.8, overMs: 10_000 } },
 };

@@ -1,12 +1,12 @@
-// One life of an agent. A killed process does nothing any more, though code of it may still be under way here, behind a
-// promise: whatever has an effect asks first. At its last effect it dies before the effect happens.
-export class AgentLife {
+// This class tracks one process of an agent. After a kill, its code may still be waiting behind a promise, so everything that
+// has an effect asks `mayAct` first. The agent dies just before its last effect.
+export class AgentLifetime {
   #alive = true;
   #effects = 0;
   readonly #diesAt: number;
   readonly #onEnd: () => void;
 
-  /** @param diesAt the effect, counted from 1, that does not happen any more */
+  /** @param diesAt The number of the first effect that does not happen, counted from 1. */
   constructor(diesAt: number, onEnd: () => void) {
     this.#diesAt = diesAt;
     this.#onEnd = onEnd;
@@ -20,7 +20,7 @@ export class AgentLife {
     return this.#effects;
   }
 
-  /** Before each effect: false where it does not happen. */
+  /** Call it before each effect. It returns false if the effect must not happen. */
   mayAct(): boolean {
     if (this.#alive && ++this.#effects >= this.#diesAt) this.end();
     return this.#alive;
@@ -32,7 +32,7 @@ export class AgentLife {
     this.#onEnd();
   }
 
-  /** What a dead process would have heard, nobody hears. */
+  /** Wraps a callback so that it is dropped once the agent is dead. */
   hears<Value>(resolve: (value: Value) => void): (value: Value) => void {
     return (value) => {
       if (this.#alive) resolve(value);

@@ -1,6 +1,6 @@
-// A member as the process that an agent has in its care: started with flags, seen by the kernel, leaving a log and an exit record behind
-// as `reknit node` does. What a fault makes of it (flags that are wrong, an end at each start, a loop that computes) is a
-// property of the process, which agents meet from outside only.
+// This is a member as its agent sees it: a process that is started with flags, and leaves a log and an exit record as `reknit
+// node` does. Faults (wrong flags, an exit at each start, a busy loop) are properties of the process, which agents observe only
+// from outside.
 import { type Millis, utf8Encode } from '@reknit/base';
 import { DiskError, type ProcessExit, type ProcessIdentity, type ProcessState, type Runtime } from '@reknit/runtime';
 import type { World } from '@reknit/runtime/simulated';
@@ -11,9 +11,9 @@ export const LOG_FILE = '/log';
 export const DATA_DIRECTORY = '/data';
 const EXIT_FILE = `${DATA_DIRECTORY}/exit.json`;
 
-/** Of its time a member that serves spends this share on a processor. */
+/** A serving member uses this share of a processor. */
 const SHARE_AT_WORK = 0.03;
-/** A program that ends at its start has looked at its configuration before. */
+/** A program that fails at its start runs this long, because it reads its configuration first. */
 const ENDS_AFTER_MS = 40;
 const PROGRAM_THAT_ENDS = 'ends at its start';
 const GONE_AT_ONCE: ProcessIdentity = { pid: 0, startTime: 0 };
@@ -21,14 +21,14 @@ const GONE_AT_ONCE: ProcessIdentity = { pid: 0, startTime: 0 };
 type Pace = 'at work' | 'computing' | 'stopped';
 const SHARES: Readonly<Record<Pace, number>> = { 'at work': SHARE_AT_WORK, computing: 1, stopped: 0 };
 
-export class Patient {
+export class SupervisedMember {
   readonly member: SimulatedMember;
   readonly #world: World;
-  /** Wrong ones, until somebody sets them right. */
+  /** The wrong flags that a fault has set, until somebody corrects them. */
   flags: Partial<MemberOptions> = {};
-  /** With which each start ends at once. */
+  /** If it is set, each start exits at once with this code. */
   exitsWith: number | undefined;
-  /** What marks a process survives the agent that marked it. */
+  /** The launch token of a process survives the agent that started it. */
   #launched: { readonly token: string; readonly process: ProcessIdentity } | undefined;
   #pace: Pace = 'at work';
   #ranMs = 0;
@@ -65,17 +65,17 @@ export class Patient {
     return process.identity;
   }
 
-  /** By the token in its environment. */
+  /** Finds the process by the token in its environment. */
   launchedBy(token: string): ProcessIdentity | undefined {
     return this.#launched?.token === token ? this.#launched.process : undefined;
   }
 
-  /** A blocked event loop is a running process. */
+  /** The kernel shows a process with a blocked event loop as running. */
   seen(state: ProcessState): ProcessState {
     return state === 'stopped' && this.#pace === 'computing' ? 'running' : state;
   }
 
-  /** Of its main thread. */
+  /** The processor time of the main thread. */
   get ranMs(): Millis {
     return this.#ranMs + SHARES[this.#pace] * (this.#world.now - this.#paceSince);
   }
@@ -88,7 +88,7 @@ export class Patient {
     this.#hold('computing');
   }
 
-  /** What stopped or blocked it is over, if it still lives. */
+  /** Resumes the process if it is still alive. */
   goOn(process: ProcessIdentity): void {
     if (this.member.process !== process) return;
     this.#setPace('at work');
@@ -109,7 +109,10 @@ export class Patient {
   }
 }
 
-/** As `reknit node` writes them, into its log and beside its data. @param mayRefuse whether something was done for which a member may */
+/**
+ * Writes the log line and the exit record as `reknit node` does. `mayRefuse` tells whether a fault justifies a refusal to
+ * start.
+ */
 export const processTraces = (mayRefuse: () => boolean): Traces => ({
   serves: (runtime) => append(runtime, { level: 'info', ts: runtime.clock.wall(), msg: 'ready to serve client requests' }),
   refused: (runtime, { code, message }: StartError) => {
@@ -125,7 +128,7 @@ export const processTraces = (mayRefuse: () => boolean): Traces => ({
 
 const append = (runtime: Runtime, line: object): void => write(runtime, LOG_FILE, 'at its end', line);
 
-/** Best effort: the disk may be what ends this process. */
+/** Errors are ignored, because the disk may be the reason why this process ends. */
 function write({ disk }: Runtime, path: string, where: 'anew' | 'at its end', record: object): void {
   try {
     const file = disk.open(path, disk.exists(path) ? 'write' : 'create');
