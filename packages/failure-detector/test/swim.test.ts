@@ -212,7 +212,6 @@ describe('a slow member', () => {
 
   test('kills healthy members in plain SWIM, and hardly any with Lifeguard', () => {
     const count = (swim: Partial<SwimOptions>): number => [1, 2, 3].reduce((sum, seed) => sum + falselyDead(seed, swim), 0);
-    // The table of docs/concepts/swim-and-lifeguard.md.
     expect({
       'plain SWIM': count({ healthMax: 0, suspicionSpread: 1 }),
       'LHA-Probe alone': count({ suspicionSpread: 1 }),
