@@ -45,7 +45,7 @@ const seconds = Number(values.seconds);
 
 const agentOf = (dataDir) => JSON.parse(readFileSync(join(dataDir, 'agent/agent.json'), 'utf8')).process.pid;
 
-/** Of all its threads, in user and kernel mode. */
+/** Returns the processor time of all threads, in user and kernel mode. */
 function processorSeconds(pid) {
   const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ').at(-1).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;

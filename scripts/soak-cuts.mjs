@@ -19,7 +19,7 @@ const USAGE = `npm run soak:cuts -- [--seconds 4,14,30] [--rounds N] [--minutes 
   --launcher FILE  the packages/cli/bin/reknit.mjs of another build, for the members
   --json FILE      the sums as JSON`;
 
-/** The resolution of what is measured. */
+/** This is the resolution of the measurement. */
 const WRITE_EVERY_MS = 50;
 const WRITE_TIMEOUT_MS = 3000;
 const SETTLE_MS = 2000;

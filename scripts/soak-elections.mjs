@@ -26,12 +26,12 @@ const LOADERS = 2;
 const IN_FLIGHT_PER_MEMBER = 100;
 const VALUE_BYTES = 100;
 const KEYS = 100_000;
-/** One write to each member: the resolution of what is measured. */
+/** Each member gets one write per interval, which is the resolution of the measurement. */
 const PROBE_EVERY_MS = 5;
 const PROBE_WITHIN_MS = 1000;
 const PROGRESS_EVERY_MS = 30_000;
 const ANSWER_WITHIN_MS = 30_000;
-/** Before each stop, of random length: stops fall anywhere between two heartbeats. */
+/** The pause before each stop is random, so that stops fall anywhere between two heartbeats. */
 const SETTLE_MS_MIN = 2000;
 const SETTLE_MS_SPREAD = 1000;
 const PROBING_BEFORE_STOP_MS = 200;
@@ -171,7 +171,7 @@ class Cluster {
   }
 }
 
-/** Of all keyspaces together: how often there was an election, as the member that knows of most of them says. */
+/** Returns the number of elections in all keyspaces, according to the member that knows of the most. */
 async function electionsOf(cluster) {
   const rounds = new Map();
   for (const { clientPort } of cluster.members) {
@@ -256,7 +256,7 @@ async function stopLeaders(cluster, rounds) {
   return median;
 }
 
-/** What the members said about each other: the evidence when an election was false. */
+/** Collects the members' suspicions of each other, as evidence for a false election. */
 async function accusations(cluster) {
   for (const member of cluster.members) {
     for await (const line of createInterface({ input: createReadStream(cluster.logOf(member)) })) {
@@ -266,7 +266,7 @@ async function accusations(cluster) {
 }
 
 async function main() {
-  // What other programs wrote before must not hold up the members' disk half a minute from now.
+  // Earlier writes of other programs must not hold up the members' disk during the soak.
   execFileSync('sync');
   const home = values.directory ?? mkdtempSync(join(tmpdir(), 'reknit-elections-'));
   const cluster = await Cluster.start(join(home, 'cluster'));

@@ -19,7 +19,7 @@ export const LIMIT_OPTIONS = {
 };
 
 const PROGRESS_EVERY_MS = 10_000;
-/** Kept in words; more are counted. A soak that fails everywhere must not fill the memory with why. */
+/** This many objections are kept as text, and more are only counted, so that a failing soak does not fill the memory. */
 const OBJECTIONS_MAX = 100;
 
 /**
@@ -82,7 +82,7 @@ export async function runSoak(soak, limits, parts = {}) {
   });
   const note = (report) => {
     for (const line of report?.lines ?? []) say(line);
-    // At once: who waits for the end of a night learns too late that its first minute had failed.
+    // Print objections at once, so that a long soak does not hide an early failure.
     for (const objection of ledger.add(report ?? {})) say(`✗ ${objection}`);
   };
   const progress = setInterval(() => say(`${seconds()} s: ${ledger.spoken()}`), PROGRESS_EVERY_MS);
@@ -112,7 +112,7 @@ export async function runSoak(soak, limits, parts = {}) {
   return exitCode;
 }
 
-/** As many at once as the soak has room for. A round that throws is an objection, and the others go on. */
+/** Runs as many rounds at once as the soak allows. A round that throws is an objection, and the others continue. */
 async function makeRounds({ soak, session, limits, note, say, ledger, goesOn }) {
   let next = 1;
   const worker = async () => {

@@ -69,7 +69,7 @@ function simulationOptions() {
   };
 }
 
-/** One run a message, so that a slow one holds up nobody else's. */
+/** Each message carries one run, so that a slow run holds up no others. */
 function work() {
   const options = simulationOptions();
   process.on('message', ({ seed, protocol }) => {

@@ -20,7 +20,7 @@ const USAGE = `npm run soak -- [--rounds 30] [--all 5] [--minutes M] [--faults k
   npm run soak -- --minutes 60 --json soak.json`;
 
 const FAULTS = ['kill', 'stall', 'cut', 'stop'];
-/** When only the time is given. */
+/** This applies if only the time is given. */
 const ALL_EVERY = 6;
 
 const { values } = parseArgs({

@@ -58,7 +58,7 @@ async function measure(options: Options): Promise<number> {
   return results.length === options.suites.length && results.every(isWhole) ? 0 : 1;
 }
 
-/** Removed however the process ends; what else lies in `parent` is not ours. */
+/** The directory is removed however the process ends. Nothing else in `parent` is touched. */
 function ownDirectory(parent: string): string {
   mkdirSync(parent, { recursive: true });
   const directory = mkdtempSync(join(resolve(parent), 'reknit-bench-'));
@@ -90,7 +90,7 @@ async function measureSuite<K extends Kind>(kind: K, options: Options): Promise<
   return { ...run, ...body } as unknown as Results[K];
 }
 
-/** Those that are installed; the others are named. */
+/** Returns the installed systems, and reports the others. */
 function present(names: readonly SystemName[], options: Options): readonly System[] {
   const { profiles } = options;
   const nodeFlags = profiles === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(profiles)}`];

@@ -1,4 +1,4 @@
-// The command line.
+// This file parses the command line.
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { ReknitName, SystemName } from './cluster/systems.js';
@@ -6,26 +6,26 @@ import { KINDS, type KillLoad, type Kind } from './report/results.js';
 
 export interface Options {
   readonly suites: readonly Kind[];
-  /** Beside Reknit; undefined: each suite's own. */
+  /** The systems to measure beside Reknit. By default each suite has its own. */
   readonly peers: readonly string[] | undefined;
-  /** With which protocols; none: the peers alone. */
+  /** Reknit's protocols to measure. If it is empty, only the peers run. */
   readonly reknit: readonly ReknitName[];
   readonly rounds: number | undefined;
   readonly requests: number;
   readonly inFlight: readonly number[] | undefined;
-  /** Of open loops. */
+  /** The rates of open loops. */
   readonly rates: readonly number[] | undefined;
   readonly loads: readonly KillLoad[];
   readonly perSecond: number | undefined;
-  /** Of the loop's store. */
+  /** The number of keys for the suite `loop`. */
   readonly keys: number | undefined;
   readonly leases: number;
   readonly directory: string;
   /** Class path of another ZooKeeper than Debian's. */
   readonly zooKeeper: string | undefined;
-  /** Where Reknit's members leave profiles when they end. */
+  /** The folder to which Reknit's members write profiles when they exit. */
   readonly profiles: string | undefined;
-  /** Fewer rounds and keys. */
+  /** A quick run has fewer rounds and keys. */
   readonly quick: boolean;
   readonly docs: boolean;
 }

@@ -53,7 +53,7 @@ function callersOf(nodes: readonly ProfileNode[]): ReadonlyMap<number, ProfileNo
   return callers;
 }
 
-/** Microseconds by node. */
+/** Returns the self time of each node, in microseconds. */
 export function selfTimes({ samples, timeDeltas }: Profile): ReadonlyMap<number, number> {
   const times = new Map<number, number>();
   for (const [at, node] of samples.entries()) times.set(node, (times.get(node) ?? 0) + (timeDeltas[at] ?? 0));

@@ -1,4 +1,4 @@
-// One random damage to one real file.
+// This file applies one random damage to one real file.
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const KINDS = ['flip', 'cut', 'zero', 'repeat', 'swap'];

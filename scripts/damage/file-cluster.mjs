@@ -7,7 +7,7 @@ import { createNodeDisk } from '@reknit/runtime/node';
 import { createWorld } from '@reknit/runtime/simulated';
 import { joinCluster, MEMBER_DEFAULTS, StartError, StoreMember, servicesOf } from '@reknit/store';
 
-/** Codecs by their names. */
+/** The codecs are looked up by name. */
 const api = { ...etcdApi };
 const VIRTUAL_MS_MAX = 60_000;
 const CONTEXT = { metadata: () => undefined, authority: '', timeout: undefined, peer: 'soak', open: true, onCancel: () => {} };
@@ -49,9 +49,9 @@ export class FileCluster {
 
 class FileMember {
   ready = false;
-  /** The StartError with which it refused to start or to go on. */
+  /** The StartError with which the member refused to start or to continue. */
   refusal;
-  /** What it logged as an error. */
+  /** The errors that the member logged. */
   errors = [];
   store;
   #cluster;
@@ -75,7 +75,7 @@ class FileMember {
     this.#create(this.#boot());
   }
 
-  /** As a new member with an empty directory. */
+  /** Joins as a new member with an empty directory. */
   join() {
     this.options = { ...this.options, dataDirectory: `${this.options.dataDirectory}-new`, initialClusterState: 'existing' };
     const runtime = this.#boot();

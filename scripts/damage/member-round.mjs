@@ -31,7 +31,7 @@ export async function memberRound({ kind, size, prng, home, directory, say }) {
   const history = prng.chance(0.5) ? 'whole' : 'shortened';
   const options = { ...OPTIONS, ...HISTORIES[history], protocol };
   const name = `${size}-${protocol}-${history}`;
-  // On disk, so that it outlives a worker that dies.
+  // The template is kept on disk, so that it outlives a worker that dies.
   const template = join(home, `${name}.json`);
   if (!existsSync(template)) writeFileSync(template, JSON.stringify(await makeTemplate(join(home, name), size, options)));
   const { files, expected } = JSON.parse(readFileSync(template, 'utf8'));

@@ -1,4 +1,4 @@
-// Three members of one system as real processes on loopback, nothing beside them: who is killed stays dead until `start`.
+// A cluster is three real processes of one system on loopback, without a supervisor. A killed member stays dead until `start`.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -12,28 +12,28 @@ import { cpuSeconds, residentMegabytes, waitedSeconds } from './proc.js';
 import type { MemberPlace, System } from './systems.js';
 
 const MEMBERS = 3;
-/** For clients, for peers, and for elections where these have one of their own. */
+/** A member has a port for clients, one for peers, and one for ZooKeeper's elections. */
 const PORTS_OF_MEMBER = 3;
 const READY_WITHIN_MS = 60_000;
 const POLL_MS = 20;
-/** Of a start that is timed. */
+/** A timed start is polled at this interval. */
 const READY_POLL_MS = 5;
 const STOP_GRACE_MS = 10_000;
-/** Entries: a member that is so close has caught up, though writes go on. */
+/** A member that lags by at most this many entries counts as caught up while writes continue. */
 const LAG_MAX = 64n;
 
-export interface Member {
+export interface MemberProcess {
   readonly place: MemberPlace;
   child: ChildProcess | undefined;
 }
 
 export interface Resources {
-  /** Of all members together. */
+  /** The processor time of all members together. */
   readonly cpuSeconds: number;
   readonly residentMegabytes: number;
 }
 
-/** Ended with this process, however it ends. */
+/** These processes are killed when this one ends, however it ends. */
 const children = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const child of children) child.kill('SIGKILL');
@@ -41,7 +41,7 @@ process.on('exit', () => {
 
 export class Cluster {
   readonly system: System;
-  readonly members: readonly Member[];
+  readonly members: readonly MemberProcess[];
   readonly #directory: string;
 
   private constructor(system: System, directory: string, ports: readonly number[]) {
@@ -60,7 +60,7 @@ export class Cluster {
     }));
   }
 
-  /** Over an empty directory. Resolves when all members agree on a leader and a write was accepted. */
+  /** Starts in an empty directory, and resolves when all members agree on a leader and a write was accepted. */
   static async start(system: System, directory: string, members: number = MEMBERS): Promise<Cluster> {
     const cluster = await Cluster.prepare(system, directory, members);
     for (const member of cluster.members) cluster.start(member);
@@ -73,7 +73,7 @@ export class Cluster {
     return cluster;
   }
 
-  /** The directory is there, no member is started. */
+  /** Creates the directory without starting a member. */
   static async prepare(system: System, directory: string, members: number): Promise<Cluster> {
     rmSync(directory, { recursive: true, force: true });
     mkdirSync(directory, { recursive: true });
@@ -82,7 +82,7 @@ export class Cluster {
     return cluster;
   }
 
-  start(member: Member): void {
+  start(member: MemberProcess): void {
     const { name } = member.place;
     const log = openSync(join(this.#directory, `${name}.log`), 'a');
     const words = this.system.words(member.place, this.#places);
@@ -94,20 +94,20 @@ export class Cluster {
   }
 
   /** Returns when the kernel has taken the signal. */
-  kill(member: Member): void {
+  kill(member: MemberProcess): void {
     member.child?.kill('SIGKILL');
   }
 
-  /** It hangs: its sockets stay open, nothing is answered. */
-  pause(member: Member): void {
+  /** Makes the member hang: its sockets stay open, and nothing is answered. */
+  pause(member: MemberProcess): void {
     member.child?.kill('SIGSTOP');
   }
 
-  resume(member: Member): void {
+  resume(member: MemberProcess): void {
     member.child?.kill('SIGCONT');
   }
 
-  async ended(member: Member): Promise<void> {
+  async ended(member: MemberProcess): Promise<void> {
     const { child } = member;
     if (child !== undefined && child.exitCode === null && child.signalCode === null) await once(child, 'exit');
     member.child = undefined;
@@ -120,7 +120,7 @@ export class Cluster {
   }
 
   /** Resolves to the leader when all members follow it, have applied as much as it, and a write was accepted. */
-  async whole(): Promise<Member> {
+  async whole(): Promise<MemberProcess> {
     const deadline = performance.now() + READY_WITHIN_MS;
     for (;;) {
       const leader = await this.#agreedLeader();
@@ -134,7 +134,7 @@ export class Cluster {
   }
 
   /** Resolves when a write through this very member was accepted. */
-  async serves(member: Member): Promise<void> {
+  async serves(member: MemberProcess): Promise<void> {
     const deadline = performance.now() + READY_WITHIN_MS;
     while (!(await this.#accepts(member))) {
       if (performance.now() > deadline) throw new Error(`${member.place.name} accepts no write after ${READY_WITHIN_MS} ms`);
@@ -142,11 +142,11 @@ export class Cluster {
     }
   }
 
-  async status(member: Member): Promise<MemberStatus> {
+  async status(member: MemberProcess): Promise<MemberStatus> {
     return this.with(member, (control) => control.status());
   }
 
-  async with<T>(member: Member, ask: (control: MemberControl) => Promise<T>): Promise<T> {
+  async with<T>(member: MemberProcess, ask: (control: MemberControl) => Promise<T>): Promise<T> {
     const { clientPort } = member.place;
     const control = this.system.dialect === 'zookeeper' ? new ZooKeeperControl(clientPort) : new Control(clientPort);
     try {
@@ -164,7 +164,7 @@ export class Cluster {
     };
   }
 
-  #lastWords({ place }: Member): string {
+  #lastWords({ place }: MemberProcess): string {
     return readFileSync(join(this.#directory, `${place.name}.log`), 'utf8')
       .trimEnd()
       .split('\n')
@@ -176,12 +176,12 @@ export class Cluster {
     return this.members.map(({ place }) => place);
   }
 
-  /** Of each member's main thread so far. */
+  /** Returns the time that each member's main thread has waited for a processor so far. */
   waitedSeconds(): readonly number[] {
     return this.members.map(({ child }) => (child?.pid === undefined ? 0 : waitedSeconds(child.pid)));
   }
 
-  async #agreedLeader(): Promise<Member | undefined> {
+  async #agreedLeader(): Promise<MemberProcess | undefined> {
     const known = await Promise.all(this.members.map((member) => this.status(member).catch(() => undefined)));
     const leader = known.findIndex((status) => status !== undefined && status.leader === status.memberId);
     const status = known[leader];
@@ -194,15 +194,15 @@ export class Cluster {
     return (await this.#accepts(member)) ? member : undefined;
   }
 
-  #accepts(member: Member): Promise<boolean> {
+  #accepts(member: MemberProcess): Promise<boolean> {
     return this.with(member, (control) => control.put(Buffer.from('/bench/whole'), Buffer.from('yes'))).then(
       () => true,
       () => false,
     );
   }
 
-  /** Politely first: a profile, for example, is written at the end. */
-  async #stopMember(member: Member): Promise<void> {
+  /** Asks the member to stop before killing it, because a profile is written at the exit. */
+  async #stopMember(member: MemberProcess): Promise<void> {
     const { child } = member;
     child?.kill('SIGTERM');
     child?.kill('SIGCONT');

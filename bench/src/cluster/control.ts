@@ -1,4 +1,5 @@
-// Asks members what they know, over `node:http2`: not for speed. A refusal is thrown with its code and text.
+// This client asks members for their state over `node:http2`, where speed does not matter. A refusal is thrown with its code and
+// text.
 import { type ClientHttp2Session, connect } from 'node:http2';
 import type { MemberControl, MemberStatus } from './member-control.js';
 import { bytesField, bytesIn, countField, decodeFields, type Fields, numberIn } from './protobuf.js';
@@ -36,13 +37,13 @@ export class Control implements MemberControl {
     await this.#unary('/etcdserverpb.KV/Put', Buffer.concat([bytesField(1, key), bytesField(2, value)]));
   }
 
-  /** Linearizable. Undefined when there is no such key. */
+  /** Reads linearizably, and returns undefined if there is no such key. */
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const pair = bytesIn(await this.#range(key), 2);
     return pair.length === 0 ? undefined : bytesIn(decodeFields(pair), 5);
   }
 
-  /** Of the whole store, as a linearizable read sees it. */
+  /** Returns the store's revision, as a linearizable read sees it. */
   async revision(): Promise<bigint> {
     return numberIn(decodeFields(bytesIn(await this.#range(Uint8Array.of(0)), 1)), 3);
   }

@@ -1,8 +1,8 @@
-// What the harness asks of a member, whichever protocol it speaks. A refusal is thrown with its code and text.
+// This interface is what the harness needs from a member of any system. A refusal is thrown with its code and text.
 
 export interface MemberStatus {
   readonly memberId: bigint;
-  /** 0: it knows of none. */
+  /** It is 0 if the member knows of no leader. */
   readonly leader: bigint | 'untold';
   readonly term: bigint;
   readonly applied: bigint;
@@ -12,9 +12,9 @@ export interface MemberStatus {
 export interface MemberControl {
   readonly status: () => Promise<MemberStatus>;
   readonly put: (key: Uint8Array, value: Uint8Array) => Promise<void>;
-  /** Linearizable. Undefined when there is no such key. */
+  /** Reads linearizably, and returns undefined if there is no such key. */
   readonly get: (key: Uint8Array) => Promise<Uint8Array | undefined>;
-  /** What grows by one with each write of the load, as a linearizable read sees it. */
+  /** Returns a counter that grows by one with each write of the load, as a linearizable read sees it. */
   readonly revision: () => Promise<bigint>;
   readonly leases: () => Promise<number>;
   readonly close: () => void;

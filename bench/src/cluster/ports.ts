@@ -1,5 +1,4 @@
-// Ports below the range from which the kernel takes the near ends of connections: a member that was killed must find its
-// port free when it is started again.
+// These ports lie below the kernel's ephemeral range, so that a killed member finds its port free when it is started again.
 import { createServer } from 'node:net';
 
 const FIRST = 20_000;

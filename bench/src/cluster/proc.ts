@@ -1,4 +1,4 @@
-// What the kernel knows of a process (Linux, /proc).
+// These functions read processor times from Linux's /proc.
 import { readFileSync } from 'node:fs';
 
 /** USER_HZ: 100 on every architecture that Linux runs Node.js on. */
@@ -7,7 +7,7 @@ const TICKS_PER_SECOND = 100;
 const USER_TICKS = 11;
 const SYSTEM_TICKS = 12;
 
-/** User and system time of all its threads so far. */
+/** Returns the user and system time of all threads of the process. */
 export function cpuSeconds(pid: number): number {
   return parseCpuSeconds(readFileSync(`/proc/${pid}/stat`, 'utf8'));
 }
@@ -18,17 +18,17 @@ export function parseCpuSeconds(stat: string): number {
   return (Number(fields[USER_TICKS]) + Number(fields[SYSTEM_TICKS])) / TICKS_PER_SECOND;
 }
 
-/** How long its main thread has been ready to run without a processor to run on. */
+/** Returns how long the main thread has been runnable without a processor. */
 export const waitedSeconds = (pid: number): number =>
   parseWaitedSeconds(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8'));
 
-/** Nanoseconds on a processor, nanoseconds ready and waiting, slices. */
+/** The fields are nanoseconds on a processor, nanoseconds waiting, and the number of slices. */
 export const parseWaitedSeconds = (schedstat: string): number => Number(schedstat.split(' ')[1]) / 1e9;
 
-/** How long processors of this machine were ready and its host ran others on them: summed over all of them. */
+/** Returns the steal time, summed over all processors. */
 export const stolenSeconds = (): number => parseStolenSeconds(readFileSync('/proc/stat', 'utf8'));
 
-/** User, nice, system, idle, iowait, irq, softirq, steal. */
+/** The fields are user, nice, system, idle, iowait, irq, softirq and steal. */
 export const parseStolenSeconds = (stat: string): number =>
   Number(stat.slice(0, stat.indexOf('\n')).split(/ +/)[8]) / TICKS_PER_SECOND;
 

@@ -1,5 +1,5 @@
-// As much of protobuf as the harness needs to ask a cluster how it is. Written here once more on purpose: what checks the
-// servers shares no code with them.
+// This file decodes as much protobuf as the harness needs. It is written again on purpose, so that the checks share no code with
+// the servers.
 
 export type FieldValue = bigint | Uint8Array;
 /** The last value of each field. */
@@ -16,7 +16,7 @@ export function decodeFields(bytes: Uint8Array): Fields {
   return fields;
 }
 
-/** How often a repeated field occurs. */
+/** Counts the occurrences of a repeated field. */
 export function countField(bytes: Uint8Array, wanted: number): number {
   let count = 0;
   eachField(bytes, (number) => {

@@ -1,11 +1,11 @@
-// `reknit up` as a process of its own. What its agent has started outlives both: only the command ends it, so it is asked to and never killed.
+// This file runs `reknit up`. The programs that its agent starts outlive a kill, so the command is always asked to stop instead.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 export interface RunningUp {
-  /** Of the agent. */
+  /** The agent's pid. */
   readonly agent: number;
   readonly members: readonly number[];
   /** Ends all that it runs and removes the directory. */
@@ -14,7 +14,7 @@ export interface RunningUp {
 
 type Ready = Omit<RunningUp, 'stop'>;
 
-/** Resolves once everything serves. @param words that name the command, and its own flags */
+/** Resolves once everything serves. `words` are the command and its flags. */
 export async function reknitUp(file: string, words: readonly string[], directory: string): Promise<RunningUp> {
   const child = spawn(file, [...words, '--json', '--data', directory], { stdio: ['ignore', 'pipe', 'inherit'] });
   const end = (): boolean => child.kill('SIGINT');
@@ -22,7 +22,7 @@ export async function reknitUp(file: string, words: readonly string[], directory
   const ended = once(child, 'exit');
   const ready = await firstReady(createInterface(child.stdout));
   if (ready === undefined) throw new Error(`${file} ${words.join(' ')} ended before all that it runs served`);
-  // Whatever else it says is read, or it would wait for a reader.
+  // The rest of its output is drained, or it would block on a full pipe.
   child.stdout.resume();
   const stop = async (): Promise<void> => {
     end();
@@ -41,7 +41,7 @@ async function firstReady(lines: AsyncIterable<string>): Promise<Ready | undefin
   return undefined;
 }
 
-/** Undefined: the line tells something else. */
+/** Returns undefined for any other line. */
 function readyIn(line: string): Ready | undefined {
   const said = JSON.parse(line) as { kind: string; agent: { pid: number }; nodes: readonly { pid: number }[] };
   return said.kind === 'ready' ? { agent: said.agent.pid, members: said.nodes.map(({ pid }) => pid) } : undefined;

@@ -1,4 +1,4 @@
-// What is measured: Reknit, and its peers as Debian packages them. A peer that is not installed is named with its cure.
+// This file describes the measured systems: Reknit and its peers. For a missing peer it names the command that installs it.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -14,7 +14,7 @@ export interface MemberPlace {
   readonly directory: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** Only ZooKeeper has one. */
+  /** Only ZooKeeper has an election port. */
   readonly electionPort: number;
 }
 
@@ -22,14 +22,17 @@ export interface System {
   readonly name: SystemName;
   readonly dialect: Dialect;
   readonly version: string;
-  /** By how many an election raises the term: Paxos' ballots belong each to a proposer, and are as far apart as there are members. */
+  /**
+   * The amount by which an election raises the term. Each Paxos ballot belongs to one proposer, so ballots are up to the
+   * number of members apart.
+   */
   readonly termsAnElection: 'one' | 'up-to-members';
   readonly file: string;
-  /** With which one member is started. */
+  /** Returns the command line of one member. */
   readonly words: (self: MemberPlace, all: readonly MemberPlace[]) => readonly string[];
-  /** The command that starts members with an agent that heals them; undefined: it has none. */
+  /** The command that starts members under an agent, if the system has one. */
   readonly healed?: readonly string[];
-  /** What must lie in its directory before the first start. */
+  /** Writes the files that a member needs before its first start. */
   readonly prepare: (self: MemberPlace, all: readonly MemberPlace[]) => void;
 }
 
@@ -43,7 +46,7 @@ const ETCD: Tool = { file: 'etcd', install: 'apt-get install etcd-server' };
 const REKNIT = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url));
 
 export interface SystemOptions {
-  /** Of Node.js, for Reknit's members. */
+  /** The Node.js flags for Reknit's members. */
   readonly nodeFlags: readonly string[];
   /** The jars of another ZooKeeper than Debian's. */
   readonly zooKeeper: string | undefined;

@@ -1,6 +1,6 @@
-// The client's side of one HTTP/2 connection that makes unary calls of one method, without a socket: bytes in, replies out.
-// Built to cost next to nothing, because the load generator shares its processors with the servers it measures: response
-// headers are not decoded. A reply is good when it carries a message; gRPC's refusals consist of trailers alone.
+// This is the client side of one HTTP/2 connection that makes unary calls of one method, without a socket. It must be cheap,
+// because the load generator shares the processors with the servers, so it does not decode response headers. A reply is good if
+// it carries a message, because gRPC's refusals consist of trailers alone.
 import { FrameReader } from './frame-reader.js';
 import {
   CONNECTION_WINDOW_BYTES,
@@ -21,18 +21,18 @@ import {
 import { Output } from './output.js';
 import type { HeaderBlocks } from './request-headers.js';
 
-/** A power of two, far above what is ever in flight: slots are found by the stream's number. */
+/** The stream number selects the slot, so this is a power of two far above the number of calls in flight. */
 const SLOTS = 1 << 16;
 const NOTHING = new Uint8Array(0);
 const STREAM_ID_MAX = 0x7fff_fff0;
 
-/** @param bytes of the messages in the reply, with their prefixes; 0 is a refusal */
+/** @param bytes The size of the reply's messages with their prefixes, or 0 for a refusal. */
 export type OnReply = (sentAt: number, bytes: number) => void;
 
 export class Calls {
   readonly #headers: HeaderBlocks;
   readonly #onReply: OnReply;
-  /** Per slot: when its call was sent, and the bytes that have come back. NaN: no call. */
+  /** Each slot holds the send time of its call (NaN if it is free), and the bytes that have come back. */
   readonly #sentAt: Float64Array = new Float64Array(SLOTS).fill(Number.NaN);
   readonly #replyBytes: Float64Array = new Float64Array(SLOTS);
   readonly #output: Output = new Output();
@@ -59,7 +59,7 @@ export class Calls {
     return this.#inFlight;
   }
 
-  /** How many calls the server lets be in flight at once. */
+  /** The number of calls that the server allows in flight. */
   get streamsMax(): number {
     return this.#streamsMax;
   }
@@ -73,7 +73,7 @@ export class Calls {
     );
   }
 
-  /** Only after `mayCall`. The message is copied. */
+  /** Call it only after `mayCall`. The message is copied. */
   call(message: Uint8Array, now: number): void {
     const stream = this.#nextStream;
     const slot = (stream >>> 1) & (SLOTS - 1);
@@ -86,7 +86,7 @@ export class Calls {
     this.#writeRequest(stream, stream === 1 ? this.#headers.first : this.#headers.later, message);
   }
 
-  /** What is to be sent now; never written to again. */
+  /** Returns the bytes to send now. They are never overwritten. */
   takeOutput(): Uint8Array | undefined {
     return this.#output.take();
   }
@@ -148,7 +148,7 @@ export class Calls {
     this.#ready = true;
   }
 
-  /** Requests are far smaller than any stream's window in use; what would not fit is refused aloud rather than kept track of. */
+  /** Requests are far smaller than any usual stream window, so a window that is too small is an error and is not tracked. */
   #setting(id: number, value: number): void {
     if (id === Setting.maxConcurrentStreams) this.#streamsMax = value;
     if (id === Setting.headerTableSize && value < DEFAULT_HEADER_TABLE_BYTES)

@@ -1,27 +1,27 @@
-// The socket under one side of a protocol. Everything that one read brings in is answered with one write.
+// A link connects a protocol to a socket. It answers everything that one read brings in with one write.
 import { connect, type Socket } from 'node:net';
 import { Calls } from './calls.js';
 import type { HeaderBlocks } from './request-headers.js';
 
 const READ_BYTES = 64 * 1024;
 
-/** What a connection carries: bytes in, bytes out. */
+/** A protocol turns received bytes into bytes to send. */
 export interface Protocol {
-  /** It may be used. */
+  /** The protocol is ready for calls. */
   readonly ready: boolean;
   readonly receive: (chunk: Uint8Array) => void;
   readonly takeOutput: () => Uint8Array | undefined;
 }
 
 export interface LinkEvents {
-  /** After each read, and once the server is ready: the moment to call again. */
+  /** It is called once the server is ready and after each read, which is the moment to make more calls. */
   readonly turn: (now: number) => void;
-  /** Once; what was in flight has no reply. */
+  /** It is called once. Calls in flight get no reply. */
   readonly closed: (cause: string) => void;
 }
 
 export interface ConnectionEvents extends LinkEvents {
-  /** @param now milliseconds, when the bytes that held the reply were read */
+  /** @param now The time in milliseconds at which the reply was read. */
   readonly reply: (sentAt: number, bytes: number, now: number) => void;
 }
 
@@ -50,12 +50,12 @@ export class Link<P extends Protocol> {
     return this.#open;
   }
 
-  /** Milliseconds, when what is being received was read. */
+  /** The time in milliseconds at which the current input was read. */
   get now(): number {
     return this.#now;
   }
 
-  /** Sends what was called since. */
+  /** Sends the calls made since the last flush. */
   flush(): void {
     const output = this.protocol.takeOutput();
     if (output !== undefined && this.#open) this.#socket.write(output);

@@ -3,7 +3,7 @@ import { FRAME_HEADER_BYTES } from './frames.js';
 
 const NOTHING = new Uint8Array(0);
 
-/** The frame's header stands at `at`; the view may be reused afterwards. */
+/** The frame's header begins at `at`. The view may be reused afterwards. */
 export type OnFrame = (bytes: Uint8Array, at: number, end: number) => void;
 
 export class FrameReader {

@@ -1,7 +1,7 @@
 // The few frames of HTTP/2 (RFC 9113) that a client of unary calls needs, as bytes.
 
 export const FRAME_HEADER_BYTES = 9;
-/** Before a message of gRPC: one byte "not compressed", four of length. */
+/** A gRPC message begins with one byte for compression and four for the length. */
 export const GRPC_PREFIX_BYTES = 5;
 
 export const FrameType = {
@@ -19,7 +19,7 @@ export const Setting = { headerTableSize: 1, enablePush: 2, maxConcurrentStreams
 
 export const DEFAULT_WINDOW_BYTES = 65_535;
 export const DEFAULT_HEADER_TABLE_BYTES = 4096;
-/** So large that only the connection's window ever needs an update, and that rarely: a reply may hold a million keys. */
+/** This is so large that only the connection's window ever needs an update, even if a reply holds a million keys. */
 const STREAM_WINDOW_BYTES = 0x7fff_ffff;
 export const CONNECTION_WINDOW_BYTES: number = 1024 * 1024 * 1024;
 
@@ -62,7 +62,7 @@ export function windowUpdate(stream: number, bytes: number): Uint8Array {
   return frame(FrameType.windowUpdate, 0, stream, payload);
 }
 
-/** All that a client says before its first request. */
+/** Returns all that a client sends before its first request. */
 export function preface(): Uint8Array {
   const settings = new Uint8Array(12);
   settings[1] = Setting.enablePush;

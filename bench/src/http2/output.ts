@@ -1,4 +1,4 @@
-// Bytes to be sent, collected in slabs: what was taken is never written to again.
+// Output is collected in slabs. Bytes that were taken are never overwritten.
 
 const SLAB_BYTES = 256 * 1024;
 
@@ -7,12 +7,12 @@ export class Output {
   #start = 0;
   #at = 0;
 
-  /** Where the reserved bytes are to be written: `slab`, from the offset that is returned. */
+  /** Write reserved bytes into this slab, at the offset that `reserve` returns. */
   get slab(): Uint8Array {
     return this.#slab;
   }
 
-  /** A new slab when the old one is full; what is not yet taken moves along. */
+  /** Starts a new slab if the old one is full, and moves the bytes that were not yet taken. */
   reserve(bytes: number): number {
     if (this.#at + bytes > this.#slab.length) {
       const untaken = this.#slab.subarray(this.#start, this.#at);

@@ -5,7 +5,7 @@ const METHOD_POST = 0x83;
 const SCHEME_HTTP = 0x86;
 const INDEXED = 0x80;
 const WITH_INDEXING = 0x40;
-/** Behind the static table; the newest entry comes first. */
+/** The dynamic table follows the static one, with the newest entry first. */
 const NEWEST = 62;
 /** Names that stand in the static table. */
 const STATIC_NAMES: ReadonlyMap<string, number> = new Map([
@@ -17,7 +17,7 @@ const STATIC_NAMES: ReadonlyMap<string, number> = new Map([
 const LENGTH_LIMIT = 127;
 
 export interface HeaderBlocks {
-  /** Of the first request of a connection. */
+  /** The block for the first request of a connection. */
   readonly first: Uint8Array;
   readonly later: Uint8Array;
 }
@@ -29,7 +29,7 @@ const fieldsOf = (authority: string, path: string): Readonly<Record<string, stri
   te: 'trailers',
 });
 
-/** For connections with several kinds of requests: nothing goes into the server's table. */
+/** Use this on connections with several kinds of request. It adds nothing to the server's table. */
 export function plainRequestHeaders(authority: string, path: string): Uint8Array {
   const fields = Object.entries(fieldsOf(authority, path));
   return Uint8Array.of(METHOD_POST, SCHEME_HTTP, ...fields.flatMap(([name, value]) => unindexed(name, value)));
@@ -48,7 +48,7 @@ function literal(name: string, value: string): number[] {
   return known === undefined ? [WITH_INDEXING, ...string(name), ...string(value)] : [WITH_INDEXING | known, ...string(value)];
 }
 
-/** Names go as text: rare enough not to care for their bytes. */
+/** Names are sent as text, because these requests are rare. */
 const unindexed = (name: string, value: string): number[] => [0, ...string(name), ...string(value)];
 
 function string(text: string): number[] {

@@ -23,9 +23,9 @@ const NOTHING = new Uint8Array(0);
 export interface StreamEvents {
   /** The view may be reused afterwards. */
   readonly message: (stream: number, view: Uint8Array) => void;
-  /** By the server, whatever it said. */
+  /** The server ended the stream, with any status. */
   readonly ended: (stream: number) => void;
-  /** @param sequence as given to `ping` */
+  /** @param sequence The number that was given to `ping`. */
   readonly pong: (sequence: number) => void;
 }
 
@@ -34,7 +34,7 @@ export class Streams {
   readonly #events: StreamEvents;
   readonly #output: Output = new Output();
   readonly #frames: FrameReader = new FrameReader((bytes, at, end) => this.#frame(bytes, at, end));
-  /** Of each stream, what has come of a message that is not whole. */
+  /** The incomplete message of each stream. */
   readonly #rests: Map<number, Uint8Array> = new Map();
   #nextStream = 1;
   #window: number = DEFAULT_WINDOW_BYTES;
@@ -53,7 +53,7 @@ export class Streams {
     return this.#ready;
   }
 
-  /** @returns the stream's number */
+  /** Returns the stream's number. */
   open(path: string): number {
     const stream = this.#nextStream;
     this.#nextStream += 2;
@@ -62,7 +62,7 @@ export class Streams {
     return stream;
   }
 
-  /** Messages are small: a stream's window is never used up by them, the connection's is kept track of. */
+  /** Only the connection's window is tracked, because these small messages never use up a stream's. */
   send(stream: number, message: Uint8Array): void {
     const length = GRPC_PREFIX_BYTES + message.length;
     const bytes = new Uint8Array(FRAME_HEADER_BYTES + length);

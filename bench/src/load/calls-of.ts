@@ -7,15 +7,15 @@ import { ZooKeeperRequests } from '../zookeeper/requests.js';
 import { Session } from '../zookeeper/session.js';
 import { METHODS, type RequestKind, RequestMessages, type RequestSource } from './requests.js';
 
-/** What the members of a system understand. */
+/** The client protocol that a system speaks. */
 export type Dialect = 'etcd' | 'zookeeper';
 
 export interface RequestCalls extends Protocol {
   readonly inFlight: number;
-  /** How many the server lets be in flight at once. */
+  /** The number of calls that the server allows in flight. */
   readonly streamsMax: number;
   readonly mayCall: (messageBytes: number) => boolean;
-  /** Only after `mayCall`. The message is copied. */
+  /** Call it only after `mayCall`. The message is copied. */
   readonly call: (message: Uint8Array, now: number) => void;
 }
 
@@ -25,7 +25,7 @@ export interface RequestTarget {
   readonly dialect: Dialect;
   readonly kind: RequestKind;
   readonly port: number;
-  /** In gRPC's notation; ZooKeeper knows no deadlines. */
+  /** The deadline in gRPC's notation. ZooKeeper has none. */
   readonly deadline?: string;
 }
 

@@ -22,7 +22,7 @@ export class Histogram {
     return this.#total;
   }
 
-  /** @param micros at least 0; above 2^31 µs counts as that */
+  /** @param micros It must be at least 0. Larger values than 2^31 are clamped. */
   add(micros: number): void {
     const whole = Math.min(Math.max(0, Math.ceil(micros)), 0x7fff_ffff);
     this.#counts[bucketOf(whole)]!++;

@@ -1,4 +1,4 @@
-// What a process of the load can be told to do: each kind of job with what it takes and what it gives.
+// These are the jobs of a load process, each with its input and its result.
 import { type LeaseJob, type LeaseResult, runLeaseLoad } from './lease-load.js';
 import { type PacedJob, type PacedResult, runPacedLoad } from './paced-load.js';
 import { type PingJob, type PingResult, runPings } from './pings.js';
@@ -17,7 +17,7 @@ export interface Jobs {
 
 export type JobKind = keyof Jobs;
 
-/** What the parent says while the job runs; `stop` ends a job that has no end of its own. */
+/** Subscribes to the parent's messages while the job runs. `stop` ends a job that has no end of its own. */
 export type Listen = (onWord: (word: string) => void) => void;
 
 export const RUNNERS: { readonly [K in JobKind]: (job: Jobs[K]['job'], listen: Listen) => Promise<Jobs[K]['result']> } = {

@@ -8,7 +8,7 @@ import { leaseIdAt } from './requests.js';
 import { Schedule } from './schedule.js';
 
 export interface LeaseJob {
-  /** Connections are dealt out to them in turn. */
+  /** Connections are assigned to these ports in turn. */
   readonly ports: readonly number[];
   readonly connections: number;
   readonly leases: number;
@@ -18,16 +18,16 @@ export interface LeaseJob {
 
 export interface LeaseResult {
   readonly renewals: number;
-  /** Answered with a time to live of 0: there is no such lease. */
+  /** The number of renewals that were answered with a TTL of 0, because the lease was gone. */
   readonly lost: number;
   readonly unanswered: number;
-  /** Microseconds from when the renewal was due. */
+  /** Latency counts in microseconds from when the renewal was due. */
   readonly latency: Percentiles;
   readonly generatorCpuSeconds: number;
 }
 
 const TICK_MS = 5;
-/** For the last answers. */
+/** The last answers get this long to arrive. */
 const GRACE_MS = 2000;
 
 export function runLeaseLoad(job: LeaseJob): Promise<LeaseResult> {
@@ -38,7 +38,7 @@ class LeaseLoad {
   readonly #job: LeaseJob;
   readonly #links: readonly Link<Streams>[];
   readonly #streams: readonly number[];
-  /** By lease: when its renewal under way was due. */
+  /** For each lease, the time at which its pending renewal was due. */
   readonly #dueAt: Float64Array;
   readonly #latency: Histogram = new Histogram();
   readonly #resolve: (result: LeaseResult) => void;
@@ -109,7 +109,7 @@ class LeaseLoad {
     this.#finishWhenAllIsIn();
   }
 
-  /** Only after the time is up: the timer is then the grace. */
+  /** This applies only after the time is up, when the timer counts the grace period. */
   #finishWhenAllIsIn(): void {
     const { leases, intervalSeconds, seconds } = this.#job;
     if (this.#answered === this.#renewals && this.#renewals >= (leases / intervalSeconds) * seconds) this.#finish();

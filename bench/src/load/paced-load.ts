@@ -1,5 +1,5 @@
-// Puts at a steady rate, spread evenly over all members, whatever becomes of them: a lost connection is made anew until told
-// to stop, and its share is left out meanwhile. The background against which leaders are killed.
+// This is the background load while leaders are killed: puts at a steady rate, spread evenly over all members. A lost connection
+// is reopened, and its share is skipped meanwhile.
 import { connectRequests, type Dialect, type RequestLink, requestsOf } from './calls-of.js';
 import type { Listen } from './jobs.js';
 import type { RequestSource } from './requests.js';
@@ -14,18 +14,18 @@ export interface PacedJob {
 export interface PacedResult {
   readonly accepted: number;
   readonly refused: number;
-  /** Not sent, because the member was gone or had too many requests without a reply. */
+  /** The number of puts that were not sent, because the member was gone or had too many unanswered requests. */
   readonly skipped: number;
 }
 
 const TICK_MS = 2;
 const RECONNECT_MS = 100;
-/** Of one member. A cluster without a leader would otherwise collect requests without end. */
+/** This limit is per member. A cluster without a leader would otherwise collect requests without end. */
 const IN_FLIGHT_MAX = 500;
-/** The servers give up what clients no longer wait for. */
+/** With a deadline the servers drop requests that clients no longer wait for. */
 const DEADLINE = '2S';
 
-/** Until it is told to stop. */
+/** Runs until it is told to stop. */
 export function runPacedLoad(job: PacedJob, listen: Listen): Promise<PacedResult> {
   return new Promise((resolve) => {
     const load = new PacedLoad(job);

@@ -15,16 +15,16 @@ export interface PingJob {
 
 export interface PingFigures {
   readonly pings: number;
-  /** Microseconds. */
+  /** Latency is in microseconds. */
   readonly latency: Percentiles;
   readonly late: number;
 }
 
 export interface PingPhase {
   readonly name: string;
-  /** By member. */
+  /** The figures of each member. */
   readonly members: readonly PingFigures[];
-  /** How late this process itself was to send, microseconds: what no member can be blamed for. */
+  /** The delay of this process in sending, in microseconds. No member can be blamed for it. */
   readonly ownLateness: Percentiles;
 }
 
@@ -70,7 +70,7 @@ interface Due {
 class Pings {
   readonly #job: PingJob;
   readonly #links: readonly Link<Streams>[];
-  /** By member, and in it by sequence: pings without an answer. */
+  /** The unanswered pings of each member, by sequence number. */
   readonly #waiting: readonly Map<number, Due>[];
   readonly #phases: Phase[] = [];
   readonly #schedule: Schedule;
@@ -99,7 +99,7 @@ class Pings {
     this.#phases.push(this.#phase);
   }
 
-  /** Those without an answer count as if it had come now. */
+  /** Unanswered pings count as if their answer had come now. */
   stop(): PingResult {
     clearInterval(this.#timer);
     for (const [member, waiting] of this.#waiting.entries()) {

@@ -1,5 +1,5 @@
-// The process of the load: takes one job from its parent, gives one result, ends. Its own process, so that neither the
-// harness nor another run's garbage is in its way.
+// A load process takes one job from its parent, returns one result and exits. It runs apart, so that neither the harness nor
+// another run's garbage disturbs it.
 import { type JobKind, type Jobs, RUNNERS } from './jobs.js';
 
 export type LoadRequest =

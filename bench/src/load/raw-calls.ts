@@ -1,13 +1,14 @@
-// Given requests on one connection: for the few heavy ones beside which pings are watched, and for what is set up.
+// This job sends given requests on one connection. It serves for set-up, and for the heavy requests beside which pings are
+// measured.
 import { Connection } from '../http2/connection.js';
 import { requestHeaders } from '../http2/request-headers.js';
 
 export interface RawCallsJob {
   readonly port: number;
   readonly method: string;
-  /** Protobuf, in base64; each is called once. */
+  /** Each message is protobuf in base64, and is sent once. */
   readonly messages: readonly string[];
-  /** How many at once; 1 is one after the other. */
+  /** The number of calls in flight. */
   readonly inFlight: number;
 }
 

@@ -12,7 +12,7 @@ export const METHODS: Readonly<Record<RequestKind, string>> = {
 };
 
 const PREFIX = Buffer.from('/bench/k', 'latin1');
-/** Odd, so that multiplying by it maps the 32-bit numbers one to one. */
+/** The factor is odd, so that multiplying by it permutes the 32-bit numbers. */
 const SCATTER = 0x9e37_79b1;
 /** Its inverse among the 32-bit numbers. */
 const GATHER = 0x0e8b_2f51;
@@ -22,7 +22,7 @@ const BYTES_FIELD_2 = 0x12;
 const PUT_KEY_AT = 2;
 const PUT_VALUE_AT: number = PUT_KEY_AT + KEY_BYTES + 3;
 
-/** Chosen by us, so that no reply has to be read to know it. */
+/** The load chooses its lease ids, so that it need not read them from replies. */
 const FIRST_LEASE = 0x1000_0000;
 
 export const leaseIdAt = (index: number): number => FIRST_LEASE + index;
@@ -36,7 +36,7 @@ export function writeKey(target: Uint8Array, at: number, index: number): void {
   }
 }
 
-/** Of the key that stands at `at`; -1 for what is no key of the load. */
+/** Returns the index of the key at `at`, or -1 if it is not a key of the load. */
 export function indexAt(bytes: Uint8Array, at: number): number {
   let scattered = 0;
   for (let digit = at + PREFIX.length; digit < at + KEY_BYTES; digit++) {
@@ -65,7 +65,7 @@ export interface RequestSource {
   readonly at: (index: number) => Uint8Array;
 }
 
-/** As protobuf. */
+/** These requests are encoded as protobuf. */
 export class RequestMessages implements RequestSource {
   readonly #kind: RequestKind;
   readonly #message: Uint8Array;

@@ -1,6 +1,5 @@
-// When requests are due, at a constant rate from a moment on. Whoever looks late finds all that have become due since, each
-// with the moment at which it was due: latencies that count from there hide no stall, neither the server's nor our own
-// ("coordinated omission").
+// A schedule makes requests due at a constant rate. A late caller gets all that have become due, each with its due time.
+// Latencies that count from there hide no stall of the server or of the generator ("coordinated omission").
 
 export class Schedule {
   readonly #startMs: number;
@@ -16,9 +15,9 @@ export class Schedule {
     return this.#taken;
   }
 
-  /** When the next one was due, if that was by `now`; it is taken with that. */
+  /** Takes the next request if it was due by `now`, and returns its due time. */
   next(now: number): number | undefined {
-    // Multiplied anew each time: a sum of intervals would drift.
+    // Multiply each time, because a sum of intervals would drift.
     const at = this.#startMs + (this.#taken * 1000) / this.#perSecond;
     if (at > now) return undefined;
     this.#taken++;

@@ -19,7 +19,7 @@ export class LoadProcess<K extends JobKind> {
     this.#child = fork(LOAD_PROCESS, { execArgv: [] });
     this.#child.send({ kind, job });
     this.#reply = replyOf(this.#child);
-    // Looked at in `result`, which may be asked for long after the process has ended.
+    // `result` reports the failure, possibly long after the process has ended.
     this.#reply.catch(() => {});
   }
 

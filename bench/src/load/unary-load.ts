@@ -6,13 +6,13 @@ import { Histogram, type Percentiles } from './histogram.js';
 import { type RequestKind, type RequestSource, VALUE_BYTES } from './requests.js';
 import { Schedule } from './schedule.js';
 
-/** In flight over all connections; or requests per second. */
+/** A closed loop gives the requests in flight over all connections, and an open loop the requests per second. */
 export type Pace = { readonly inFlight: number } | { readonly perSecond: number };
 
 export interface UnaryJob {
   readonly dialect: Dialect;
   readonly kind: RequestKind;
-  /** Connections are dealt out to them in turn. */
+  /** Connections are assigned to these ports in turn. */
   readonly ports: readonly number[];
   readonly connections: number;
   readonly pace: Pace;
@@ -25,15 +25,15 @@ export interface UnaryJob {
 export interface UnaryResult {
   readonly requests: number;
   readonly refused: number;
-  /** From the first request to the last reply. */
+  /** The time from the first request to the last reply. */
   readonly seconds: number;
-  /** Microseconds, of accepted requests. */
+  /** The latency of accepted requests, in microseconds. */
   readonly latency: Percentiles;
-  /** Of this process. */
+  /** The processor time of the load process. */
   readonly generatorCpuSeconds: number;
 }
 
-/** So that reading 100 k keys does not follow the order in which they were written. */
+/** This stride keeps reads from following the order in which the keys were written. */
 const RANGE_STRIDE = 7919;
 const TICK_MS = 1;
 
@@ -45,7 +45,7 @@ class UnaryLoad {
   readonly #job: UnaryJob;
   readonly #messages: RequestSource;
   readonly #links: readonly RequestLink[];
-  /** Of a connection, in a closed loop. */
+  /** The limit per connection in a closed loop. */
   readonly #inFlightMax: number;
   readonly #resolve: (result: UnaryResult) => void;
   readonly #reject: (error: Error) => void;
@@ -88,7 +88,7 @@ class UnaryLoad {
     return link;
   }
 
-  /** All begin at once, when the last connection stands. */
+  /** All connections begin together, when the last one is open. */
   #connected({ streamsMax }: RequestCalls): void {
     if ('inFlight' in this.#job.pace && streamsMax < this.#inFlightMax) {
       return this.#fail(new Error(`the server allows ${streamsMax} requests in flight on a connection`));
@@ -117,7 +117,7 @@ class UnaryLoad {
     }, TICK_MS);
   }
 
-  /** What no connection can take now stays due, and is charged with the wait. */
+  /** A request that no connection can take now stays due, and its wait counts as latency. */
   #callDue(schedule: Schedule, now: number): void {
     while (this.#sent < this.#job.requests) {
       const { protocol } = this.#links[this.#sent % this.#links.length]!;

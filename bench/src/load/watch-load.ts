@@ -9,15 +9,15 @@ import { Schedule } from './schedule.js';
 import { WatchReader, watchCreateRequest } from './watch-messages.js';
 
 export interface WatchJob {
-  /** Connections of watchers are dealt out to them in turn; each carries one stream, as clients have it. */
+  /** The watchers' connections are assigned to these ports in turn. Each carries one stream, as with real clients. */
   readonly watchPorts: readonly number[];
   readonly connections: number;
-  /** Over all connections. */
+  /** The number of watchers over all connections. */
   readonly watchers: number;
   readonly putPort: number;
   readonly puts: number;
   readonly firstKey: number;
-  /** Puts per second; undefined: as many as are accepted, `inFlight` at once. */
+  /** The rate of puts. If it is undefined, `inFlight` puts are kept in flight. */
   readonly perSecond: number | undefined;
   readonly inFlight: number;
 }
@@ -27,7 +27,7 @@ export interface WatchResult {
   readonly refusedPuts: number;
   /** Events that came twice or before an older one. */
   readonly disordered: number;
-  /** From the first put to the last event. */
+  /** The time from the first put to the last event. */
   readonly seconds: number;
   /** Microseconds from a put that was due to one of its events. */
   readonly latency: Percentiles;
@@ -46,9 +46,9 @@ class WatchLoad {
   readonly #messages: RequestMessages = new RequestMessages('put');
   readonly #watchLinks: readonly Link<Streams>[];
   readonly #putLink: Connection;
-  /** By connection and watch: the last revision seen. */
+  /** The last revision seen, by connection and watch. */
   readonly #revisions: readonly Map<number, number>[];
-  /** When each put was due. */
+  /** The time at which each put was due. */
   readonly #dueAt: Float64Array;
   readonly #latency: Histogram = new Histogram();
   readonly #resolve: (result: WatchResult) => void;
@@ -144,7 +144,7 @@ class WatchLoad {
 
   #event(at: number, watch: number, index: number, revision: number): void {
     const sent = index - this.#job.firstKey;
-    // Another's put: the harness's own, to see whether the cluster is whole.
+    // The harness makes puts of its own to check the cluster.
     if (sent < 0 || sent >= this.#job.puts) return;
     const last = this.#revisions[at]!.get(watch);
     if (last === undefined || revision <= last) this.#disordered++;
@@ -159,7 +159,7 @@ class WatchLoad {
     if (this.#acknowledged === puts && this.#events >= (puts - this.#refused) * watchers) this.#finish();
   }
 
-  /** Events that never come end the run too; their number tells. */
+  /** The run also ends if events never come, and their count shows that. */
   #look(): void {
     if (this.#startedAt === 0) return this.#fail(`${this.#created} of ${this.#job.watchers} watches were created`);
     if (this.#events === this.#eventsWhenLooked) return this.#finish();

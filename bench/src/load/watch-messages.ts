@@ -1,8 +1,8 @@
-// Watch's messages, read and written by hand: a million events a second go through here.
+// Watch messages are encoded and decoded by hand, because a million events a second pass through here.
 import { bytesField } from '../cluster/protobuf.js';
 import { indexAt } from './requests.js';
 
-/** All keys of the load. */
+/** The request watches all keys of the load. */
 export function watchCreateRequest(): Uint8Array {
   return bytesField(1, Buffer.concat([bytesField(1, Buffer.from('/bench/k')), bytesField(2, Buffer.from('/bench/l'))]));
 }
@@ -19,7 +19,7 @@ const KV_MOD_REVISION = 0x18;
 export interface WatchListener {
   readonly created: (watch: number) => void;
   readonly canceled: (watch: number) => void;
-  /** @param index of the request that wrote the key */
+  /** @param index The index of the request that wrote the key. */
   readonly event: (watch: number, index: number, revision: number) => void;
 }
 
@@ -83,7 +83,7 @@ export class WatchReader {
     else this.#varint();
   }
 
-  /** Ids and revisions here are small; those of members in the header are skipped with it. */
+  /** The ids and revisions that matter here are small. Members' ids are skipped with the header. */
   #varint(): number {
     let value = 0;
     let scale = 1;

@@ -1,4 +1,4 @@
-// Where and with what a result was measured: a figure without it says nothing.
+// This file describes the machine and the commit, without which a figure says nothing.
 import { execFileSync } from 'node:child_process';
 import { statfsSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, release, totalmem, type } from 'node:os';
@@ -13,9 +13,9 @@ export interface Machine {
   readonly memoryGigabytes: number;
   readonly kernel: string;
   readonly node: string;
-  /** With `+` behind it when the checkout held changes. */
+  /** The commit has a `+` appended if the checkout had changes. */
   readonly commit: string;
-  /** Of the last minute, when the run began: others' work shows in the figures. */
+  /** The load average at the start of the run, because other work shows in the figures. */
   readonly loadBefore: number;
   readonly disk: string;
 }
@@ -33,7 +33,7 @@ export function describeMachine(dataDirectory: string): Machine {
   };
 }
 
-/** In memory a sync costs nothing: what is measured there says nothing of a disk. */
+/** A sync costs nothing in memory, so figures from there say nothing about a disk. */
 export const isInMemory = (directory: string): boolean => statfsSync(directory).type === TMPFS;
 
 function diskOf(directory: string): string {

@@ -1,7 +1,9 @@
-// docs/bench.md, made from the published results alone.
+// This file generates docs/bench.md from the published results alone.
 import { fileURLToPath } from 'node:url';
 import type { Kind, Result, Results } from './results.js';
 import { SECTIONS } from './sections.js';
+import { median } from './statistics.js';
+import { fixed, table, whole } from './table.js';
 
 export const PAGE: string = fileURLToPath(new URL('../../../docs/bench.md', import.meta.url));
 
@@ -20,14 +22,45 @@ export function describeRun({ machine, systems, startedAt }: Result): string {
 }
 
 export function renderPage(results: readonly Result[]): string {
-  const sections = results.map(
-    (result) =>
-      `## ${SECTIONS[result.kind].title}\n\n${SECTIONS[result.kind].how}\n\n${renderResult(result)}\n\n${describeRun(result)}\n`,
-  );
+  const sections = results.map((result) => renderSection(result.kind, result));
+  const origins = unique(results.map(originOf));
+  const versions = unique(results.flatMap(({ systems }) => systems.map(({ name, version }) => `${name} ${version}`)));
   return `# Benchmarks
 
-Written by \`npm run bench:docs\` from the results in \`bench/results/\`, which \`npm run bench -- --docs\` leaves there with every single
-round; do not edit. Absolute figures belong to the machine that is named; ratios travel further.
+\`npm run bench:docs\` generates this page from \`bench/results/\`, which holds every round. [The method](../bench/README.md) is the same for all
+systems: three members and the load share one machine. Figures are medians, and the ratio is Reknit's figure divided by etcd's.
+Absolute figures depend on the machine, so compare the ratios.
+
+Measured with ${versions.join(' and ')} on ${origins.join('; and on ')}.
 
 ${sections.join('\n')}`;
+}
+
+const unique = (texts: readonly string[]): readonly string[] => [...new Set(texts)];
+
+const originOf = ({ machine: { processor, cores, disk, node, commit } }: Result): string =>
+  `${processor}, ${cores} cores, ${disk}, Node.js ${node}, at commit ${commit}`;
+
+function renderSection<K extends Kind>(kind: K, result: Results[K]): string {
+  const { title, how, unit, figures: figuresOf } = SECTIONS[kind];
+  const figures = figuresOf(result);
+  const systems = unique(figures.map(({ system }) => system));
+  const medianOf = (row: string, system: string): number | undefined => {
+    const values = figures.filter((figure) => figure.row === row && figure.system === system).map(({ value }) => value);
+    return values.length === 0 ? undefined : median(values);
+  };
+  const ratio = (ours: number | undefined, theirs: number | undefined): string =>
+    ours === undefined || theirs === undefined ? '' : fixed(ours / theirs, 2);
+  const hasRatio = systems.includes('etcd');
+  const rows = unique(figures.map(({ row }) => row)).map((row) => [
+    row,
+    ...systems.map((system) => format(medianOf(row, system))),
+    ...(hasRatio ? [ratio(medianOf(row, 'reknit'), medianOf(row, 'etcd'))] : []),
+  ]);
+  return `## ${title}\n\n${how}\n\n${table([unit, ...systems, ...(hasRatio ? ['ratio'] : [])], rows)}\n`;
+}
+
+function format(value: number | undefined): string {
+  if (value === undefined) return '';
+  return value < 100 ? fixed(value, 1) : whole(value);
 }

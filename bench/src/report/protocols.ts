@@ -1,5 +1,5 @@
-// Reknit's protocols beside each other: how far they lie apart, and whether that is within what is asked for. They are
-// measured in one run, in turn, and each begins in its turn, so that the machine is the same for all.
+// This file compares Reknit's protocols with each other, and checks the allowed difference. They take turns within one run, so
+// that the machine is the same for all.
 import { median } from './statistics.js';
 import { fixed, whole } from './table.js';
 
@@ -7,7 +7,7 @@ import { fixed, whole } from './table.js';
 const RATE_SHARE_MAX = 0.15;
 const OUTAGE_APART_MAX_MS = 20;
 
-/** What one protocol was measured to do in one case: by round, or kill after kill. */
+/** The figures of one protocol in one case, by round or by kill. */
 export interface Measured {
   readonly system: string;
   readonly values: ReadonlyMap<number, number>;
@@ -19,8 +19,8 @@ const isReknit = ({ system, values }: Measured): boolean => /^reknit(-|$)/.test(
 const protocolOf = (system: string): string => (system === 'reknit' ? 'raft' : system.slice('reknit-'.length));
 
 /**
- * Round by round: each rate as a share of the round's mean, and of those the medians, so that a machine that is slower in one
- * round than in another does not count. Undefined when fewer than two protocols were measured in any round.
+ * Compares the medians of each rate's share of its round's mean, so that a slow round does not count. Returns undefined if no
+ * round measured two protocols.
  */
 export function compareRates(name: string, all: readonly Measured[]): string | undefined {
   const own = all.filter(isReknit);
@@ -33,7 +33,7 @@ export function compareRates(name: string, all: readonly Measured[]): string | u
   return `- ${name}: ${each}; round by round the slowest is ${fixed((1 - slowest / fastest) * 100, 1)} % below the fastest (${verdict(holds)}: at most ${RATE_SHARE_MAX * 100} %)`;
 }
 
-/** Undefined when fewer than two protocols were measured. */
+/** Returns undefined if fewer than two protocols were measured. */
 export function compareOutages(name: string, all: readonly Measured[]): string | undefined {
   const outages = all.filter(isReknit).map(({ system, values }) => ({ system, value: median([...values.values()]) }));
   if (outages.length < 2) return undefined;
@@ -43,7 +43,7 @@ export function compareOutages(name: string, all: readonly Measured[]): string |
   return `- ${name}: medians ${each}; ${fixed(apart, 1)} ms apart (${verdict(apart <= OUTAGE_APART_MAX_MS)}: at most ${OUTAGE_APART_MAX_MS} ms)`;
 }
 
-/** @returns a part of the report, if there is anything to compare */
+/** Returns a part of the report, if there is anything to compare. */
 export function protocolsPart(lines: readonly (string | undefined)[]): readonly string[] {
   const compared = lines.filter((line) => line !== undefined);
   return compared.length === 0 ? [] : [`The protocols beside each other:\n\n${compared.join('\n')}`];

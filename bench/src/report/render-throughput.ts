@@ -20,7 +20,7 @@ export function renderThroughput(result: ThroughputResult): string {
   return [table(HEAD, rows), ...protocols, ...(lines.length > 0 ? [`Not counted:\n\n${lines.join('\n')}`] : [])].join('\n\n');
 }
 
-/** None where a generator does not speak the system's language. */
+/** There are no samples if a generator does not speak the system's protocol. */
 const samplesOf = (result: ThroughputResult, name: string, system: string): readonly Sample[] =>
   result.samples.filter((sample) => sample.system === system && caseOf(sample) === name);
 

@@ -50,7 +50,7 @@ function steadyRow(samples: readonly WatchSample[], ours: readonly WatchSample[]
   ];
 }
 
-/** Over the rounds in which both count. */
+/** The ratio covers the rounds in which both systems have a valid sample. */
 function ratioText(theirs: readonly WatchSample[], ours: readonly WatchSample[], of: (sample: WatchSample) => number): string {
   const pairs = ours.flatMap((sample) => {
     const other = theirs.find(({ round }) => round === sample.round);

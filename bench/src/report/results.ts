@@ -1,4 +1,4 @@
-// What a run leaves behind: plain data, written as JSON, from which the tables and the page are made.
+// These types describe the results of a run. They are stored as JSON, and the tables and the page are made from them.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,9 +7,9 @@ import type { Percentiles } from '../load/histogram.js';
 import type { PingPhase } from '../load/pings.js';
 import type { Machine } from './machine.js';
 
-/** Published, one of each kind. */
+/** The published results, one of each kind. */
 const RESULTS: string = fileURLToPath(new URL('../../results', import.meta.url));
-/** Of this checkout alone. */
+/** The runs of this checkout, which are not committed. */
 const RUNS: string = join(RESULTS, 'runs');
 
 export interface Versions {
@@ -30,23 +30,23 @@ export interface Sample {
   readonly system: SystemName;
   readonly round: number;
   readonly operation: Operation;
-  /** Of a closed loop. */
+  /** It is set for a closed loop. */
   readonly inFlight?: number;
-  /** Of an open loop: requests that were due in a second. */
+  /** The requests that were due per second, in an open loop. */
   readonly asked?: number;
   readonly requests: number;
   readonly perSecond: number;
-  /** Microseconds; h2load does not tell. */
+  /** Latency is in microseconds. h2load does not report it. */
   readonly latency: Percentiles | undefined;
-  /** Of all members together, microseconds. */
+  /** The processor time of all members together, in microseconds. */
   readonly cpuPerRequest: number;
   readonly generatorCpuPerRequest: number | undefined;
   readonly residentMegabytes: number;
-  /** Why this sample does not count. */
+  /** The reason why this sample does not count. */
   readonly fault: string | undefined;
 }
 
-/** What rows of several systems have in common. */
+/** Names the case that the rows of several systems share. */
 export const caseOf = ({ operation, inFlight, asked }: Pick<Sample, 'operation' | 'inFlight' | 'asked'>): string =>
   `${operation}, ${inFlight === undefined ? `${asked} due a second` : `${inFlight} in flight`}`;
 
@@ -58,13 +58,13 @@ export interface ThroughputResult<K extends ThroughputKind = ThroughputKind> ext
 }
 
 export type KillLoad = 'idle' | 'half';
-/** What happens to the leader's process. */
+/** The fault that hits the leader's process. */
 export type OutageKind = 'kill' | 'hang';
 
 export interface KillRound {
   readonly system: SystemName;
   readonly load: KillLoad;
-  /** From the signal to the reply to the first write that was sent after it. Undefined: none was accepted in time. */
+  /** The time from the signal to the first accepted write that was sent after it, or undefined if none was accepted in time. */
   readonly outageMs: number | undefined;
   /** Terms that passed in the election, beyond the one that is needed. */
   readonly extraTerms: number;
@@ -86,15 +86,15 @@ export interface KillResult<K extends OutageKind = OutageKind> extends Run {
   readonly background: readonly BackgroundLoad[];
 }
 
-/** What the members' event loops were given to do, and how long pings waited meanwhile. */
+/** One heavy request, and how long pings waited during it. */
 export interface LoopPhase extends PingPhase {
   readonly system: SystemName;
   readonly seconds: number;
   /** Share of the phase in which the main thread of the member that fared worst was ready but had no processor. */
   readonly waitedShare: number;
-  /** Of all processors' time, what the machine's host gave to others. */
+  /** The share of all processors' time that the machine's host gave to others. */
   readonly stolenShare: number;
-  /** Which of the members led. */
+  /** The index of the leader. */
   readonly leader: number;
   readonly termsPassed: number;
   readonly fault: string | undefined;
@@ -124,14 +124,14 @@ export interface WatchSample {
   readonly system: SystemName;
   readonly round: number;
   readonly watchers: number;
-  /** Undefined: as many as were accepted. */
+  /** It is undefined if the rate was not limited. */
   readonly putsPerSecond: number | undefined;
   readonly puts: number;
-  /** Events, at all watchers together. */
+  /** The rate of events at all watchers together. */
   readonly perSecond: number;
   /** Microseconds from when the put was due to one of its events. */
   readonly latency: Percentiles;
-  /** Of all members together, microseconds. */
+  /** The processor time of all members together, in microseconds. */
   readonly cpuPerEvent: number;
   readonly generatorCpuPerEvent: number;
   readonly fault: string | undefined;
@@ -148,10 +148,10 @@ export interface LeaseSample {
   readonly round: number;
   readonly leases: number;
   readonly renewalsPerSecond: number;
-  /** Of all members together, seconds of processor time a second: with the leases there but no renewals, and with them kept alive. */
+  /** The processor seconds per second of all members together: first without renewals, then with them. */
   readonly cpuIdle: number;
   readonly cpu: number;
-  /** Microseconds, of a renewal. */
+  /** The latency of a renewal, in microseconds. */
   readonly latency: Percentiles;
   readonly fault: string | undefined;
 }
@@ -166,7 +166,7 @@ export interface IdleSample {
   readonly system: SystemName;
   readonly round: number;
   readonly members: readonly number[];
-  /** Of the one that heals them all; undefined: there is none. */
+  /** The agent's share, if there is an agent. */
   readonly agent: number | undefined;
 }
 
@@ -180,11 +180,11 @@ export interface ComponentSample {
   readonly system: SystemName;
   readonly round: number;
   readonly instances: number;
-  /** Of its program, started by hand. */
+  /** The time that the program needs when it is started by hand. */
   readonly ownStartMs: number;
-  /** Until it answers again. */
+  /** The time until the instance answers again. */
   readonly backMs: number;
-  /** Until another instance has answered a request that was sent after the kill. */
+  /** The time until another instance has answered a request that was sent after the kill. */
   readonly othersMs: number | undefined;
 }
 
@@ -193,7 +193,7 @@ export interface ComponentResult extends Run {
   readonly samples: readonly ComponentSample[];
 }
 
-/** By kind; the page has its sections in this order. */
+/** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
   readonly open: ThroughputResult<'open'>;
@@ -223,10 +223,10 @@ export const KINDS: readonly Kind[] = [
   'loop',
 ];
 export type Result = Results[Kind];
-/** What a suite measures, beside when, where and what with. */
+/** The measurements of a suite, without the description of the run. */
 export type Body<K extends Kind> = Omit<Results[K], keyof Run | 'kind'>;
 
-/** @returns the file */
+/** Returns the path of the file. */
 export function saveResult(result: Result): string {
   mkdirSync(RUNS, { recursive: true });
   const file = join(RUNS, `${result.kind}-${result.startedAt.replaceAll(/[:.]/g, '-')}.json`);
@@ -236,7 +236,7 @@ export function saveResult(result: Result): string {
 
 export const loadResult = (file: string): Result => JSON.parse(readFileSync(file, 'utf8')) as Result;
 
-/** Of this checkout's runs, the newest of each kind. */
+/** Returns the newest run of each kind in this checkout. */
 export function newestRuns(): readonly string[] {
   const names = existsSync(RUNS) ? readdirSync(RUNS).filter((name) => name.endsWith('.json')) : [];
   return KINDS.flatMap((kind) => {
@@ -248,10 +248,10 @@ export function newestRuns(): readonly string[] {
   });
 }
 
-/** Takes the place of what was published of its kind. */
+/** Replaces the published result of its kind. */
 export const publishResult = (result: Result): void => writeFileSync(publishedFile(result.kind), textOf(result));
 
-/** What the page is made from, in its order. */
+/** Returns the results for the page, in its order. */
 export const publishedResults = (): readonly Result[] =>
   KINDS.map(publishedFile)
     .filter((file) => existsSync(file))

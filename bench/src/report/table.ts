@@ -9,10 +9,10 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   return [line(head), rule, ...rows.map(line)].join('\n');
 }
 
-/** With separators of thousands. */
+/** Formats with thousands separators. */
 export const whole = (value: number): string => Math.round(value).toLocaleString('en-US');
 
 export const fixed = (value: number, digits: number): string => value.toFixed(digits);
 
-/** Microseconds as milliseconds. */
+/** Formats microseconds as milliseconds. */
 export const milliseconds = (micros: number): string => fixed(micros / 1000, micros < 10_000 ? 2 : 0);

@@ -1,4 +1,4 @@
-// What can be measured: for each suite its peers, how often, and how.
+// This table lists the suites, each with its peers, its rounds and its function.
 import { describeMissing, H2LOAD, isInstalled, type System } from '../cluster/systems.js';
 import type { Options } from '../options.js';
 import type { Body, Kind, ThroughputKind } from '../report/results.js';
@@ -19,16 +19,16 @@ export interface Common {
 }
 
 export interface Suite<K extends Kind> {
-  /** Measured beside Reknit when none are named. */
+  /** The systems that are measured beside Reknit by default. */
   readonly peers: readonly string[];
   readonly rounds: number;
   readonly quickRounds: number;
-  /** Whether it can ask only what etcd's API has. */
+  /** Some suites need features that only etcd's API has. */
   readonly dialects: 'all' | 'etcd';
   readonly measure: (common: Common, options: Options) => Promise<Body<K>>;
 }
 
-/** Of every suite. */
+/** A quick run uses only these peers, in every suite. */
 export const QUICK_PEERS: readonly string[] = ['etcd', 'h2load'];
 const KEYS = 1_000_000;
 const QUICK_KEYS = 300_000;

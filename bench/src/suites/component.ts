@@ -49,7 +49,7 @@ export async function measureComponents({ systems, rounds, directory, report }: 
   return samples;
 }
 
-/** @param components their ports, by name */
+/** @param components The ports of the components, by name. */
 function start(
   file: string,
   words: readonly string[],
@@ -75,7 +75,7 @@ const componentAt = (ports: readonly number[]): unknown => ({
   verify: [{ soak: '1s' }],
 });
 
-/** Without anybody's care. */
+/** Times a start without an agent. */
 async function timeStart(port: number): Promise<number> {
   const startedAt = performance.now();
   const child = spawn(process.execPath, [PROGRAM], { env: { ...process.env, PORT: `${port}` }, stdio: 'ignore' });
@@ -84,7 +84,7 @@ async function timeStart(port: number): Promise<number> {
   return performance.now() - startedAt;
 }
 
-/** @param other an instance that is left alone */
+/** @param other The port of an instance that is left alone. */
 async function kill(port: number, other?: number): Promise<Pick<ComponentSample, 'backMs' | 'othersMs'>> {
   const pid = await answerOtherThan(port, undefined);
   const killedAt = performance.now();
@@ -96,7 +96,7 @@ async function kill(port: number, other?: number): Promise<Pick<ComponentSample,
   return { backMs, othersMs };
 }
 
-/** The process that answers there, once it is another one. */
+/** Waits until another process answers on the port, and returns its pid. */
 async function answerOtherThan(port: number, pid: number | undefined): Promise<number> {
   const deadline = performance.now() + ANSWERS_WITHIN_MS;
   for (;;) {

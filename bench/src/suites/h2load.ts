@@ -16,7 +16,7 @@ export interface H2loadJob {
   readonly bodyFile: string;
 }
 
-/** @returns requests per second, whatever became of them */
+/** Returns the requests per second, whether accepted or not. */
 export async function runH2load(job: H2loadJob): Promise<number> {
   const message = new RequestMessages('put').at(0);
   const prefix = Buffer.alloc(GRPC_PREFIX_BYTES);

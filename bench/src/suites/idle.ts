@@ -1,4 +1,4 @@
-// What a cluster costs that has nothing to do: the processor time of each member, and of the agent that heals them where there is one.
+// This suite measures the processor time of idle members, and of their agent if they have one.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../cluster/cluster.js';
@@ -17,7 +17,7 @@ export interface IdleSettings {
 }
 
 const MEMBERS = 3;
-/** Programs are compiled while they run, and what a start leaves behind is cleared up. */
+/** The measurement waits for just-in-time compilation and for the garbage of the start. */
 const SETTLE_SECONDS = 30;
 /** The kernel counts in hundredths of a second. */
 const SECONDS = 60;
@@ -49,12 +49,12 @@ async function measureSystem(system: System, directory: string): Promise<Shares>
 
 async function startHealed(file: string, words: readonly string[], directory: string): Promise<RunningUp> {
   const [clientPort, ...others] = await freePorts(2 * MEMBERS);
-  // The command counts on from the first one: whoever sits in between would be refused by it.
+  // `reknit up` takes consecutive ports, and would refuse if another process held one in between.
   if (others.at(-1) !== clientPort! + others.length) return startHealed(file, words, directory);
   return reknitUp(file, [...words, '--client-port', `${clientPort}`, '--port-step', '2'], directory);
 }
 
-/** Of one processor. */
+/** Returns each process's share of one processor. */
 async function sharesOf(pids: readonly number[], stop: () => Promise<void>): Promise<readonly number[]> {
   try {
     await sleep(SETTLE_SECONDS * 1000);

@@ -3,7 +3,7 @@
 // known, and goes on when it has caught up.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster, type Member } from '../cluster/cluster.js';
+import { Cluster, type MemberProcess } from '../cluster/cluster.js';
 import type { System } from '../cluster/systems.js';
 import { LoadProcess, spawnLoad } from '../load/spawn-load.js';
 import type { BackgroundLoad, KillLoad, KillRound, OutageKind } from '../report/results.js';
@@ -14,7 +14,7 @@ export interface KillSettings {
   readonly systems: readonly System[];
   readonly loads: readonly KillLoad[];
   readonly rounds: number;
-  /** Of the background load; undefined: half of what this system was measured to accept from all its members. */
+  /** The rate of the background load. By default it is half of what the system was measured to accept. */
   readonly perSecond: number | undefined;
   readonly directory: string;
   readonly report: (line: string) => void;
@@ -25,16 +25,16 @@ export interface KillOutcome {
   readonly background: readonly BackgroundLoad[];
 }
 
-/** Kills of one system in a row; then the next one's turn. */
+/** One system is killed this many times in a row before the next one takes its turn. */
 const BLOCK_ROUNDS = 5;
 const ANSWER_WITHIN_MS = 30_000;
 const WARM_UP_REQUESTS = 20_000;
 const CALIBRATION_REQUESTS = 40_000;
-/** Before each kill: long enough to be quiet, and of random length, so that kills fall anywhere between two heartbeats. */
+/** The pause before each kill is random, so that kills fall anywhere between two heartbeats. */
 const SETTLE_MS_MIN = 500;
 const SETTLE_MS_SPREAD = 500;
 const PROBING_BEFORE_KILL_MS = 200;
-/** Far from the keys of the background load. */
+/** These keys are far from those of the background load. */
 const PROBE_KEYS = 0x4000_0000;
 
 export async function measureKills(settings: KillSettings): Promise<KillOutcome> {
@@ -83,7 +83,7 @@ class Block {
     }
   }
 
-  /** Warms up too, in both cases. @returns the rate of half load */
+  /** Warms the cluster up, and returns the rate of half load. */
   async #calibrate(cluster: Cluster): Promise<number> {
     const job = {
       dialect: this.#system.dialect,
@@ -131,14 +131,14 @@ class Block {
     };
   }
 
-  /** At least; where terms are as far apart as members, nobody can tell more from outside. */
+  /** This is a lower bound, because Paxos ballots do not show the exact number from outside. */
   #electionsBeyondOne(cluster: Cluster, terms: number): number {
     const each = this.#system.termsAnElection === 'one' ? 1 : cluster.members.length;
     return Math.max(0, Math.ceil(terms / each) - 1);
   }
 
-  /** The leader is whole again afterwards, or on its way. */
-  async #strike(cluster: Cluster, leader: Member): Promise<number | undefined> {
+  /** Afterwards the old leader runs again, or is starting. */
+  async #strike(cluster: Cluster, leader: MemberProcess): Promise<number | undefined> {
     const survivors = cluster.members.filter((member) => member !== leader);
     const prober = new Prober(this.#system.dialect, survivors, this.#nextProbe);
     await sleep(PROBING_BEFORE_KILL_MS);
@@ -161,4 +161,4 @@ class Block {
 
 const portsOf = (cluster: Cluster): readonly number[] => cluster.members.map(({ place }) => place.clientPort);
 
-const termOf = async (cluster: Cluster, leader: Member): Promise<bigint> => (await cluster.status(leader)).term;
+const termOf = async (cluster: Cluster, leader: MemberProcess): Promise<bigint> => (await cluster.status(leader)).term;

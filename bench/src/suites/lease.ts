@@ -1,4 +1,4 @@
-// Leases kept alive: what it costs the members in processor time, beside what they cost with nothing to do.
+// This suite measures the members' processor time with and without lease renewals.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../cluster/cluster.js';
@@ -18,7 +18,7 @@ export interface LeaseSettings {
 }
 
 const TTL_SECONDS = 30;
-/** A third of the time to live, as etcd's own client does it. */
+/** This is a third of the TTL, as with etcd's own client. */
 const INTERVAL_SECONDS = 10;
 const WARM_UP_SECONDS = 3;
 const SECONDS = 10;

@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster, type Member } from '../cluster/cluster.js';
+import { Cluster, type MemberProcess } from '../cluster/cluster.js';
 import { stolenSeconds } from '../cluster/proc.js';
 import { bytesField, numberField } from '../cluster/protobuf.js';
 import type { System } from '../cluster/systems.js';
@@ -21,8 +21,8 @@ export interface LoopSettings {
 
 interface Place {
   readonly cluster: Cluster;
-  readonly leader: Member;
-  readonly follower: Member;
+  readonly leader: MemberProcess;
+  readonly follower: MemberProcess;
 }
 
 interface Work {
@@ -36,10 +36,10 @@ interface Outcome {
 }
 
 const PING_EVERY_MS = 10;
-/** The rule that is measured here. */
+/** A ping counts as late after this time. */
 export const PING_LATE_MS = 100;
 const IDLE_MS = 3000;
-/** Between phases, so that one's garbage and flushes are not the next one's. */
+/** The pause between phases keeps the garbage and flushes of one out of the next. */
 const REST_MS = 1000;
 const PAGE_KEYS = 10_000;
 const LOAD = { dialect: 'etcd', connections: 10, pace: { inFlight: 1000 } } as const;
@@ -97,7 +97,7 @@ async function measureLoop(settings: LoopSettings, cluster: Cluster): Promise<re
 
 const faultOf = ({ refused }: Outcome): string | undefined => (refused === 0 ? undefined : `${refused} requests were refused`);
 
-/** 0 when no member tells it. */
+/** Returns 0 if no member reports a term. */
 async function termOf(cluster: Cluster): Promise<number> {
   const known = await Promise.all(cluster.members.map((member) => cluster.status(member).catch(() => undefined)));
   return Number(known.reduce((highest, status) => (status !== undefined && status.term > highest ? status.term : highest), 0n));
@@ -116,7 +116,7 @@ function worksOf(keys: number): readonly Work[] {
     { name: 'range all in one reply, leader', run: ({ leader }) => range(leader, [[]]) },
     { name: 'range all in one reply, follower', run: ({ follower }) => range(follower, [[]]) },
     { name: `range all, ${PAGE_KEYS} keys a page`, run: ({ leader }) => calls(leader, `${KV}/Range`, pagesOf(keys)) },
-    // Sorted by value, descending, the first ten.
+    // This asks for the first ten keys in descending order of their values.
     {
       name: 'range all, sorted by value',
       run: ({ leader }) => range(leader, [[numberField(3, 10), numberField(5, 2), numberField(6, 4)]]),
@@ -127,7 +127,7 @@ function worksOf(keys: number): readonly Work[] {
     { name: 'delete a tenth in one request', run: ({ leader }) => calls(leader, `${KV}/DeleteRange`, [tenthOfKeys()]) },
     { name: 'compact', run: compact },
     { name: 'HashKV, all members', run: hash },
-    // So that there is something to compact.
+    // These puts leave something to compact.
     { name: `put ${some} keys a third time`, run: ({ leader }) => put(leader, some) },
     {
       name: 'range, compact and hash at once',
@@ -136,13 +136,13 @@ function worksOf(keys: number): readonly Work[] {
   ];
 }
 
-async function put(member: Member, keys: number): Promise<Outcome> {
+async function put(member: MemberProcess, keys: number): Promise<Outcome> {
   const job = { kind: 'put', ports: [member.place.clientPort], ...LOAD, requests: keys, keys, firstKey: 0 } as const;
   const { refused } = await spawnLoad('unary', job);
   return { refused, replyBytes: 0 };
 }
 
-const calls = (member: Member, method: string, messages: readonly Uint8Array[]): Promise<Outcome> =>
+const calls = (member: MemberProcess, method: string, messages: readonly Uint8Array[]): Promise<Outcome> =>
   spawnLoad('calls', {
     port: member.place.clientPort,
     method,
@@ -150,14 +150,14 @@ const calls = (member: Member, method: string, messages: readonly Uint8Array[]):
     messages: messages.map((message) => Buffer.from(message).toString('base64')),
   });
 
-const range = (member: Member, fields: readonly (readonly Uint8Array[])[]): Promise<Outcome> =>
+const range = (member: MemberProcess, fields: readonly (readonly Uint8Array[])[]): Promise<Outcome> =>
   calls(
     member,
     `${KV}/Range`,
     fields.map((more) => Buffer.concat([ALL, ...more])),
   );
 
-/** Physical: the reply waits until it is done. */
+/** The compaction is physical, so the reply waits until it is done. */
 async function compact({ cluster, leader }: Place): Promise<Outcome> {
   const revision = await cluster.with(leader, (control) => control.revision());
   return calls(leader, `${KV}/Compact`, [Buffer.concat([numberField(1, revision), numberField(2, 1)])]);
@@ -194,7 +194,7 @@ function between(from: number, to: number): Uint8Array {
 
 const tenthOfKeys = (): Uint8Array => between(0.5, 0.6);
 
-/** So many puts fit into one frame. */
+/** This many puts fit into one frame. */
 const TXN_PUTS = 50;
 const TXN_RANGES = 10;
 

@@ -1,9 +1,9 @@
 // Writes to members without pause, and tells when the first one that was sent after a given moment was accepted.
-import type { Member } from '../cluster/cluster.js';
+import type { MemberProcess } from '../cluster/cluster.js';
 import { connectRequests, type Dialect, type RequestLink, requestsOf } from '../load/calls-of.js';
 import type { RequestSource } from '../load/requests.js';
 
-/** One write to each member: the resolution of what is measured. */
+/** Each member gets one write per tick, which is the resolution of the measurement. */
 const TICK_MS = 2;
 const DEADLINE = '1S';
 const RECONNECT_MS = 5;
@@ -18,7 +18,7 @@ export class Prober {
   #stopped = false;
   #waiting: { readonly since: number; readonly settle: (acceptedAt: number) => void } | undefined;
 
-  constructor(dialect: Dialect, members: readonly Member[], firstKey: number) {
+  constructor(dialect: Dialect, members: readonly MemberProcess[], firstKey: number) {
     this.#messages = requestsOf(dialect, 'put');
     this.#nextKey = firstKey;
     this.#dialect = dialect;
@@ -26,7 +26,7 @@ export class Prober {
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
   }
 
-  /** Anew when the member ends it: ZooKeeper's do when they have lost their leader. */
+  /** Reconnects when the member closes the connection, as ZooKeeper does when it has lost its leader. */
   #connect(at: number, port: number): RequestLink {
     const target = { dialect: this.#dialect, kind: 'put', port, deadline: DEADLINE } as const;
     return connectRequests(target, {
@@ -41,7 +41,7 @@ export class Prober {
     });
   }
 
-  /** Since it began. */
+  /** The number of accepted writes so far. */
   get accepted(): number {
     return this.#accepted;
   }

@@ -1,4 +1,4 @@
-// How long until members that are started serve: each must have accepted a write, not merely listen.
+// This suite measures the time until each started member has accepted a write.
 import { join } from 'node:path';
 import { Cluster } from '../cluster/cluster.js';
 import type { System } from '../cluster/systems.js';

@@ -1,7 +1,7 @@
 // Puts and linearizable reads: requests per second at the leader, latencies, and processor time per request. Each round
 // measures every system once, one after the other, each alone on the machine and over an empty directory.
 import { join } from 'node:path';
-import { Cluster, type Member } from '../cluster/cluster.js';
+import { Cluster, type MemberProcess } from '../cluster/cluster.js';
 import type { System } from '../cluster/systems.js';
 import type { RequestKind } from '../load/requests.js';
 import { spawnLoad } from '../load/spawn-load.js';
@@ -15,20 +15,20 @@ export interface ThroughputSettings {
   readonly systems: readonly System[];
   readonly rounds: number;
   readonly paces: readonly Pace[];
-  /** Of one sample. One in flight makes a twentieth of it; a constant rate goes on for `OPEN_SECONDS`. */
+  /** The requests of one sample. With one in flight it is a twentieth, and a constant rate runs for `OPEN_SECONDS`. */
   readonly requests: number;
   readonly directory: string;
   readonly withH2load: boolean;
   readonly report: (line: string) => void;
 }
 
-/** Until the servers' code is compiled and their buffers have grown. */
+/** The warm-up lasts until the servers' code is compiled and their buffers have grown. */
 const WARM_UP_REQUESTS = 20_000;
 const CONNECTIONS = 10;
 const SINGLE_SHARE = 20;
 const OPEN_SECONDS = 5;
 const H2LOAD_IN_FLIGHT = 100;
-/** Generators differ by the same in every round. */
+/** Two rounds suffice, because the generators differ by the same amount in each. */
 const GENERATOR_ROUNDS = 2;
 
 export async function measureThroughput(settings: ThroughputSettings): Promise<readonly Sample[]> {
@@ -39,7 +39,7 @@ export async function measureThroughput(settings: ThroughputSettings): Promise<r
   return samples;
 }
 
-/** Each round begins with another: what comes first may find the machine otherwise than what comes last. */
+/** Each round begins with another system, because the order may affect the figures. */
 const inTurn = <T>(all: readonly T[], round: number): readonly T[] => all.map((_, at) => all[(at + round - 1) % all.length]!);
 
 interface Load {
@@ -85,7 +85,7 @@ class SystemRound {
   }
 
   /** Writes the keys that are read later. */
-  async #warmUp(leader: Member): Promise<void> {
+  async #warmUp(leader: MemberProcess): Promise<void> {
     const { kind, requests } = this.#settings;
     const puts = kind === 'range' ? requests : Math.min(WARM_UP_REQUESTS, requests);
     await spawnLoad('unary', {
@@ -109,19 +109,19 @@ class SystemRound {
     return { operation: kind, kind, pace, requests, keys: requests, firstKey };
   }
 
-  #job(leader: Member, load: Omit<Load, 'operation'>): UnaryJob {
+  #job(leader: MemberProcess, load: Omit<Load, 'operation'>): UnaryJob {
     const connections = 'inFlight' in load.pace ? Math.min(CONNECTIONS, load.pace.inFlight) : CONNECTIONS;
     return { ...load, dialect: this.#system.dialect, ports: [leader.place.clientPort], connections };
   }
 
-  /** The same load from both: their difference is what the generators themselves cost. */
-  async #compareGenerators(cluster: Cluster, leader: Member, requests: number): Promise<readonly Sample[]> {
+  /** Runs the same load from both generators, to show what they cost themselves. */
+  async #compareGenerators(cluster: Cluster, leader: MemberProcess, requests: number): Promise<readonly Sample[]> {
     const load = { kind: 'put', pace: { inFlight: H2LOAD_IN_FLIGHT }, requests, keys: 1, firstKey: 0 } as const;
     const own = await this.#sample(cluster, leader, { ...load, operation: 'put (one key)' });
     return [own, await this.#sample(cluster, leader, { ...load, operation: 'put (h2load, one key)' })];
   }
 
-  async #sample(cluster: Cluster, leader: Member, load: Load): Promise<Sample> {
+  async #sample(cluster: Cluster, leader: MemberProcess, load: Load): Promise<Sample> {
     const before = {
       revision: await revisionOf(cluster, leader),
       term: await termOf(cluster, leader),
@@ -157,7 +157,7 @@ class SystemRound {
     return sample;
   }
 
-  async #drive(leader: Member, load: Load): Promise<Outcome> {
+  async #drive(leader: MemberProcess, load: Load): Promise<Outcome> {
     if (load.operation !== 'put (h2load, one key)') {
       const result = await spawnLoad('unary', this.#job(leader, load));
       return { perSecond: result.requests / result.seconds, result };
@@ -182,6 +182,7 @@ function requestsAt(pace: Pace, all: number): number {
   return pace.inFlight === 1 ? Math.ceil(all / SINGLE_SHARE) : all;
 }
 
-const revisionOf = (cluster: Cluster, leader: Member): Promise<bigint> => cluster.with(leader, (control) => control.revision());
+const revisionOf = (cluster: Cluster, leader: MemberProcess): Promise<bigint> =>
+  cluster.with(leader, (control) => control.revision());
 
-const termOf = async (cluster: Cluster, leader: Member): Promise<bigint> => (await cluster.status(leader)).term;
+const termOf = async (cluster: Cluster, leader: MemberProcess): Promise<bigint> => (await cluster.status(leader)).term;

@@ -1,5 +1,5 @@
-// Whether a run counts. A generator that counts replies counts refusals too, and a server that says yes may store nothing:
-// so the store's revision must have grown by exactly the number of requests, and keys read back must hold their values.
+// These checks decide whether a run counts. A generator that counts replies also counts refusals, and a server may acknowledge
+// without storing. So the revision must have grown by exactly the number of requests, and keys must read back with their values.
 import type { Cluster } from '../cluster/cluster.js';
 import { keyAt, valueAt } from '../load/requests.js';
 
@@ -8,7 +8,7 @@ const SAMPLED_KEYS = 200;
 export interface Evidence {
   readonly requests: number;
   readonly refused: number;
-  /** How far the revision should have moved, and how far it did. */
+  /** The expected growth of the revision. The next field is the actual one. */
   readonly expectedGrowth: number;
   readonly growth: number;
   readonly termsPassed: number;
@@ -25,7 +25,7 @@ export function faultOf(evidence: Evidence): string | undefined {
   return undefined;
 }
 
-/** Spread over the keys of a run, asked of all members in turn. */
+/** Reads a sample of the run's keys, from all members in turn. */
 export async function countWrongKeys(
   cluster: Cluster,
   firstKey: number,

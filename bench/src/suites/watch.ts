@@ -1,7 +1,7 @@
 // Watches: how many events a second reach all watchers together, and how long one takes from its put. Every watcher watches all
 // keys, on streams that are spread over all members; the puts go to the leader.
 import { join } from 'node:path';
-import { Cluster, type Member } from '../cluster/cluster.js';
+import { Cluster, type MemberProcess } from '../cluster/cluster.js';
 import type { System } from '../cluster/systems.js';
 import { spawnLoad } from '../load/spawn-load.js';
 import type { WatchResult } from '../load/watch-load.js';
@@ -17,15 +17,15 @@ export interface WatchSettings {
 interface Load {
   readonly watchers: number;
   readonly puts: number;
-  /** Undefined: as many as are accepted. */
+  /** It is undefined if the rate is not limited. */
   readonly perSecond: number | undefined;
-  /** By default `IN_FLIGHT`. */
+  /** The default is `IN_FLIGHT`. */
   readonly inFlight?: number;
 }
 
 const CONNECTIONS = 10;
 const IN_FLIGHT = 100;
-/** Steady rates are a small part of what any of the systems can deliver: latency, not queues. */
+/** The steady rates are far below the capacity of any system, so they measure latency and not queues. */
 const LOADS: readonly Load[] = [
   { watchers: 100, puts: 20_000, perSecond: undefined },
   { watchers: 1000, puts: 3000, perSecond: undefined },
@@ -33,8 +33,8 @@ const LOADS: readonly Load[] = [
   { watchers: 1000, puts: 50, perSecond: 10 },
 ];
 /**
- * One at a time, as they come at a steady rate. V8 compiles what ran some thousand times: a flood is few turns with much in each, and
- * at 100 puts/s it would take minutes. Servers live for months, so what is measured is how they are after that.
+ * The warm-up sends one put at a time. V8 compiles code after it ran some thousand times, which would take minutes at 100
+ * puts a second, and a flood has too few turns. Servers live for months, so their warm state is measured.
  */
 const WARM_UP: Load = { watchers: 100, puts: 10_000, perSecond: undefined, inFlight: 1 };
 
@@ -71,7 +71,7 @@ class WatchRound {
     return samples;
   }
 
-  #drive(cluster: Cluster, leader: Member, load: Load): Promise<WatchResult> {
+  #drive(cluster: Cluster, leader: MemberProcess, load: Load): Promise<WatchResult> {
     const firstKey = this.#nextKey;
     this.#nextKey += load.puts;
     const watchPorts = cluster.members.map(({ place }) => place.clientPort);
@@ -79,7 +79,7 @@ class WatchRound {
     return spawnLoad('watch', { inFlight: IN_FLIGHT, ...load, firstKey, watchPorts, connections: CONNECTIONS, putPort });
   }
 
-  async #sample(cluster: Cluster, leader: Member, load: Load): Promise<WatchSample> {
+  async #sample(cluster: Cluster, leader: MemberProcess, load: Load): Promise<WatchSample> {
     const revision = (): Promise<bigint> => cluster.with(leader, (control) => control.revision());
     const [revisionBefore, cpuBefore] = [await revision(), cluster.resources().cpuSeconds];
     const result = await this.#drive(cluster, leader, load);

@@ -81,7 +81,7 @@ export class ZooKeeperControl implements MemberControl {
     return Promise.reject(new Error('ZooKeeper has no leases'));
   }
 
-  /** Linearizable. */
+  /** The read is linearizable. */
   async #read(request: Uint8Array): Promise<Reply> {
     await this.#call(syncRequest(ROOT));
     return this.#call(request);
@@ -114,7 +114,7 @@ export function parseStatus(memberId: bigint, text: string): MemberStatus {
   return { memberId, leader, term: zxid >> 32n, applied: zxid & 0xffff_ffffn };
 }
 
-/** The commands for operators: a connection each. */
+/** Sends one of ZooKeeper's four-letter commands, on a connection of its own. */
 function fourLetters(port: number, word: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: '127.0.0.1', port }, () => socket.write(word));

@@ -3,9 +3,9 @@
 export const OpCode = { create: 1, exists: 3, getData: 4, setData: 5, sync: 9 } as const;
 export const ErrorCode = { none: 0, noNode: -101, nodeExists: -110 } as const;
 
-/** Version and times of a node: fixed, the number of its changes of children stands at an offset. */
+/** The offset of the number of changes of children within a node's stat. */
 const STAT_CVERSION_AT = 36;
-/** xid, zxid, error. */
+/** The header holds the xid, the zxid and the error. */
 export const REPLY_HEADER_BYTES = 16;
 const LENGTH_BYTES = 4;
 const NO_ANSWER_YET = 0n;
@@ -36,7 +36,7 @@ const ANYONE: Buffer = Buffer.concat([int(1), int(ALL_PERMISSIONS), buffer(Buffe
 const NO_WATCH = Uint8Array.of(0);
 const ANY_VERSION = -1;
 
-/** Requests, without their length and xid. */
+/** Requests are encoded without their length and xid. */
 export const createRequest = (path: Uint8Array, data: Uint8Array): Buffer =>
   Buffer.concat([int(OpCode.create), buffer(path), buffer(data), ANYONE, int(PERSISTENT)]);
 export const setDataRequest = (path: Uint8Array, data: Uint8Array): Buffer =>

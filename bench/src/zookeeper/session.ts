@@ -7,10 +7,10 @@ import { Output } from '../http2/output.js';
 import type { RequestCalls } from '../load/calls-of.js';
 import { connectRequest, PacketReader, REPLY_HEADER_BYTES, readInt } from './jute.js';
 
-/** The server ends a session that says nothing for so long. The load is never silent, and ends before. */
+/** The server ends a session that is silent for this long. The load is never silent. */
 const SESSION_TIMEOUT_MS = 30_000;
 const HEAD_BYTES = 8;
-/** Far above what is ever in flight; a power of two. */
+/** This is a power of two far above the number of calls in flight. */
 const SLOTS = 1 << 16;
 const ERROR_AT = 12;
 
@@ -25,7 +25,7 @@ export class Session implements RequestCalls {
   #answered = 0;
   #preludeFailed = false;
 
-  /** @param prelude a request that goes before each; its reply is not reported, its failure is the call's */
+  /** @param prelude A request to send before each call. Its reply is not reported, and its failure fails the call. */
   constructor(onReply: OnReply, prelude?: Uint8Array) {
     this.#onReply = onReply;
     this.#prelude = prelude;
@@ -48,7 +48,7 @@ export class Session implements RequestCalls {
     return this.#ready && this.inFlight < SLOTS - 1;
   }
 
-  /** @param message a request of `jute.ts`; copied */
+  /** @param message A request from `jute.ts`. It is copied. */
   call(message: Uint8Array, now: number): void {
     if (this.#prelude !== undefined) this.#write(this.#prelude, 1);
     this.#write(message, 2);
@@ -63,7 +63,7 @@ export class Session implements RequestCalls {
     this.#packets.feed(chunk);
   }
 
-  /** The xid tells preludes (odd) from calls (even); its value is else of no use, as replies come in order. */
+  /** The xid only tells preludes (odd) from calls (even), because replies come in order. */
   #write(message: Uint8Array, xid: number): void {
     const at = this.#output.reserve(HEAD_BYTES + message.length);
     const { slab } = this.#output;

@@ -9,7 +9,7 @@ const JAVA: Tool = { file: 'java', install: 'apt-get install default-jre-headles
 const MAIN = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
 const VERSION = 'org.apache.zookeeper.version.VersionInfoMain';
 
-/** @param classPath the jars of another ZooKeeper than Debian's */
+/** @param classPath The jars of another ZooKeeper than Debian's. */
 export function zooKeeper(classPath: string = DEBIAN_CLASS_PATH): System | Tool {
   const missing = { file: classPath, install: 'apt-get install zookeeper' };
   if (classPath === DEBIAN_CLASS_PATH && !existsSync(classPath)) return missing;

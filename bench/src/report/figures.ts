@@ -1,0 +1,74 @@
+// These functions pick the few figures of each result that docs/bench.md shows. Samples that do not count are left out.
+import {
+  type ComponentResult,
+  caseOf,
+  type IdleResult,
+  type KillResult,
+  type LeaseResult,
+  type LoopResult,
+  type StartResult,
+  type ThroughputResult,
+  type WatchResult,
+} from './results.js';
+import { median } from './statistics.js';
+import { whole } from './table.js';
+
+/** One measurement. The page shows the median of those with the same row and system. */
+export interface Figure {
+  readonly row: string;
+  readonly system: string;
+  readonly value: number;
+}
+
+const valid = <T extends { readonly fault: string | undefined }>(samples: readonly T[]): readonly T[] =>
+  samples.filter(({ fault }) => fault === undefined);
+
+export const rateFigures = ({ samples }: ThroughputResult): readonly Figure[] =>
+  valid(samples).map((sample) => ({ row: caseOf(sample), system: sample.system, value: sample.perSecond }));
+
+export const latencyFigures = ({ samples }: ThroughputResult): readonly Figure[] =>
+  valid(samples).flatMap(({ latency, ...sample }) =>
+    latency === undefined ? [] : [{ row: caseOf(sample), system: sample.system, value: latency.p99 / 1000 }],
+  );
+
+/** A round in which no write was accepted counts as endless. */
+export const outageFigures = ({ rounds }: KillResult): readonly Figure[] =>
+  rounds.map(({ system, load, outageMs = Number.POSITIVE_INFINITY }) => ({
+    row: load === 'idle' ? 'idle' : 'half load',
+    system,
+    value: outageMs,
+  }));
+
+export const startFigures = ({ samples }: StartResult): readonly Figure[] =>
+  samples.map(({ system, members, readyMs }) => ({ row: `${members} at once`, system, value: readyMs }));
+
+export const componentFigures = ({ samples }: ComponentResult): readonly Figure[] =>
+  samples.flatMap(({ system, instances, backMs, ownStartMs }) => [
+    { row: 'started by hand', system, value: ownStartMs },
+    { row: `one of ${instances} killed`, system, value: backMs },
+  ]);
+
+export const idleFigures = ({ samples }: IdleResult): readonly Figure[] =>
+  samples.flatMap(({ system, members, agent }) => [
+    { row: 'a member', system, value: 100 * median(members) },
+    ...(agent === undefined ? [] : [{ row: 'the agent', system, value: 100 * agent }]),
+  ]);
+
+export const watchFigures = ({ samples }: WatchResult): readonly Figure[] =>
+  valid(samples).map(({ system, watchers, putsPerSecond, perSecond, latency }) =>
+    putsPerSecond === undefined
+      ? { row: `${whole(watchers)} watchers: events/s`, system, value: perSecond }
+      : { row: `${whole(watchers)} watchers, ${putsPerSecond} puts/s: p50 ms`, system, value: latency.p50 / 1000 },
+  );
+
+export const leaseFigures = ({ samples }: LeaseResult): readonly Figure[] =>
+  valid(samples).flatMap(({ system, leases, cpu, cpuIdle }) => [
+    { row: `${whole(leases)} leases, renewed`, system, value: 100 * cpu },
+    { row: `${whole(leases)} leases, not renewed`, system, value: 100 * cpuIdle },
+  ]);
+
+export const loopFigures = ({ phases, keys }: LoopResult): readonly Figure[] =>
+  [...new Set(phases.map(({ system }) => system))].map((system) => {
+    const pings = phases.filter((phase) => phase.system === system).flatMap(({ members }) => members);
+    return { row: `${whole(keys)} keys`, system, value: Math.max(...pings.map(({ latency }) => latency.max)) / 1000 };
+  });
