@@ -11,7 +11,7 @@ const stopSign = (plan: string): LogEntry => ({
   payload: encodeStage({ ...stage, plan }),
 });
 
-it('a plan that somebody was told is cancelled, and that ends a stage, is a violation, whichever comes first', () => {
+it('a plan that somebody was told is cancelled, and that ends a configuration epoch, is a violation, whichever comes first', () => {
   const found: string[] = [];
   const plans = new CancelledPlans((detail) => found.push(detail));
   plans.onCancelled('taken back');
@@ -22,6 +22,6 @@ it('a plan that somebody was told is cancelled, and that ends a stage, is a viol
   plans.onCancelled('carried out');
   expect(found).toEqual([
     'taken back was cancelled, and ends a configuration epoch',
-    'carried out was cancelled, and ends a stage',
+    'carried out was cancelled, and ends a configuration epoch',
   ]);
 });
