@@ -27,7 +27,7 @@ import type { PageWrite } from './pages.js';
 import type { ReadView } from './read-view.js';
 import { checkRecord, recordDeleted, recordKeyView } from './record-codec.js';
 import { extraCost } from './slicing.js';
-import type { Job } from './types.js';
+import type { Job, OperationCounts } from './types.js';
 
 /** About half a millisecond of work. */
 const RECORDS_PER_STEP = 100;
@@ -41,6 +41,7 @@ export interface CompactionTarget {
   /** Physical compaction is complete up to here. */
   readonly from: number;
   readonly to: number;
+  readonly counts: OperationCounts;
   /** Returns the newest read view. Every step asks again, so that no old view prevents the reuse of pages. */
   readView(): ReadView;
   /** Returns false once an installed snapshot has replaced the pages, which leaves nothing to do. */
@@ -128,6 +129,7 @@ export class CompactionJob implements Job<true> {
     const last = this.#state.kind === 'scanned';
     this.#batch = [];
     this.#writing = true;
+    for (const { table } of batch) if (table === RECORDS) this.#target.counts.compactedVersions++;
     this.#target.write(batch, (error) => {
       this.#writing = false;
       if (this.#state.kind === 'closed') return;

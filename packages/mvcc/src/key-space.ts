@@ -2,7 +2,7 @@
 //
 // A flush freezes the growing layer and writes it while a fresh one takes the new versions; once it is durable, readers move to a
 // view of the pages that has it and the frozen layer is dropped. Jobs that are already running keep their read view.
-import { assert, crc32c, FIRST_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
+import { assert, crc32c, FIRST_LEVEL, formatAt, utf8Encode } from '@reknit/base';
 import { ChangeScan } from './change-scan.js';
 import { CompactionJob } from './compaction-job.js';
 import { DeletionJob } from './deletion-job.js';
@@ -16,7 +16,7 @@ import { LongKeys } from './long-keys.js';
 import { emptyState, readCompacted, readState, type StoredState } from './meta.js';
 import { PageCounts } from './page-counts.js';
 import type { Pages, PagesHome, PageWrite } from './pages.js';
-import { EMPTY_RANGE, hasFilters, RangeJob, RangeTask } from './range-task.js';
+import { RangeJob, readRange } from './range-task.js';
 import { ReadView, SharedView } from './read-view.js';
 import { ScrubJob } from './scrub-job.js';
 import { finishedJob } from './slicing.js';
@@ -37,6 +37,7 @@ import type {
   MvccError,
   MvccStatistics,
   Outcome,
+  OperationCounts,
   PutRequest,
   PutResult,
   RangeRequest,
@@ -93,6 +94,7 @@ class PagedKeySpace implements KeySpace {
   #revision: number;
   #compactRevision: number;
   #keys: number;
+  readonly counts: OperationCounts = { puts: 0, deletes: 0, ranges: 0, txns: 0, compactedVersions: 0 };
   #configuration: Uint8Array;
   /** How far the pages are physically compacted, and the job that goes on with it. */
   #compacted: { readonly revision: number; readonly job: CompactionJob | undefined };
@@ -127,7 +129,7 @@ class PagedKeySpace implements KeySpace {
     this.#configuration = this.#stored.configuration;
     this.#active = new Layer(this.#salt);
     this.#readView = this.#newReadView(new SharedView(view)).retain();
-    this.#writer = new Writer(this.#readView, this.#active, this.#leases);
+    this.#writer = new Writer(this.#readView, this.#active, this.#leases, this.counts);
   }
 
   get revision(): Revision {
@@ -158,13 +160,15 @@ class PagedKeySpace implements KeySpace {
   range(request: RangeRequest): Outcome<RangeResult> {
     const error = checkRange(this.#state(), request);
     if (error !== undefined) return refuse(error);
-    return { ok: true, value: this.#read(request, this.#revision) };
+    this.counts.ranges++;
+    return { ok: true, value: readRange(this.#readView, request, request.revision > 0 ? request.revision : this.#revision) };
   }
 
   rangeJob(request: RangeRequest, sink?: KeyValueSink): Job<Outcome<RangeResult>> {
     const error = checkRange(this.#state(), request);
     if (error !== undefined) return finishedJob(refuse(error));
     const revision = request.revision > 0 ? request.revision : this.#revision;
+    this.counts.ranges++;
     return new RangeJob(this.#readView, request, revision, { sink, counts: this.#pageCounts });
   }
 
@@ -189,6 +193,7 @@ class PagedKeySpace implements KeySpace {
     if (selection.kind !== 'interval') return finishedJob(this.deleteRange(request));
     const writer = this.#beginWrite();
     this.#midEntry = true;
+    this.counts.deletes++;
     return new DeletionJob({
       readView: this.#readView,
       writer,
@@ -214,6 +219,7 @@ class PagedKeySpace implements KeySpace {
     const error = checkTxn(state, plan);
     if (error !== undefined) return refuse(error);
     const writer = this.#beginWrite();
+    this.counts.txns++;
     const run = new TxnRun(this.#readView, writer, results);
     const { succeeded, responses } = run.run(plan);
     this.#take(writer);
@@ -245,6 +251,7 @@ class PagedKeySpace implements KeySpace {
     const started = new CompactionJob({
       from,
       to,
+      counts: this.counts,
       readView: () => this.#readView,
       isCurrent: () => pages === this.#pages,
       write: (batch, done) => pages.write(batch, done),
@@ -367,19 +374,6 @@ class PagedKeySpace implements KeySpace {
     this.#pages.close();
   }
 
-  #read(request: RangeRequest, newest: number): RangeResult {
-    const revision = request.revision > 0 ? request.revision : newest;
-    return isPlainPoint(request) ? this.#readPoint(request, revision) : readAll(new RangeTask(this.#readView, request, revision));
-  }
-
-  #readPoint(request: RangeRequest, revision: number): RangeResult {
-    const key = toBinaryString(request.key);
-    const head = this.#readView.headAt(key, revision);
-    if (head === undefined || head.deleted) return EMPTY_RANGE;
-    if (request.countOnly) return { kvs: [], more: false, count: 1 };
-    return { kvs: [this.#readView.keyValue(key, head, !request.keysOnly)], more: false, count: 1 };
-  }
-
   #state(): TxnState {
     return {
       readView: this.#readView,
@@ -391,7 +385,7 @@ class PagedKeySpace implements KeySpace {
 
   /** A half applied entry keeps its writer, so read-only transactions get a separate one meanwhile. */
   #beginWrite(): Writer {
-    const writer = this.#midEntry ? new Writer(this.#readView, this.#active, this.#leases) : this.#writer;
+    const writer = this.#midEntry ? new Writer(this.#readView, this.#active, this.#leases, this.counts) : this.#writer;
     return writer.begin(this.#readView, this.#active, this.#leases, this.#revision + 1);
   }
 
@@ -483,15 +477,3 @@ const refuse = (error: MvccError): { readonly ok: false; readonly error: MvccErr
 
 /** A plain put does not depend on the current state. */
 const isPlainPut = ({ lease, ignoreLease, ignoreValue }: PutRequest): boolean => lease === 0n && !ignoreLease && !ignoreValue;
-
-const isPlainPoint = (request: RangeRequest): boolean => request.rangeEnd.length === 0 && !hasFilters(request);
-
-function readAll(task: RangeTask): RangeResult {
-  try {
-    let result = task.step(Number.POSITIVE_INFINITY);
-    while (result === undefined) result = task.step(Number.POSITIVE_INFINITY);
-    return result;
-  } finally {
-    task.close();
-  }
-}

@@ -4,7 +4,7 @@
 //
 // As in etcd, a request without sort order and filters collects only the first `limit` keys (and one more, to set `more`). If it
 // has a sort target but no order, only those keys are sorted.
-import { compareBytes, unreachable } from '@reknit/base';
+import { compareBytes, toBinaryString, unreachable } from '@reknit/base';
 import { select } from './interval.js';
 import { KeyScan } from './key-scan.js';
 import type { PageCounts, PagePlace } from './page-counts.js';
@@ -39,7 +39,7 @@ type RangePhase =
   | { readonly kind: 'done' };
 
 /** @param revision the one to read at, already checked */
-export class RangeTask {
+class RangeTask {
   readonly #readView: ReadView;
   readonly #request: RangeRequest;
   readonly #collectMax: number;
@@ -206,7 +206,7 @@ const COMPARE_BY: readonly ((left: Found, right: Found) => number)[] = [
   (left, right) => compareBytes(left.value!, right.value!),
 ];
 
-export const hasFilters = (request: RangeRequest): boolean =>
+const hasFilters = (request: RangeRequest): boolean =>
   request.minModRevision !== 0 ||
   request.maxModRevision !== 0 ||
   request.minCreateRevision !== 0 ||
@@ -255,5 +255,25 @@ export class RangeJob implements Job<Outcome<RangeResult>> {
     this.#open = false;
     this.#task.close();
     this.#readView.release();
+  }
+}
+
+/** Reads a whole range at once. A single key without filters takes a shorter path. */
+export function readRange(readView: ReadView, request: RangeRequest, revision: number): RangeResult {
+  if (request.rangeEnd.length > 0 || hasFilters(request)) return readAll(new RangeTask(readView, request, revision));
+  const key = toBinaryString(request.key);
+  const head = readView.headAt(key, revision);
+  if (head === undefined || head.deleted) return EMPTY_RANGE;
+  if (request.countOnly) return { kvs: [], more: false, count: 1 };
+  return { kvs: [readView.keyValue(key, head, !request.keysOnly)], more: false, count: 1 };
+}
+
+function readAll(task: RangeTask): RangeResult {
+  try {
+    let result = task.step(Number.POSITIVE_INFINITY);
+    while (result === undefined) result = task.step(Number.POSITIVE_INFINITY);
+    return result;
+  } finally {
+    task.close();
   }
 }

@@ -123,6 +123,7 @@ export class TxnRun {
   #range(request: RangeRequest): OpResult {
     const response = { kind: 'range' as const, result: EMPTY_RANGE };
     if (this.#results === 'unread') return response;
+    this.#writer.counts.ranges++;
     const newest = this.#writer.readRevision;
     const revision = request.revision > 0 ? request.revision : newest;
     const job = new RangeJob(this.#readView, request, revision);

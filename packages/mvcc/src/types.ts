@@ -220,6 +220,16 @@ export interface SnapshotSink {
   abort(): void;
 }
 
+/** The operations that a keyspace has carried out since it was opened, including those inside transactions. */
+export interface OperationCounts {
+  puts: number;
+  deletes: number;
+  ranges: number;
+  txns: number;
+  /** The versions that compactions have removed from the disk. */
+  compactedVersions: number;
+}
+
 export interface MvccStatistics {
   readonly keys: number | undefined;
   /** The size on disk. `inUseBytes` is the part of it that is in use. */
@@ -301,6 +311,7 @@ export interface KeySpace {
   hashJob(revision: number): Job<Outcome<HashResult>>;
   snapshot(): SnapshotSource;
   beginInstall(position: AppliedPosition): SnapshotSink;
+  readonly counts: Readonly<OperationCounts>;
   statistics(): MvccStatistics;
   close(): void;
 }

@@ -7,10 +7,11 @@ import type { Layer } from './layer.js';
 import type { LeaseTable } from './leases/lease-table.js';
 import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
-import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, PutRequest, PutResult } from './types.js';
+import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, OperationCounts, PutRequest, PutResult } from './types.js';
 
 /** One writer is reused for all entries, so that a put allocates nothing but its version. */
 export class Writer {
+  readonly counts: OperationCounts;
   readView: ReadView;
   main = 0;
   #layer: Layer;
@@ -27,7 +28,8 @@ export class Writer {
     deleted: false,
   };
 
-  constructor(readView: ReadView, layer: Layer, leases: LeaseTable) {
+  constructor(readView: ReadView, layer: Layer, leases: LeaseTable, counts: OperationCounts) {
+    this.counts = counts;
     this.readView = readView;
     this.#layer = layer;
     this.#leases = leases;
@@ -59,6 +61,7 @@ export class Writer {
   }
 
   put(request: PutRequest): PutResult {
+    this.counts.puts++;
     const key = toBinaryString(request.key);
     const before = this.#live(key);
     const prevKv = request.prevKv && before !== undefined ? this.readView.keyValue(key, before, true) : undefined;
@@ -75,6 +78,7 @@ export class Writer {
   }
 
   deleteRange(request: DeleteRangeRequest): DeleteRangeResult {
+    this.counts.deletes++;
     const keys = this.#liveKeys(request);
     const prevKvs: KeyValue[] = [];
     if (request.prevKv) for (const found of keys) prevKvs.push(this.readView.keyValue(found.key, found.head, true));

@@ -3,6 +3,7 @@ export { httpHandler } from './api/http.js';
 export { ETCD_API_VERSION } from './api/maintenance.js';
 export { servicesOf } from './api/services.js';
 export { memberKey } from './cluster/attributes.js';
+export { type Bootstrap, recordBootstrap, recordedBootstrap } from './cluster/bootstrap.js';
 export type { InitialMember } from './cluster/identity.js';
 export { joinCluster, mustJoin } from './cluster/join.js';
 export { PROTOCOL_NAMES, type ProtocolName } from './cluster/protocol.js';
@@ -25,5 +26,6 @@ export {
 } from './options.js';
 export { StartError, type StartErrorCode } from './start-error.js';
 export { carryOutRecovery } from './unsafe-recovery/carry-out.js';
+export { forceNewCluster } from './unsafe-recovery/force-new-cluster.js';
 export { lastResortOf, proveRecoveryOrder, type RecoveryOrder } from './unsafe-recovery/order.js';
 export { type Choice, chooseSurvivor, type HoldingsReport } from './unsafe-recovery/report.js';

@@ -31,7 +31,7 @@ import { MemberClock, TICK } from './member-clock.js';
 import { DEFAULT_SEGMENT_BYTES, KEYSPACES, type MemberOptions } from './options.js';
 import { PartKind, readAddress } from './peers/frames.js';
 import { peerDirectoryOf } from './peers/peer-directory.js';
-import { PeerLinks } from './peers/peer-links.js';
+import { PeerLinks, type PeerTraffic } from './peers/peer-links.js';
 import { Slices } from './slices.js';
 import { StartError } from './start-error.js';
 import type { DataDirectory } from './storage/data-directory.js';
@@ -112,8 +112,8 @@ export class StoreMember {
       stateBytes: () => groups.named('default')?.space.statistics().inUseBytes ?? 0,
     });
     this.diskSpace = diskSpace;
-    const { electionTimeout, heartbeatInterval, processorTime } = options;
-    const timings = { electionTimeout, heartbeatInterval, tickEvery: TICK, processorTime, level };
+    const { electionTimeout, heartbeatInterval, processorTime, meters } = options;
+    const timings = { electionTimeout, heartbeatInterval, tickEvery: TICK, processorTime, level, meters };
     const monitor = new PeerMonitor(timings, runtime.log, { groups, links, diskSpace }, runtime.clock.now());
     this.#monitor = monitor;
     this.#clock = new MemberClock(runtime.clock, monitor, groups, () => this.#tick());
@@ -400,6 +400,10 @@ export class StoreMember {
   /** The quarantined members, each with the reason. */
   get distrusted(): Quarantine['reports'] {
     return this.#coordinator.quarantine.reports;
+  }
+
+  get peerTraffic(): readonly PeerTraffic[] {
+    return this.#links.traffic;
   }
 
   get peersUp(): number {

@@ -37,6 +37,14 @@ export interface MemberMeters {
   logSync(took: Millis): void;
   /** Reports how long one flush of the state took. */
   flush(took: Millis): void;
+  /** Reports how long one turn took to apply the entries that were decided in it. */
+  apply?(took: Millis): void;
+  /** Reports how long it took to send the whole state to a peer. */
+  snapshotSent?(took: Millis): void;
+  /** Reports how long it took to fetch and install a peer's state. */
+  snapshotInstalled?(took: Millis): void;
+  /** Reports how long a pulse took to a peer and back. */
+  peerRoundTrip?(peer: string, took: Millis): void;
 }
 
 export interface MemberOptions {

@@ -368,6 +368,12 @@ export class Group implements Timed {
     return this.#writes.waiting;
   }
 
+  /** The requests that have failed or were slow since the start. */
+  get requestCounts(): { readonly failedWrites: number; readonly failedReads: number; readonly slowBarriers: number } {
+    const { failed, slow } = this.#reads.counts;
+    return { failedWrites: this.#writes.failures, failedReads: failed, slowBarriers: slow };
+  }
+
   readonly compactPhysically = (waiter: CompactionWaiter): void => this.#machine.maintenance.startCompaction(waiter);
 
   /** Moves the log's base past an applied entry that was found damaged. */

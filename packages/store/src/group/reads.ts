@@ -36,6 +36,8 @@ interface Confirmed {
 }
 
 export class Reads implements Schedulable {
+  /** `slow` counts the barriers that went unanswered for too long, and `failed` the reads that timed out. */
+  readonly counts: { slow: number; failed: number } = { slow: 0, failed: 0 };
   readonly #ask: (token: number) => void;
   readonly #barriers = new Map<number, Barrier>();
   #waiting: PendingRead[] = [];
@@ -94,6 +96,7 @@ export class Reads implements Schedulable {
     for (const [token, barrier] of this.#barriers) {
       barrier.reads = this.#dropExpired(barrier.reads, now);
       if (barrier.reads.length > 0 && now - barrier.askedAt < RETRY_AFTER) continue;
+      if (now - barrier.askedAt >= RETRY_AFTER) this.counts.slow++;
       this.#barriers.delete(token);
       this.#waiting = this.#waiting.concat(barrier.reads);
     }
@@ -115,6 +118,7 @@ export class Reads implements Schedulable {
     if (!reads.some((read) => read.deadline <= now)) return reads;
     const expired = reads.filter((read) => read.deadline <= now);
     this.#count -= expired.length;
+    this.counts.failed += expired.length;
     for (const read of expired) read.waiter.failed(EtcdErrors.timeout);
     return reads.filter((read) => read.deadline > now);
   }

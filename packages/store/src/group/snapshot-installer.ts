@@ -1,5 +1,6 @@
 // A state from another member takes the place of this one's: it is fetched and becomes current, and then the log gives way to it.
 import type { Index, ReconfigurableInput, Round, SnapshotOffer } from '@reknit/consensus';
+import type { Millis } from '@reknit/base';
 import type { AppliedPosition } from '@reknit/mvcc';
 import { type EpochRecord, groupRecordOf } from '../configuration/group-record.js';
 import { PartKind } from '../peers/frames.js';
@@ -26,6 +27,7 @@ export class SnapshotInstaller {
   readonly #writer: LogWriter;
   readonly #callbacks: InstallerCallbacks;
   #offer: SnapshotOffer | undefined;
+  #beganAt: Millis = 0;
 
   constructor(
     host: GroupHost,
@@ -49,12 +51,14 @@ export class SnapshotInstaller {
       beforeInstall: (position) => writer.installNotes.begin(position, space.flushed),
       installed: (position, heard) => this.#onInstalled(position, heard as Round),
       failed: (cause) => this.#onFailed(cause),
+      sent: (took) => host.options.meters?.snapshotSent?.(took),
     });
   }
 
   begin(offer: SnapshotOffer): void {
     const { runtime } = this.#host;
     this.#offer = offer;
+    this.#beganAt = runtime.clock.now();
     runtime.log.log('info', 'fetching a snapshot', { keyspace: this.#options.name, from: offer.from, index: offer.index });
     this.snapshots.fetch(offer.from, offer.index, this.#host.ownTime());
   }
@@ -79,6 +83,7 @@ export class SnapshotInstaller {
       heard,
     });
     this.#host.runtime.log.log('info', 'snapshot installed', { keyspace: name, index, epoch: stage.epoch });
+    this.#host.options.meters?.snapshotInstalled?.(this.#host.runtime.clock.now() - this.#beganAt);
     this.#host.damage.replaced(name);
     this.#host.epochChanged();
     const { configuration } = groupRecordOf(space);

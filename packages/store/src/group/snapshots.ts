@@ -42,6 +42,7 @@ interface Sending {
   /** These are in order, and at most WINDOW. */
   unacknowledged: Piece[];
   finished: boolean;
+  readonly beganAt: Millis;
   progressAt: Millis;
 }
 
@@ -78,6 +79,8 @@ export interface SnapshotCallbacks {
   /** @param heard the sender's round, from its `roundIn` */
   installed(position: AppliedPosition, heard: number): void;
   failed(cause: string): void;
+  /** A peer has acknowledged the last piece. */
+  sent?(took: Millis): void;
 }
 
 export const isTransfer = (kind: number): boolean =>
@@ -144,7 +147,7 @@ export class Snapshots {
     if (this.#space.flushed.index < this.#space.applied.index) this.#callbacks.flushSoon();
     const source = unlessDamaged(() => this.#space.snapshot(), this.#callbacks.damaged);
     if (source === undefined) return;
-    const sending: Sending = { to: from, transfer, source, next: 0, unacknowledged: [], finished: false, progressAt: now };
+    const sending: Sending = { to: from, transfer, source, next: 0, unacknowledged: [], finished: false, beganAt: now, progressAt: now };
     this.#sending.set(from, sending);
     this.#keep(sending);
     this.#pump(sending);
@@ -154,8 +157,9 @@ export class Snapshots {
     const sending = this.#sending.get(from);
     if (sending === undefined || sending.transfer !== transfer) return;
     this.#acknowledged(sending, piece + 1, now);
-    if (sending.finished && sending.unacknowledged.length === 0) this.#stopSending(from);
-    else this.#pump(sending);
+    if (!sending.finished || sending.unacknowledged.length > 0) return this.#pump(sending);
+    this.#stopSending(from);
+    this.#callbacks.sent?.(now - sending.beganAt);
   }
 
   onPiece(from: NodeId, reader: ByteReader, now: Millis): void {

@@ -78,7 +78,10 @@ export class StateMachine {
       this.#applier.add(entry);
       this.#host.options.observer?.decided(this.#options.name, entry);
     }
+    const { clock } = this.#host.runtime;
+    const began = decided.length > 0 ? clock.now() : undefined;
     if (!this.#halted) unlessDamaged(this.#applyDecided, this.#halt);
+    if (began !== undefined) this.#host.options.meters?.apply?.(clock.now() - began);
     return this.#halted ? 'halted' : 'running';
   }
 

@@ -70,6 +70,7 @@ export class Writes implements Schedulable {
   #refused: PendingWrite[] = [];
   #nextSequence = 1;
   #waitingBytes = 0;
+  #failures = 0;
 
   /** @param origin random for each process start, so that entries from before a restart answer nobody */
   constructor(self: NodeId, origin: number, callbacks: WriteCallbacks) {
@@ -77,6 +78,11 @@ export class Writes implements Schedulable {
     this.#origin = origin;
     this.#sealer = new EnvelopeSealer(origin);
     this.#callbacks = callbacks;
+  }
+
+  /** The number of submitted writes that have failed since the start. */
+  get failures(): number {
+    return this.#failures;
   }
 
   get waiting(): number {
@@ -249,6 +255,7 @@ export class Writes implements Schedulable {
 
   #fail(write: PendingWrite, failure: Failure): void {
     this.#settle(write);
+    this.#failures++;
     write.waiter.failed(failure);
   }
 

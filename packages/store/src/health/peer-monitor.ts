@@ -7,6 +7,7 @@ import { type ByteReader, FIRST_LEVEL, type Millis } from '@reknit/base';
 import { type NodeId, nextBeat } from '@reknit/consensus';
 import { type Change, FadingMax, FailureDetector, RecentQuantile } from '@reknit/failure-detector';
 import type { Logger } from '@reknit/runtime';
+import type { MemberMeters } from '../options.js';
 import { beginPart, endPart, PartKind } from '../peers/frames.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import type { DiskSpace } from './disk-space.js';
@@ -20,6 +21,7 @@ export interface PeerMonitorOptions {
   readonly processorTime: (() => Millis) | undefined;
   /** The level that this member speaks. */
   readonly level: number;
+  readonly meters?: Pick<MemberMeters, 'peerRoundTrip'> | undefined;
 }
 
 export interface PeerMonitorHost {
@@ -84,6 +86,8 @@ interface Pulse {
   readonly hasRoom: boolean;
   /** The level that the sender speaks; see configuration/upgrade.ts. */
   readonly level: number;
+  /** The sender's clock, as `timestamp` encodes it, or 0 if it sent none. */
+  readonly sentAt: number;
 }
 
 export class PeerMonitor {
@@ -150,7 +154,10 @@ export class PeerMonitor {
     // An older version sends fewer fields, and a newer one may send more.
     const hasRoom = reader.remaining === 0 || reader.bool();
     const level = reader.remaining === 0 ? FIRST_LEVEL : reader.u32();
-    this.#pulses.set(peer, { at: now, lostShare, hasRoom, level });
+    const sentAt = reader.remaining === 0 ? 0 : reader.u32();
+    const echo = reader.remaining === 0 ? 0 : reader.u32();
+    this.#pulses.set(peer, { at: now, lostShare, hasRoom, level, sentAt });
+    if (echo !== 0) this.#options.meters?.peerRoundTrip?.(peer, Math.max(0, (timestamp(now) - echo) | 0) / 1000);
   }
 
   onLogSynced(took: Millis, now: Millis): void {
@@ -225,7 +232,15 @@ export class PeerMonitor {
       .u32(Math.round(this.#lateness.value(now)))
       .bool(this.#host.diskSpace.scarcity === undefined)
       .u32(this.#options.level);
+    // Only a member that measures round trips sends these two fields. A field that is added after them needs them always.
+    if (this.#options.meters?.peerRoundTrip !== undefined) writer.u32(timestamp(now)).u32(this.#echo(peer, now));
     endPart(writer, lengthAt);
+  }
+
+  /** Returns the peer's last timestamp plus the time that it was held here, so that the peer's clock is ahead by one round trip. */
+  #echo(peer: NodeId, now: Millis): number {
+    const last = this.#pulses.get(peer);
+    return last === undefined || last.sentAt === 0 ? 0 : (last.sentAt + timestamp(now - last.at)) >>> 0;
   }
 
   #handOverIfBlocked(now: Millis): void {
@@ -251,6 +266,9 @@ export class PeerMonitor {
     this.#log.log('info', what, { peer: subject, phi: Math.round(phi * 10) / 10, silence: Math.round(silence) });
   }
 }
+
+/** Returns microseconds modulo 2^32. The difference of two timestamps is right for up to half an hour. */
+const timestamp = (time: Millis): number => Math.round(time * 1000) >>> 0;
 
 /** A heartbeat interval is always a whole number of pulse intervals. */
 function pulseInterval(heartbeatInterval: Millis): Millis {

@@ -59,6 +59,7 @@ interface Established {
 
 export class OutgoingLink {
   readonly peer: NodeId;
+  sentBytes = 0;
   readonly #dialer: Dialer;
   readonly #runtime: Runtime;
   readonly #directory: PeerDirectory;
@@ -118,6 +119,7 @@ export class OutgoingLink {
 
   flush(): void {
     if (this.#writer.length === 0) return;
+    this.sentBytes += this.#writer.length;
     this.#established?.session.send([this.#writer.copy()]);
     this.#established?.session.flush();
     this.#writer.reset();

@@ -34,6 +34,21 @@ interface Peer {
   /** The highest sequence number seen on the incoming session. */
   lastFrame: number;
   up: boolean;
+  receivedBytes: number;
+  sendFailures: number;
+  receiveFailures: number;
+}
+
+/** The traffic with one peer since this member started. */
+export interface PeerTraffic {
+  readonly peer: NodeId;
+  readonly up: boolean;
+  readonly sentBytes: number;
+  readonly receivedBytes: number;
+  /** The messages that were dropped because the link was down or full. */
+  readonly sendFailures: number;
+  /** The incoming sessions that broke or that the peer ended. */
+  readonly receiveFailures: number;
 }
 
 export class PeerLinks {
@@ -89,6 +104,12 @@ export class PeerLinks {
     return [...this.#peers].filter(([, peer]) => peer.up).map(([id]) => id);
   }
 
+  get traffic(): PeerTraffic[] {
+    return [...this.#peers].map(([peer, { up, outgoing, receivedBytes, sendFailures, receiveFailures }]) => {
+      return { peer, up, sentBytes: outgoing.sentBytes, receivedBytes, sendFailures, receiveFailures };
+    });
+  }
+
   get upCount(): number {
     let count = 0;
     for (const peer of this.#peers.values()) if (peer.up) count++;
@@ -96,8 +117,11 @@ export class PeerLinks {
   }
 
   /** Returns the writer for this turn's parts to a peer, or undefined if they would be lost anyway. */
-  writer(peer: NodeId): ByteWriter | undefined {
-    return this.#peers.get(peer)?.outgoing.writer();
+  writer(id: NodeId): ByteWriter | undefined {
+    const peer = this.#peers.get(id);
+    const writer = peer?.outgoing.writer();
+    if (writer === undefined && peer !== undefined) peer.sendFailures++;
+    return writer;
   }
 
   /** Bytes that wait for a peer to take them. */
@@ -132,7 +156,7 @@ export class PeerLinks {
       onClose: () => this.#changed(id),
       onRefused: (reason, detail) => this.#handlers.onRefused(id, reason, detail),
     });
-    this.#peers.set(id, { outgoing, incoming: undefined, lastFrame: 0, up: false });
+    this.#peers.set(id, { outgoing, incoming: undefined, lastFrame: 0, up: false, receivedBytes: 0, sendFailures: 0, receiveFailures: 0 });
     if (this.#dialling) outgoing.dial();
   }
 
@@ -178,6 +202,7 @@ export class PeerLinks {
 
   #onFrame(id: NodeId, frame: Uint8Array): void {
     const peer = this.#peer(id);
+    peer.receivedBytes += frame.length;
     const sequence = new ByteReader(frame).u32();
     const fresh = sequence > peer.lastFrame;
     if (fresh) peer.lastFrame = sequence;
@@ -188,6 +213,7 @@ export class PeerLinks {
   #onIncomingClosed(id: NodeId, reason: CloseReason): void {
     const peer = this.#peer(id);
     peer.incoming = undefined;
+    if (reason !== 'closed-here') peer.receiveFailures++;
     this.#runtime.log.log('debug', 'a peer session ended', { peer: id, reason });
     this.#changed(id);
   }

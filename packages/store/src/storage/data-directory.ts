@@ -249,10 +249,19 @@ export function unusable(disk: Disk, path: string, error: Error): StartError {
 
 /** Throws StartError for a directory that has something in it and is not Reknit's. */
 function refuseForeign(disk: Disk, path: string): void {
+  // The root of a mounted volume has `lost+found`.
   const leftover = disk
     .list(path)
+    .filter((name) => name !== 'lost+found')
     .find((name) => name !== 'lock' && !name.endsWith('.tmp') && !name.endsWith('.log') && !OWN_LEFTOVERS.has(name));
   if (leftover === undefined) return;
+  if (disk.exists(`${path}/member`)) {
+    throw new StartError(
+      'data-directory-foreign',
+      `the data directory ${path} holds etcd's data, which Reknit cannot open`,
+      'keep it for etcd, choose an empty --data-dir, and copy the keys as docs/from-etcd.md describes',
+    );
+  }
   throw new StartError(
     'data-directory-foreign',
     `the data directory ${path} holds ${leftover} but no identity.json, so it is not Reknit's`,
@@ -261,7 +270,7 @@ function refuseForeign(disk: Disk, path: string): void {
 }
 
 /** An interrupted start may leave these files behind. */
-const OWN_LEFTOVERS: ReadonlySet<string> = new Set(['exit.json', RESERVE, JOINING, 'genesis.json', 'configuration.json']);
+const OWN_LEFTOVERS: ReadonlySet<string> = new Set(['exit.json', RESERVE, JOINING, 'genesis.json', 'configuration.json', 'bootstrap.json']);
 
 function createIdentity(runtime: Runtime, path: string, cluster: Cluster, self: ClusterMember): Identity {
   refuseForeign(runtime.disk, path);
