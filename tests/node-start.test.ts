@@ -140,6 +140,12 @@ describe('a node that cannot start', () => {
     });
     expect(readdirSync(foreign)).toContain('holiday.jpg');
   });
+
+  it("names a data directory that is etcd's", () => {
+    const ofEtcd = join(directory, 'of-etcd');
+    mkdirSync(join(ofEtcd, 'member', 'snap'), { recursive: true });
+    expect(node(...flags(ofEtcd))).toMatchObject({ code: 1, lines: [expect.stringContaining("holds etcd's data")] });
+  });
 });
 
 describe.runIf(mayMount())('a node on a full disk', () => {
@@ -186,8 +192,13 @@ describe('a node whose data directory is not its own, or damaged', () => {
     await cluster.kill(first, 'SIGTERM');
     expect(cluster.exitRecord(first)).toMatchObject({ reason: 'signal SIGTERM' });
     const before = contentOf(first.dataDirectory);
-    const foreign = node(...cluster.argumentsOf(first), '--initial-cluster-token=another');
-    expect(foreign).toMatchObject({ code: 1, lines: [expect.stringContaining('belongs to cluster')] });
+    const renamed = node(...cluster.argumentsOf(first), '--name=another');
+    expect(renamed).toMatchObject({ code: 1, lines: [expect.stringContaining('belongs to member n1')] });
+    // Only under an agent does another token mean another cluster. Otherwise it is ignored on a restart, as in etcd.
+    const words = [LAUNCHER, 'node', ...cluster.argumentsOf(first), '--initial-cluster-token=another'];
+    const env = { ...process.env, REKNIT_LAUNCH: 'token' };
+    const foreign = spawnSync(process.execPath, words, { encoding: 'utf8', env, timeout: 180_000 });
+    expect(foreign).toMatchObject({ status: 1, stderr: expect.stringContaining('belongs to cluster') });
     const after = contentOf(first.dataDirectory);
     delete after['exit.json'];
     delete before['exit.json'];

@@ -1,17 +1,32 @@
-// Decides with which members and which token the store is opened.
-import { type InitialMember, MEMBER_DEFAULTS } from '@reknit/store';
+// Decides with which members and which token the store is opened. The `--initial-*` flags count until the cluster has begun. From then
+// on the data directory remembers them, so that a member can restart without them or at another address.
+import type { Logger } from '@reknit/runtime';
+import { createNodeDisk } from '@reknit/runtime/node';
+import { type Bootstrap, MEMBER_DEFAULTS, recordedBootstrap } from '@reknit/store';
 import { FlagError } from './flags/flag-values.js';
-import type { FlagWarning } from './flags/given-flags.js';
+import { type FlagWarning, ignoredSetting } from './flags/given-flags.js';
 import { wildcardWarnings } from './flags/network-settings.js';
 import type { MemberSettings } from './flags/settings.js';
 
-export interface Bootstrap {
-  readonly initialCluster: readonly InitialMember[];
-  readonly token: string;
+export interface ChosenBootstrap extends Bootstrap {
+  /** Whether it comes from the data directory. */
+  readonly recorded: boolean;
 }
 
-/** Throws FlagError if the `--initial-*` flags contradict each other. */
-export function chooseBootstrap({ name, membership }: MemberSettings, warnings: FlagWarning[]): Bootstrap {
+/** Reads the data directory but writes nothing. Throws FlagError or StartError. */
+export function chooseBootstrap(settings: MemberSettings, log: Logger, warnings: FlagWarning[]): ChosenBootstrap {
+  const recorded = recordedBootstrap({ disk: createNodeDisk(), log }, settings.dataDirectory, settings.name);
+  const { token } = settings.membership.initial;
+  const tokenDiffers = token !== undefined && token !== recorded?.token;
+  // An agent always passes its cluster's token, so a different one means a foreign directory. The store then refuses it.
+  if (recorded === undefined || (tokenDiffers && process.env.REKNIT_LAUNCH !== undefined))
+    return { ...fromFlags(settings, warnings), recorded: false };
+  log.log('info', 'this member has run before, so the --initial-* flags are ignored');
+  if (tokenDiffers) warnings.push(ignoredSetting('--initial-cluster-token', 'the cluster began with another token and keeps it'));
+  return { ...recorded, recorded: true };
+}
+
+function fromFlags({ name, membership }: MemberSettings, warnings: FlagWarning[]): Bootstrap {
   const { cluster, advertisePeerUrls, token = MEMBER_DEFAULTS.token } = membership.initial;
   const initialCluster = cluster ?? [{ name, peerUrls: advertisePeerUrls ?? membership.listenPeerUrls }];
   const own = initialCluster.find((member) => member.name === name);

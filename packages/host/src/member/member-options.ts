@@ -2,8 +2,7 @@
 import { utf8Encode } from '@reknit/base';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { addressOfUrl } from '@reknit/runtime';
-import type { MemberOptions } from '@reknit/store';
-import type { Bootstrap } from './bootstrap.js';
+import type { Bootstrap, MemberOptions } from '@reknit/store';
 import type { MemberSettings } from './flags/settings.js';
 
 export function memberOptions(settings: MemberSettings, { initialCluster, token }: Bootstrap): MemberOptions {

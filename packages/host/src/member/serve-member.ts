@@ -5,15 +5,16 @@ import type { Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import {
   carryOutRecovery,
+  forceNewCluster,
   httpHandler,
   joinCluster,
   type MemberOptions,
   mustJoin,
+  recordBootstrap,
   StartError,
   StoreMember,
   servicesOf,
 } from '@reknit/store';
-import { Registry } from 'prom-client';
 import { openMemberTls } from '../tls/member-tls.js';
 import { announceReady } from './announce-ready.js';
 import { chooseBootstrap } from './bootstrap.js';
@@ -28,8 +29,7 @@ import type { MemberSettings } from './flags/settings.js';
 import { receiveBytesMax } from './limits.js';
 import { openLogger } from './logger.js';
 import { memberOptions } from './member-options.js';
-import { createMetrics } from './metrics/member-metrics.js';
-import { createMeters } from './metrics/meters.js';
+import { MemberMetrics } from './metrics/member-metrics.js';
 import { stopMember, withStopSignal } from './shutdown.js';
 
 /** Resolves to the exit code. Rejects with FlagError or StartError if the member cannot start or cannot go on. */
@@ -42,7 +42,8 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     log.log('error', 'ending: a fault switch says so', { exitCode });
     return exitCode;
   }
-  const options = memberOptions(settings, chooseBootstrap(settings, warnings));
+  const bootstrap = chooseBootstrap(settings, log, warnings);
+  const options = memberOptions(settings, bootstrap);
   for (const { message, ...fields } of warnings) log.log('warn', message, fields);
   checkDirectory(dataDirectory);
   await checkPorts(settings);
@@ -55,6 +56,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
   const runtime = settings.faultSwitches ? faults.runtime : plain;
 
   return withStopSignal(log, async (signalled) => {
+    if (settings.membership.forceNewCluster) forceNewCluster(runtime, options);
     const prepared = prepareDirectory(runtime, options);
     if ((await Promise.race([prepared, signalled])) !== undefined) return 0;
 
@@ -65,23 +67,27 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
         resolve(error);
       };
     });
-    const registry = new Registry();
-    const member: StoreMember = new StoreMember(
-      runtime,
-      { ...options, meters: createMeters(registry) },
-      { ready: () => announceReady(log, settings, member.self.id), failed: fail },
-    );
+    const ready = (): void => {
+      if (!isNew && !bootstrap.recorded) record();
+      announceReady(log, settings, member.self.id);
+    };
+    const metrics = new MemberMetrics();
+    const member = new StoreMember(runtime, { ...options, meters: metrics.meters }, { ready, failed: fail });
     bootId = member.bootId;
+    // The flags define a new cluster. For one that exists, only a member that has become ready knows that they are right.
+    const isNew = member.directory.genesis === undefined;
+    const record = (): void => recordBootstrap(runtime, options, member.directory.identity.incarnation);
+    if (isNew) record();
 
-    const metrics = createMetrics(registry, member, () => server);
     const switches = { enabled: settings.faultSwitches, clock: runtime.clock, secret: options.secret, dataDirectory };
-    const server: GrpcServer = createClientServer({
+    const server = createClientServer({
       settings: settings.listeners,
       secure: tls.client?.secure,
       services: servicesOf(member),
-      http: withFaultSwitches({ ...switches, injectors: faults.injectors }, httpHandler(member, metrics)),
+      http: withFaultSwitches({ ...switches, injectors: faults.injectors }, httpHandler(member, metrics.scrape)),
       receiveBytesMax: receiveBytesMax(options),
     });
+    metrics.collectFrom(member, server);
     listen(member, server, settings).catch(fail);
 
     const outcome = await Promise.race([failed, signalled]);

@@ -1,10 +1,15 @@
 // How a member process reacts to signals, and how it stops in order.
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { GrpcServer } from '@reknit/grpc';
 import type { Logger } from '@reknit/runtime';
-import type { StoreMember } from '@reknit/store';
+import type { Group, StoreMember } from '@reknit/store';
 
 /** Calls that are under way get this long to end. */
 const GRACE_MS = 1000;
+/** A hand-over and a write each take a few round trips. After these times the member stops anyway, which is safe. */
+const HAND_OVER_MS = 500;
+const DRAIN_MS = 250;
+const POLL_MS = 5;
 
 type StopSignal = 'SIGTERM' | 'SIGINT';
 
@@ -23,7 +28,31 @@ export function withStopSignal<T>(log: Logger, serve: (signalled: Promise<StopSi
   );
 }
 
+/** Hands over leadership, refuses new calls, lets the writes under way finish, and closes the member. Every wait is bounded. */
 export async function stopMember(member: StoreMember, server: GrpcServer): Promise<void> {
+  const groups = [...member.groups];
+  await Promise.all(groups.map((group) => handOver(member, group)));
+  const closed = server.close(GRACE_MS);
+  await waitUntil(() => groups.every((group) => group.waitingWrites === 0 || !group.hasLeader), DRAIN_MS);
   member.close();
-  await server.close(GRACE_MS);
+  await closed;
+}
+
+/** Without a hand-over, the writes that other members have forwarded to this one would fail with an unknown outcome. */
+async function handOver(member: StoreMember, group: Group): Promise<void> {
+  const { role, stage, progress } = group.status;
+  if (role !== 'leader') return;
+  const [successor] = progress
+    .filter(
+      ({ id, state }) => id !== member.self.nodeId && stage.voters.includes(id) && state === 'replicate' && member.reaches(id),
+    )
+    .sort((a, b) => b.match - a.match);
+  if (successor === undefined) return;
+  group.transfer(successor.id);
+  // If the whole cluster is being stopped, the successor goes away too.
+  await waitUntil(() => (group.hasLeader && group.status.role !== 'leader') || !member.reaches(successor.id), HAND_OVER_MS);
+}
+
+async function waitUntil(condition: () => boolean, withinMs: number): Promise<void> {
+  for (let left = withinMs / POLL_MS; left > 0 && !condition(); left--) await sleep(POLL_MS);
 }

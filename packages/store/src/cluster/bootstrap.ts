@@ -19,7 +19,11 @@ interface BootstrapRecord extends Bootstrap {
  * Returns undefined if the flags must decide: the cluster has not begun, an older version made the directory, or the record cannot
  * be read. Throws StartError if the directory belongs to a member of another name.
  */
-export function recordedBootstrap({ disk, log }: Pick<Runtime, 'disk' | 'log'>, path: string, name: string): Bootstrap | undefined {
+export function recordedBootstrap(
+  { disk, log }: Pick<Runtime, 'disk' | 'log'>,
+  path: string,
+  name: string,
+): Bootstrap | undefined {
   let identity: Identity | undefined;
   let record: BootstrapRecord | undefined;
   try {

@@ -1,6 +1,7 @@
 // A state from another member takes the place of this one's: it is fetched and becomes current, and then the log gives way to it.
-import type { Index, ReconfigurableInput, Round, SnapshotOffer } from '@reknit/consensus';
+
 import type { Millis } from '@reknit/base';
+import type { Index, ReconfigurableInput, Round, SnapshotOffer } from '@reknit/consensus';
 import type { AppliedPosition } from '@reknit/mvcc';
 import { type EpochRecord, groupRecordOf } from '../configuration/group-record.js';
 import { PartKind } from '../peers/frames.js';

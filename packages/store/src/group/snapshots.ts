@@ -147,7 +147,16 @@ export class Snapshots {
     if (this.#space.flushed.index < this.#space.applied.index) this.#callbacks.flushSoon();
     const source = unlessDamaged(() => this.#space.snapshot(), this.#callbacks.damaged);
     if (source === undefined) return;
-    const sending: Sending = { to: from, transfer, source, next: 0, unacknowledged: [], finished: false, beganAt: now, progressAt: now };
+    const sending: Sending = {
+      to: from,
+      transfer,
+      source,
+      next: 0,
+      unacknowledged: [],
+      finished: false,
+      beganAt: now,
+      progressAt: now,
+    };
     this.#sending.set(from, sending);
     this.#keep(sending);
     this.#pump(sending);

@@ -156,7 +156,15 @@ export class PeerLinks {
       onClose: () => this.#changed(id),
       onRefused: (reason, detail) => this.#handlers.onRefused(id, reason, detail),
     });
-    this.#peers.set(id, { outgoing, incoming: undefined, lastFrame: 0, up: false, receivedBytes: 0, sendFailures: 0, receiveFailures: 0 });
+    this.#peers.set(id, {
+      outgoing,
+      incoming: undefined,
+      lastFrame: 0,
+      up: false,
+      receivedBytes: 0,
+      sendFailures: 0,
+      receiveFailures: 0,
+    });
     if (this.#dialling) outgoing.dial();
   }
 

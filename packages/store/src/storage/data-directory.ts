@@ -270,7 +270,14 @@ function refuseForeign(disk: Disk, path: string): void {
 }
 
 /** An interrupted start may leave these files behind. */
-const OWN_LEFTOVERS: ReadonlySet<string> = new Set(['exit.json', RESERVE, JOINING, 'genesis.json', 'configuration.json', 'bootstrap.json']);
+const OWN_LEFTOVERS: ReadonlySet<string> = new Set([
+  'exit.json',
+  RESERVE,
+  JOINING,
+  'genesis.json',
+  'configuration.json',
+  'bootstrap.json',
+]);
 
 function createIdentity(runtime: Runtime, path: string, cluster: Cluster, self: ClusterMember): Identity {
   refuseForeign(runtime.disk, path);
