@@ -44,6 +44,9 @@ test("kubeadm's manifest starts on a fresh volume without a warning, and passes 
   expect(member.output).toContain(`"address":"${client}","msg":"serving client traffic securely"`);
   for (const path of ['livez', 'readyz', 'health?exclude=NOSPACE&serializable=true'])
     expect(await status(`http://${spare}/${path}`), path).toBe(200);
+  const metrics = await (await fetch(`http://${spare}/metrics`)).text();
+  expect(metrics).toContain('\netcd_server_health_success 1\n');
+  expect(metrics).toContain('etcd_server_healthcheck{type="readyz",name="linearizable_read"} 1');
 });
 
 test("under Debian's unit, systemd is notified only once a second member makes a cluster", async () => {

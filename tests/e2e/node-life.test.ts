@@ -12,7 +12,8 @@ const ETCD_METRICS = Object.entries({
   etcd_server_: `has_leader is_leader is_learner leader_changes_seen_total proposals_committed_total proposals_applied_total
     proposals_pending proposals_failed_total heartbeat_send_failures_total slow_apply_total slow_read_indexes_total
     read_indexes_failed_total quota_backend_bytes version id client_requests_total health_success health_failures healthcheck`,
-  etcd_: 'cluster_version debugging_snap_save_total_duration_seconds debugging_server_alarms debugging_server_lease_expired_total',
+  etcd_:
+    'cluster_version debugging_snap_save_total_duration_seconds debugging_server_alarms debugging_server_lease_expired_total',
   etcd_mvcc_: 'db_total_size_in_bytes db_total_size_in_use_in_bytes put_total delete_total range_total txn_total',
   etcd_disk_: 'wal_fsync_duration_seconds backend_commit_duration_seconds backend_snapshot_duration_seconds',
   etcd_network_: `peer_round_trip_time_seconds peer_sent_bytes_total peer_received_bytes_total peer_sent_failures_total
@@ -42,7 +43,12 @@ let members: Member[] = [];
 
 function start(member: Pick<Member, 'name' | 'client' | 'peer'>, ...words: string[]): NodeProcess {
   const { name, client, peer } = member;
-  const own = [`--name=${name}`, `--data-dir=${join(directory, name)}`, `--listen-client-urls=${client}`, `--listen-peer-urls=${peer}`];
+  const own = [
+    `--name=${name}`,
+    `--data-dir=${join(directory, name)}`,
+    `--listen-client-urls=${client}`,
+    `--listen-peer-urls=${peer}`,
+  ];
   return new NodeProcess([...own, '--metrics=extensive', '--snapshot-count=1', '--snapshot-catchup-entries=0', ...words]);
 }
 
@@ -143,7 +149,9 @@ test('a leader ignores SIGUSR1; at SIGTERM it hands over and exits with 0, and t
 test('a member that was updated while it was down starts at its new address, without any --initial flag', async () => {
   const [first, second, moved] = members as [Member, Member, Member];
   [moved.client, moved.peer] = (await freePorts(2)).map(url) as [string, string];
-  await expect.poll(() => call(first, 'cluster/member/update', { ID: moved.id, peerURLs: [moved.peer] }), SOON).toHaveProperty('members');
+  await expect
+    .poll(() => call(first, 'cluster/member/update', { ID: moved.id, peerURLs: [moved.peer] }), SOON)
+    .toHaveProperty('members');
   // A physical compaction flushes the state, which shortens the log. The member then needs a snapshot.
   const { header } = await call(first, 'kv/put', { key: bytes('later'), value: bytes('yes') });
   await call((await byRole())[0], 'kv/compaction', { revision: header.revision, physical: true });

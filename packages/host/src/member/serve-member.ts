@@ -84,7 +84,10 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
       settings: settings.listeners,
       secure: tls.client?.secure,
       services: servicesOf(member),
-      http: withFaultSwitches({ ...switches, injectors: faults.injectors }, httpHandler(member, metrics.scrape)),
+      http: withFaultSwitches(
+        { ...switches, injectors: faults.injectors },
+        httpHandler(member, metrics.scrape, metrics.onHealthCheck),
+      ),
       receiveBytesMax: receiveBytesMax(options),
     });
     metrics.collectFrom(member, server);

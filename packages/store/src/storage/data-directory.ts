@@ -277,6 +277,8 @@ const OWN_LEFTOVERS: ReadonlySet<string> = new Set([
   'genesis.json',
   'configuration.json',
   'bootstrap.json',
+  // The host puts the certificates of --auto-tls here before the store is opened.
+  'fixtures',
 ]);
 
 function createIdentity(runtime: Runtime, path: string, cluster: Cluster, self: ClusterMember): Identity {
