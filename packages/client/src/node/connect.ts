@@ -4,6 +4,7 @@ import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { connect as connectSocket, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { sharedLookup } from '@reknit/base';
+import { HANDSHAKE_BEGUN } from './dial.js';
 import { describeHandshakeFailure, TlsSettings } from './tls.js';
 
 /** The windows are large enough that a range of a few megabytes never waits for a window update. */
@@ -39,11 +40,13 @@ export function parseEndpoint(endpoint: string): ParsedEndpoint {
 
 export function connect(endpoint: string, tls?: TlsSettings): ClientHttp2Session {
   const { secure = tls !== undefined, authority, address } = parseEndpoint(endpoint);
-  const session = connectHttp2(`${secure ? 'https' : 'http'}://${authority}`, {
+  const session: ClientHttp2Session = connectHttp2(`${secure ? 'https' : 'http'}://${authority}`, {
     settings: { initialWindowSize: STREAM_WINDOW_BYTES, enablePush: false },
     maxSessionMemory: SESSION_MEMORY_MAX_MB,
     createConnection: () =>
-      secure ? secureSocket(address, tls ?? new TlsSettings({})) : connectSocket({ ...address, lookup: lookupShared }),
+      secure
+        ? secureSocket(address, tls ?? new TlsSettings({})).once('connect', () => session.emit(HANDSHAKE_BEGUN))
+        : connectSocket({ ...address, lookup: lookupShared }),
   });
   // Node.js reports the connection even if the client was closed while it was being made.
   session.once('connect', () => {

@@ -11,6 +11,9 @@ const DIAL_EVERY_CONNECTED_MS = 800;
 /** Beyond this many open attempts the second oldest is dropped, so that the first one gets the whole time-out. */
 const ATTEMPTS_MAX = 10;
 
+/** A session with TLS emits this when its socket has connected. Its own `connect` comes only after the handshake. */
+export const HANDSHAKE_BEGUN = 'handshakeBegun';
+
 export type DialOutcome =
   | { readonly kind: 'connected'; readonly session: ClientHttp2Session }
   | { readonly kind: 'failed'; readonly cause: string }
@@ -47,11 +50,13 @@ export function dial(connect: () => ClientHttp2Session, timeoutMs: number, done:
     session.on('error', (error: NodeJS.ErrnoException) => {
       cause = error.code === 'ECONNREFUSED' ? 'connection refused' : error.message;
     });
-    session.once('connect', () => {
+    const onConnected = (): void => {
       if (!attempts.has(session)) return;
       connected.add(session);
       attemptAfter(DIAL_EVERY_CONNECTED_MS);
-    });
+    };
+    session.once('connect', onConnected);
+    session.once(HANDSHAKE_BEGUN, onConnected);
     // The server's first frame counts, not the connection: the kernel also accepts for a process that is stopped or hangs.
     session.once('remoteSettings', () => {
       if (!session.destroyed && attempts.delete(session)) finish({ kind: 'connected', session });
