@@ -101,6 +101,12 @@ describe('TLS', () => {
     expect(error.message).toMatch(reason);
   });
 
+  test('the reason is also named when the time for retries is up', async () => {
+    const client = etcd.connect({ tls: { ca: tls.ca } });
+    await expect(client.get('k', { endpoint: etcd.secure })).rejects.toThrow('TLS handshake failed');
+    await expect(client.get('k', { timeoutMs: 100 })).rejects.toThrow('TLS handshake failed');
+  });
+
   test('a key that does not belong to the certificate is refused at once', () => {
     expect(() => etcd.connect({ tls: { ...tls, key: file('foreign.key') } })).toThrow('tls.key is not the');
   });

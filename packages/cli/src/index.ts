@@ -7,6 +7,7 @@ export {
   type MemberStorage,
   memoryStorage,
   StartError,
+  type StartErrorCode,
   startEmbeddedMember as startMember,
 } from '@reknit/host/embedded';
 export type { Logger } from '@reknit/runtime';

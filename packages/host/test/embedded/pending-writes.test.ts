@@ -1,27 +1,27 @@
 import { memoryPagesHome } from '@reknit/mvcc';
 import { createMemoryDisk } from '@reknit/runtime';
 import { expect, test } from 'vitest';
-import { Work, watchedDisk, watchedHome } from '../../src/embedded/work.js';
+import { PendingWrites, trackedDisk, trackedHome } from '../../src/embedded/pending-writes.js';
 
 const later: (() => void)[] = [];
 const soon = (callback: () => void): void => void later.push(callback);
 
-async function isIdle(work: Work): Promise<boolean> {
-  return await Promise.race([work.idle().then(() => true), new Promise<false>((resolve) => setImmediate(resolve, false))]);
+async function isIdle(writes: PendingWrites): Promise<boolean> {
+  return await Promise.race([writes.idle().then(() => true), new Promise<false>((resolve) => setImmediate(resolve, false))]);
 }
 
 test('a member is at rest when its last write to the log and to the pages has called back', async () => {
-  const work = new Work();
-  const disk = watchedDisk(createMemoryDisk(soon), work);
-  const home = watchedHome(memoryPagesHome({ schedule: soon }), work);
-  expect(await isIdle(work)).toBe(true);
+  const writes = new PendingWrites();
+  const disk = trackedDisk(createMemoryDisk(soon), writes);
+  const home = trackedHome(memoryPagesHome({ schedule: soon }), writes);
+  expect(await isIdle(writes)).toBe(true);
   const calls: string[] = [];
   disk.makeDirectory('/d');
   disk.open('/d/log', 'create').writeAndSync(0, [Uint8Array.of(1)], () => calls.push('log'));
   home.openCurrent().write([], () => calls.push('pages'));
   const states: boolean[] = [];
   for (;;) {
-    states.push(await isIdle(work));
+    states.push(await isIdle(writes));
     const next = later.shift();
     if (next === undefined) break;
     next();
