@@ -1,10 +1,10 @@
 // Collects what helps to diagnose a cluster remotely: from the store, the agent, their files, each member and the machine. Each
 // source is optional.
 import { type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
 import { createClient } from '@reknit/client';
-import { type AgentConnection, type AgentStatus, agentConfigPath } from '@reknit/host/agent';
+import { type AgentConnection, type AgentStatus, agentConfigPath, componentsDirectory } from '@reknit/host/agent';
 import { configuredComponents, configuredSecret } from '../cluster/agent-config.js';
 import { findAgent } from '../cluster/agent-launcher.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
@@ -19,7 +19,6 @@ import { envFileValues, secretValues, spellingsOf, withoutSecrets } from './reda
 const INCIDENTS_MAX = 200;
 /** Further logs are named in the list of missing pieces. */
 const LOGS_MAX = 64;
-const LOG_DEPTH = 3;
 const LOG_NAME = /\.log(\.\d+)?$/;
 const HTTP_TIMEOUT_MS = 3000;
 const BODY_MAX = 1024 * 1024;
@@ -134,7 +133,7 @@ function collectFiles(collection: Collection, dataDir: string): void {
     const exit = join(nodeDirectory(dataDir, name), 'exit.json');
     if (existsSync(exit)) collection.addTail(`components/${name}/exit.json`, exit);
   }
-  const logs = logsIn(dataDir, new Set(nodes), LOG_DEPTH);
+  const logs = logsIn(dataDir);
   for (const log of logs.slice(0, LOGS_MAX)) collection.addTail(`logs/${log}`, join(dataDir, log));
   for (const { name, file } of logsElsewhere(dataDir)) collection.addTail(`logs/elsewhere/${name}.log`, file);
   for (const log of logs.slice(LOGS_MAX))
@@ -155,15 +154,15 @@ function logsElsewhere(dataDir: string): readonly { readonly name: string; reado
 }
 
 /**
- * Lists the logs of nodes, agent and components, including rotated ones.
- * @param without the directories that hold stored data
+ * Lists the logs of nodes, agent and components, including rotated ones. It searches no other directory, because anything below the
+ * data directory may be stored data: a write-ahead log is called `*.log` too.
  */
-function logsIn(directory: string, without: ReadonlySet<string>, depth: number): readonly string[] {
-  return entriesIn(directory).flatMap((entry) => {
-    if (entry.isDirectory() && depth > 0 && !without.has(entry.name))
-      return logsIn(join(directory, entry.name), new Set(), depth - 1).map((log) => `${entry.name}/${log}`);
-    return entry.isFile() && LOG_NAME.test(entry.name) ? [entry.name] : [];
-  });
+function logsIn(dataDir: string): readonly string[] {
+  return [dataDir, join(dataDir, 'agent'), componentsDirectory(dataDir)].flatMap((directory) =>
+    entriesIn(directory)
+      .filter((entry) => entry.isFile() && LOG_NAME.test(entry.name))
+      .map(({ name }) => relative(dataDir, join(directory, name))),
+  );
 }
 
 function entriesIn(directory: string): readonly Dirent[] {

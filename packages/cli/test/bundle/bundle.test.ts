@@ -114,6 +114,21 @@ test('without members and without an agent it holds what the directory tells, an
   expect(listed.map((path) => path.split('/').slice(1).join('/'))).toEqual(['manifest.json', ...paths]);
 });
 
+test('it holds no stored data from below the directory, whichever cluster or program wrote it', async () => {
+  const stored = ['second/n1/wal/wal-0000000000000001.log', 'n1.aside/wal/wal-0000000000000001.log', 'components/db/000003.log'];
+  for (const path of [...stored, 'components/web-1.log', 'components/web-1.log.1']) {
+    mkdirSync(join(dataDir, path, '..'), { recursive: true });
+    writeFileSync(join(dataDir, path), stored.includes(path) ? 'a stored value' : 'a line of output');
+  }
+  const { text } = await make();
+  expect(text).not.toContain('a stored value');
+  const paths = JSON.parse(printed).entries.map((entry: { path: string }) => entry.path);
+  expect(paths.filter((path: string) => path.startsWith('logs/'))).toEqual([
+    'logs/components/web-1.log',
+    'logs/components/web-1.log.1',
+  ]);
+});
+
 test('of a long log it takes the end, from the beginning of a line, and says so', async () => {
   writeFileSync(nodeLog(dataDir, 'n1'), Array.from({ length: 200_000 }, (_, at) => `line ${at}`).join('\n'));
   const { text } = await make();
