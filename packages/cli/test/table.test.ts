@@ -35,3 +35,33 @@ test('columns begin at one place in every row, whatever the colours', () => {
   ]);
   expect(visibleLength(pad(red('ab'), 4))).toBe(4);
 });
+
+test('a table that is too wide continues below with its first column, and notes are wrapped', () => {
+  const rows = [['n1', 'http://127.0.0.1:2379', 'http://127.0.0.1:2380', 'a note that needs more than one line']];
+  expect(renderTable(['node', 'clients', 'peers', ''], rows, '', 49)).toEqual([
+    'node  clients',
+    'n1    http://127.0.0.1:2379',
+    '',
+    'node  peers',
+    'n1    http://127.0.0.1:2380  a note that needs',
+    '                             more than one line',
+  ]);
+});
+
+test('a table fits 60 columns and loses no word', () => {
+  const cell = fc.stringMatching(/^[a-z]{1,24}$/);
+  const row = fc.tuple(
+    cell,
+    cell,
+    cell,
+    cell,
+    words.map((text) => text.join(' ')),
+  );
+  fc.assert(
+    fc.property(fc.array(row, { minLength: 1 }), fc.constantFrom('', 'E'), (rows, lastTitle) => {
+      const lines = renderTable(['A', 'B', 'C', 'D', lastTitle], rows, '  ', 60);
+      expect(lines.filter((line) => line.length > 60)).toEqual([]);
+      expect(new Set(lines.join(' ').match(/[a-z]+/g))).toEqual(new Set(rows.flat().join(' ').split(' ')));
+    }),
+  );
+});

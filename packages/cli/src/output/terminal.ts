@@ -19,12 +19,15 @@ const PLAIN_PROGRESS_EVERY_MS = 5000;
 const WIDTH_DEFAULT = 100;
 const ERASE_LINE = '\r\u001b[2K';
 
+/** Lines that go to a file or a pipe are read by tools, so they are never broken. */
+export const widthOf = (stream: NodeJS.WriteStream): number =>
+  stream.isTTY === true ? stream.columns || WIDTH_DEFAULT : Number.POSITIVE_INFINITY;
+
 export function createTerminal(stream: NodeJS.WriteStream = process.stdout): Terminal {
   const interactive = stream.isTTY === true;
   let bottom = '';
   let lastPlain = Number.NEGATIVE_INFINITY;
-  // Lines that go to a file are for tools: they are not broken.
-  const width = (): number => (interactive ? (stream.columns ?? WIDTH_DEFAULT) : Number.POSITIVE_INFINITY);
+  const width = (): number => widthOf(stream);
   return {
     paint: createPaint(interactive && process.env.NO_COLOR === undefined && process.env.TERM !== 'dumb'),
     get width() {
