@@ -15,13 +15,15 @@ export const whole =
     throw new CliError(`${flag} is ${JSON.stringify(text)}`, `use a whole number from ${min} to ${max}`, EXIT.usage);
   };
 
-export const oneOf =
-  <Choice extends string>(flag: string, choices: readonly Choice[]): ((text: string) => Choice) =>
-  (text) => {
+/** The parser carries its choices for the shell completion. */
+export function oneOf<Choice extends string>(flag: string, choices: readonly Choice[]): (text: string) => Choice {
+  const parse = (text: string): Choice => {
     const found = choices.find((choice) => choice === text);
     if (found !== undefined) return found;
     throw new CliError(`${flag} is ${JSON.stringify(text)}`, `use ${choices.join(' or ')}`, EXIT.usage);
   };
+  return Object.assign(parse, { choices });
+}
 
 /** Parses a duration of at least one second into milliseconds. */
 export const duration = (flag: string, maxMs: number): ((text: string) => number) => durationFrom(flag, 1000, maxMs);

@@ -5,7 +5,9 @@ import { isCliError, reasonOf } from './cli-error.js';
 import { EXIT } from './exit-codes.js';
 import { packed } from './packed.js';
 
-const [command, ...words] = process.argv.slice(2);
+const given = process.argv.slice(2);
+// `node` prints its own help.
+const [command, ...words] = given.join(' ') === 'help node' ? ['node', '--help'] : given;
 
 async function run(): Promise<number> {
   if (command === 'node') return (await packed('member', () => import('@reknit/host/member'))).runMember(words);
@@ -14,7 +16,7 @@ async function run(): Promise<number> {
     return (await packed('agent', () => import('@reknit/host/agent'))).runAgentCommand(configFile, {
       json: words.includes('--json'),
     });
-  return (await packed('program', () => import('./program.js'))).runProgram(process.argv.slice(2));
+  return (await packed('program', () => import('./program.js'))).runProgram(given);
 }
 
 /** Returns undefined if the full parser is needed, to print the help or an error. */

@@ -3,6 +3,7 @@ import { Command, CommanderError, Option } from 'commander';
 import { parseEndpoints } from './cluster/find-cluster.js';
 import { LAYOUT_DEFAULTS, PROTOCOLS } from './cluster/layout.js';
 import { addCerts } from './commands/declare-certs.js';
+import { addCompletion } from './commands/declare-completion.js';
 import { addConfig, addRun } from './commands/declare-components.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
 import { addMember, addProtocol, addUpgrade } from './commands/declare-membership.js';
@@ -77,6 +78,8 @@ function createProgram(done: Done): Command {
   addDrill(program, done);
   addSimulate(program, done);
   addRing(program, done);
+  addCompletion(program);
+  addHelp(program);
   configureErrors(program, 'reknit');
   return program;
 }
@@ -99,11 +102,25 @@ function oneLine(text: string, words: string): string {
   return `reknit: ${line}${line.endsWith('?') || line.endsWith('?)') ? '' : `; see  ${words} --help`}\n`;
 }
 
+function addHelp(program: Command): void {
+  program
+    .command('help')
+    .summary('show the help of a command')
+    .argument('[command...]', 'for example  member add')
+    .action((words: readonly string[]) => {
+      let command = program;
+      for (const word of words)
+        command = command.commands.find((child) => child.name() === word) ?? unknownCommand(command, word);
+      command.help();
+    });
+}
+
 function unknownCommand(program: Command, name: string): never {
   const known = program
     .createHelp()
     .visibleCommands(program)
     .map((command) => command.name());
+  if (known.length === 0) return program.error(`"${program.name()}" has no command "${name}"`);
   const near = known.map((other) => ({ other, distance: editDistance(name, other) })).sort((a, b) => a.distance - b.distance)[0]!;
   const hint =
     near.distance <= 2 || near.other.startsWith(name) ? `did you mean "${near.other}"?` : `there are ${known.join(', ')}`;
@@ -284,7 +301,7 @@ function addBundle(program: Command, done: Done): void {
     .command('bundle')
     .summary('one file for whoever is asked for help')
     .description(
-      'Packs logs, incidents, journals, versions, configuration, status and metrics of members and agent, and facts of the machine into one archive. Needs neither a quorum nor an agent: what cannot be had is told. Keys, tokens and values of environments are left out.',
+      'Packs logs, incidents, journals, versions, configuration, status and metrics of members and agent, and facts of the machine into one archive. Needs neither a quorum nor an agent: what cannot be had is told. Stored data, keys, tokens and values of environments are left out. It lists what it has packed.',
     )
     .option('--output <file>', 'where to (default: reknit-bundle-DATE-TIME.tar.gz here)')
     .option('--data <dir>', 'the directory of the cluster (default: that of the last "reknit up")')

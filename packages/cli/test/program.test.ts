@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { runProgram } from '../src/program.js';
 
@@ -88,4 +89,26 @@ test.each([
   output = '';
   expect(await runProgram([...parent, 'replace', '--help'])).toBe(0);
   expect(output).toContain(`$ reknit ${[...parent, name].join(' ')} n2`);
+});
+
+test('"help" prints the help of a command or a subcommand, and names a wrong word', async () => {
+  expect(await runProgram(['help', 'member', 'add'])).toBe(0);
+  expect(output).toMatch(/^Usage: reknit member add /);
+  expect(await runProgram(['help', 'member', 'lst'])).toBe(2);
+  expect(errors).toContain('did you mean "list"?');
+  expect(await runProgram(['help', 'status', 'more'])).toBe(2);
+  expect(errors).toContain('"status" has no command "more"');
+});
+
+test.each([
+  ['reknit inc', 'incidents incident'],
+  ['reknit rep', 'repair'],
+  ['reknit help member s', 'swap'],
+  ['reknit member add --l', '--learner'],
+  ['reknit up --protocol ', 'raft paxos zab'],
+  ['reknit protocol switch p', 'paxos'],
+])('bash completes "%s" to "%s"', async (line, offers) => {
+  expect(await runProgram(['completion', 'bash'])).toBe(0);
+  const input = `${output}\nCOMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _reknit; echo "\${COMPREPLY[*]}"`;
+  expect(execFileSync('bash', ['-s', ...line.split(' ')], { input, encoding: 'utf8' }).trim()).toBe(offers);
 });

@@ -4,7 +4,10 @@ import { randomUUID } from 'node:crypto';
 import { printable } from '@reknit/base';
 import picocolors from 'picocolors';
 
-export type Paint = ReturnType<typeof picocolors.createColors>;
+type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'blue' | 'magenta' | 'cyan';
+
+/** This is declared here because the published types must not import picocolors. */
+export type Paint = Readonly<Record<Style, (text: string | number | null | undefined) => string>>;
 
 const MARK: string = randomUUID();
 const OWN_COLOUR = new RegExp(`(${MARK}\\u001b\\[[0-9;]*m)`);
