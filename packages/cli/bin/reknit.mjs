@@ -1,8 +1,17 @@
 #!/usr/bin/env node
-// The `reknit` command. In a checkout it first builds what is not built, so that it works right after `npm ci`;
-// as an installed package there are no sources and it starts at once.
+// The `reknit` command. In a checkout it first builds what is stale, so that it works right after `npm ci`.
+// An installed package has no sources, and runs what scripts/build-package.mjs has bundled.
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { buildIfStale } from './build-if-stale.mjs';
 
-buildIfStale(fileURLToPath(new URL('../../..', import.meta.url)));
-await import('../dist/main.js');
+const root = new URL('../../../', import.meta.url);
+buildIfStale(fileURLToPath(root));
+const main = [new URL('../dist/main.js', import.meta.url), new URL('dist/package/main.js', root)].find(existsSync);
+if (main === undefined) {
+  console.error(
+    'reknit: the package was not built; install it from git with scripts allowed, or from a tarball made by  npm pack',
+  );
+  process.exit(1);
+}
+await import(main.href);

@@ -1,0 +1,28 @@
+// Builds the published package `reknit` into dist/package. npm runs this as `prepare`: for `npm pack`, and when a project installs
+// the repository by its git URL. docs/adr/0017-packed-programs.md gives the reasons.
+import { execFileSync } from 'node:child_process';
+import { realpathSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const root = realpathSync(fileURLToPath(new URL('..', import.meta.url)));
+const output = join(root, 'dist/package');
+
+/** npm also runs `prepare` for `npm ci` and `npx reknit` in a checkout, which need no package. */
+function isForCheckout({ npm_command: command, npm_config_local_prefix: project, npm_config_global: global }) {
+  if (global === 'true' || ['pack', 'publish', 'run', 'run-script'].includes(command)) return false;
+  return project !== undefined && realpathSync(project) === root;
+}
+
+if (!isForCheckout(process.env)) {
+  const tsc = join(createRequire(import.meta.url).resolve('typescript/package.json'), '../bin/tsc');
+  // Standard output is left to npm, which prints the tarball's name there.
+  execFileSync(process.execPath, [tsc, '-b', root], { stdio: ['ignore', 2, 2] });
+  const { bundleCode } = await import('./package/code.mjs');
+  const { writeLicenses } = await import('./package/licenses.mjs');
+  const { copyTypes } = await import('./package/types.mjs');
+  rmSync(output, { recursive: true, force: true });
+  writeLicenses(await bundleCode(root, output), join(output, 'THIRD-PARTY-LICENSES.txt'));
+  copyTypes(root, join(output, 'types'));
+}

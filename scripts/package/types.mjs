@@ -1,0 +1,37 @@
+// Copies the declaration files that the library's entry point reaches, and turns imports of workspace packages into relative ones.
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+
+const IMPORT = /^((?:import|export|\}).*\bfrom |import )(['"])([^'"]+)\2|(\bimport\()(['"])([^'"]+)\5/gm;
+const REFERENCES = '/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n';
+
+export function copyTypes(root, output) {
+  const packages = join(root, 'packages');
+  const entry = join(packages, 'cli/dist/index.d.ts');
+  const copyOf = (file) => join(output, relative(packages, file).replace('/dist/', '/'));
+  // The loop also visits the files that are added while it runs.
+  const files = new Set([entry]);
+  for (const file of files) {
+    const text = readFileSync(file, 'utf8').replace(IMPORT, (whole, from, _quote, named, call, _other, called) => {
+      const target = declarationOf(named ?? called, file, packages);
+      if (target === undefined) return whole;
+      files.add(target);
+      return `${from ?? call}'./${relative(dirname(copyOf(file)), copyOf(target)).replace(/\.d\.ts$/, '.js')}'`;
+    });
+    mkdirSync(dirname(copyOf(file)), { recursive: true });
+    writeFileSync(copyOf(file), (file === entry ? REFERENCES : '') + text.replace(/^\/\/# sourceMappingURL=.*$/m, ''));
+  }
+  // With `module: node16`, TypeScript lets a CommonJS file import only CommonJS declarations. An ES module may import both kinds.
+  writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }\n');
+}
+
+/** Returns undefined for a module of Node.js. */
+function declarationOf(specifier, importer, packages) {
+  if (specifier.startsWith('node:')) return undefined;
+  if (specifier.startsWith('.')) return join(dirname(importer), specifier.replace(/\.js$/, '.d.ts'));
+  const [, name, subpath = ''] = /^@reknit\/([^/]+)(\/.+)?$/.exec(specifier) ?? [];
+  if (name === undefined)
+    throw new Error(`${importer} exposes types of "${specifier}", which users do not install; declare the type in our own code`);
+  const { exports } = JSON.parse(readFileSync(join(packages, name, 'package.json'), 'utf8'));
+  return join(packages, name, exports[`.${subpath}`].types);
+}

@@ -1,0 +1,117 @@
+// Installs the last commit as a user does, from a tarball and from a git URL, into empty projects outside the repository.
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const INSTALLED_MB_MAX = 40;
+const QUIET = ['--no-audit', '--no-fund', '--prefer-offline'];
+
+const scratch = mkdtempSync(join(tmpdir(), 'reknit-install-'));
+const clone = join(scratch, 'clone');
+const projects = { tarball: join(scratch, 'from a tarball'), git: join(scratch, 'from git') };
+
+/** The variables that `npm run` sets would point a nested npm at this repository. */
+const env = {
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name))),
+  XDG_STATE_HOME: join(scratch, 'state'),
+};
+
+async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
+  try {
+    return (await promisify(execFile)(command, args, { cwd, env })).stdout;
+  } catch (error) {
+    throw new Error(`${error}\n${(error as { stdout?: string }).stdout}`);
+  }
+}
+
+const reknit = (project: string, ...args: string[]) => run(project, join(project, 'node_modules/.bin/reknit'), ...args);
+
+async function install(project: string, ...args: string[]): Promise<void> {
+  mkdirSync(project);
+  writeFileSync(join(project, 'package.json'), '{}');
+  await run(project, 'npm', 'install', ...QUIET, ...args);
+}
+
+async function packAndInstall(): Promise<void> {
+  await run(scratch, 'git', 'clone', '--quiet', ROOT, clone);
+  await run(clone, 'git', 'remote', 'set-url', 'origin', 'https://user:token@git.example/team/reknit.git');
+  await run(clone, 'npm', 'ci', '--ignore-scripts', ...QUIET);
+  const tarball = (await run(clone, 'npm', 'pack', '--silent')).trim();
+  await install(projects.tarball, '--ignore-scripts', join(clone, tarball));
+}
+
+beforeAll(async () => {
+  const installs = [packAndInstall(), install(projects.git, `git+${pathToFileURL(ROOT)}`)];
+  await Promise.allSettled(installs);
+  await Promise.all(installs);
+}, 900_000);
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+
+const FIRST_ANSWER = `
+startCluster({ nodes: 1 }).then(async (cluster) => {
+  await cluster.client().kv.put({ key: 'k', value: 'v' });
+  const { kvs } = await cluster.client().kv.range({ key: 'k' });
+  console.log(JSON.stringify({ keys: kvs.length, ms: Math.round(performance.now()) }));
+  await cluster.stop();
+});`;
+const IMPORT = "import { startCluster } from 'reknit';";
+
+async function compile(project: string, module: string, moduleResolution: string, files: string[]): Promise<void> {
+  const typeRoots = [join(ROOT, 'node_modules/@types')];
+  const compilerOptions = { module, moduleResolution, target: 'es2022', strict: true, typeRoots, outDir: moduleResolution };
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
+  await run(project, join(ROOT, 'node_modules/.bin/tsc'));
+}
+
+describe.each(Object.entries(projects))('installed from %s', (source, project) => {
+  test('it is small, and answers through import, require and npx', async () => {
+    writeFileSync(join(project, 'first.mjs'), IMPORT + FIRST_ANSWER);
+    writeFileSync(join(project, 'first.cjs'), `const { startCluster } = require('reknit');${FIRST_ANSWER}`);
+    const imported = JSON.parse(await run(project, process.execPath, 'first.mjs'));
+    const required = JSON.parse(await run(project, process.execPath, 'first.cjs'));
+    expect([imported.keys, required.keys]).toEqual([1, 1]);
+    expect(await run(project, 'npx', '--no', '--', 'reknit', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
+
+    const megabytes = Number.parseInt(await run(project, 'du', '-sm', 'node_modules'), 10);
+    const packages = Object.keys(JSON.parse(readFileSync(join(project, 'node_modules/.package-lock.json'), 'utf8')).packages);
+    console.log(`${source}: ${megabytes} MB in ${packages.length} packages; the first answer after ${imported.ms} ms`);
+    expect(megabytes).toBeLessThanOrEqual(INSTALLED_MB_MAX);
+    expect(packages.filter((name) => /typescript|opentelemetry/.test(name))).toEqual([]);
+    expect(readdirSync(join(project, 'node_modules/reknit'))).toContain('LICENSE');
+  });
+
+  test("the README's example compiles and runs", async () => {
+    const blocks = [...readFileSync(join(clone, 'README.md'), 'utf8').matchAll(/^```ts\n(.*?)^```/gms)].map(([, code]) => code);
+    writeFileSync(join(project, 'example.mts'), blocks.find((code) => code.includes('startCluster'))!);
+    await compile(project, 'nodenext', 'nodenext', ['example.mts']);
+    expect(await run(project, process.execPath, 'nodenext/example.mjs')).not.toBe('');
+  });
+});
+
+describe('the tarball', () => {
+  const project = projects.tarball;
+
+  test('its types work with node16 and bundler', async () => {
+    const code = `${IMPORT}${FIRST_ANSWER}\n// @ts-expect-error\nexport const wrong = () => startCluster({ nodes: 'three' });`;
+    for (const file of ['typed.cts', 'typed.mts']) writeFileSync(join(project, file), code);
+    await compile(project, 'node16', 'node16', ['typed.cts', 'typed.mts']);
+    await compile(project, 'esnext', 'bundler', ['typed.mts']);
+  });
+
+  test("it names git's origin without credentials, and packing leaves the checkout unchanged", async () => {
+    const { repository } = JSON.parse(readFileSync(join(project, 'node_modules/reknit/package.json'), 'utf8'));
+    expect(repository).toEqual({ type: 'git', url: 'git+https://git.example/team/reknit.git' });
+    expect(await run(clone, 'git', 'status', '--porcelain')).toBe('');
+  });
+
+  test('it starts members, an agent and worker threads', async () => {
+    await reknit(project, 'demo', '--once', '--seconds', '1');
+    await reknit(project, 'simulate', '--seed', '1', '--seeds', '2', '--workers', '2', '--for', '1s', '--html', 'run.html');
+    expect(existsSync(join(project, 'run.html'))).toBe(true);
+  });
+});
