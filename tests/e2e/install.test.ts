@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { freePorts } from '../support/ports.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const INSTALLED_MB_MAX = 40;
@@ -109,8 +110,11 @@ describe('the tarball', () => {
     expect(await run(clone, 'git', 'status', '--porcelain')).toBe('');
   });
 
-  test('it starts members, an agent and worker threads', async () => {
-    await reknit(project, 'demo', '--once', '--seconds', '1');
+  test('it starts members, an agent and worker threads, and says how to install OpenTelemetry when traces are wanted', async () => {
+    const [port] = await freePorts(1);
+    const traces = `OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:${port}`;
+    await run(project, 'env', traces, 'node_modules/.bin/reknit', 'demo', '--once', '--seconds', '2');
+    expect(readFileSync(join(project, '.reknit/demo/agent/agent.log'), 'utf8')).toContain('npm install @opentelemetry/api');
     await reknit(project, 'simulate', '--seed', '1', '--seeds', '2', '--workers', '2', '--for', '1s', '--html', 'run.html');
     expect(existsSync(join(project, 'run.html'))).toBe(true);
   });

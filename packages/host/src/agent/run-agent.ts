@@ -119,6 +119,7 @@ export async function runAgent(
     observer: engine.status().observer,
     wanted: metricsAddresses(config),
     environment: process.env,
+    warn: (text) => runtime.log.log('warn', text),
   });
   if (metricsUrl === undefined) runtime.log.log('warn', 'no port is free for the metrics');
   const found = metricsUrl === undefined ? {} : { metricsUrl };

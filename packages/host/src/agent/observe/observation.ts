@@ -17,6 +17,7 @@ export interface ObservationOptions extends MetricsSource {
   /** The `host:port` addresses in order of preference. */
   readonly wanted: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly warn: (text: string) => void;
 }
 
 /** Loading waits until the start-up work is done. Earlier events are kept. */
@@ -32,7 +33,7 @@ export async function startObservation(options: ObservationOptions): Promise<Obs
     return metrics;
   };
   const server = await startMetricsServer({ wanted, render: async () => (await load())() });
-  let traces: Promise<Traces> | undefined;
+  let traces: Promise<Traces | undefined> | undefined;
   const timer = clock.after(LOAD_AFTER_MS, () => {
     void load();
     if (wantsTraces(environment)) traces = loadTraces(options);
@@ -54,5 +55,15 @@ const wantsTraces = (environment: ObservationOptions['environment']): boolean =>
     (endpoint) => endpoint !== undefined && endpoint !== '',
   );
 
-const loadTraces = async ({ events, observer, clock }: ObservationOptions): Promise<Traces> =>
-  (await import('./traces.js')).startTraces(events, observer, clock);
+const INSTALL_TRACES =
+  'npm install @opentelemetry/api@1 @opentelemetry/resources@2 @opentelemetry/sdk-trace-base@2 @opentelemetry/exporter-trace-otlp-http';
+
+/** The installed package has OpenTelemetry only as an optional peer. Without it the agent goes on, and exports nothing. */
+async function loadTraces({ events, observer, clock, warn }: ObservationOptions): Promise<Traces | undefined> {
+  try {
+    return (await import('./traces.js')).startTraces(events, observer, clock);
+  } catch (error) {
+    warn(`no traces are exported, because OpenTelemetry cannot be loaded (${error}); beside reknit, run  ${INSTALL_TRACES}`);
+    return undefined;
+  }
+}
