@@ -1,5 +1,9 @@
 // Builds the published package `reknit` into dist/package. npm runs this as `prepare`: for `npm pack`, and when a project installs
-// the repository by its git URL. docs/adr/0017-packed-programs.md gives the reasons.
+// the repository by its git URL.
+//
+// For a git URL, npm reads the root package.json before anything is built. So the root is the package, and all code is bundled
+// except what that file lists: lmdb, which has a binary, and OpenTelemetry, which is optional. The root has `main` instead of
+// `exports`, because with `exports` Node.js would resolve `import 'reknit'` inside a checkout to this build instead of packages/cli.
 import { execFileSync } from 'node:child_process';
 import { realpathSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
