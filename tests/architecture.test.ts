@@ -1,6 +1,5 @@
-// The rules between packages that neither the compiler nor the linter knows: which floor stands on which, that the two
-// wings stay apart, and that only adapters choose an implementation of the platform. Purity inside a file (timers, Date,
-// Math.random, node:*) and circles between files are rules of the linter: see purity.test.ts.
+// These tests enforce what neither the compiler nor the linter knows: the floors of the packages, that only the outermost ones choose
+// the platform, and that no files import each other in a cycle, even for types alone. purity.test.ts covers the linter's rules.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
@@ -38,7 +37,7 @@ const shortName = (name: string): string => name.replace('@reknit/', '');
 const isOurs = (name: string): boolean => /^(@reknit\/|reknit$)/.test(name);
 
 const importsOf = (text: string): readonly string[] =>
-  [...text.matchAll(/^\s*(?:import|export)\b[^'";]*?['"]([^'"]+)['"]|\bimport\(\s*['"]([^'"]+)['"]/gm)].map(
+  [...text.matchAll(/^(?:import|(?:import|export)\b[^'";=/]*?\bfrom) ['"]([^'"]+)['"]|\bimport\(\s*['"]([^'"]+)['"]/gm)].map(
     (found) => found[1] ?? found[2]!,
   );
 
@@ -77,6 +76,27 @@ function forbiddenImports(files: readonly Source[], all: readonly Package[]): re
 
 const escapes = (path: string, target: string): boolean =>
   !join(path, '..', target).startsWith(path.split('/').slice(0, 3).join('/'));
+
+/** Returns a path for each import that closes a cycle. Imports of types count too. */
+function cycles(files: readonly Source[]): readonly string[] {
+  const targets = new Map(
+    files.map(({ path, text }) => [
+      path,
+      importsOf(text)
+        .filter((target) => target.startsWith('.'))
+        .map((target) => join(path, '..', target).replace(/\.js$/, '.ts')),
+    ]),
+  );
+  const finished = new Set<string>();
+  const visit = (path: string, trail: readonly string[]): readonly string[] => {
+    if (trail.includes(path)) return [[...trail.slice(trail.indexOf(path)), path].join(' → ')];
+    if (finished.has(path)) return [];
+    const found = (targets.get(path) ?? []).flatMap((target) => visit(target, [...trail, path]));
+    finished.add(path);
+    return found;
+  };
+  return files.flatMap(({ path }) => visit(path, []));
+}
 
 interface Manifest {
   readonly name: string;
@@ -118,6 +138,13 @@ test('packages depend on lower floors only, and the compiler builds them in that
 
 test('sources import declared packages by their public entry points, and only the outermost choose the platform', () => {
   expect(forbiddenImports(sources, packages)).toEqual([]);
+});
+
+test('no sources import each other in a cycle, not even for types', () => {
+  expect(cycles(sources)).toEqual([]);
+  const file = (name: string, text: string): Source => ({ package: 'store', path: `src/${name}.ts`, text });
+  const files = [file('a', "import { b } from './b.js';"), file('b', "import type { A } from './a.js';")];
+  expect(cycles(files)).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
 });
 
 test('no source switches a rule of purity off', () => {
