@@ -1,11 +1,11 @@
-// Generates the list between the two marks in each docs/runbooks/<class>.md from the fault catalogue.
+// Generates the text between the two marks in each docs/runbooks/<class>.md from the fault catalogue.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 
 /** @typedef {import('@reknit/recovery').FaultClass} FaultClass */
 
-const BEGIN = '<!-- made by npm run docs:runbooks -->';
-const END = '<!-- written by hand from here -->';
+const BEGIN = '<!--docs:runbooks-->';
+const END = '<!--/docs:runbooks-->';
 
 /** @param {string} name */
 const pageOf = (name) => new URL(`../docs/runbooks/${name}.md`, import.meta.url);
@@ -19,21 +19,14 @@ const duration = (ms) => (ms === 0 ? 'none' : ms % 60_000 === 0 ? `${ms / 60_000
 /** @param {string} action */
 const actionName = (action) => `\`${action}\`${action === 'throttle' ? ' (if the driver offers it)' : ''}`;
 
-/** Returns the evidence with the highest weight. @param {FaultClass} fault */
-function strongestEvidence({ evidence }) {
-  const highest = Math.max(...evidence.map(({ weight }) => (weight === 'rules-out' ? 0 : weight)));
-  return evidence.filter(({ weight }) => weight === highest).map(({ means }) => means);
-}
-
 /** Renders the generated part of a runbook, with both marks. @param {FaultClass} fault */
 export function renderClass(fault) {
   const ladder = fault.ladder.map((rung) => rung.map(actionName).join(' and ')).join(', then ');
   const source = `../../packages/recovery/src/faults/${fault.name}.ts`;
   return [
     BEGIN,
-    `- **Strongest [evidence](${source}):** ${strongestEvidence(fault).join('; ')}.`,
-    `- **Similar:** ${links(fault.neighbours)}.`,
-    `- **Ladder:** ${ladder}.${fault.mode === 'passive' ? ' The repair needs approval.' : ''} Cooldown: ${duration(fault.cooldownMs)}.`,
+    `[Evidence](${source}) distinguishes it from ${links(fault.neighbours)}.`,
+    `**Ladder:** ${ladder}.${fault.mode === 'passive' ? ' The repair needs approval.' : ''} Cooldown: ${duration(fault.cooldownMs)}.`,
     END,
   ].join('\n');
 }

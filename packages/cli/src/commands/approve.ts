@@ -1,5 +1,5 @@
 // `reknit approve|reject|ack ID`: an operator's answer to an incident.
-import { type Incident, isClosed, spokenPlan } from '@reknit/recovery';
+import { describePlan, type Incident, isClosed } from '@reknit/recovery';
 import { askAgent } from '../cluster/agent-request.js';
 import { IncidentFollower } from '../cluster/follow-incident.js';
 import { EXIT } from '../exit-codes.js';
@@ -23,7 +23,7 @@ export async function approve(id: string, options: ApproveOptions): Promise<numb
     const follower = wait ? await IncidentFollower.on(agent, terminal) : undefined;
     const answer = { by: userName(), ...(fingerprint === undefined ? {} : { fingerprint }) };
     const approved = await agent.approve(id, answer);
-    if (approved.plan !== undefined) terminal.line(`  approved: ${spokenPlan(approved.plan)}`);
+    if (approved.plan !== undefined) terminal.line(`  approved: ${describePlan(approved.plan)}`);
     return follower === undefined || isClosed(approved) ? approved : await follower.end(approved);
   });
   if (options.json === true) jsonDocument({ format: 1, incident });

@@ -2,7 +2,7 @@
 // and a front end that needs it. Their processes outlive the agent that started them.
 import type { Millis } from '@reknit/base';
 import { LOG_DEFAULTS, type MarkedProcess, type ProcessComponent } from '@reknit/drivers';
-import type { Cadence, ProbeOutcome, ProbeSpec } from '@reknit/recovery';
+import type { ProbeOutcome, ProbeSpec, ProbeTiming } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Machine, SimulatedProcess, World } from '@reknit/runtime/simulated';
 
@@ -129,7 +129,7 @@ export class SampleServices {
   }
 }
 
-const declare = ({ name, ports }: SampleService, dependsOn: readonly string[], cadence: Cadence): ProcessComponent => ({
+const declare = ({ name, ports }: SampleService, dependsOn: readonly string[], cadence: ProbeTiming): ProcessComponent => ({
   driver: 'process',
   name,
   instances: 1,
@@ -156,7 +156,7 @@ const HEALTH: ProbeSpec = {
   expectStatus: [{ from: 200, to: 299 }],
 };
 
-const CADENCES: Readonly<Record<'quick' | 'default', Cadence>> = {
+const CADENCES: Readonly<Record<'quick' | 'default', ProbeTiming>> = {
   quick: { everyMs: 200, timeoutMs: 400, failures: 3 },
   /** These are the defaults of a probe in reknit.yaml. */
   default: { everyMs: 1000, timeoutMs: 5000, slowMs: 500, failures: 3, window: { share: 0.8, overMs: 10_000 } },
