@@ -38,7 +38,10 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   /** The format of the record that ends each flush and each snapshot: packages/mvcc/src/meta.ts. */
   state: [{ level: 1, format: 3 }],
   /** The highest operation of an entry: packages/store/src/group/envelope.ts. */
-  operation: [{ level: 1, format: 9 }],
+  operation: [
+    { level: 1, format: 9 },
+    { level: 4, format: 11 },
+  ],
   /** The highest kind of a part in the frames between members: packages/store/src/peers/frames.ts. */
   part: [{ level: 1, format: 14 }],
   /**
@@ -55,13 +58,15 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/turns/': [{ level: 1, format: 1 }],
 };
 
-export type Feature = 'alarms' | 'log-positions' | 'withdrawals';
+export type Feature = 'alarms' | 'log-positions' | 'withdrawals' | 'users';
 
 /** Features that older versions would misunderstand although no format changes. */
 export const FEATURES: Readonly<Record<Feature, number>> = {
   alarms: 2,
   'log-positions': 2,
   withdrawals: 3,
+  /** An older member would drop the users from the record of `default`, and would serve everybody. */
+  users: 4,
 };
 
 /** The level that this version speaks. */

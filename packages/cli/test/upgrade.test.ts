@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FIRST_RELEASED_LEVEL } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import { createExistingEtcdClient } from '@reknit/drivers';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -116,7 +117,7 @@ test('agents that keep their records in another etcd are looked up there, and th
   expect(output).toMatch(/finish with {2}reknit upgrade finish/);
   output = '';
   expect(await runProgram(['upgrade', 'finish', '--json'])).toBe(0);
-  expect(JSON.parse(output)).toEqual({ format: 1, level: next.level, before: RELEASED });
+  expect(JSON.parse(output)).toEqual({ format: 1, level: next.level, before: FIRST_RELEASED_LEVEL });
   const store = createExistingEtcdClient({ endpoints: cluster.endpoints, prefix: `${layout.token}/` }, []);
   expect(await store.level?.({ timeoutMs: 5000 })).toBe(next.level);
   store.close();

@@ -1,2 +1,3 @@
 export * from './generated/index.js';
+export { decodeBase64View } from './json/base64.js';
 export { type GatewayMethod, gatewayMethods } from './json/gateway-methods.js';

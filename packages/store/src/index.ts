@@ -2,6 +2,8 @@ export { KEYSPACE_METADATA } from './api/context.js';
 export { httpHandler } from './api/http.js';
 export { ETCD_API_VERSION } from './api/maintenance.js';
 export { servicesOf } from './api/services.js';
+export type { JwtClaims, JwtSigner, PasswordHasher, TokenOptions } from './auth/adapters.js';
+export { simulatedPasswords } from './auth/simulated-passwords.js';
 export { memberKey } from './cluster/attributes.js';
 export { type Bootstrap, recordBootstrap, recordedBootstrap } from './cluster/bootstrap.js';
 export type { InitialMember } from './cluster/identity.js';

@@ -376,6 +376,11 @@ export class StoreMember {
     return !this.#membership.votes;
   }
 
+  /** Tells whether clients must log in. It is read from the applied state here, so it needs no quorum. */
+  get authEnabled(): boolean {
+    return this.#groups.named('default')?.auth.access.enabled === true;
+  }
+
   get started(): boolean {
     return this.#groups.started;
   }

@@ -1,8 +1,10 @@
 // The options of a member. The defaults are etcd's where etcd has the same option.
+
 import type { Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { PagesHome } from '@reknit/mvcc';
 import type { LogEntry, WalGroupLog } from '@reknit/wal';
+import type { PasswordHasher, TokenOptions } from './auth/adapters.js';
 import type { InitialMember } from './cluster/identity.js';
 
 /** Keyspaces that every member hosts. Numbers are part of the log's format. */
@@ -79,6 +81,12 @@ export interface MemberOptions {
   readonly supervised?: boolean;
   /** Makes the member speak the level of an older version, to test an upgrade; see configuration/upgrade.ts. */
   readonly level?: number;
+  /** Without a hasher, nobody can set a password or log in at this member. */
+  readonly passwords?: PasswordHasher;
+  /** The default is simple tokens that end after five minutes without use. All members need the same kind. */
+  readonly tokens?: TokenOptions;
+  /** Whether the common name of a verified client certificate names a user; etcd's --client-cert-auth. */
+  readonly usersByCertificate?: boolean;
   readonly observer?: MemberObserver;
   readonly meters?: MemberMeters;
   /** Returns the CPU time of all threads so far. It distinguishes a blocked event loop from one that waits for a CPU. */

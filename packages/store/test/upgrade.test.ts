@@ -1,13 +1,13 @@
 // A rolling upgrade to a version with formats of its own, which are made up here: nobody writes them before the cluster's level has
 // risen, and until then the older version can be started again.
-import { ByteWriter, FORMATS, utf8Encode } from '@reknit/base';
+import { ByteWriter, FIRST_RELEASED_LEVEL, FORMATS, formatAt, utf8Encode } from '@reknit/base';
 import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
 import { beforeEach, expect, it } from 'vitest';
 import { nextFormats } from '../../../tests/support/next-formats.js';
 import { levelOf } from '../src/cluster/level.js';
 import type { Configuration } from '../src/configuration/record.js';
 import { risesTo, type UpgradeParticipant } from '../src/configuration/upgrade.js';
-import { Operation } from '../src/group/envelope.js';
+import type { Operation } from '../src/group/envelope.js';
 import type { MemberOptions } from '../src/options.js';
 import { beginPart, PartKind } from '../src/peers/frames.js';
 import { change } from './support/changes.js';
@@ -128,7 +128,9 @@ it('A new kind of part or operation cannot be written before the level has risen
   const cluster = upgraded();
   const waiter = { applied: () => undefined, failed: () => undefined };
   const system = cluster.leader().member.group('_system')!;
-  expect(() => system.write((Operation.alarm + 1) as Operation, new Uint8Array(0), waiter)).toThrow(/once every member knows it/);
+  expect(() => system.write((formatAt('operation', RELEASED) + 1) as Operation, new Uint8Array(0), waiter)).toThrow(
+    /once every member knows it/,
+  );
 });
 
 it('Without an operator the level rises on one host, in a new cluster, and up to that of the first release', () => {
@@ -151,7 +153,7 @@ it('Without an operator the level rises on one host, in a new cluster, and up to
   expect(risesTo(at('10.0.0.1', RELEASED), speak(NEXT, NEXT))).toBeUndefined();
   expect(risesTo(at('127.0.0.1.example.com', RELEASED), speak(NEXT, NEXT))).toBeUndefined();
   expect(risesTo(at('10.0.0.1'), speak(NEXT, NEXT))).toBe(NEXT);
-  expect(risesTo(at('10.0.0.1', 1), speak(NEXT, NEXT))).toBe(RELEASED);
+  expect(risesTo(at('10.0.0.1', 1), speak(NEXT, NEXT))).toBe(FIRST_RELEASED_LEVEL);
 });
 
 it('A member that cannot read the records of the agents reports the damage and does not finish the upgrade', () => {

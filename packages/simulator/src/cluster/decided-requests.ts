@@ -51,7 +51,10 @@ export class DecidedRequests {
       // Changes of the cluster's configuration change no key.
       case Operation.configure:
       case Operation.alarm:
+      case Operation.auth:
         return;
+      case Operation.withCaller:
+        throw new Error('the model knows no permissions, so a simulation must not enable authentication');
       default:
         return unreachable(operation);
     }

@@ -18,6 +18,7 @@ import {
   StartError,
   StoreMember,
   servicesOf,
+  simulatedPasswords,
 } from '@reknit/store';
 import { type Coverage, countingLogger } from './coverage.js';
 import type { ClusterPlan } from './plan.js';
@@ -184,7 +185,8 @@ export class SimulatedMember {
   }
 
   #begin(runtime: Runtime, options: MemberOptions): void {
-    const member = new StoreMember(runtime, options, { ready: () => undefined, failed: (error) => this.#refused(error) });
+    const passwords = simulatedPasswords(runtime.clock);
+    const member = new StoreMember(runtime, { ...options, passwords }, { ready: () => undefined, failed: (error) => this.#refused(error) });
     this.#id = member.self.id;
     this.#life = { kind: 'up', runtime, member, services: servicesOf(member), server: new SimulatedServer(runtime.clock) };
     member.start((error) => {

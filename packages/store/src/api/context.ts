@@ -20,6 +20,7 @@ export interface ApiMember {
   readonly cluster: Cluster;
   readonly closed: boolean;
   readonly isLearner: boolean;
+  readonly authEnabled: boolean;
   readonly groups: Iterable<Group>;
   readonly slices: Slices;
   readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'request' | 'participants'>;

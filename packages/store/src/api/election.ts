@@ -12,10 +12,19 @@ import {
   type LeaderKey,
 } from '@reknit/etcd-api';
 import type { CallContext, ServerStreamHandler, UnaryHandler, UnaryReply } from '@reknit/grpc';
+import type { Caller } from '../auth/caller.js';
 import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
 import { Contender } from './concurrency/contender.js';
-import { changeIfCreatedAt, confirmed, deleting, firstCandidate, putting, unknown } from './concurrency/inner-calls.js';
+import {
+  callerFor,
+  changeIfCreatedAt,
+  confirmed,
+  deleting,
+  firstCandidate,
+  putting,
+  unknown,
+} from './concurrency/inner-calls.js';
 import { ObserveCall } from './concurrency/observe-call.js';
 import type { OpenCalls } from './concurrency/open-calls.js';
 import type { ApiMember } from './context.js';
@@ -32,16 +41,18 @@ export function electionMethods(member: ApiMember, open: OpenCalls): Record<stri
   const asLeader =
     <Request extends { readonly leader: LeaderKey | undefined }>(
       decode: (bytes: Uint8Array) => Request,
-      act: (group: Group, leader: LeaderKey, request: Request, reply: UnaryReply) => void,
+      act: (group: Group, caller: Caller, leader: LeaderKey, request: Request, reply: UnaryReply) => void,
     ): UnaryHandler =>
     (bytes, context, reply) => {
       const group = groupFor(member, context, reply);
       const request = group && decoded(decode, bytes, reply);
       if (group === undefined || request === undefined) return;
+      const caller = callerFor(member, group, context, reply);
+      if (caller === undefined) return;
       if (request.leader === undefined) reply.fail(unknown(NO_LEADER_KEY));
       else if (request.leader.key.length === 0) reply.fail(unknown(EtcdErrors.emptyKey.message));
       else if (isTooLarge(member, group, bytes)) reply.fail(TOO_LARGE);
-      else act(group, request.leader, request, reply);
+      else act(group, caller, request.leader, request, reply);
     };
 
   return {
@@ -51,11 +62,13 @@ export function electionMethods(member: ApiMember, open: OpenCalls): Record<stri
       if (group === undefined || request === undefined) return;
       if (isTooLarge(member, group, bytes)) return reply.fail(TOO_LARGE);
       const { name, lease, value } = request;
+      const caller = callerFor(member, group, context, reply, name);
+      if (caller === undefined) return;
       const contender = new Contender(
         member,
         group,
         open,
-        { name, lease, value, expired: EXPIRED },
+        { caller, name, lease, value, expired: EXPIRED },
         {
           won: ({ key, createRevision, lease: held, revision }) => {
             const leader = { name, key, rev: createRevision, lease: held };
@@ -66,8 +79,8 @@ export function electionMethods(member: ApiMember, open: OpenCalls): Record<stri
       );
       contender.begin(context, reply);
     },
-    Proclaim: asLeader(decodeProclaimRequest, (group, { key, rev, lease }, { value }, reply) =>
-      changeIfCreatedAt(group, key, rev, putting(key, value, lease), {
+    Proclaim: asLeader(decodeProclaimRequest, (group, caller, { key, rev, lease }, { value }, reply) =>
+      changeIfCreatedAt(group, caller, key, rev, putting(key, value, lease), {
         done: (succeeded) => {
           if (succeeded) reply.ok(encodeProclaimResponse({ header: headerOf(member, group) }));
           else reply.fail(unknown(NOT_LEADER));
@@ -77,8 +90,8 @@ export function electionMethods(member: ApiMember, open: OpenCalls): Record<stri
     ),
     Leader: (bytes, context, reply) => leader(member, bytes, context, reply),
     /** As in etcd, resigning without being the leader is not an error. */
-    Resign: asLeader(decodeResignRequest, (group, { key, rev }, _request, reply) =>
-      changeIfCreatedAt(group, key, rev, deleting(key), {
+    Resign: asLeader(decodeResignRequest, (group, caller, { key, rev }, _request, reply) =>
+      changeIfCreatedAt(group, caller, key, rev, deleting(key), {
         done: () => reply.ok(encodeResignResponse({ header: headerOf(member, group) })),
         failed: (failure) => reply.fail(failure),
       }),
@@ -92,6 +105,7 @@ export const observeHandler =
     const group = groupFor(member, context, reply);
     const request = group && decoded(decodeLeaderRequest, bytes, reply);
     if (group === undefined || request === undefined) return;
+    if (callerFor(member, group, context, reply, request.name) === undefined) return;
     new ObserveCall(member, group, request.name, reply).begin(open, context);
   };
 
@@ -100,6 +114,7 @@ function leader(member: ApiMember, bytes: Uint8Array, context: CallContext, repl
   const request = group && decoded(decodeLeaderRequest, bytes, reply);
   if (group === undefined || request === undefined) return;
   const answer = (): void => {
+    if (callerFor(member, group, context, reply, request.name) === undefined) return;
     const kv = firstCandidate(group, request.name);
     if (kv === undefined) reply.fail(unknown(NO_LEADER));
     else reply.ok(encodeLeaderResponse({ header: headerOf(member, group), kv }));

@@ -28,6 +28,7 @@ import type { Group } from '../group/group.js';
 import { isPlainPut } from '../group/plain-put.js';
 import type { ReadWaiter } from '../group/reads.js';
 import type { WriteWaiter } from '../group/writes.js';
+import { denial, writeFor } from './auth/identify.js';
 import type { ApiMember } from './context.js';
 import { clientTerm, decoded, groupFor, headerOf, isTooLarge, learnersRefusal, MALFORMED } from './context.js';
 import { GrowingAnswer } from './growing-answer.js';
@@ -55,7 +56,7 @@ export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
       if (request === undefined) return;
       const failure = check(request) ?? sizeRefusal(group, bytes);
       if (failure !== undefined) reply.fail(failure);
-      else group.write(operation, bytes, call(group, reply, request));
+      else writeFor(member, group, context, operation, bytes, call(group, reply, request));
     };
   };
 
@@ -66,7 +67,7 @@ export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
     Put: (bytes, context, reply) => {
       if (!isPlainPut(bytes) || bytes.length > requestBytesMax) return put(bytes, context, reply);
       const group = groupFor(member, context, reply);
-      group?.write(Operation.put, bytes, new WriteCall(member, group, reply));
+      if (group !== undefined) writeFor(member, group, context, Operation.put, bytes, new WriteCall(member, group, reply));
     },
     DeleteRange: write(
       Operation.deleteRange,
@@ -85,7 +86,7 @@ export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
         new ReadCall(group, reply, () => serving(member, reply, () => readTxn(member, group, request, context, reply))).begin(
           isSerializable(request),
         );
-      else group.write(Operation.txn, bytes, new TxnCall(member, group, context, reply));
+      else writeFor(member, group, context, Operation.txn, bytes, new TxnCall(member, group, context, reply));
     },
     Compact: write(
       Operation.compact,
@@ -110,6 +111,8 @@ function range(member: ApiMember, bytes: Uint8Array, context: CallContext, reply
 /** One key is served at once, a range in slices. */
 function serveRange(member: ApiMember, group: Group, request: RangeRequest, context: CallContext, reply: UnaryReply): void {
   if (!context.open) return;
+  const denied = denial(member, group, context, (access, caller) => access.checkKeys(caller, 'read', request));
+  if (denied !== undefined) return reply.fail(denied);
   if (request.rangeEnd.length > 0) {
     const begin = () => new RangeAnswerJob((sink) => group.space.rangeJob(request, sink), headerOf(member, group));
     const serve = (answer: GrowingAnswer): void => servingInSlices(member, answer, context, reply);
@@ -125,6 +128,8 @@ function serveRange(member: ApiMember, group: Group, request: RangeRequest, cont
 
 /** A read-only transaction needs no log entry, so it is evaluated on the local state. */
 function readTxn(member: ApiMember, group: Group, request: TxnRequest, context: CallContext, reply: UnaryReply): void {
+  const denied = denial(member, group, context, (access, caller) => access.checkTxn(caller, request, group.space.leases));
+  if (denied !== undefined) return reply.fail(denied);
   const outcome = group.space.txn(request);
   if (outcome.ok) answerTxn(member, headerOf(member, group), outcome.value, context, reply);
   else reply.fail(mvccFailure(outcome.error));

@@ -4,7 +4,7 @@ import { decodeLockRequest, decodeUnlockRequest, encodeLockResponse, encodeUnloc
 import type { UnaryHandler } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
 import { Contender } from './concurrency/contender.js';
-import { remove, unknown } from './concurrency/inner-calls.js';
+import { callerFor, remove, unknown } from './concurrency/inner-calls.js';
 import type { OpenCalls } from './concurrency/open-calls.js';
 import type { ApiMember } from './context.js';
 import { decoded, groupFor, headerOf } from './context.js';
@@ -19,11 +19,13 @@ export function lockMethods(member: ApiMember, open: OpenCalls): Record<string, 
       const request = group && decoded(decodeLockRequest, bytes, reply);
       if (group === undefined || request === undefined) return;
       const { name, lease } = request;
+      const caller = callerFor(member, group, context, reply, name);
+      if (caller === undefined) return;
       const contender = new Contender(
         member,
         group,
         open,
-        { name, lease, value: NO_VALUE, expired: EXPIRED },
+        { caller, name, lease, value: NO_VALUE, expired: EXPIRED },
         {
           won: ({ key, revision }) => reply.ok(encodeLockResponse({ header: headerOf(member, group, revision), key })),
           failed: (failure) => reply.fail(failure),
@@ -36,7 +38,9 @@ export function lockMethods(member: ApiMember, open: OpenCalls): Record<string, 
       const request = group && decoded(decodeUnlockRequest, bytes, reply);
       if (group === undefined || request === undefined) return;
       if (request.key.length === 0) return reply.fail(unknown(EtcdErrors.emptyKey.message));
-      remove(group, request.key, {
+      const caller = callerFor(member, group, context, reply);
+      if (caller === undefined) return;
+      remove(group, caller, request.key, {
         done: () => reply.ok(encodeUnlockResponse({ header: headerOf(member, group) })),
         failed: (failure) => reply.fail(failure),
       });

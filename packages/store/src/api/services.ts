@@ -2,6 +2,8 @@
 
 import type { Method, Services, UnaryHandler } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
+import { authMethods } from './auth/auth-service.js';
+import { guarded } from './auth/guards.js';
 import { clusterMethods } from './cluster.js';
 import { OpenCalls } from './concurrency/open-calls.js';
 import { configurationMethods } from './configuration.js';
@@ -29,6 +31,12 @@ const READS: ReadonlySet<string> = new Set([
   'Hash',
   'HashKV',
   'Show',
+  'Authenticate',
+  'AuthStatus',
+  'UserGet',
+  'UserList',
+  'RoleGet',
+  'RoleList',
 ]);
 
 export function servicesOf(member: ApiMember & { readonly isReady: boolean }): Services {
@@ -50,6 +58,9 @@ export function servicesOf(member: ApiMember & { readonly isReady: boolean }): S
   add('etcdserverpb.Maintenance', maintenanceMethods(member));
   add('etcdserverpb.Cluster', clusterMethods(member));
   add('reknit.v1.Configuration', configurationMethods(member));
+  for (const [path, method] of services) services.set(path, guarded(member, path, method));
+  // Auth checks its callers itself, and health is open to everybody.
+  add('etcdserverpb.Auth', authMethods(member));
   for (const [path, method] of healthMethods(member, services)) services.set(path, method);
   return services;
 }

@@ -1,8 +1,10 @@
-// The record that every group keeps beside its keys: its epoch (after the first), the raised alarms and, in `_system`, the
-// cluster's configuration. It is flushed with the state and is part of its snapshots.
+// The record that every group keeps beside its keys: its epoch (after the first), the raised alarms, the users of `default`
+// and, in `_system`, the cluster's configuration. It is flushed with the state and is part of its snapshots.
+
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { ConfigurationEpoch, NodeId } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
+import type { AuthRecord } from '../auth/record.js';
 import { type Configuration, configurationOf, storedConfiguration } from './record.js';
 
 /** An epoch, and where it began. */
@@ -26,9 +28,11 @@ export interface GroupRecord {
   /** It is undefined at version 0. */
   readonly configuration: Configuration | undefined;
   readonly alarms: readonly Alarm[];
+  /** It is undefined until the first user or role is added. */
+  readonly auth: AuthRecord | undefined;
 }
 
-const EMPTY: GroupRecord = { stage: undefined, configuration: undefined, alarms: [] };
+const EMPTY: GroupRecord = { stage: undefined, configuration: undefined, alarms: [], auth: undefined };
 /** Parsed records are cached, because they are read many times a second and a keyspace never changes their bytes. */
 const read = new WeakMap<Uint8Array, GroupRecord>();
 
@@ -41,21 +45,22 @@ export function groupRecordOf({ configuration: bytes }: KeySpace): GroupRecord {
 }
 
 function readRecord(bytes: Uint8Array): GroupRecord {
-  const { stage, configuration, alarms = [] } = parse(bytes);
+  const { stage, configuration, alarms = [], auth } = parse(bytes);
   return {
     // Only `writeGroupRecord` writes these, and the state's checksum covers them.
     stage: stage as EpochRecord | undefined,
     alarms: alarms as readonly Alarm[],
+    auth: auth as AuthRecord | undefined,
     configuration: configuration === undefined ? undefined : configurationOf(configuration),
   };
 }
 
-export function writeGroupRecord(space: KeySpace, { stage, configuration, alarms }: GroupRecord): void {
+export function writeGroupRecord(space: KeySpace, { stage, configuration, alarms, auth }: GroupRecord): void {
   const kept = configuration === undefined ? undefined : storedConfiguration(configuration);
-  space.configure(utf8Encode(JSON.stringify({ stage, configuration: kept, ...(alarms.length > 0 ? { alarms } : {}) })));
+  space.configure(utf8Encode(JSON.stringify({ stage, configuration: kept, ...(alarms.length > 0 ? { alarms } : {}), auth })));
 }
 
-function parse(bytes: Uint8Array): { readonly stage?: unknown; readonly configuration?: unknown; readonly alarms?: unknown } {
+function parse(bytes: Uint8Array): Partial<Record<keyof GroupRecord, unknown>> {
   try {
     return Object(JSON.parse(utf8Decode(bytes)));
   } catch {

@@ -12,8 +12,13 @@ import { EtcdErrors } from '../errors.js';
 import { Operation } from './envelope.js';
 import { type Admits, grows } from './write-admission.js';
 
-/** The cluster's own operations are never refused. */
-const OWN_OPERATIONS: ReadonlySet<Operation> = new Set([Operation.alarm, Operation.configure, Operation.leaseExpiry]);
+/** The cluster's own operations are never refused. Neither is a log-in, without which nobody could disarm an alarm. */
+const OWN_OPERATIONS: ReadonlySet<Operation> = new Set([
+  Operation.alarm,
+  Operation.configure,
+  Operation.leaseExpiry,
+  Operation.auth,
+]);
 
 export class Alarms {
   readonly #space: KeySpace;

@@ -1,9 +1,13 @@
 // Applies decided entries to the key space, in order. An entry that would hold the event loop up (the deletion of many keys)
 // is applied in slices: later entries wait behind it, messages and small reads do not, for they see the state before it.
+
 import { MalformedBytesError } from '@reknit/base';
 import type { Entry } from '@reknit/consensus';
 import type { KeySpace, TxnResults } from '@reknit/mvcc';
 import type { Logger } from '@reknit/runtime';
+import { accessOf } from '../auth/access.js';
+import { needsCaller, type Refused, refused } from '../auth/apply-auth.js';
+import { AuthErrors } from '../auth/errors.js';
 import { type ApplyResult, applyEnvelope, type UnfinishedEntry } from './apply.js';
 import type { DecidedAt } from './apply-lease.js';
 import { Envelope } from './envelope.js';
@@ -11,12 +15,14 @@ import { Envelope } from './envelope.js';
 /** A long entry gets this many slices in one turn, which take a few milliseconds. */
 const SLICES_PER_TURN = 3;
 
+const NO_CALLER = refused(AuthErrors.userEmpty);
+
 export interface ApplierCallbacks {
   /** This is called before any of the entry is applied. */
   begins(entry: Entry): void;
   /** Tells whether a client of this member waits for the result. */
   results(origin: number, sequence: number): TxnResults;
-  applied(origin: number, sequence: number, result: ApplyResult): void;
+  applied(origin: number, sequence: number, result: ApplyResult | Refused): void;
   /** The epoch ends with this entry. */
   stopped(entry: Entry): void;
 }
@@ -40,12 +46,15 @@ export class Applier {
   #waiting: Entry[] = [];
   /** The unfinished work of the first waiting entry. */
   #unfinished: UnfinishedEntry | undefined;
+  /** This copy of the state's flag saves a look-up for each entry. */
+  #authEnabled: boolean;
 
   constructor(space: KeySpace, epoch: number, log: Logger, callbacks: ApplierCallbacks) {
     this.#space = space;
     this.#log = log;
     this.#callbacks = callbacks;
     this.#at = { epoch, index: 0, round: 0 };
+    this.#authEnabled = accessOf(space).enabled;
   }
 
   /** An entry is half applied: the next turn goes on with it. */
@@ -77,6 +86,7 @@ export class Applier {
   dropThrough(index: number, epoch: number): void {
     this.close();
     this.#at.epoch = epoch;
+    this.#authEnabled = accessOf(this.#space).enabled;
     this.#waiting = this.#waiting.filter((entry) => entry.index > index);
   }
 
@@ -98,7 +108,11 @@ export class Applier {
     const { origin, sequence } = this.#envelope;
     this.#at.index = entry.index;
     this.#at.round = entry.round;
-    const result = applyEnvelope(this.#space, this.#envelope, this.#callbacks.results(origin, sequence), this.#at);
+    const result =
+      this.#authEnabled && needsCaller(this.#envelope.operation)
+        ? NO_CALLER
+        : applyEnvelope(this.#space, this.#envelope, this.#callbacks.results(origin, sequence), this.#at);
+    if (result.kind === 'auth') this.#authEnabled = accessOf(this.#space).enabled;
     if (result.kind === 'unfinished') {
       this.#unfinished = result;
       return false;

@@ -1,5 +1,6 @@
 // The deterministic step from a log entry to the key space. Total: whatever a decided entry holds, every replica does the
 // same with it and goes on; a request that no version of ours would have proposed changes nothing.
+
 import { MalformedBytesError, unreachable } from '@reknit/base';
 import { decodeCompactionRequest, decodeDeleteRangeRequest, decodePutRequest, decodeTxnRequest } from '@reknit/etcd-api';
 import type {
@@ -13,6 +14,8 @@ import type {
   PutResult,
   TxnResults,
 } from '@reknit/mvcc';
+import { type AuthResult, applyAuth, checkWrite, type Refused, refused } from '../auth/apply-auth.js';
+import { decodeCallerRequest } from '../auth/caller.js';
 import { groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
 import { type Configuration, decodeEntry } from '../configuration/record.js';
 import { type AlarmResult, applyAlarm } from './alarms.js';
@@ -28,6 +31,7 @@ export type ApplyResult =
   | LeaseResult
   | ConfigurationResult
   | AlarmResult
+  | AuthResult
   | { readonly kind: 'malformed' };
 
 /** An entry that touches many keys. Its job must finish before anything else is applied. */
@@ -36,7 +40,7 @@ export interface UnfinishedEntry {
   readonly job: Job<ApplyResult>;
 }
 
-export type Applied = ApplyResult | UnfinishedEntry;
+export type Applied = ApplyResult | Refused | UnfinishedEntry;
 
 const plainPut = new PlainPut();
 
@@ -46,41 +50,53 @@ const MALFORMED: ApplyResult = { kind: 'malformed' };
 /** @param results 'unread' if nobody waits for them */
 export function applyEnvelope(space: KeySpace, envelope: Envelope, results: TxnResults, at: DecidedAt): Applied {
   try {
-    return execute(space, envelope, results, at);
+    const { operation } = envelope;
+    if (operation === Operation.put) return putApplied(space.put(readPut(envelope.payload, HEADER_BYTES)));
+    return execute(space, operation, envelope.request, results, at);
   } catch (error) {
     if (error instanceof MalformedBytesError) return MALFORMED;
     throw error;
   }
 }
 
-function execute(space: KeySpace, envelope: Envelope, results: TxnResults, at: DecidedAt): Applied {
-  const { operation } = envelope;
+function execute(space: KeySpace, operation: Operation, request: Uint8Array, results: TxnResults, at: DecidedAt): Applied {
   switch (operation) {
     case Operation.put:
-      return putApplied(space.put(readPut(envelope)));
+      return putApplied(space.put(readPut(request, 0)));
     case Operation.deleteRange:
-      return begun(space.deletionJob(decodeDeleteRangeRequest(envelope.request)), deletion);
+      return begun(space.deletionJob(decodeDeleteRangeRequest(request)), deletion);
     case Operation.txn:
-      return { kind: 'txn', outcome: space.txn(decodeTxnRequest(envelope.request), results) };
+      return { kind: 'txn', outcome: space.txn(decodeTxnRequest(request), results) };
     case Operation.compact:
-      return { kind: 'compact', outcome: space.compact(decodeCompactionRequest(envelope.request).revision) };
+      return { kind: 'compact', outcome: space.compact(decodeCompactionRequest(request).revision) };
     case Operation.leaseGrant:
-      return applyGrant(space, envelope.request, at);
+      return applyGrant(space, request, at);
     case Operation.leaseRevoke:
-      return leaseEnd(revocation(space, envelope.request));
+      return leaseEnd(revocation(space, request));
     case Operation.leaseExpiry:
-      return leaseEnd(expiry(space, envelope.request, at));
+      return leaseEnd(expiry(space, request, at));
     case Operation.configure:
-      return applyConfiguration(space, envelope.request);
+      return applyConfiguration(space, request);
     case Operation.alarm:
-      return applyAlarm(space, envelope.request);
+      return applyAlarm(space, request);
+    case Operation.auth:
+      return applyAuth(space, request, at.index);
+    case Operation.withCaller:
+      return executeIfPermitted(space, request, results, at);
     default:
       return unreachable(operation);
   }
 }
 
-const readPut = (envelope: Envelope): PutRequest =>
-  plainPut.read(envelope.payload, HEADER_BYTES) ? plainPut : decodePutRequest(envelope.request);
+function executeIfPermitted(space: KeySpace, bytes: Uint8Array, results: TxnResults, at: DecidedAt): Applied {
+  const write = decodeCallerRequest(bytes);
+  const failure = checkWrite(space, write);
+  // `checkWrite` has thrown unless the operation is one of a client.
+  return failure === undefined ? execute(space, write.operation as Operation, write.request, results, at) : refused(failure);
+}
+
+const readPut = (bytes: Uint8Array, from: number): PutRequest =>
+  plainPut.read(bytes, from) ? plainPut : decodePutRequest(bytes.subarray(from));
 
 const deletion = (outcome: Outcome<DeleteRangeResult>): ApplyResult => ({ kind: 'delete', outcome });
 
@@ -103,8 +119,7 @@ const putApplied = (outcome: Outcome<PutResult>): ApplyResult =>
 /** Returns undefined if the operation succeeded. */
 export function refusal(result: ApplyResult): MvccError | 'malformed' | undefined {
   if (result.kind === 'malformed') return 'malformed';
-  if (result.kind === 'configuration' || result.kind === 'alarm') return undefined;
-  return result.outcome.ok ? undefined : result.outcome.error;
+  return !('outcome' in result) || result.outcome.ok ? undefined : result.outcome.error;
 }
 
 // A configuration entry is a compare-and-set on the record's version.

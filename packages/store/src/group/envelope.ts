@@ -22,6 +22,10 @@ export const Operation = {
   configure: 8,
   /** Raises or disarms an alarm of the keyspace. */
   alarm: 9,
+  /** Changes users and roles, or announces a simple token. It occurs only in `default`: see auth/changes.ts. */
+  auth: 10,
+  /** Wraps a client's write together with its caller while authentication is on: see auth/caller.ts. */
+  withCaller: 11,
 } as const;
 export type Operation = (typeof Operation)[keyof typeof Operation];
 
@@ -104,7 +108,7 @@ export class EnvelopeSealer {
 export function checkEnvelope(payload: Uint8Array): void {
   const version = payload[0];
   const operation = payload[1] ?? 0;
-  const known = version === ENVELOPE_VERSION && operation >= Operation.put && operation <= Operation.alarm;
+  const known = version === ENVELOPE_VERSION && operation >= Operation.put && operation <= Operation.withCaller;
   // The sequence is a safe integer: its highest eleven bits are zero.
   if (known && payload.length >= HEADER_BYTES && payload[13] === 0 && payload[12]! < 0x20) return;
   throw new MalformedBytesError(`an entry of version ${version}, operation ${operation}, ${payload.length} bytes`);

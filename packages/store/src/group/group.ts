@@ -1,5 +1,6 @@
 // One replicated group (a keyspace) on this member. It feeds the protocol's replica and carries out the replica's effects in order.
 // It does nothing by itself: the member gives it turns. The sections below follow the pipeline that member.ts describes.
+
 import { assert, type ByteReader, type Millis, mayWrite } from '@reknit/base';
 import {
   type BeginEffect,
@@ -17,6 +18,7 @@ import {
 } from '@reknit/consensus';
 import { type KeySpace, WatchHub } from '@reknit/mvcc';
 import type { GroupId, LogIdentity, WalGroupLog } from '@reknit/wal';
+import { GroupAuth } from '../auth/group-auth.js';
 import { levelOf } from '../cluster/level.js';
 import { protocolNamed } from '../cluster/protocol.js';
 import { EtcdErrors } from '../errors.js';
@@ -25,7 +27,7 @@ import type { KeyspaceName } from '../options.js';
 import { PartKind } from '../peers/frames.js';
 import { Alarms } from './alarms.js';
 import { createReplica, recordPrepared } from './create-replica.js';
-import type { Operation } from './envelope.js';
+import { Operation } from './envelope.js';
 import type { BegunTurn, GroupHost, GroupOptions, Storing } from './group-host.js';
 import { GroupSender, takeRequest } from './group-messages.js';
 import { LeaderMonitor } from './leader-monitor.js';
@@ -49,6 +51,7 @@ export class Group implements Timed {
   readonly watches: WatchHub;
   readonly leaderMonitor: LeaderMonitor;
   readonly alarms: Alarms;
+  readonly auth: GroupAuth;
   readonly damage: DamageReports;
   /** A request waits this long for its outcome: 5 s plus two election time-outs, as in etcd. */
   readonly requestTimeout: Millis;
@@ -76,6 +79,7 @@ export class Group implements Timed {
     this.#host = host;
     this.#logWriter = new LogWriter(host, options);
     this.alarms = new Alarms(space);
+    this.auth = new GroupAuth(space, host.runtime.clock, host.options.tokens);
     this.watches = new WatchHub(space, () => host.wake());
     this.leaderMonitor = new LeaderMonitor(host.runtime.clock, electionTimeout, () => this.hasLeader);
     const sender = new GroupSender(() => this.identity, host.links);
@@ -106,15 +110,18 @@ export class Group implements Timed {
       propose: (payloads) => replica.propose(payloads),
       send: (to, kind, write) => sender.send(to, kind, write),
     });
-    const { leases, alarms, watches } = this;
-    const parts = { replica, sender, leases, alarms, watches, logWriter: this.#logWriter, writes: this.#writes };
+    const { leases, alarms, auth, watches } = this;
+    const parts = { replica, sender, leases, alarms, auth, watches, logWriter: this.#logWriter, writes: this.#writes };
     this.#machine = new StateMachine(host, options, parts);
   }
 
   // 1. Receive
 
   write(operation: Operation, request: Uint8Array, waiter: WriteWaiter): void {
-    assert(mayWrite('operation', operation, this.#level), 'an operation is written once every member knows it');
+    // Enabled users prove that the level has risen, even if `_system` lags behind on this member.
+    const known =
+      mayWrite('operation', operation, this.#level) || (this.auth.access.enabled && operation <= Operation.withCaller);
+    assert(known, 'an operation is written once every member knows it');
     const refused = this.alarms.writeRefusal(operation, request);
     if (refused !== undefined) return waiter.failed(refused);
     this.#writes.submit(operation, request, this.#host.ownTime() + this.requestTimeout, waiter);

@@ -1,7 +1,10 @@
 // The apply step of one group. Decided entries change the keyspace in order, and each result goes to the parts that depend on it:
 // the waiting write, the watches, the leases and the alarms. Flushes and snapshot installs decide how far applying may go.
+
 import { type ConfigurationEpoch, decodeConfigurationEpoch, type Entry, type ReconfigurableReplica } from '@reknit/consensus';
 import { type AppliedPosition, CorruptRecordError, type KeySpace, type WatchHub } from '@reknit/mvcc';
+import type { Refused } from '../auth/apply-auth.js';
+import type { GroupAuth } from '../auth/group-auth.js';
 import { type EpochRecord, groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
 import { EtcdErrors } from '../errors.js';
 import type { Alarms } from './alarms.js';
@@ -24,6 +27,7 @@ export interface StateMachineParts {
   readonly writes: Writes;
   readonly leases: GroupLeases;
   readonly alarms: Alarms;
+  readonly auth: GroupAuth;
   readonly watches: WatchHub;
 }
 
@@ -125,12 +129,20 @@ export class StateMachine {
   };
 
   /** The last line answers the client, if it waits at this member. */
-  #onApplied(origin: number, sequence: number, result: ApplyResult): void {
+  #onApplied(origin: number, sequence: number, result: ApplyResult | Refused): void {
     if (result.kind === 'lease') this.#parts.leases.onApplied(result);
     if (result.kind === 'alarm') this.#parts.alarms.reload();
+    if (result.kind === 'auth') this.#onAuthChanged();
+    if (result.kind === 'login') this.#parts.auth.onLogin(result.login, result.index);
     if (result.kind === 'configuration' && result.taken !== undefined) this.#host.configurationChanged(result.taken);
     if (result.kind === 'compact' && result.outcome.ok) this.maintenance.startCompaction();
     this.#parts.writes.onApplied(origin, sequence, result);
+  }
+
+  /** The change is flushed at once, so that a member that restarts without a quorum still enforces it. */
+  #onAuthChanged(): void {
+    this.#parts.auth.reload();
+    this.maintenance.flushSoon();
   }
 
   /** A write that the ending epoch accepted but did not decide is void, so it may be proposed again. */
@@ -145,6 +157,7 @@ export class StateMachine {
   /** A snapshot has replaced the state, and the log is about to follow. */
   #onReplaced({ index }: AppliedPosition): EpochRecord {
     this.#parts.alarms.reload();
+    this.#parts.auth.reload();
     this.#epoch = groupRecordOf(this.#space).stage ?? this.#options.at.first;
     this.#applier.dropThrough(index, this.#epoch.stage.epoch);
     // The snapshot may contain writes that are still pending here. The end of their epoch would wrongly propose them again.

@@ -7,6 +7,7 @@
 import type { Millis } from '@reknit/base';
 import type { NodeId, Proposed, Schedulable } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
+import type { Refused } from '../auth/apply-auth.js';
 import { EtcdErrors } from '../errors.js';
 import { soonIf } from '../member-clock.js';
 import type { ApplyResult } from './apply.js';
@@ -139,12 +140,13 @@ export class Writes implements Schedulable {
     return this.hasWork() ? 'more' : 'done';
   }
 
-  onApplied(origin: number, sequence: number, result: ApplyResult): void {
+  onApplied(origin: number, sequence: number, result: ApplyResult | Refused): void {
     if (origin !== this.#origin) return;
     const write = this.#pending.get(sequence);
     if (write === undefined) return;
     this.#settle(write);
-    write.waiter.applied(result);
+    if (result.kind === 'refused') write.waiter.failed(result.failure);
+    else write.waiter.applied(result);
   }
 
   /** Tells whether a client waits for this entry's result. If none does, the result need not be read. */

@@ -17,6 +17,7 @@ import {
   type ProtocolName,
   StoreMember,
   servicesOf,
+  simulatedPasswords,
 } from '../../src/index.js';
 
 export { memberKey };
@@ -168,13 +169,17 @@ export class TestMember {
 
   #create(runtime: Runtime): void {
     try {
-      const member = new StoreMember(runtime, this.#options, {
-        ready: () => {
-          this.ready = true;
+      const member = new StoreMember(
+        runtime,
+        { passwords: simulatedPasswords(runtime.clock), ...this.#options },
+        {
+          ready: () => {
+            this.ready = true;
+          },
+          // The host ends the process; most tests look at what a member that cannot go on still does.
+          failed: (error) => (ENDS.has(error.code) ? this.#fail(error) : void this.failures.push(error.message)),
         },
-        // The host ends the process; most tests look at what a member that cannot go on still does.
-        failed: (error) => (ENDS.has(error.code) ? this.#fail(error) : void this.failures.push(error.message)),
-      });
+      );
       this.#life = { runtime, member };
       member.start((error) => error !== undefined && this.failures.push(error.message));
     } catch (error) {

@@ -11,6 +11,7 @@
 import { assert } from '@reknit/base';
 import { encodeLeaseGrantRequest } from '@reknit/etcd-api';
 import type { CallContext, Failure, UnaryReply } from '@reknit/grpc';
+import type { Caller } from '../../auth/caller.js';
 import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
 import type { ApiMember } from '../context.js';
@@ -41,6 +42,7 @@ export interface ContenderCallbacks {
 }
 
 export interface ContenderOptions {
+  readonly caller: Caller;
   readonly name: Uint8Array;
   /** With 0, a new lease is granted. */
   readonly lease: bigint;
@@ -87,7 +89,7 @@ export class Contender implements SessionWaiter {
   #grant(): void {
     const id = freeId(this.group, this.#member.runtime.random);
     const request = encodeLeaseGrantRequest({ ID: id, TTL: SESSION_TTL });
-    write(this.group, Operation.leaseGrant, request, {
+    write(this.group, this.#options.caller, Operation.leaseGrant, request, {
       done: () => this.#state.kind === 'entering' && this.#enter(id, 'first'),
       failed: (failure) => this.#fail(failure),
     });
@@ -98,7 +100,7 @@ export class Contender implements SessionWaiter {
     const key = candidateKey(this.#options.name, lease);
     const put = putting(key, this.#options.value, lease);
     const outcome = { done: () => this.#entered(key, lease), failed: (failure: Failure) => this.#fail(failure) };
-    changeIfCreatedAt(this.group, key, 0, put, outcome, time === 'first' ? put : touching(key, lease));
+    changeIfCreatedAt(this.group, this.#options.caller, key, 0, put, outcome, time === 'first' ? put : touching(key, lease));
   }
 
   #entered(key: Uint8Array, lease: bigint): void {

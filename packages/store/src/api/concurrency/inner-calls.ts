@@ -1,4 +1,5 @@
 // The reads and writes of Lock and Election. They go through the group's log and read barriers, as a client's would.
+
 import { assert, concatBytes, utf8Encode } from '@reknit/base';
 import {
   createCompare,
@@ -12,17 +13,37 @@ import {
   type RangeRequest,
   type RequestOp,
 } from '@reknit/etcd-api';
-import { type Failure, Status } from '@reknit/grpc';
+import { type CallContext, type Failure, Status, type UnaryReply } from '@reknit/grpc';
 import { CorruptRecordError, type KeyValue } from '@reknit/mvcc';
+import { type Caller, CLUSTER } from '../../auth/caller.js';
+import { isAuthFailure } from '../../auth/errors.js';
 import { EtcdErrors, mvccFailure } from '../../errors.js';
 import { type ApplyResult, refusal } from '../../group/apply.js';
 import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
 import type { WriteWaiter } from '../../group/writes.js';
-import { MALFORMED } from '../context.js';
+import { identify, writeAs } from '../auth/identify.js';
+import { type ApiMember, MALFORMED } from '../context.js';
 
 /** As in etcd, every error of these services has the code Unknown. */
 export const unknown = (message: string): Failure => ({ code: Status.unknown, message });
+
+/**
+ * Returns who makes the call, or fails it.
+ * @param name the lock or election whose candidates the call reads, if any
+ */
+export function callerFor(
+  member: ApiMember,
+  group: Group,
+  context: CallContext,
+  reply: Pick<UnaryReply, 'fail'>,
+  name?: Uint8Array,
+): Caller | undefined {
+  const caller = identify(member, group, context);
+  if ('code' in caller) return void reply.fail(unknown(caller.message));
+  const denied = name && group.auth.access.checkKeys(caller, 'read', candidatesOf(name));
+  return denied === undefined ? caller : void reply.fail(unknown(denied.message));
+}
 
 /** Exactly one of the two is called, once. */
 export interface Outcome {
@@ -52,6 +73,7 @@ export const candidatesOf = (name: Uint8Array): { readonly key: Uint8Array; read
 /** Changes `key` only if it has this create revision, where 0 means absent. Otherwise it runs the operations in `otherwise`. */
 export function changeIfCreatedAt(
   group: Group,
+  caller: Caller,
   key: Uint8Array,
   createRevision: number,
   change: RequestOp,
@@ -60,14 +82,14 @@ export function changeIfCreatedAt(
 ): void {
   const compare = [createCompare({ key, target: CREATE_TARGET, createRevision })];
   const request = createTxnRequest({ compare, success: [change], failure: otherwise });
-  write(group, Operation.txn, encodeTxnRequest(request), outcome);
+  write(group, caller, Operation.txn, encodeTxnRequest(request), outcome);
 }
 
-/** The caller does not wait for the outcome. */
+/** Nobody waits for the outcome. The member acts in its own name, so that a key goes even if its owner has lost the permission. */
 export function deleteIfWrittenAt(group: Group, { key, modRevision }: Pick<KeyValue, 'key' | 'modRevision'>): void {
   const compare = [createCompare({ key, target: MOD_TARGET, modRevision })];
   const request = createTxnRequest({ compare, success: [deleting(key)] });
-  write(group, Operation.txn, encodeTxnRequest(request), { done: () => undefined, failed: () => undefined });
+  write(group, CLUSTER, Operation.txn, encodeTxnRequest(request), { done: () => undefined, failed: () => undefined });
 }
 
 /** With lease 0 the key keeps its lease. Otherwise a leader that proclaims without naming its lease would lead for ever. */
@@ -81,11 +103,11 @@ export const touching = (key: Uint8Array, lease: bigint): RequestOp =>
 export const deleting = (key: Uint8Array): RequestOp =>
   createRequestOp({ requestDeleteRange: createDeleteRangeRequest({ key }) });
 
-export const remove = (group: Group, key: Uint8Array, outcome: Outcome): void =>
-  write(group, Operation.deleteRange, encodeDeleteRangeRequest(createDeleteRangeRequest({ key })), outcome);
+export const remove = (group: Group, caller: Caller, key: Uint8Array, outcome: Outcome): void =>
+  write(group, caller, Operation.deleteRange, encodeDeleteRangeRequest(createDeleteRangeRequest({ key })), outcome);
 
-export function write(group: Group, operation: Operation, request: Uint8Array, outcome: Outcome): void {
-  group.write(operation, request, new InnerWrite(group, outcome));
+export function write(group: Group, caller: Caller, operation: Operation, request: Uint8Array, outcome: Outcome): void {
+  writeAs(group, caller, operation, request, new InnerWrite(group, outcome));
 }
 
 /** Runs a read of the state, and turns a damaged record into a failure. */
@@ -151,6 +173,6 @@ class InnerWrite implements WriteWaiter {
   }
 
   failed(failure: Failure): void {
-    this.#outcome.failed(failure);
+    this.#outcome.failed(isAuthFailure(failure) ? unknown(failure.message) : failure);
   }
 }

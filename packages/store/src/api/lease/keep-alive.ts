@@ -8,6 +8,7 @@ import { Status } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { type LeaseWaiter, NO_LEASE } from '../../group/leases/lease-questions.js';
+import { denial } from '../auth/identify.js';
 import type { ApiMember } from '../context.js';
 import { groupFor, headerOf, MALFORMED } from '../context.js';
 import { StreamCounts } from '../stream-counts.js';
@@ -103,6 +104,7 @@ class KeepAliveService {
 class KeepAliveCall implements RequestStream {
   readonly #service: KeepAliveService;
   readonly #group: Group;
+  readonly #context: CallContext;
   readonly #peer: string;
   readonly #reply: StreamReply;
   readonly #unmonitor: () => void;
@@ -116,6 +118,7 @@ class KeepAliveCall implements RequestStream {
   constructor(service: KeepAliveService, group: Group, context: CallContext, reply: StreamReply) {
     this.#service = service;
     this.#group = group;
+    this.#context = context;
     this.#peer = context.peer;
     this.#reply = reply;
     const strict = context.metadata('hasleader') === 'true';
@@ -131,6 +134,10 @@ class KeepAliveCall implements RequestStream {
     if (!this.#open) return;
     const id = readId(request);
     if (id === undefined) return this.fail(MALFORMED);
+    const denied = denial(this.#service.member, this.#group, this.#context, (access, caller) =>
+      access.checkLease(caller, 'write', this.#group.space.leases.get(id)),
+    );
+    if (denied !== undefined) return this.fail(denied);
     const tooMany = this.#service.asked(this.#asked.length - this.#first);
     if (tooMany !== undefined) return this.fail(tooMany);
     const asked = new KeepAlive(this, id);

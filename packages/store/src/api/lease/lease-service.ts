@@ -25,6 +25,7 @@ import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
 import { NO_LEASE } from '../../group/leases/lease-questions.js';
 import type { WriteWaiter } from '../../group/writes.js';
+import { denial, writeFor } from '../auth/identify.js';
 import type { ApiMember } from '../context.js';
 import { decoded, groupFor, headerOf, MALFORMED } from '../context.js';
 import { type Served, serving, servingInSlices } from '../serving.js';
@@ -44,14 +45,14 @@ export function leaseMethods(member: ApiMember): Record<string, UnaryHandler> {
       const ID = request.ID === 0n ? freeId(group, member.runtime.random) : request.ID;
       const TTL = Math.max(request.TTL, ttlMin);
       const answer = (): Uint8Array => encodeLeaseGrantResponse({ header: headerOf(member, group), ID, TTL, error: '' });
-      group.write(Operation.leaseGrant, encodeLeaseGrantRequest({ ID, TTL }), new LeaseCall(reply, answer));
+      writeFor(member, group, context, Operation.leaseGrant, encodeLeaseGrantRequest({ ID, TTL }), new LeaseCall(reply, answer));
     },
     LeaseRevoke: (bytes, context, reply) => {
       const group = groupFor(member, context, reply);
       const request = group && decoded(decodeLeaseRevokeRequest, bytes, reply);
       if (group === undefined || request === undefined) return;
       const answer = (): Uint8Array => encodeLeaseRevokeResponse({ header: headerOf(member, group) });
-      group.write(Operation.leaseRevoke, bytes, new LeaseCall(reply, answer));
+      writeFor(member, group, context, Operation.leaseRevoke, bytes, new LeaseCall(reply, answer));
     },
     LeaseTimeToLive: (bytes, context, reply) => {
       const group = groupFor(member, context, reply);
@@ -61,8 +62,12 @@ export function leaseMethods(member: ApiMember): Record<string, UnaryHandler> {
     LeaseLeases: (bytes, context, reply) => {
       const group = groupFor(member, context, reply);
       if (group === undefined || decoded(decodeLeaseLeasesRequest, bytes, reply) === undefined) return;
-      const list = (): void =>
-        servingInSlices(member, new LeaseListJob(headerOf(member, group), group.space.leases), context, reply);
+      const list = (): void => {
+        const { leases } = group.space;
+        const denied = denial(member, group, context, (access, caller) => access.checkAllLeases(caller, leases));
+        if (denied !== undefined) reply.fail(denied);
+        else servingInSlices(member, new LeaseListJob(headerOf(member, group), leases), context, reply);
+      };
       group.read({ ready: () => serving(member, reply, list), failed: (failure) => reply.fail(failure) });
     },
   };
@@ -104,7 +109,12 @@ function timeToLive(
   const { ID: id } = request;
   const failed = (failure: Failure): void => reply.fail(failure);
   const answered = (seconds: number): void =>
-    serving(member, reply, () => reply.ok(timeToLiveResponse(member, group, request, seconds)));
+    serving(member, reply, () => {
+      const shown = request.keys ? group.space.leases.get(id) : undefined;
+      const denied = denial(member, group, context, (access, caller) => access.checkLease(caller, 'read', shown));
+      if (denied !== undefined) reply.fail(denied);
+      else reply.ok(timeToLiveResponse(member, group, request, seconds));
+    });
   group.read({
     ready: () => {
       if (!context.open) return;

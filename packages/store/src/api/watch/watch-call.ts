@@ -11,11 +11,12 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from '@reknit/etcd-api';
-import { type CallContext, type Failure, type RequestStream, Status, type StreamReply } from '@reknit/grpc';
+import { type CallContext, type Failure, type RequestStream, STATUS_NAMES, Status, type StreamReply } from '@reknit/grpc';
 import { type StreamSink, selectsNothing, type WatchStream } from '@reknit/mvcc';
 import type { Timer } from '@reknit/runtime';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
+import { denial } from '../auth/identify.js';
 import type { ApiMember } from '../context.js';
 import { headerOf, MALFORMED } from '../context.js';
 import { encodeAnswer } from './answers.js';
@@ -145,6 +146,11 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
 
   #objection({ startRevision, rangeEnd, watchId }: WatchCreateRequest, key: Uint8Array): string | undefined {
     if (startRevision < 0) return EtcdErrors.compacted.message;
+    // As in etcd, the permission is checked only now. A later revocation does not end the watcher.
+    const denied = denial(this.#service.member, this.#group, this.#context, (access, caller) =>
+      access.checkKeys(caller, 'read', { key, rangeEnd }),
+    );
+    if (denied !== undefined) return `rpc error: code = ${STATUS_NAMES[denied.code]} desc = ${denied.message}`;
     if (selectsNothing(key, rangeEnd)) return EMPTY_RANGE;
     if (watchId !== 0n && this.#watchers.has(watchId)) return DUPLICATE_ID;
     return this.#service.watcherRefusal(this.#watchers.size);

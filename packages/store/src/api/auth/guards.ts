@@ -1,0 +1,139 @@
+// The guard in front of the gRPC methods while authentication is on. A method that is not listed here needs the role root.
+import { MalformedBytesError } from '@reknit/base';
+import { AlarmAction, decodeAlarmRequest } from '@reknit/etcd-api';
+import type { BidirectionalHandler, CallContext, Failure, Method, RequestStream, UnaryReply } from '@reknit/grpc';
+import { EtcdErrors } from '../../errors.js';
+import type { Group } from '../../group/group.js';
+import { type ApiMember, KEYSPACE_METADATA } from '../context.js';
+import { systemRefusal } from './cluster-proof.js';
+import { type AccessCheck, denial, tokenOf } from './identify.js';
+
+/** The check of `handler` depends on the keys or names in the request, so the method's handler makes it. */
+type Rule = 'handler' | 'user' | 'root' | 'alarm';
+
+const RULES: Readonly<Record<string, readonly [Rule, ...string[]]>> = {
+  'etcdserverpb.KV': ['handler', 'Range', 'Put', 'DeleteRange', 'Txn'],
+  'etcdserverpb.Watch': ['handler', 'Watch'],
+  'etcdserverpb.Lease': ['handler', 'LeaseGrant', 'LeaseRevoke', 'LeaseKeepAlive', 'LeaseTimeToLive', 'LeaseLeases'],
+  'v3lockpb.Lock': ['handler', 'Lock', 'Unlock'],
+  'v3electionpb.Election': ['handler', 'Campaign', 'Proclaim', 'Leader', 'Observe', 'Resign'],
+  'etcdserverpb.Cluster': ['user', 'MemberList'],
+  'etcdserverpb.Maintenance': ['user', 'Status'],
+  'reknit.v1.Configuration': ['user', 'Show'],
+};
+
+function ruleOf(path: string): Rule {
+  if (path === '/etcdserverpb.Maintenance/Alarm') return 'alarm';
+  const [, service = '', name = ''] = path.split('/');
+  const [rule, ...names] = RULES[service] ?? ['root'];
+  return names.includes(name) ? rule : 'root';
+}
+
+const ANY_USER: AccessCheck = (access, caller) => access.checkUser(caller);
+const ROOT_ONLY: AccessCheck = (access, caller) => access.checkRoot(caller);
+
+/** Returns the method behind its guard. While authentication is off, a call passes at once. */
+export function guarded(member: ApiMember, path: string, method: Method): Method {
+  const rule = ruleOf(path);
+  if (method.kind === 'bidirectional') return { ...method, handle: guardedStream(member, rule, method.handle) };
+  const guard =
+    <Reply extends Pick<UnaryReply, 'fail'>>(handle: (request: Uint8Array, context: CallContext, reply: Reply) => void) =>
+    (request: Uint8Array, context: CallContext, reply: Reply): void => {
+      const group = member.authEnabled ? member.group('default') : undefined;
+      if (group === undefined) return handle(request, context, reply);
+      const enter = (bytes: Uint8Array): void => {
+        const failure = refusal(member, group, context, rule === 'alarm' ? alarmRule(bytes) : rule);
+        if (failure === undefined) handle(bytes, context, reply);
+        else reply.fail(failure);
+      };
+      if (!isBehindToken(member, group, context)) return enter(request);
+      // The request's bytes belong to the connection.
+      const copy = new Uint8Array(request);
+      group.read({ ready: () => context.open && enter(copy), failed: (failure) => reply.fail(failure) });
+    };
+  return method.kind === 'unary' ? { ...method, handle: guard(method.handle) } : { ...method, handle: guard(method.handle) };
+}
+
+function refusal(member: ApiMember, group: Group, context: CallContext, rule: Rule): Failure | undefined {
+  if (!group.auth.access.enabled) return undefined;
+  if (context.metadata(KEYSPACE_METADATA) === '_system')
+    return systemRefusal(member, context, () => denial(member, group, context, ROOT_ONLY));
+  return rule === 'handler' ? undefined : denial(member, group, context, rule === 'user' ? ANY_USER : ROOT_ONLY);
+}
+
+/** Any user may list the alarms, but only root may raise or disarm one. */
+function alarmRule(request: Uint8Array): Rule {
+  try {
+    return decodeAlarmRequest(request).action === AlarmAction.GET ? 'user' : 'root';
+  } catch (error) {
+    if (error instanceof MalformedBytesError) return 'root';
+    throw error;
+  }
+}
+
+/** A client may log in at one member and call another, which must first catch up to know the token. */
+function isBehindToken(member: ApiMember, { auth, space }: Group, context: CallContext): boolean {
+  const token = tokenOf(context);
+  return token !== undefined && !member.closed && auth.tokens.isAhead(token, auth.access, space.applied.index);
+}
+
+const IGNORED: RequestStream = { onMessage: () => undefined, onEnd: () => undefined };
+
+function guardedStream(member: ApiMember, rule: Rule, handle: BidirectionalHandler): BidirectionalHandler {
+  return (context, reply) => {
+    const group = member.authEnabled ? member.group('default') : undefined;
+    if (group === undefined) return handle(context, reply);
+    const open = (): RequestStream => {
+      const failure = refusal(member, group, context, rule);
+      if (failure === undefined) return handle(context, reply);
+      reply.fail(failure);
+      return IGNORED;
+    };
+    if (!isBehindToken(member, group, context)) return open();
+    const held = new HeldStream((failure) => reply.fail(failure));
+    group.read({ ready: () => held.release(context.open ? open : () => IGNORED), failed: (failure) => held.fail(failure) });
+    return held;
+  };
+}
+
+/** Bounds what a stream holds while it waits, where each message counts 100 bytes more than its length. */
+const HELD_BYTES_MAX = 1024 * 1024;
+
+/** Keeps the requests of a stream until its handler can be opened. */
+class HeldStream implements RequestStream {
+  readonly #fail: (failure: Failure) => void;
+  #messages: Uint8Array[] = [];
+  #bytes = 0;
+  #ended = false;
+  #target: RequestStream | undefined;
+
+  constructor(fail: (failure: Failure) => void) {
+    this.#fail = fail;
+  }
+
+  onMessage(request: Uint8Array): void {
+    if (this.#target !== undefined) return this.#target.onMessage(request);
+    this.#bytes += request.length + 100;
+    if (this.#bytes > HELD_BYTES_MAX) this.fail(EtcdErrors.tooManyRequests);
+    else this.#messages.push(new Uint8Array(request));
+  }
+
+  onEnd(): void {
+    this.#ended = true;
+    this.#target?.onEnd();
+  }
+
+  release(open: () => RequestStream): void {
+    if (this.#target !== undefined) return;
+    this.#target = open();
+    for (const message of this.#messages.splice(0)) this.#target.onMessage(message);
+    if (this.#ended) this.#target.onEnd();
+  }
+
+  fail(failure: Failure): void {
+    if (this.#target !== undefined) return;
+    this.#target = IGNORED;
+    this.#messages = [];
+    this.#fail(failure);
+  }
+}

@@ -1,0 +1,136 @@
+// Decides what a caller may do at one auth revision. Each check returns the failure for the client, or undefined if the caller may
+// go on. The checks are pure, because the apply step uses them too.
+import { EMPTY_BYTES } from '@reknit/base';
+import { type DeleteRangeRequest, PermissionType, type PutRequest, type RequestOp, type TxnRequest } from '@reknit/etcd-api';
+import type { Failure } from '@reknit/grpc';
+import type { KeySpace, Lease, Leases } from '@reknit/mvcc';
+import { groupRecordOf } from '../configuration/group-record.js';
+import type { Caller } from './caller.js';
+import { AuthErrors } from './errors.js';
+import { KeyRanges } from './key-ranges.js';
+import { type AuthRecord, NO_AUTH, ROOT, type RoleRecord, type UserRecord } from './record.js';
+
+export type KeyUse = 'read' | 'write';
+
+export interface KeyRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array;
+}
+
+const built = new WeakMap<AuthRecord, Access>();
+
+/** Returns the rules at the last applied entry. */
+export function accessOf(space: KeySpace): Access {
+  const record = groupRecordOf(space).auth ?? NO_AUTH;
+  let access = built.get(record);
+  if (access === undefined) {
+    access = new Access(record);
+    built.set(record, access);
+  }
+  return access;
+}
+
+export class Access {
+  readonly record: AuthRecord;
+  readonly enabled: boolean;
+  readonly users: ReadonlyMap<string, UserRecord>;
+  readonly roles: ReadonlyMap<string, RoleRecord>;
+  /** The ranges of a user are merged at their first use. */
+  readonly #ranges = new Map<UserRecord, Readonly<Record<KeyUse, KeyRanges>>>();
+
+  constructor(record: AuthRecord) {
+    this.record = record;
+    this.enabled = record.enabled;
+    this.users = new Map(record.users.map((user) => [user.name, user]));
+    this.roles = new Map(record.roles.map((role) => [role.name, role]));
+  }
+
+  /** Tells whether a password that was right at that auth revision still entitles to a token. */
+  honoursLogin(name: string, revision: number): boolean {
+    const user = this.users.get(name);
+    return user !== undefined && user.passwordRevision <= revision && this.record.disabledRevision <= revision;
+  }
+
+  /** As in etcd, any name passes, also one from a certificate that no user has. */
+  checkUser(caller: Caller): Failure | undefined {
+    return this.enabled && caller.kind === 'anonymous' ? AuthErrors.userEmpty : undefined;
+  }
+
+  checkRoot(caller: Caller): Failure | undefined {
+    if (!this.enabled || caller.kind !== 'user') return this.checkUser(caller);
+    const user = this.users.get(caller.name);
+    if (user === undefined) return AuthErrors.userNotFound;
+    return user.roles.includes(ROOT) ? undefined : AuthErrors.permissionDenied;
+  }
+
+  checkKeys(caller: Caller, use: KeyUse, { key, rangeEnd = EMPTY_BYTES }: KeyRange): Failure | undefined {
+    if (!this.enabled || caller.kind !== 'user') return this.checkUser(caller);
+    if (caller.tokenRevision !== 0 && caller.tokenRevision < this.record.revision) return AuthErrors.oldRevision;
+    const user = this.users.get(caller.name);
+    const allowed = user !== undefined && (user.roles.includes(ROOT) || this.#rangesOf(user)[use].covers(key, rangeEnd));
+    return allowed ? undefined : AuthErrors.permissionDenied;
+  }
+
+  /** Whoever ends or prolongs a lease changes all its keys. @param lease undefined if it does not exist */
+  checkLease(caller: Caller, use: KeyUse, lease: Lease | undefined): Failure | undefined {
+    if (lease === undefined || lease.keyCount === 0 || this.checkRoot(caller) === undefined) return this.checkUser(caller);
+    return firstFailure(lease.keys(), (key) => this.checkKeys(caller, use, { key }));
+  }
+
+  checkAllLeases(caller: Caller, leases: Leases): Failure | undefined {
+    if (this.checkRoot(caller) === undefined) return undefined;
+    return this.checkUser(caller) ?? firstFailure(leases, (lease) => this.checkLease(caller, 'read', lease));
+  }
+
+  checkPut(caller: Caller, { key, lease, prevKv }: PutRequest, leases: Leases): Failure | undefined {
+    return (
+      this.checkKeys(caller, 'write', { key }) ??
+      (lease === 0n ? undefined : this.checkLease(caller, 'write', leases.get(lease))) ??
+      (prevKv ? this.checkKeys(caller, 'read', { key }) : undefined)
+    );
+  }
+
+  checkDelete(caller: Caller, request: DeleteRangeRequest): Failure | undefined {
+    return this.checkKeys(caller, 'write', request) ?? (request.prevKv ? this.checkKeys(caller, 'read', request) : undefined);
+  }
+
+  /** Both branches are checked, so that a refusal reveals nothing about the comparisons. */
+  checkTxn(caller: Caller, { compare, success, failure }: TxnRequest, leases: Leases): Failure | undefined {
+    const check = (operation: RequestOp): Failure | undefined => this.#checkOperation(caller, operation, leases);
+    return (
+      this.checkUser(caller) ??
+      firstFailure(compare, (range) => this.checkKeys(caller, 'read', range)) ??
+      firstFailure(success, check) ??
+      firstFailure(failure, check)
+    );
+  }
+
+  #checkOperation(caller: Caller, operation: RequestOp, leases: Leases): Failure | undefined {
+    const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+    return (
+      (requestRange && this.checkKeys(caller, 'read', requestRange)) ??
+      (requestPut && this.checkPut(caller, requestPut, leases)) ??
+      (requestDeleteRange && this.checkDelete(caller, requestDeleteRange)) ??
+      (requestTxn && this.checkTxn(caller, requestTxn, leases))
+    );
+  }
+
+  #rangesOf(user: UserRecord): Readonly<Record<KeyUse, KeyRanges>> {
+    const known = this.#ranges.get(user);
+    if (known !== undefined) return known;
+    const permissions = user.roles.flatMap((name) => this.roles.get(name)?.permissions ?? []);
+    const granting = (only: number): KeyRanges =>
+      new KeyRanges(permissions.filter(({ type }) => type === only || type === PermissionType.READWRITE));
+    const ranges = { read: granting(PermissionType.READ), write: granting(PermissionType.WRITE) };
+    this.#ranges.set(user, ranges);
+    return ranges;
+  }
+}
+
+function firstFailure<T>(items: Iterable<T>, check: (item: T) => Failure | undefined): Failure | undefined {
+  for (const item of items) {
+    const failure = check(item);
+    if (failure !== undefined) return failure;
+  }
+  return undefined;
+}
