@@ -2,6 +2,7 @@
 // each with an agent and a member, under a checked load.
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import { newestLevel } from '@reknit/base';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CheckedLoad } from '../../packages/cli/src/load/checked-load.js';
@@ -10,6 +11,8 @@ import { killQuietly, LAUNCHER, type Running, Workbench } from '../support/rekni
 import { releasedLauncher } from '../support/released-version.js';
 
 const RELEASED = releasedLauncher('a98d1f5');
+/** The level of this version with the made-up formats. */
+const NEXT = newestLevel() + 1;
 const HOSTS = ['a', 'b', 'c'] as const;
 type Host = (typeof HOSTS)[number];
 type Version = 'released' | 'next';
@@ -80,8 +83,8 @@ test.skipIf(RELEASED === undefined)(
     await change('c', 'next');
     expect(await levels()).toEqual([
       { level: 3, knows: 3 },
-      { level: 3, knows: 4 },
-      { level: 3, knows: 4 },
+      { level: 3, knows: NEXT },
+      { level: 3, knows: NEXT },
     ]);
     const refused = reknit('upgrade', 'finish');
     expect(refused).toMatchObject({
@@ -100,7 +103,7 @@ test.skipIf(RELEASED === undefined)(
     await expect
       .poll(() => reknit('status').output)
       .toMatch(/every member and agent runs the new version.*reknit upgrade finish/);
-    expect(await levels()).toEqual(HOSTS.map(() => ({ level: 3, knows: 4 })));
+    expect(await levels()).toEqual(HOSTS.map(() => ({ level: 3, knows: NEXT })));
     // All at once: what the older version knows then is what it finds on the disks.
     await Promise.all(HOSTS.map((host) => change(host, 'released')));
     expect(await levels()).toEqual(HOSTS.map(() => ({ level: 3, knows: 3 })));

@@ -7,7 +7,7 @@ import { nextFormats } from '../../../tests/support/next-formats.js';
 import { levelOf } from '../src/cluster/level.js';
 import type { Configuration } from '../src/configuration/record.js';
 import { risesTo, type UpgradeParticipant } from '../src/configuration/upgrade.js';
-import type { Operation } from '../src/group/envelope.js';
+import { Operation } from '../src/group/envelope.js';
 import type { MemberOptions } from '../src/options.js';
 import { beginPart, PartKind } from '../src/peers/frames.js';
 import { change } from './support/changes.js';
