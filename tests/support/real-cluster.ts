@@ -40,9 +40,14 @@ export class RealCluster {
     }));
   }
 
+  /** The test starts the nodes itself. */
+  static async plan(size: number, flags: NodeFlags = {}): Promise<RealCluster> {
+    return new RealCluster(await freePorts(2 * size), flags);
+  }
+
   /** Resolves when every node has said that it is ready. */
   static async start(size: number, flags: NodeFlags = {}): Promise<RealCluster> {
-    const cluster = new RealCluster(await freePorts(2 * size), flags);
+    const cluster = await RealCluster.plan(size, flags);
     await Promise.all(cluster.nodes.map((node) => cluster.startNode(node)));
     return cluster;
   }
@@ -64,7 +69,7 @@ export class RealCluster {
     return this.nodes.map(({ clientPort }) => `127.0.0.1:${clientPort}`).join(',');
   }
 
-  argumentsOf(node: RealNode): readonly string[] {
+  argumentsOf(node: RealNode, own: NodeFlags = {}): readonly string[] {
     const peerUrl = (peer: RealNode): string => `http://127.0.0.1:${peer.peerPort}`;
     const flags: NodeFlags = {
       name: node.name,
@@ -75,12 +80,15 @@ export class RealCluster {
       'initial-cluster': this.nodes.map((peer) => `${peer.name}=${peerUrl(peer)}`).join(','),
       ...(this.#joined.has(node) ? { 'initial-cluster-state': 'existing' } : {}),
       ...this.#flags,
+      ...own,
     };
     return Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   }
 
-  async startNode(node: RealNode): Promise<void> {
-    const child = spawn(process.execPath, [LAUNCHER, 'node', ...this.argumentsOf(node)], { stdio: ['ignore', 'ignore', 'pipe'] });
+  async startNode(node: RealNode, own: NodeFlags = {}): Promise<void> {
+    const child = spawn(process.execPath, [LAUNCHER, 'node', ...this.argumentsOf(node, own)], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
     this.#processes.set(node.name, child);
     await saidReady(node.name, child);
   }

@@ -2,7 +2,7 @@
 // quarantining peers that lost writes, and leaving after a removal. None of it is on the path of a request.
 import type { ByteReader, Millis } from '@reknit/base';
 import type { NodeId, ReconfigurableStatus } from '@reknit/consensus';
-import type { Runtime } from '@reknit/runtime';
+import { addressOfUrl, type Runtime } from '@reknit/runtime';
 import { metMembers } from '../configuration/epoch-at-start.js';
 import { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Configuration } from '../configuration/record.js';
@@ -141,7 +141,7 @@ export class ClusterCoordinator {
   }
 
   #connect(): void {
-    this.#host.links.connect(new Map(this.#others().map(({ nodeId, peerUrls }) => [nodeId, addressOf(peerUrls[0]!)])));
+    this.#host.links.connect(new Map(this.#others().map(({ nodeId, peerUrls }) => [nodeId, addressOfUrl(peerUrls[0]!)])));
   }
 
   #sendGenesis(peer: NodeId): void {
@@ -174,5 +174,3 @@ function firstEpochWithoutSelf(status: ReconfigurableStatus | undefined, epoch: 
   }
   return { epoch, index: status?.epoch === epoch ? status.start : 0 };
 }
-
-const addressOf = (url: string): string => url.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');

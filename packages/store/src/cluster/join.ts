@@ -1,7 +1,7 @@
 // A new member joins a running cluster with an empty directory, its own peer URLs and the addresses of other members. It asks
 // them in turn until one admits it, and stores the answer. From then on its directory is like any other.
 import { MalformedBytesError, type Millis } from '@reknit/base';
-import { DiskError, MAX_FRAME_BYTES, type Runtime, type Session } from '@reknit/runtime';
+import { addressOfUrl, DiskError, MAX_FRAME_BYTES, type Runtime, type Session } from '@reknit/runtime';
 import type { MemberOptions } from '../options.js';
 import { PEER_PROTOCOL_VERSION } from '../peers/frames.js';
 import {
@@ -36,7 +36,7 @@ export const mustJoin = (runtime: Runtime, options: MemberOptions): boolean =>
 export function joinCluster(runtime: Runtime, options: MemberOptions, done: (error: StartError | undefined) => void): () => void {
   const own = options.initialCluster.find(({ name }) => name === options.name);
   const others = options.initialCluster.filter(({ name }) => name !== options.name);
-  const addresses = others.flatMap(({ peerUrls }) => peerUrls.map((url) => url.replace(/^[a-z]+:\/\//, '')));
+  const addresses = others.flatMap(({ peerUrls }) => peerUrls.map(addressOfUrl));
   if (own === undefined || addresses.length === 0) {
     done(nobodyToAsk(options.name));
     return () => undefined;
