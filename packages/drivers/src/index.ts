@@ -2,15 +2,16 @@ export { combineDrivers } from './combine.js';
 export { createExistingEtcdClient, type ExistingEtcd, levelIn } from './etcd/existing-etcd.js';
 export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
 export { isLinear } from './expressions/is-linear.js';
+export { type ClusterTls, openClusterTls, type TlsFiles } from './node/cluster-tls.js';
 export { readRemoval } from './node/exit-files.js';
 export { LAUNCH_VARIABLE } from './node/find-launched.js';
 export { proofOf } from './node/handshake.js';
 export { type HttpOutcome, httpGet } from './node/http-get.js';
 export { createNodeDriver, type NodeDriverOptions, type NodeSpec } from './node/node-driver.js';
-export type { NodePlatform } from './node/node-platform.js';
+export { createNodePlatform, type NodePlatform } from './node/node-platform.js';
 export type { Holdings, LastResort } from './node/unsafe-recovery.js';
 export { askProbe } from './probes/ask-probe.js';
-export type { HttpAnswer, HttpQuestion } from './probes/http-ask.js';
+export { type HttpAnswer, type HttpQuestion, httpAsk } from './probes/http-ask.js';
 export { createInstruments } from './probes/instruments.js';
 export { changedFields } from './process/changed-fields.js';
 export {

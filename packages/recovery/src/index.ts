@@ -134,7 +134,7 @@ export { fingerprintOf } from './recover/fingerprint.js';
 export type { KillSwitchReader, SwitchState } from './recover/kill-switch.js';
 export { afterFutile, afterSuccess, type Futility, firstMove, type Move } from './recover/ladder.js';
 export { type EffectiveMode, effectiveMode, type ModeMark, type ModeQuestion } from './recover/modes.js';
-export type { PageChannel } from './recover/pager.js';
+export type { Notice, PageChannel } from './recover/pager.js';
 export { describePlan, type PlanRequest, planFor } from './recover/plan.js';
 export type { Pause, Restraint } from './recover/restraint.js';
 export {

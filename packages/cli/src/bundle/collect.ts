@@ -3,10 +3,11 @@
 import { type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
-import { createClient } from '@reknit/client';
+import { httpAsk } from '@reknit/drivers';
 import { type AgentConnection, type AgentStatus, agentConfigPath, componentsDirectory } from '@reknit/host/agent';
 import { configuredComponents, configuredSecret } from '../cluster/agent-config.js';
 import { findAgent } from '../cluster/agent-launcher.js';
+import { connectTo, openTls } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { readIncidents } from '../cluster/incident-source.js';
 import { type Layout, nodeDirectory, readLayout, secretPath } from '../cluster/layout.js';
@@ -36,7 +37,7 @@ export async function collectBundle(cluster: FoundCluster, onProgress: (path: st
   await collection.addJson('machine.json', () => machineFacts(dataDir));
   if (dataDir !== undefined) await collectConfiguration(collection, dataDir);
   const agent = await agentOf(collection, dataDir);
-  await collectAgent(collection, agent, dataDir);
+  await collectAgent(collection, agent, cluster);
   await collection.addJson('incidents.json', async () => {
     return { format: 1, ...(await readIncidents(cluster, { last: INCIDENTS_MAX })) };
   });
@@ -101,11 +102,8 @@ async function agentOf(collection: Collection, dataDir: string | undefined): Pro
   }
 }
 
-async function collectAgent(
-  collection: Collection,
-  agent: AgentConnection | undefined,
-  dataDir: string | undefined,
-): Promise<void> {
+async function collectAgent(collection: Collection, agent: AgentConnection | undefined, cluster: FoundCluster): Promise<void> {
+  const { dataDir } = cluster;
   if (dataDir !== undefined) collectJournal(collection, dataDir);
   if (agent === undefined) return;
   const known: { status?: AgentStatus } = {};
@@ -115,7 +113,7 @@ async function collectAgent(
   });
   await collection.addJson('agent/why.json', () => agent.why());
   const { status } = known;
-  if (status?.metricsUrl !== undefined) await collection.add('agent/metrics.txt', () => bodyOf(status.metricsUrl!));
+  if (status?.metricsUrl !== undefined) await collection.add('agent/metrics.txt', () => bodyOf(cluster, status.metricsUrl!));
   if (status !== undefined) await collection.addJson('agent/process.json', () => processFacts(status.process.pid));
   for (const { subject, process } of status?.subjects ?? [])
     if (process !== undefined) await collection.addJson(`components/${subject}/process.json`, () => processFacts(process.pid));
@@ -173,18 +171,18 @@ function entriesIn(directory: string): readonly Dirent[] {
   }
 }
 
-async function collectMembers(collection: Collection, { endpoints }: FoundCluster): Promise<void> {
-  if (endpoints.length === 0) return;
-  const client = createClient({ endpoints });
+async function collectMembers(collection: Collection, cluster: FoundCluster): Promise<void> {
+  if (cluster.endpoints.length === 0) return;
+  const client = connectTo(cluster);
   try {
-    const views = await readMembers(client, endpoints, { withOthers: true });
+    const views = await readMembers(client, cluster, { withOthers: true });
     await collection.addJson('members.json', () => views);
     for (const { endpoint, name, role } of views) {
       const folder = `members/${name.replace(/[^\w.-]+/g, '_')}`;
       if (role === 'unreachable') continue;
-      await collection.add(`${folder}/metrics.txt`, () => bodyOf(`${endpoint}/metrics`));
-      await collection.add(`${folder}/replicas.json`, () => bodyOf(`${endpoint}/reknit/replicas`));
-      await collection.add(`${folder}/version.json`, () => bodyOf(`${endpoint}/version`));
+      await collection.add(`${folder}/metrics.txt`, () => bodyOf(cluster, `${endpoint}/metrics`));
+      await collection.add(`${folder}/replicas.json`, () => bodyOf(cluster, `${endpoint}/reknit/replicas`));
+      await collection.add(`${folder}/version.json`, () => bodyOf(cluster, `${endpoint}/version`));
     }
   } finally {
     client.close();
@@ -192,8 +190,11 @@ async function collectMembers(collection: Collection, { endpoints }: FoundCluste
 }
 
 /** The metrics of many keyspaces are longer than the engine's probes read, so they are fetched here. */
-async function bodyOf(url: string): Promise<string> {
-  const response = await fetch(url, { signal: AbortSignal.timeout(HTTP_TIMEOUT_MS) });
-  if (!response.ok) throw new Error(`HTTP ${response.status}`);
-  return (await response.text()).slice(0, BODY_MAX);
+async function bodyOf(cluster: FoundCluster, url: string): Promise<string> {
+  const secureContext = openTls(cluster)?.endpoint.dialContext();
+  const tls = secureContext === undefined ? {} : { secureContext };
+  const answer = await httpAsk({ url, tls, timeoutMs: HTTP_TIMEOUT_MS, bodyBytesMax: BODY_MAX });
+  if (answer.kind !== 'answered') throw new Error('cause' in answer ? answer.cause : `the connection is ${answer.kind}`);
+  if (answer.status !== 200) throw new Error(`HTTP ${answer.status}`);
+  return answer.body;
 }

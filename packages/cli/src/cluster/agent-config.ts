@@ -29,6 +29,7 @@ export interface AgentSettings {
   /** The components that the agent supervises beside the nodes. */
   readonly components?: readonly ProcessComponent[];
   readonly pages?: AgentConfig['pages'];
+  readonly tls?: AgentConfig['tls'] | undefined;
   /** This machine's place in a fleet. It is absent if the machine runs alone. */
   readonly host?: FleetHost | undefined;
   /** Lets a drill that knows the secret inject faults into the nodes. The default is false. */
@@ -61,7 +62,7 @@ function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<A
 }
 
 export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSettings): AgentConfig {
-  const { soakMs, components = [], pages, host } = settings;
+  const { soakMs, components = [], pages, host, tls } = settings;
   const root = resolve(dataDir);
   return {
     dataDir: root,
@@ -71,6 +72,7 @@ export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSe
     ...(host === undefined ? {} : { gossip: host.gossip, observer: `agent of ${host.gossip.host}` }),
     clientEndpoints: everyClientUrl(host, layout),
     ...(layout.store === undefined ? {} : { store: recordsOf(layout.store, layout.token) }),
+    ...(tls === undefined ? {} : { tls }),
     ...(soakMs === undefined ? {} : { soakMs }),
     ...(pages === undefined ? {} : { pages }),
   };
@@ -113,7 +115,7 @@ export function specOf(
   root: string,
   layout: Layout,
   planned: LayoutNode,
-  { faultSwitches = false, host }: AgentSettings = {},
+  { faultSwitches = false, host, tls }: AgentSettings = {},
 ): AgentConfig['nodes'][number] {
   const isAway = planned.home !== undefined && planned.home.host !== host?.seat.host;
   const node = isAway && host !== undefined ? { ...planned, home: host.seat } : planned;
@@ -129,6 +131,7 @@ export function specOf(
     protocol: layout.protocol,
     'secret-file': host?.secretFile ?? secretPath(root),
     ...(host?.gossip.insecure === true ? { insecure: 'true' } : {}),
+    ...(tls === undefined ? {} : tlsFlags(tls)),
     ...(isAway ? { 'initial-cluster-state': 'existing' } : {}),
     ...(faultSwitches ? { 'fault-switches': 'true' } : {}),
   };
@@ -158,3 +161,15 @@ function placesOf(
   if (home === undefined || host === undefined || host.spares.length === 0) return {};
   return { hosts: [home.host, ...host.spares.map((spare) => spare.host)], moveAfterMs: host.replaceAfterMs };
 }
+
+/** Clients and peers must show a certificate. Peers also prove the secret, so a host with several addresses may dial from any. */
+const tlsFlags = ({ ca, cert, key }: NonNullable<AgentConfig['tls']>): Readonly<Record<string, string>> => ({
+  'cert-file': cert,
+  'key-file': key,
+  'trusted-ca-file': ca,
+  'client-cert-auth': 'true',
+  'peer-cert-file': cert,
+  'peer-key-file': key,
+  'peer-trusted-ca-file': ca,
+  'peer-skip-client-san-verification': 'true',
+});

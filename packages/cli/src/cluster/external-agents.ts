@@ -1,9 +1,10 @@
 // Upgrades agents that keep their records in an external etcd. No member there sees which version they run, so the command checks
 // that itself and writes the level of their records.
 import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
-import { type ClusterConfiguration, createClient } from '@reknit/client';
+import type { ClusterConfiguration } from '@reknit/client';
 import { levelIn } from '@reknit/drivers';
 import { agentKey, LEVEL_KEY } from '@reknit/recovery';
+import { connectTo } from './connections.js';
 import type { FoundCluster } from './find-cluster.js';
 import { externalRecords } from './incident-source.js';
 
@@ -21,7 +22,7 @@ const CALL_TIMEOUT_MS = 2000;
 export async function readExternalAgents(cluster: FoundCluster): Promise<ExternalAgents | undefined> {
   const records = externalRecords(cluster);
   if (records === undefined) return undefined;
-  const client = createClient({ endpoints: records.endpoints, timeoutMs: CALL_TIMEOUT_MS });
+  const client = connectTo(cluster, { endpoints: records.endpoints, timeoutMs: CALL_TIMEOUT_MS });
   try {
     const [stored, agents] = await Promise.all([
       client.kv.range({ key: records.prefix + LEVEL_KEY }),
@@ -40,7 +41,7 @@ export async function readExternalAgents(cluster: FoundCluster): Promise<Externa
 export async function raiseExternalAgents(cluster: FoundCluster, level: number): Promise<void> {
   const records = externalRecords(cluster);
   if (records === undefined) return;
-  const client = createClient({ endpoints: records.endpoints, timeoutMs: CALL_TIMEOUT_MS });
+  const client = connectTo(cluster, { endpoints: records.endpoints, timeoutMs: CALL_TIMEOUT_MS });
   try {
     await client.kv.put({ key: records.prefix + LEVEL_KEY, value: String(level) });
   } finally {

@@ -4,12 +4,12 @@
 import { resolve } from 'node:path';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
+import { readAgentConfig } from './agent-config.js';
+import type { ClusterAccess } from './connections.js';
 import { readLastUp } from './last-up.js';
 import { clientUrls, readLayout } from './layout.js';
 
-export interface FoundCluster {
-  /** Each has the form `http://host:port`. */
-  readonly endpoints: readonly string[];
+export interface FoundCluster extends ClusterAccess {
   readonly dataDir: string | undefined;
 }
 
@@ -20,11 +20,13 @@ export function findCluster(given: string | undefined): FoundCluster {
   const last = readLastUp();
   const named = given ?? nonEmpty(process.env.REKNIT_ENDPOINTS);
   if (named !== undefined) {
-    const endpoints = parseEndpoints(named, given === undefined ? 'REKNIT_ENDPOINTS' : '--endpoints');
+    const parsed = parseEndpoints(named, given === undefined ? 'REKNIT_ENDPOINTS' : '--endpoints');
+    // HOST:PORT also names a member of the last `up` that uses TLS.
+    const endpoints = parsed.map((url) => last?.endpoints.find((known) => known === url.replace(/^http:/, 'https:')) ?? url);
     const isLast = last?.endpoints.some((endpoint) => endpoints.includes(endpoint)) ?? false;
-    return { endpoints, dataDir: isLast ? last?.dataDir : undefined };
+    return withTls({ endpoints, dataDir: isLast ? last?.dataDir : undefined });
   }
-  if (last !== undefined) return last;
+  if (last !== undefined) return withTls(last);
   throw new CliError(
     'no cluster is known here',
     'start one with  reknit up , or name one with --endpoints 127.0.0.1:2379',
@@ -36,8 +38,17 @@ export function findCluster(given: string | undefined): FoundCluster {
 export function clusterIn(data: string): FoundCluster {
   const dataDir = resolve(data);
   const layout = readLayout(dataDir);
-  if (layout !== undefined) return { dataDir, endpoints: clientUrls(layout) };
+  if (layout !== undefined) return withTls({ dataDir, endpoints: clientUrls(layout) });
   throw new CliError(`there is no cluster in ${dataDir}`, 'name its directory with --data or REKNIT_DATA', EXIT.usage);
+}
+
+/** The agent's certificate serves for a cluster whose directory is known, and etcdctl's variables for any other. */
+function withTls(cluster: FoundCluster): FoundCluster {
+  const own = cluster.dataDir === undefined ? undefined : readAgentConfig(cluster.dataDir)?.tls;
+  if (own !== undefined) return { ...cluster, tls: own };
+  if (!cluster.endpoints.some((url) => url.startsWith('https:'))) return cluster;
+  const { ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY } = process.env;
+  return { ...cluster, tls: { ca: nonEmpty(ETCDCTL_CACERT), cert: nonEmpty(ETCDCTL_CERT), key: nonEmpty(ETCDCTL_KEY) } };
 }
 
 const nonEmpty = (text: string | undefined): string | undefined => (text === '' ? undefined : text);
@@ -45,11 +56,11 @@ const nonEmpty = (text: string | undefined): string | undefined => (text === '' 
 /** @param source the flag or variable that an error names */
 export function parseEndpoints(text: string, source: string): readonly string[] {
   return text.split(',').map((part) => {
-    const match = /^(?:http:\/\/)?([^/:\s]+|\[[^\]]+\]):(\d+)\/?$/.exec(part.trim());
-    if (match !== null && Number(match[2]) < 65_536) return `http://${match[1]}:${match[2]}`;
+    const match = /^(?:(https?):\/\/)?([^/:\s]+|\[[^\]]+\]):(\d+)\/?$/.exec(part.trim());
+    if (match !== null && Number(match[3]) < 65_536) return `${match[1] ?? 'http'}://${match[2]}:${match[3]}`;
     throw new CliError(
       `${source} holds ${JSON.stringify(part)}`,
-      'write HOST:PORT or http://HOST:PORT, several separated by commas',
+      'write HOST:PORT, http://HOST:PORT or https://HOST:PORT, several separated by commas',
       EXIT.usage,
     );
   });

@@ -1,4 +1,4 @@
-// The parts of reknit.yaml that a running agent cannot take up: `cluster` and `fleet`.
+// The parts of reknit.yaml that a running agent cannot take up: `cluster`, `fleet` and `tls`.
 import { isDeepStrictEqual } from 'node:util';
 import type { AgentConfig } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
@@ -34,7 +34,12 @@ export function refuseOtherCluster({ cluster }: ReknitFile, layout: Layout): voi
 }
 
 /** @returns this machine in the file's fleet @throws CliError */
-export function requireSameFleet({ fleet, cluster }: ReknitFile, layout: Layout, running: AgentConfig): FleetHost | undefined {
+export function requireSameFleet(
+  { fleet, cluster, tls }: ReknitFile,
+  layout: Layout,
+  running: AgentConfig,
+): FleetHost | undefined {
+  if (tls !== undefined && !isDeepStrictEqual(tls, running.tls)) throw refusal('the file changes tls', DOWN_AND_UP);
   const name = running.gossip?.host;
   if (fleet === undefined && name === undefined) return undefined;
   if (fleet === undefined || name === undefined)

@@ -1,12 +1,13 @@
 // Reads incidents from the store's system keyspace, without a quorum from the agent, and without an agent from its journal. The
 // result names its source, because only the store has the incidents of all agents.
 import { concatBytes, utf8Decode, utf8Encode } from '@reknit/base';
-import { type Client, createClient } from '@reknit/client';
+import type { Client } from '@reknit/client';
 import { readLastKnown } from '@reknit/host/agent';
 import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/recovery';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { recordsOf } from './agent-config.js';
+import { connectTo } from './connections.js';
 import type { FoundCluster } from './find-cluster.js';
 import { readLayout } from './layout.js';
 import { queryAgent } from './query-agent.js';
@@ -52,7 +53,7 @@ async function fromStore(cluster: FoundCluster, wanted: WantedIncidents): Promis
   const { prefix, ...where } = recordsIn(cluster);
   // Where only components run, the agent's journal is all there is.
   if (where.endpoints.length === 0) return undefined;
-  const client = createClient({ ...where, timeoutMs: READ_TIMEOUT_MS });
+  const client = connectTo(cluster, { ...where, timeoutMs: READ_TIMEOUT_MS });
   try {
     return { source: 'store', ...(await listIncidents(client, prefix, wanted)) };
   } catch {

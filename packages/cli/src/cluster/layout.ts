@@ -28,6 +28,8 @@ export type Protocol = ProtocolName;
 
 export interface LayoutNode {
   readonly name: string;
+  /** Whether it serves clients and peers over TLS. */
+  readonly secure?: true;
   readonly clientPort: number;
   readonly peerPort: number;
   /** The host of a fleet on which the node starts. If it is absent, the node runs on this machine. */
@@ -80,8 +82,11 @@ const layoutPath = (dataDir: string): string => join(dataDir, 'cluster.json');
 export const secretPath = (dataDir: string): string => join(dataDir, 'secret');
 export const nodeDirectory = (dataDir: string, name: string): string => join(dataDir, name);
 export const nodeLog = (dataDir: string, name: string): string => join(dataDir, `${name}.log`);
-export const clientUrl = (node: LayoutNode): string => `http://${node.home?.address ?? '127.0.0.1'}:${node.clientPort}`;
-export const peerUrl = (node: LayoutNode): string => `http://${node.home?.address ?? '127.0.0.1'}:${node.peerPort}`;
+const urlOf = ({ secure, home }: LayoutNode, port: number): string =>
+  `${secure ? 'https' : 'http'}://${home?.address ?? '127.0.0.1'}:${port}`;
+export const clientUrl = (node: LayoutNode): string => urlOf(node, node.clientPort);
+export const peerUrl = (node: LayoutNode): string => urlOf(node, node.peerPort);
+export const isSecure = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ secure }) => secure);
 /** Whether the nodes run on several hosts. */
 export const isSpread = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ home }) => home !== undefined);
 export const clientUrls = (layout: Layout): readonly string[] => layout.nodes.map(clientUrl);

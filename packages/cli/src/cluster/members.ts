@@ -1,9 +1,9 @@
 // Asks each member for its own view: with Status, which needs no quorum, and for its replica's state in the terms of its protocol,
 // for which etcd's Status has no fields.
-import { type Client, createClient, EtcdError } from '@reknit/client';
-import { httpGet } from '@reknit/drivers';
+import { type Client, EtcdError } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
 import { reasonOf } from '../cli-error.js';
+import { type ClusterAccess, connectTo, getFrom } from './connections.js';
 
 export interface MemberView {
   readonly endpoint: string;
@@ -61,10 +61,11 @@ export interface MembersAsked {
 /** Returns the members in the order of the endpoints. */
 export async function readMembers(
   client: Client,
-  endpoints: readonly string[],
+  access: ClusterAccess,
   { areSpread = false, withOthers = false }: MembersAsked = {},
 ): Promise<readonly MemberView[]> {
-  const views = await Promise.all(endpoints.map((endpoint) => viewOf(client, endpoint)));
+  const { endpoints } = access;
+  const views = await Promise.all(endpoints.map((endpoint) => viewOf(client, access, endpoint)));
   const answering = views.find(({ role }) => role !== 'unreachable');
   const listed = answering === undefined ? [] : await listedBy(client, answering.endpoint);
   const names = namesOf(listed);
@@ -76,7 +77,7 @@ export async function readMembers(
   const elsewhere = withOthers ? listed.filter(isElsewhere) : [];
   // A member that was never started has no client URL.
   const others = await Promise.all(
-    elsewhere.flatMap(({ clientURLs: [url] }) => (url === undefined ? [] : [viewOf(client, url)])),
+    elsewhere.flatMap(({ clientURLs: [url] }) => (url === undefined ? [] : [viewOf(client, access, url)])),
   );
   const learners = new Set(listed.flatMap(({ isLearner, clientURLs }) => (isLearner ? clientURLs : [])));
   return [...(areSpread ? views.filter(isTaken) : views), ...others].map((view) => ({
@@ -87,8 +88,9 @@ export async function readMembers(
 }
 
 /** Returns the voters' current client URLs as one member lists them, or the given endpoints if none answers. */
-export async function currentEndpoints(endpoints: readonly string[]): Promise<readonly string[]> {
-  const client = createClient({ endpoints });
+export async function currentEndpoints(access: ClusterAccess): Promise<readonly string[]> {
+  const { endpoints } = access;
+  const client = connectTo(access);
   try {
     const { members } = await client.cluster.memberList({ linearizable: false, timeoutMs: STATUS_TIMEOUT_MS });
     const urls = members.flatMap(({ clientURLs, isLearner }) => (isLearner ? [] : clientURLs.slice(0, 1)));
@@ -100,11 +102,11 @@ export async function currentEndpoints(endpoints: readonly string[]): Promise<re
   }
 }
 
-async function viewOf(client: Client, endpoint: string): Promise<MemberView> {
+async function viewOf(client: Client, access: ClusterAccess, endpoint: string): Promise<MemberView> {
   try {
     const [status, replica] = await Promise.all([
       client.maintenance.status(endpoint, { timeoutMs: STATUS_TIMEOUT_MS }),
-      replicaOf(endpoint),
+      replicaOf(access, endpoint),
     ]);
     const id = (status.header?.memberId ?? 0n).toString(16);
     const leaderId = status.leader.toString(16);
@@ -131,8 +133,8 @@ async function viewOf(client: Client, endpoint: string): Promise<MemberView> {
   }
 }
 
-async function replicaOf(endpoint: string): Promise<ReplicaView | undefined> {
-  const outcome = await httpGet(`${endpoint}/reknit/replicas`, STATUS_TIMEOUT_MS);
+async function replicaOf(access: ClusterAccess, endpoint: string): Promise<ReplicaView | undefined> {
+  const outcome = await getFrom(access, `${endpoint}/reknit/replicas`, STATUS_TIMEOUT_MS);
   if (outcome.kind !== 'answered' || outcome.status !== 200) return undefined;
   try {
     const replicas: readonly (ReplicaView & { readonly keyspace: string })[] = JSON.parse(outcome.body);

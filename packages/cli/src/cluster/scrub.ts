@@ -1,5 +1,5 @@
 // Asks one member to read and check all that it has stored.
-import { httpGet } from '@reknit/drivers';
+import { type ClusterAccess, getFrom } from './connections.js';
 
 /** A member checks about a hundred thousand rows a second, and fewer under load. */
 const SCRUB_TIMEOUT_MS = 1_800_000;
@@ -12,10 +12,10 @@ export interface MemberScrub {
 }
 
 /** @param aliveWithinMs a member that does not answer a small request in this time is not waited for */
-export async function scrubMember(endpoint: string, aliveWithinMs: number): Promise<MemberScrub> {
+export async function scrubMember(access: ClusterAccess, endpoint: string, aliveWithinMs: number): Promise<MemberScrub> {
   const url = (endpoint.includes('://') ? endpoint : `http://${endpoint}`).replace(/\/$/, '');
-  const alive = await httpGet(`${url}/version`, aliveWithinMs);
-  const answer = alive.kind === 'answered' ? await httpGet(`${url}/reknit/scrub`, SCRUB_TIMEOUT_MS) : alive;
+  const alive = await getFrom(access, `${url}/version`, aliveWithinMs);
+  const answer = alive.kind === 'answered' ? await getFrom(access, `${url}/reknit/scrub`, SCRUB_TIMEOUT_MS) : alive;
   if (answer.kind === 'answered' && answer.status === 404) return { endpoint, state: 'unsupported', damaged: [] };
   const damaged = answer.kind === 'answered' ? damagedIn(answer.body) : undefined;
   if (damaged === undefined) return { endpoint, state: 'unanswered', damaged: [] };

@@ -1,8 +1,8 @@
 // Controls a cluster of supervised processes from outside: starts it or attaches to it, keeps its agent alive, and stops it.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { type Client, createClient } from '@reknit/client';
-import { createNodeDriver, type ProcessComponent, readRemoval, subjectsOf } from '@reknit/drivers';
+import type { Client } from '@reknit/client';
+import { createNodeDriver, createNodePlatform, type ProcessComponent, readRemoval, subjectsOf } from '@reknit/drivers';
 import {
   type AgentConnection,
   AgentError,
@@ -17,13 +17,15 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';
-import { type AgentSettings, hasOtherComponents, specOf, writeAgentConfig } from './agent-config.js';
+import { type AgentSettings, hasOtherComponents, readAgentConfig, specOf, writeAgentConfig } from './agent-config.js';
 import { AgentLauncher, findAgent } from './agent-launcher.js';
+import { checkCertificate } from './check-certificate.js';
+import { connectTo, openTls } from './connections.js';
 import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { rememberUp } from './last-up.js';
-import { isSpread, type Layout, nodeDirectory, nodeLog, readLayout, secretPath, writeLayout } from './layout.js';
+import { isSecure, isSpread, type Layout, nodeDirectory, nodeLog, readLayout, secretPath, writeLayout } from './layout.js';
 import { isLed, type MemberView, readMembers } from './members.js';
 import { requireFreePorts } from './ports.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
@@ -76,17 +78,25 @@ export class SupervisedCluster {
   readonly #everReady: ReadonlySet<string>;
   readonly #ownComponents: number;
   readonly #host: FleetHost | undefined;
+  readonly #tls: OpenSettings['tls'];
   #client: Client | undefined;
   #stopping = false;
 
   private constructor(
-    { dataDir, layout, host, components = [] }: Pick<OpenSettings, 'components' | 'host'> & { dataDir: string; layout: Layout },
+    {
+      dataDir,
+      layout,
+      host,
+      tls,
+      components = [],
+    }: Pick<OpenSettings, 'components' | 'host' | 'tls'> & { dataDir: string; layout: Layout },
     runtime: Runtime,
     watcher: ClusterCallbacks,
   ) {
     this.dataDir = dataDir;
     this.layout = layout;
     this.#host = host;
+    this.#tls = tls;
     this.runtime = runtime;
     const observed = components.filter(({ observe }) => observe !== undefined);
     this.#observed = new Set(observed.flatMap(subjectsOf));
@@ -109,13 +119,15 @@ export class SupervisedCluster {
   }
 
   /** Writes the layout if the cluster is new; resolves once an agent owns the nodes. */
-  static async open(directory: string, layout: Layout, settings: OpenSettings, watcher: ClusterCallbacks): Promise<Opened> {
+  static async open(directory: string, layout: Layout, given: OpenSettings, watcher: ClusterCallbacks): Promise<Opened> {
     const dataDir = resolve(directory);
+    const settings = { ...given, tls: given.tls ?? rememberedTls(dataDir, layout) };
     const runtime = createNodeRuntime({ log: { log: () => undefined } });
     const isNew = readLayout(dataDir) === undefined;
     const agent = isNew ? undefined : await findAgent(dataDir);
     agent?.close();
     if (agent === undefined) {
+      checkCertificate(settings.tls, settings.host);
       const ours = isNew ? new Set<string>() : await livingNodes(dataDir, layout, settings, runtime);
       await requireFreePorts(startsOn(settings.host, unremovedNodes(runtime, dataDir, layout)), ours);
       const hasNodes = layout.nodes.length > 0;
@@ -161,7 +173,7 @@ export class SupervisedCluster {
 
   /** A client of the nodes. It asserts that the cluster has nodes. */
   get client(): Client {
-    this.#client ??= createClient({ endpoints: this.endpoints });
+    this.#client ??= connectTo({ endpoints: this.endpoints, tls: this.#tls });
     return this.#client;
   }
 
@@ -188,7 +200,9 @@ export class SupervisedCluster {
 
   async members(): Promise<readonly MemberView[]> {
     const endpoints = everyClientUrl(this.#host, unremovedNodes(this.runtime, this.dataDir, this.layout));
-    return endpoints.length === 0 ? [] : await readMembers(this.client, endpoints, { areSpread: isSpread(this.layout) });
+    return endpoints.length === 0
+      ? []
+      : await readMembers(this.client, { endpoints, tls: this.#tls }, { areSpread: isSpread(this.layout) });
   }
 
   /** Resolves when everything runs and the nodes follow one leader. */
@@ -351,6 +365,18 @@ export class SupervisedCluster {
   }
 }
 
+/** A cluster that was made with TLS keeps it, so a later `up` needs no file. */
+function rememberedTls(dataDir: string, layout: Layout): OpenSettings['tls'] {
+  if (!isSecure(layout)) return undefined;
+  const tls = readAgentConfig(dataDir)?.tls;
+  if (tls !== undefined) return tls;
+  throw new CliError(
+    `the cluster in ${dataDir} uses TLS`,
+    'start it with  reknit up -f FILE  and  tls:  in that file',
+    EXIT.usage,
+  );
+}
+
 function waitingFor(subjects: AgentStatus['subjects']): string {
   const what = subjects.map(({ subject, state, reason }) => `${subject} (${reason ?? state})`);
   return `still waiting for ${what.length === 0 ? 'every node to follow a leader' : what.join(', ')}`;
@@ -402,6 +428,7 @@ async function livingNodes(
   const driver = createNodeDriver({
     runtime,
     nodes: nodes.map((node) => specOf(dataDir, layout, node, settings)),
+    platform: createNodePlatform(openTls(settings)),
     secret: readFileSync(settings.host?.secretFile ?? secretPath(dataDir)),
   });
   const found = await Promise.all(nodes.map(async ({ name }) => ({ name, lives: await proves(driver, name) })));

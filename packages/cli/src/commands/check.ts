@@ -5,6 +5,7 @@ import { createEtcdStoreClient } from '@reknit/drivers';
 import { compareReplicas, type ReplicaComparison } from '@reknit/recovery';
 import { createNodeClock } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
+import { connectionOptions } from '../cluster/connections.js';
 import { findCluster } from '../cluster/find-cluster.js';
 import { currentEndpoints } from '../cluster/members.js';
 import { type MemberScrub, scrubMember } from '../cluster/scrub.js';
@@ -20,11 +21,11 @@ export async function check(options: QueryOptions): Promise<number> {
   const found = findCluster(options.endpoints);
   if (found.endpoints.length === 0)
     throw new CliError('this agent has no nodes, and so no replicas', 'name the members with  --endpoints', EXIT.usage);
-  const endpoints = options.endpoints === undefined ? await currentEndpoints(found.endpoints) : found.endpoints;
-  const store = createEtcdStoreClient(endpoints);
+  const endpoints = options.endpoints === undefined ? await currentEndpoints(found) : found.endpoints;
+  const store = createEtcdStoreClient(endpoints, connectionOptions(found));
   const comparisons = await compareReplicas({ store, clock: createNodeClock(), endpoints, timeoutMs: TIMEOUT_MS });
   store.close();
-  const scrubs = await Promise.all(endpoints.map((endpoint) => scrubMember(endpoint, TIMEOUT_MS)));
+  const scrubs = await Promise.all(endpoints.map((endpoint) => scrubMember(found, endpoint, TIMEOUT_MS)));
   const isWhole = scrubs.every(({ state }) => state === 'whole' || state === 'unsupported');
   const compared = verdictOf(comparisons);
   // Equal hashes say nothing of the index, so they do not make a member that is damaged or unread equal to the others.

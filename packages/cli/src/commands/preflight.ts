@@ -6,6 +6,7 @@ import { AgentError, agentConfigPath, componentsDirectory, readSecret } from '@r
 import type { ReknitFile } from '@reknit/host/components';
 import { objectionTo } from '@reknit/host/own-directory';
 import { isCliError } from '../cli-error.js';
+import { checkCertificate } from '../cluster/check-certificate.js';
 import { journalledInstances } from '../cluster/earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from '../cluster/executables.js';
 import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from '../cluster/layout.js';
@@ -33,6 +34,7 @@ export async function preflightProblems(file: ReknitFile, options: Pick<UpOption
     () => readLayout(dataDir) ?? requireUsableDirectory(dataDir, layout),
     // A new directory gets a new secret, unless it is that of a fleet.
     () => (host !== undefined || readLayout(dataDir) !== undefined) && readSecret(host?.secretFile ?? secretPath(dataDir)),
+    () => checkCertificate(file.tls, host),
     ...components.flatMap(programChecks),
     ...(file.pages ?? []).map(
       (page) => () => 'command' in page && refuseMissing('a page command', { command: page.command[0], cwd: '.', env: {} }),

@@ -7,11 +7,11 @@ import {
   type ClusterConfiguration,
   type ConfigurationChange,
   type ConfiguredMember,
-  createClient,
   EtcdError,
   type PlanUnderWay,
 } from '@reknit/client';
 import { CliError } from '../cli-error.js';
+import { connectTo } from '../cluster/connections.js';
 import { findCluster } from '../cluster/find-cluster.js';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
@@ -38,7 +38,7 @@ const ATTEMPT_MS = 5000;
 const LOOK_EVERY_MS = 100;
 
 export async function withClient<T>(options: QueryOptions, work: (client: Client) => Promise<T>): Promise<T> {
-  const client = createClient({ endpoints: findCluster(options.endpoints).endpoints });
+  const client = connectTo(findCluster(options.endpoints));
   try {
     return await work(client);
   } catch (error) {

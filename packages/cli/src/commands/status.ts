@@ -1,7 +1,8 @@
 // `reknit status`: each member's own status, and what the agent knows of its process.
-import { type ClusterConfiguration, createClient, type PlanUnderWay } from '@reknit/client';
+import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
+import { connectTo } from '../cluster/connections.js';
 import { readExternalAgents, type Upgrade } from '../cluster/external-agents.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { clientUrl, isSpread, type Layout, readLayout } from '../cluster/layout.js';
@@ -84,11 +85,11 @@ async function askMembers(
 ): Promise<{ answers: readonly MemberView[]; configuration: ClusterConfiguration | undefined }> {
   const { endpoints } = cluster;
   if (endpoints.length === 0) return { answers: [], configuration: undefined };
-  const client = createClient({ endpoints });
+  const client = connectTo(cluster);
   const layout = layoutIn(cluster);
   const areSpread = layout === undefined || isSpread(layout);
   const [answers, configuration] = await Promise.all([
-    readMembers(client, endpoints, { areSpread, withOthers: true }),
+    readMembers(client, cluster, { areSpread, withOthers: true }),
     // A failure is ignored, because silent members are reported anyway.
     client.configuration.show({ timeoutMs: CONFIGURATION_TIMEOUT_MS }).catch(() => undefined),
   ]);

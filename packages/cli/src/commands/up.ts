@@ -9,6 +9,7 @@ import { DATA_DEFAULT } from '../cluster/deployment.js';
 import { componentsOn, type FleetHost, hostAddressesOf, hostIn } from '../cluster/fleet-host.js';
 import {
   type HostAddress,
+  isSecure,
   type Layout,
   type LayoutSettings,
   planLayout,
@@ -36,13 +37,13 @@ const NO_FILE: ReknitFile = { cluster: {}, components: [] };
 export async function up(options: UpOptions): Promise<number> {
   const { file, json = false, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
-  const { pages } = read;
+  const { pages, tls } = read;
   const { dataDir, layout, host, components } = planUp(read, rest);
   const hint = unreadFileHint(file);
   if (layout.nodes.length + components.length === 0) await requireAgent(dataDir, hint);
   const declared = file === undefined ? {} : { components };
   return await runInForeground(
-    { dataDir, layout, settings: { ...declared, host, ...(pages === undefined ? {} : { pages }) } },
+    { dataDir, layout, settings: { ...declared, host, tls, ...(pages === undefined ? {} : { pages }) } },
     {
       command: 'reknit up',
       about: aboutBoth(layout, components, dataDir),
@@ -69,7 +70,18 @@ export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Omi
   const dataDir = resolve(data ?? dataInFile ?? DATA_DEFAULT);
   const given = cluster === undefined && flags.nodes === undefined ? undefined : { ...cluster, ...flags };
   const layout = layoutFor(dataDir, given, recordsFor(fleet, flags.store));
-  return { dataDir, layout, host, components };
+  return { dataDir, layout: read.tls === undefined ? layout : secured(dataDir, layout), host, components };
+}
+
+/** The members of an existing cluster have stored each other's peer URLs, so a restart cannot change their scheme. */
+function secured(dataDir: string, layout: Layout): Layout {
+  if (layout.nodes.length === 0 || isSecure(layout)) return layout;
+  if (readLayout(dataDir) === undefined) return { ...layout, nodes: layout.nodes.map((node) => ({ ...node, secure: true })) };
+  throw new CliError(
+    `the cluster in ${dataDir} was made without TLS`,
+    'leave  tls:  out to run it, or make another cluster with --data DIR',
+    EXIT.usage,
+  );
 }
 
 /** A file is read only when it is named, because it runs commands. */

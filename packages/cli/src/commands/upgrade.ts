@@ -55,7 +55,7 @@ function tell({ json }: QueryOptions, { before, level }: Finished): void {
 }
 
 async function finishMembers(client: Client, cluster: FoundCluster): Promise<Finished> {
-  const { endpoint, configuration } = await finishingEndpoints(client, await currentEndpoints(cluster.endpoints));
+  const { endpoint, configuration } = await finishingEndpoints(client, await currentEndpoints(cluster));
   const before = configuration.level!;
   const id = randomUUID();
   const deadline = performance.now() + PATIENCE_MS;

@@ -4,23 +4,27 @@
 // A call that names an endpoint is not about records. It asks a supervised member for its state, so it goes to that
 // member.
 import { FIRST_RELEASED_LEVEL } from '@reknit/base';
-import { createClient } from '@reknit/client';
+import { type ClientOptions, createClient } from '@reknit/client';
 import { type CallOptions, type Condition, LEVEL_KEY, type StoreClient, type Write } from '@reknit/recovery';
 import { createEtcdStoreClient, type EtcdStoreClient, storeClientOver } from './store-client.js';
 
 export interface ExistingEtcd {
-  /** The endpoints, each as `http://host:port`. */
+  /** The endpoints, each as `http://host:port` or `https://host:port`. */
   readonly endpoints: readonly string[];
   /** The prefix of every key, for example `reknit-of-shop/`. Agents that share it share one controller. */
   readonly prefix: string;
 }
 
 /** @param members the client URLs of Reknit's own members, if there are any */
-export function createExistingEtcdClient(etcd: ExistingEtcd, members: readonly string[]): EtcdStoreClient {
-  const client = createClient({ endpoints: etcd.endpoints });
+export function createExistingEtcdClient(
+  etcd: ExistingEtcd,
+  members: readonly string[],
+  over: Pick<ClientOptions, 'tls'> = {},
+): EtcdStoreClient {
+  const client = createClient({ endpoints: etcd.endpoints, ...over });
   const existing = storeClientOver({ _system: client, default: client });
   const records = withPrefix(existing, etcd.prefix);
-  const memberClient = members.length === 0 ? undefined : createEtcdStoreClient(members);
+  const memberClient = members.length === 0 ? undefined : createEtcdStoreClient(members, over);
   return {
     ...splitByEndpoint(records, memberClient ?? records),
     level: async (options) => levelIn((await records.get('_system', LEVEL_KEY, options))?.value),

@@ -1,19 +1,21 @@
 // How the node driver addresses members, and how it borrows a store client for one piece of work.
-import { type Client, createClient, type Transport } from '@reknit/client';
+import { type Client, type ClientOptions, createClient } from '@reknit/client';
 
 export interface MemberAddress {
   readonly name: string;
   readonly clientUrl: string;
 }
 
+/** The options with which every client of the driver reaches the members. */
+export type ConnectionOptions = Pick<ClientOptions, 'transport' | 'tls'>;
+
 export type WithClient = <Result>(keyspace: string, use: (client: Client) => Promise<Result>) => Promise<Result>;
 
-/** @param transport undefined selects HTTP/2 */
 export const clientsOf =
-  (members: readonly MemberAddress[], transport: Transport | undefined): WithClient =>
+  (members: readonly MemberAddress[], connection: ConnectionOptions): WithClient =>
   async (keyspace, use) => {
     const endpoints = members.map(({ clientUrl }) => clientUrl);
-    const client = createClient({ endpoints, keyspace, ...(transport === undefined ? {} : { transport }) });
+    const client = createClient({ endpoints, keyspace, ...connection });
     try {
       return await use(client);
     } finally {

@@ -59,6 +59,7 @@ const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
   'log-damaged': 'rot',
   'lost-write': 'lost-write',
   'wrong-secret': 'config',
+  tls: 'config',
   'insecure-address': 'config',
 };
 

@@ -1,6 +1,8 @@
 // Sends one GET to a member's status route. The result is the whole answer or none.
 import type { Millis } from '@reknit/base';
-import { httpAsk } from '../probes/http-ask.js';
+import { type HttpAnswer, httpAsk } from '../probes/http-ask.js';
+import type { TlsOptions } from '../probes/tls.js';
+import type { ClusterTls } from './cluster-tls.js';
 
 export type HttpOutcome =
   | { readonly kind: 'answered'; readonly status: number; readonly body: string }
@@ -8,14 +10,19 @@ export type HttpOutcome =
   | { readonly kind: 'refused' }
   /** The connection was not established in time. */
   | { readonly kind: 'no-answer' }
-  /** The connection was established, but it broke or no answer came in time. */
-  | { readonly kind: 'silent' };
+  /** The connection was established, but it broke or no answer came in time. `tlsFailure` says why a certificate was refused. */
+  | { readonly kind: 'silent'; readonly tlsFailure?: string };
 
 /** Health and identity take a few hundred bytes. A much larger answer comes from something else. */
 const BODY_BYTES_MAX = 64 * 1024;
 
-export async function httpGet(url: string, timeoutMs: Millis): Promise<HttpOutcome> {
-  const answer = await httpAsk({ url, timeoutMs, bodyBytesMax: BODY_BYTES_MAX });
+export const tlsOptionsOf = (tls: ClusterTls | undefined): TlsOptions =>
+  tls === undefined ? {} : { secureContext: tls.endpoint.dialContext() };
+
+export async function httpGet(url: string, timeoutMs: Millis, tls?: ClusterTls): Promise<HttpOutcome> {
+  const answer = await httpAsk({ url, tls: tlsOptionsOf(tls), timeoutMs, bodyBytesMax: BODY_BYTES_MAX });
+  const tlsFailure = url.startsWith('https:') ? certificateFailure(answer) : undefined;
+  if (tlsFailure !== undefined) return { kind: 'silent', tlsFailure };
   switch (answer.kind) {
     case 'answered':
       return answer.cut ? { kind: 'silent' } : { kind: 'answered', status: answer.status, body: answer.body };
@@ -27,4 +34,11 @@ export async function httpGet(url: string, timeoutMs: Millis): Promise<HttpOutco
     case 'broken':
       return { kind: 'silent' };
   }
+}
+
+/** A member refuses our certificate with status 403 and the reason. We refuse the member's with an error of the connection. */
+function certificateFailure(answer: HttpAnswer): string | undefined {
+  if (answer.kind === 'broken') return /certificate/.test(answer.cause) ? answer.cause : undefined;
+  const isRefusal = answer.kind === 'answered' && answer.status === 403 && answer.body.startsWith('the client certificate');
+  return isRefusal ? answer.body.trim() : undefined;
 }

@@ -4,10 +4,12 @@
 //
 // This file parses the answers itself, because the streams of `node:http` cost three times as much and would be most of
 // an idle agent's work. Any answer that is not as simple as a member's is left to `httpGet`.
-import { connect, type Socket } from 'node:net';
+import { connect, isIP, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { assert, type Millis } from '@reknit/base';
 import { answerTimeout } from '../answer-timeout.js';
-import { type HttpOutcome, httpGet } from './http-get.js';
+import type { ClusterTls } from './cluster-tls.js';
+import { type HttpOutcome, httpGet, tlsOptionsOf } from './http-get.js';
 import { parseSimpleResponse, type SimpleResponse } from './simple-response.js';
 
 /** The result of a request over one particular connection. */
@@ -16,10 +18,11 @@ type Answer = HttpOutcome | { readonly kind: 'broken' } | { readonly kind: 'not-
 export class KeepAliveGetter {
   readonly #url: URL;
   readonly #question: string;
+  readonly #tls: ClusterTls | undefined;
   #kept: Connection | undefined;
 
-  /** @param url an `http:` URL */
-  constructor(url: string) {
+  constructor(url: string, tls?: ClusterTls) {
+    this.#tls = tls;
     this.#url = new URL(url);
     this.#question = `GET ${this.#url.pathname}${this.#url.search} HTTP/1.1\r\nHost: ${this.#url.host}\r\n\r\n`;
   }
@@ -28,11 +31,14 @@ export class KeepAliveGetter {
   async get(timeoutMs: Millis): Promise<HttpOutcome> {
     const deadline = performance.now() + timeoutMs;
     const kept = this.#kept?.isOpen === true ? this.#kept : undefined;
-    this.#kept = kept ?? new Connection(this.#url);
+    this.#kept = kept ?? new Connection(this.#url, this.#tls);
     const answer = await this.#kept.ask(this.#question, timeoutMs);
-    if (answer.kind === 'broken' && kept === undefined) return { kind: 'silent' };
-    if (answer.kind !== 'broken' && answer.kind !== 'not-plain') return answer;
-    return httpGet(this.#url.href, Math.max(1, deadline - performance.now()));
+    // With TLS a certificate may have been refused, which `httpGet` can tell.
+    const isSecure = this.#url.protocol === 'https:';
+    if (answer.kind === 'broken' && kept === undefined && !isSecure) return { kind: 'silent' };
+    const isForbidden = isSecure && answer.kind === 'answered' && answer.status === 403;
+    if (answer.kind !== 'broken' && answer.kind !== 'not-plain' && !isForbidden) return answer;
+    return httpGet(this.#url.href, Math.max(1, deadline - performance.now()), this.#tls);
   }
 }
 
@@ -42,9 +48,14 @@ class Connection {
   #received: Buffer = Buffer.alloc(0);
   #settle: ((answer: Answer) => void) | undefined;
 
-  constructor({ hostname, port }: URL) {
+  constructor({ protocol, hostname, port }: URL, tls: ClusterTls | undefined) {
     // An IPv6 address stands in brackets.
-    this.#socket = connect({ host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? 80 : Number(port), noDelay: true });
+    const host = hostname.replace(/^\[|\]$/g, '');
+    const name = isIP(host) === 0 ? { servername: host } : {};
+    this.#socket =
+      protocol === 'https:'
+        ? connectTls({ host, port: Number(port || 443), ...name, ...tlsOptionsOf(tls) }).setNoDelay()
+        : connect({ host, port: Number(port || 80), noDelay: true });
     this.#socket.on('connect', () => {
       this.#connected = true;
     });

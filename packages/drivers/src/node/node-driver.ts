@@ -69,7 +69,9 @@ const KILL_GRACE_MS: Millis = 5000;
 
 export function createNodeDriver(options: NodeDriverOptions): Driver {
   const { runtime, nodes, secret, otherUrls = [], lastResort, otherClocks, platform = createNodePlatform() } = options;
-  const { transport } = platform;
+  const { transport, tls } = platform;
+  const connection = { ...(transport === undefined ? {} : { transport }), ...(tls === undefined ? {} : { tls }) };
+  const tlsFailures = new Map<string, string | undefined>();
   const who = (spec: Named, timeoutMs: Millis): Promise<Boot | undefined> => identify(platform, spec, secret, timeoutMs);
   const specs = new Map(nodes.map((node) => [node.name, node]));
   const specOf = (subject: string): NodeSpec => {
@@ -93,7 +95,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
     lastResort === undefined ? undefined : new UnsafeRecovery({ disk, ask: platform.ask, resort: lastResort, members });
   const isGone = (process: ProcessIdentity | undefined): boolean =>
     process === undefined || runtime.processes.state(process) === 'gone';
-  const withClient = clientsOf(members, transport);
+  const withClient = clientsOf(members, connection);
   const clusterFacts = new ClusterFacts({
     clock: runtime.clock,
     members,
@@ -138,6 +140,10 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
       const said = outcome.kind === 'answered' ? parseVitals(outcome.body) : undefined;
       if (said !== undefined) signs.note(subject, said, askedAt);
       if (said !== undefined) clusterFacts.note(subject, said);
+      const tlsFailure = outcome.kind === 'silent' ? outcome.tlsFailure : undefined;
+      if (tlsFailure !== undefined && tlsFailure !== tlsFailures.get(subject))
+        runtime.log.log('error', 'TLS to a member fails; it runs, but its state cannot be read', { subject, error: tlsFailure });
+      tlsFailures.set(subject, tlsFailure);
       return probeOf(outcome, said);
     },
     actions: () => acts.actions(),
@@ -146,7 +152,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
       const node = specOf(subject);
       const peerUrl = flagOf(node, 'initial-advertise-peer-urls');
       const endpoints = members.map(({ clientUrl }) => clientUrl);
-      return replaceLostMember({ disk, endpoints, transport }, { ...node, peerUrl }, order);
+      return replaceLostMember({ disk, endpoints, connection }, { ...node, peerUrl }, order);
     },
     lackWithout: async (subject) =>
       otherUrls.length === 0
@@ -154,7 +160,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
         : await lackWithout(
             subject,
             members.map(({ clientUrl }) => clientUrl),
-            transport,
+            connection,
           ),
     // Two voters on one machine would be lost together.
     roomFor: async (subject) => {
@@ -207,7 +213,8 @@ function probeOf(outcome: HttpOutcome, said: NodeVitals | undefined): Probe {
     case 'answered':
       return { connect: 'accepted', health: outcome.status === 200 ? 'good' : 'bad', ...vitalsIn(said) };
     case 'silent':
-      return { connect: 'accepted', health: 'silent' };
+      // A member that got as far as the certificates is running, and a restart would only end the connections that still work.
+      return { connect: 'accepted', health: outcome.tlsFailure === undefined ? 'silent' : 'good' };
     case 'refused':
       return { connect: 'refused', health: 'silent' };
     case 'no-answer':

@@ -5,9 +5,10 @@
 // Nothing here waits for it to catch up. The store finishes the change itself, whichever process dies, and the
 // verification checks the result.
 import type { Millis } from '@reknit/base';
-import { createClient, type Transport } from '@reknit/client';
+import { createClient } from '@reknit/client';
 import type { ActOutcome, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
+import type { ConnectionOptions } from './clients.js';
 import { asidePath, setAside } from './set-aside-data.js';
 
 /** The call returns once the change is in the log, but an election may have to finish first. */
@@ -17,8 +18,7 @@ export interface NodeMoveOptions {
   readonly disk: Disk;
   /** The client URLs of all members, whichever agent supervises them. */
   readonly endpoints: readonly string[];
-  /** Undefined selects HTTP/2. */
-  readonly transport: Transport | undefined;
+  readonly connection: ConnectionOptions;
 }
 
 export interface MovedMember {
@@ -29,14 +29,14 @@ export interface MovedMember {
 
 /** A repeated order replaces the member only once. */
 export async function replaceLostMember(
-  { disk, endpoints, transport }: NodeMoveOptions,
+  { disk, endpoints, connection }: NodeMoveOptions,
   { name, dataDir, peerUrl }: MovedMember,
   order: Order,
 ): Promise<ActOutcome> {
   if (peerUrl === undefined) return { kind: 'nowhere', detail: 'its peer URL is not among its flags' };
   const aside = asidePath(dataDir, order);
   if (!disk.exists(aside)) {
-    const client = createClient({ endpoints, keyspace: '_system', ...(transport === undefined ? {} : { transport }) });
+    const client = createClient({ endpoints, keyspace: '_system', ...connection });
     try {
       const { members, epoch } = await client.configuration.show({ timeoutMs: ANNOUNCE_TIMEOUT_MS });
       const lost = members.find((member) => member.name === name && !member.peerUrls.includes(peerUrl));

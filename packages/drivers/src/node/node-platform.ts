@@ -6,8 +6,9 @@ import type { Transport } from '@reknit/client';
 import type { Effort, Instruments, Seen } from '@reknit/recovery';
 import { type HttpAnswer, type HttpQuestion, httpAsk } from '../probes/http-ask.js';
 import { createInstruments } from '../probes/instruments.js';
+import type { ClusterTls, TlsFiles } from './cluster-tls.js';
 import { findPidByLaunch } from './find-launched.js';
-import { type HttpOutcome, httpGet } from './http-get.js';
+import { type HttpOutcome, httpGet, tlsOptionsOf } from './http-get.js';
 import { KeepAliveGetter } from './keep-alive-getter.js';
 import { lookAt, readEffort } from './proc-inspect.js';
 
@@ -30,12 +31,15 @@ export interface NodePlatform {
   randomBytes(length: number): Uint8Array;
   /** The default is HTTP/2. */
   readonly transport?: Transport;
+  /** The certificate for the store's clients. */
+  readonly tls?: TlsFiles;
 }
 
-export const createNodePlatform = (): NodePlatform => ({
-  get: httpGet,
-  line: (url) => new KeepAliveGetter(url),
-  ask: httpAsk,
+export const createNodePlatform = (tls?: ClusterTls): NodePlatform => ({
+  get: (url, timeoutMs) => httpGet(url, timeoutMs, tls),
+  line: (url) => new KeepAliveGetter(url, tls),
+  ask: (question) => httpAsk({ ...question, tls: tlsOptionsOf(tls) }),
+  ...(tls === undefined ? {} : { tls: tls.files }),
   room: createInstruments().room,
   findPidByLaunch,
   readEffort,

@@ -1,20 +1,18 @@
 // Asks the cluster whether it would keep its majority without one member. This is needed when other agents supervise the
 // remaining members.
 import type { Millis } from '@reknit/base';
-import { createClient, type Transport } from '@reknit/client';
+import { createClient } from '@reknit/client';
+import type { ConnectionOptions } from './clients.js';
 
 const ASK_TIMEOUT_MS: Millis = 2000;
 
-/**
- * Returns why the others would be no majority, or undefined if they would be one. Rejects if no quorum answers.
- * @param transport undefined selects HTTP/2
- */
+/** Returns why the others would be no majority, or undefined if they would be one. Rejects if no quorum answers. */
 export async function lackWithout(
   name: string,
   endpoints: readonly string[],
-  transport: Transport | undefined,
+  connection: ConnectionOptions,
 ): Promise<string | undefined> {
-  const client = createClient({ endpoints, ...(transport === undefined ? {} : { transport }) });
+  const client = createClient({ endpoints, ...connection });
   const follows = (url: string | undefined): Promise<boolean> =>
     url === undefined
       ? Promise.resolve(false)

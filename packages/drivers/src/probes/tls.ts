@@ -1,9 +1,12 @@
 // The TLS options of a probe, and what a failed handshake means.
 import { readFileSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
+import type { SecureContext } from 'node:tls';
 import type { TlsSpec } from '@reknit/recovery';
 
-export type TlsOptions = Pick<RequestOptions, 'rejectUnauthorized' | 'ca' | 'servername'>;
+export type TlsOptions = Pick<RequestOptions, 'rejectUnauthorized' | 'ca' | 'servername'> & {
+  readonly secureContext?: SecureContext;
+};
 
 const LOOPBACK = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
 

@@ -29,18 +29,27 @@ export interface AgentConfig {
   readonly probeEveryMs?: number;
   /** The agent's name in incidents. The default is `agent of` and the host's name. */
   readonly observer?: string;
-  /** The local `host:port` for Prometheus. If it is unset or taken, the last agent's port is used, or else any free one. */
+  /** The `host:port` for Prometheus, local unless there is `tls`. If it is unset or taken, the last agent's port is used, or else any free one. */
   readonly metricsListen?: string;
   /** The channels that tell humans about faults that no ladder could repair. */
   readonly pages?: readonly PageSpec[];
   /** This is absent if the agent is the only one. */
   readonly gossip?: GossipConfig;
+  /** The certificate for gossip, metrics and connections to `https` URLs. Other agents and scrapers must show one too. */
+  readonly tls?: CertificateFiles;
   /** It rises with each change of `components` or `pages`. The default is 1. */
   readonly revision?: number;
   /** The declaration before this revision. */
   readonly previous?: Declaration & { readonly revision: number };
   /** The latest change, and how far it has come. */
   readonly rollout?: Rollout;
+}
+
+/** The absolute paths of PEM files: the authority, and a certificate for servers and clients with its key. */
+export interface CertificateFiles {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
 }
 
 /** How agents of several machines find each other. */
@@ -51,13 +60,13 @@ export interface GossipConfig {
   readonly host?: string;
   /** The addresses of all other agents. The list must be complete, because it gives the number of expected witnesses. */
   readonly seeds: readonly string[];
-  /** This is required beyond the loopback, because gossip is authenticated but not encrypted. */
+  /** Without `tls` this is required beyond the loopback, because gossip is then authenticated but not encrypted. */
   readonly insecure?: true;
 }
 
 type Json = Readonly<Record<string, unknown>>;
 
-const CLIENT_URL = /^http:\/\/[^/]+:\d+$/;
+const CLIENT_URL = /^https?:\/\/[^/]+:\d+$/;
 
 /** @throws AgentError 'bad-config' */
 export function parseAgentConfig(text: string): AgentConfig {
@@ -70,6 +79,7 @@ export function parseAgentConfig(text: string): AgentConfig {
   refuseDuplicates(nodes, 'clientUrl');
   refuseDuplicates(nodes, 'dataDir');
   const endpoints = root.clientEndpoints === undefined ? nodes.map((node) => node.clientUrl) : texts(root, 'clientEndpoints');
+  const tls = root.tls === undefined ? undefined : parseTls(asObject(root.tls, 'tls'));
   return {
     dataDir: textOf(root, 'dataDir'),
     nodes,
@@ -82,8 +92,9 @@ export function parseAgentConfig(text: string): AgentConfig {
     ...optional('observer', root.observer === undefined ? undefined : textOf(root, 'observer')),
     ...optional('store', root.store === undefined ? undefined : parseStore(asObject(root.store, 'store'))),
     ...optional('pages', root.pages === undefined ? undefined : list(root, 'pages').map(parsePage)),
-    ...optional('gossip', root.gossip === undefined ? undefined : parseGossip(asObject(root.gossip, 'gossip'))),
-    ...optional('metricsListen', root.metricsListen === undefined ? undefined : loopbackOf(root, 'metricsListen')),
+    ...optional('gossip', root.gossip === undefined ? undefined : parseGossip(asObject(root.gossip, 'gossip'), tls)),
+    ...optional('tls', tls),
+    ...optional('metricsListen', root.metricsListen === undefined ? undefined : metricsAddressOf(root, tls)),
     ...optional('revision', root.revision === undefined ? undefined : revisionOf(root)),
     ...optional('previous', root.previous === undefined ? undefined : parsePrevious(asObject(root.previous, 'previous'))),
     ...optional('rollout', root.rollout === undefined ? undefined : parseRollout(asObject(root.rollout, 'rollout'))),
@@ -162,15 +173,21 @@ function parseStore(store: Json): ExistingEtcd {
 
 const ADDRESS = /^([^:\s/]+|\[[0-9a-f:]+\]):\d{1,5}$/i;
 
-function parseGossip(gossip: Json): GossipConfig {
+const parseTls = (tls: Json): CertificateFiles => ({
+  ca: textOf(tls, 'ca', 'tls'),
+  cert: textOf(tls, 'cert', 'tls'),
+  key: textOf(tls, 'key', 'tls'),
+});
+
+function parseGossip(gossip: Json, tls: CertificateFiles | undefined): GossipConfig {
   const listen = textOf(gossip, 'listen', 'gossip');
   if (!ADDRESS.test(listen)) throw bad('gossip.listen', `is "${listen}": expected host:port`);
   if (/^(0\.0\.0\.0|\[::\]):/.test(listen))
     throw bad('gossip.listen', `is "${listen}", which is no address that other agents could reach: name the one that they can`);
-  if (!isLoopback(listen) && gossip.insecure !== true)
+  if (!isLoopback(listen) && gossip.insecure !== true && tls === undefined)
     throw bad(
       'gossip.listen',
-      `is "${listen}", beyond the loopback: what agents say there is authenticated by the secret but not encrypted; set "insecure": true in gossip if that network is yours`,
+      `is "${listen}", beyond the loopback: what agents say there is authenticated by the secret but not encrypted; add "tls", or set "insecure": true in gossip if that network is yours`,
     );
   const seeds = texts(gossip, 'seeds', 'gossip');
   const wrong = seeds.find((seed) => !ADDRESS.test(seed));
@@ -228,9 +245,10 @@ function textOf(object: Json, field: string, where?: string): string {
   return value;
 }
 
-function loopbackOf(object: Json, field: string): string {
+function metricsAddressOf(object: Json, tls: CertificateFiles | undefined): string {
+  const field = 'metricsListen';
   const address = textOf(object, field);
-  if (!isLoopback(address) || !/:\d{1,5}$/.test(address))
+  if ((!isLoopback(address) && tls === undefined) || !/:\d{1,5}$/.test(address))
     throw bad(field, `is "${address}": expected an address of this machine, 127.0.0.1:PORT`);
   return address;
 }

@@ -1,13 +1,22 @@
 // Combines the store's nodes and the declared components behind one driver, and adds how the agents of other machines see
 // them.
 import { hostname } from 'node:os';
-import { combineDrivers, createInstruments, createNodeDriver, ownerMark, ProcessDriver } from '@reknit/drivers';
+import {
+  type ClusterTls,
+  combineDrivers,
+  createInstruments,
+  createNodeDriver,
+  createNodePlatform,
+  ownerMark,
+  ProcessDriver,
+} from '@reknit/drivers';
 import { Detectors, type Driver, type FencingWatchdog } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { componentsDirectory } from './agent-files.js';
+import { askWithCertificate, secureNetwork } from './agent-tls.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { Gossip } from './gossip/gossip.js';
@@ -28,6 +37,7 @@ export interface AgentDriver {
 export interface AgentDriverContext {
   readonly runtime: Runtime;
   readonly secret: Uint8Array;
+  readonly tls: ClusterTls | undefined;
   /** Tells whether a subject that can move runs on this host. If it does not, another agent speaks for it. */
   readonly runsHere: (subject: string) => boolean;
 }
@@ -35,16 +45,17 @@ export interface AgentDriverContext {
 /** @throws AgentError if the gossip address cannot be bound */
 export async function createAgentDriver(
   config: AgentConfig,
-  { runtime, secret, runsHere }: AgentDriverContext,
+  { runtime, secret, tls, runsHere }: AgentDriverContext,
 ): Promise<AgentDriver> {
   const { nodes, components = [], dataDir } = config;
   const instruments = createInstruments();
   const otherClocks = (): Gossip['clocks'] => gossip?.clocks ?? [];
   const lastResort = lastResortOf(secret);
+  const platform = createNodePlatform(tls);
   const nodeDrivers =
     nodes.length === 0
       ? []
-      : [createNodeDriver({ runtime, nodes, secret, otherUrls: otherUrlsOf(config), lastResort, otherClocks })];
+      : [createNodeDriver({ runtime, nodes, secret, otherUrls: otherUrlsOf(config), lastResort, otherClocks, platform })];
   const directory = componentsDirectory(dataDir);
   const drivers: Driver[] = [...nodeDrivers];
   let programs: { readonly driver: ProcessDriver; readonly detectors: Detectors } | undefined;
@@ -61,8 +72,8 @@ export async function createAgentDriver(
   if (components.length + surplus.length > 0) processDriver();
   const own = combineDrivers(() => drivers);
   const gossip = createGossip(config, {
-    runtime,
-    instruments,
+    runtime: tls === undefined ? runtime : { ...runtime, network: secureNetwork(tls, runtime.log) },
+    instruments: tls === undefined ? instruments : { ...instruments, ask: askWithCertificate(tls) },
     secret,
     owns: () => ownedBy(own, config).filter(({ subject }) => runsHere(subject)),
   });

@@ -2,9 +2,11 @@
 // signal or by force, they keep running and the next agent adopts them. Only `stop-all` stops them.
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { join } from 'node:path';
 import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '@reknit/drivers';
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
+import { isLoopback } from '../member/loopback.js';
 import { objectionTo } from '../own-directory.js';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
@@ -20,6 +22,8 @@ import {
   writeAgentFile,
 } from './agent-files.js';
 import { takeLock } from './agent-lock.js';
+import { openAgentTls } from './agent-tls.js';
+import { watchExpiry } from './certificate-expiry.js';
 import type { AgentStatus } from './control-protocol.js';
 import { startControlServer } from './control-server.js';
 import { agentConfigPath } from './desired/config-file.js';
@@ -58,6 +62,7 @@ export async function runAgent(
   configFile?: string,
 ): Promise<RunningAgent> {
   const secret = readSecret(config.secretFile);
+  const tls = openAgentTls(config, runtime.log);
   const objection = objectionTo(agentDirectory(config.dataDir));
   if (objection !== undefined) throw new AgentError('bad-config', `${objection.cause}; ${objection.cure}`);
   await takeLock(config.dataDir, runtime);
@@ -70,6 +75,7 @@ export async function runAgent(
   const { driver, processDriver, gossip, fencingWatchdog, ...instruments } = await createAgentDriver(config, {
     runtime,
     secret,
+    tls,
     runsHere: (subject) => running.engine?.runsHere(subject) ?? false,
   });
   // The engine reads this list for each page, and `reknit apply` changes it.
@@ -117,6 +123,7 @@ export async function runAgent(
     subjects: () => driver.subjects,
     signals: (subject) => driver.signals?.(subject) ?? [],
     observer: engine.status().observer,
+    secure: tls?.endpoint.secure,
     wanted: metricsAddresses(config),
     environment: process.env,
     warn: (text) => runtime.log.log('warn', text),
@@ -139,6 +146,14 @@ export async function runAgent(
   });
   writeAgentFile(config.dataDir, { process: runtime.processes.self, address, secretFile: config.secretFile, ...found });
   const logs = rotateOwnLogs(config, runtime, engine);
+  const expiry =
+    config.tls &&
+    watchExpiry({
+      clock: runtime.clock,
+      files: [config.tls.cert, config.tls.ca],
+      stateFile: join(agentDirectory(config.dataDir), 'certificates-reported'),
+      report: (notice) => engine.notify(notice),
+    });
   let stopped = false;
   const agent: RunningAgent = {
     engine,
@@ -150,6 +165,7 @@ export async function runAgent(
       const told = engine.stop();
       instruments.end();
       logs.end();
+      expiry?.cancel();
       server.close();
       journal.close();
       void Promise.all([told, observation.end()]).then(() => {
@@ -178,15 +194,18 @@ function othersOf(gossip: Gossip | undefined): Partial<Pick<AgentStatus, 'otherA
 }
 
 /** Returns undefined if there are neither nodes nor an existing etcd. */
-function openStore({ store, clientEndpoints }: AgentConfig): EtcdStoreClient | undefined {
-  if (store !== undefined) return createExistingEtcdClient(store, clientEndpoints);
-  return clientEndpoints.length === 0 ? undefined : createEtcdStoreClient(clientEndpoints);
+function openStore({ store, clientEndpoints, tls }: AgentConfig): EtcdStoreClient | undefined {
+  const over = tls === undefined ? {} : { tls };
+  if (store !== undefined) return createExistingEtcdClient(store, clientEndpoints, over);
+  return clientEndpoints.length === 0 ? undefined : createEtcdStoreClient(clientEndpoints, over);
 }
 
 /** The port that the last agent had is the one that scrapers know. */
-function metricsAddresses({ dataDir, metricsListen }: AgentConfig): readonly string[] {
+function metricsAddresses({ dataDir, metricsListen, tls }: AgentConfig): readonly string[] {
   const last = readAgentFile(dataDir)?.metricsUrl;
-  return [metricsListen, last === undefined ? undefined : new URL(last).host].filter((address) => address !== undefined);
+  return [metricsListen, last === undefined ? undefined : new URL(last).host]
+    .filter((address) => address !== undefined)
+    .filter((address) => tls !== undefined || isLoopback(address));
 }
 
 function settingsOf({ soakMs, verifyTimeoutMs, probeEveryMs }: AgentConfig): Partial<typeof ENGINE_DEFAULTS> {

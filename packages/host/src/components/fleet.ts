@@ -12,7 +12,7 @@ export interface Fleet {
   readonly hosts: Readonly<Record<string, string>>;
   /** An absolute path. The file has the same content on every host. */
   readonly secretFile: string;
-  /** The endpoints of an existing etcd as `http://host:port`. They are absent if the fleet has nodes of its own. */
+  /** The endpoints of an existing etcd as URLs. They are absent if the fleet has nodes of its own. */
   readonly store?: readonly string[];
   /** True if the user accepts that gossip beyond the loopback is authenticated but not encrypted. */
   readonly insecure: boolean;
@@ -26,7 +26,7 @@ const EVERYWHERE = /^(0\.0\.0\.0|\[::\]):/;
 const HOSTS_MAX = 100;
 
 /** @param directory the directory against which relative paths are resolved */
-export function readFleet(field: Field, directory: string): Fleet | undefined {
+export function readFleet(field: Field, directory: string, transport: 'plain' | 'tls'): Fleet | undefined {
   const fields = field.fields('a map with hosts, secret, and perhaps a store');
   if (fields === undefined) return undefined;
   const name = readName(fields.get('name')) ?? 'reknit';
@@ -36,11 +36,11 @@ export function readFleet(field: Field, directory: string): Fleet | undefined {
   const insecure = fields.get('insecure').flag() ?? false;
   fields.close();
   const outside = Object.entries(hosts).find(([, address]) => isAddress(address) && !isLoopback(address));
-  if (outside !== undefined && !insecure)
+  if (outside !== undefined && !insecure && transport === 'plain')
     fields
       .get('hosts')
       .fail(
-        `has ${outside[0]} beyond the loopback: what agents say there is authenticated by the secret but not encrypted: expected  insecure: true  beside it, if that network is yours`,
+        `has ${outside[0]} beyond the loopback: what agents say there is authenticated by the secret but not encrypted: expected  insecure: true  beside it, if that network is yours, or  tls:  at the top of the file`,
       );
   return secret === undefined
     ? undefined
@@ -80,9 +80,10 @@ function readStore(field: Field): readonly string[] {
   if (!field.isPresent || (field.isList && field.list(expected).length === 0)) field.wrong(expected);
   const items = field.isList ? field.list(expected) : field.isPresent ? [field] : [];
   return items.flatMap((item) => {
-    const address = item.text('host:port')?.replace(/^(http|etcd):\/\//, '');
+    const text = item.text('host:port');
+    const address = text?.replace(/^(https?|etcd):\/\//, '');
     if (address === undefined || !isAddress(address)) return item.wrong('host:port') ?? [];
-    return [`http://${address}`];
+    return [`${text?.startsWith('https:') ? 'https' : 'http'}://${address}`];
   });
 }
 

@@ -4,11 +4,12 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
-import type { PageSpec } from '../agent/agent-config.js';
+import type { CertificateFiles, PageSpec } from '../agent/agent-config.js';
 import { type ClusterSettings, readCluster } from './cluster.js';
 import { type DeclaredComponent, type FileContext, readComponent } from './component.js';
 import { type Fleet, readFleet } from './fleet.js';
 import { readPage } from './pages.js';
+import { readCertificateFiles } from './tls.js';
 import { type Field, type Fields, type Problem, YamlReader } from './yaml-reader.js';
 
 export interface ReknitFile {
@@ -21,6 +22,8 @@ export interface ReknitFile {
   readonly fleet?: Fleet;
   /** The channels that tell humans about faults that no ladder could repair. */
   readonly pages?: readonly PageSpec[];
+  /** The certificate of the nodes and the agent. They use TLS if it is present. */
+  readonly tls?: CertificateFiles;
 }
 
 export type ReadFile =
@@ -63,7 +66,9 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
   const fields = root.fields('a map with cluster: and components:');
   if (fields === undefined) return undefined;
   const data = fields.get('data').text('a directory');
-  const fleet = readFleet(fields.get('fleet'), directory);
+  const tlsField = fields.get('tls');
+  const tls = fields.has('tls') ? readCertificateFiles(tlsField, directory) : undefined;
+  const fleet = readFleet(fields.get('fleet'), directory, tls === undefined ? 'plain' : 'tls');
   const declared = readComponents(fields.get('components'), { directory, fleet });
   const pages = fields
     .get('pages')
@@ -74,7 +79,7 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
   // As in Compose files, such keys hold what is merged in elsewhere.
   for (const name of fields.names) if (name.startsWith('x-')) fields.ignore(name);
   fields.close();
-  if (cluster !== undefined && !fields.has('cluster') && Object.keys(cluster).length === 0) root.warn(EMPTY);
+  if (cluster !== undefined && !fields.has('cluster') && Object.keys(cluster).length === 0 && tls === undefined) root.warn(EMPTY);
   if (cluster === undefined && declared.length === 0) root.warn('declares nothing to run: add a component, or  cluster:');
   refuseSharedPorts(declared);
   refuseUnknownDependencies(declared);
@@ -82,6 +87,7 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
   return {
     components: declared.map(({ component }) => component),
     ...(data === undefined ? {} : { data }),
+    ...(tls === undefined ? {} : { tls }),
     ...(fleet === undefined ? {} : { fleet }),
     ...(cluster === undefined ? {} : { cluster }),
     ...(pages.length === 0 ? {} : { pages }),

@@ -1,6 +1,7 @@
-// Reads `tls:` beside an https URL.
-import { resolve } from 'node:path';
+// Reads the two kinds of `tls:`: the one beside an https URL, and the one at the top of the file.
+import { join, resolve } from 'node:path';
 import type { TlsSpec } from '@reknit/recovery';
+import type { CertificateFiles } from '../agent/agent-config.js';
 import { type Scope, template } from './templates.js';
 import type { Field } from './yaml-reader.js';
 
@@ -20,4 +21,26 @@ export function readTls(field: Field, url: string | undefined, scope: Scope): { 
       ...(serverName === undefined ? {} : { serverName }),
     },
   };
+}
+
+/** Reads the certificate of the members and the agent: a folder that `reknit certs init` has made, or the three files. */
+export function readCertificateFiles(field: Field, directory: string): CertificateFiles | undefined {
+  const expected = 'a folder with ca.pem, cert.pem and key.pem, or a map with ca, cert and key';
+  if (!field.isMap) {
+    const folder = field.isPresent ? field.text(expected) : field.wrong(expected);
+    if (folder === undefined) return undefined;
+    const path = resolve(directory, folder);
+    return { ca: join(path, 'ca.pem'), cert: join(path, 'cert.pem'), key: join(path, 'key.pem') };
+  }
+  const fields = field.fields(expected)!;
+  const pathOf = (name: string): string => {
+    const file = fields.get(name);
+    return resolve(
+      directory,
+      (file.isPresent ? file.text('the path of a PEM file') : file.wrong('the path of a PEM file')) ?? '',
+    );
+  };
+  const files = { ca: pathOf('ca'), cert: pathOf('cert'), key: pathOf('key') };
+  fields.close();
+  return files;
 }

@@ -9,6 +9,7 @@ import { type Incident, isFinal } from '../incidents/incident.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
 import type { Mode } from '../recover/actions.js';
+import type { Notice } from '../recover/pager.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
 import { describeMaintenance, reasonsBut, whyNot } from '../recover/why-not.js';
 import { Executor } from './executor.js';
@@ -123,6 +124,11 @@ export class Engine {
 
   incident(id: string): Incident | undefined {
     return this.#host.journal.memory.incidents.get(id);
+  }
+
+  /** Journals a notice for `why`, emits it as an event, and pages it. */
+  notify(notice: Notice): void {
+    this.#reporter.notify(notice);
   }
 
   why(subject?: string): Why {

@@ -6,7 +6,7 @@ import { compareProgress } from '../incidents/merge.js';
 import { Publisher } from '../incidents/publisher.js';
 import { shiftAtStart } from '../journal/clock-shift.js';
 import type { Page } from '../journal/entries.js';
-import { Pager } from '../recover/pager.js';
+import { type Notice, Pager } from '../recover/pager.js';
 import type { EngineEvent, EventAbout } from './events.js';
 import { formatSeconds } from './format.js';
 import type { HostContext } from './host-context.js';
@@ -131,6 +131,20 @@ export class Reporter {
       next,
       ...(diagnosis === undefined ? {} : { verdict: diagnosis.verdict }),
       ...(lastWords === undefined ? {} : { lastWords }),
+    });
+  }
+
+  notify({ subject, key, text, next }: Notice): void {
+    this.tell(undefined, text);
+    const at = this.#host.stamp();
+    this.pager.page({
+      key: `${subject}/${this.#hostName}/${key}`,
+      at,
+      incident: subject,
+      subject,
+      text,
+      host: this.#hostName,
+      next,
     });
   }
 

@@ -14,6 +14,17 @@ export interface PageChannel {
   send(page: Page): Promise<void>;
 }
 
+/** Something that a human must act on although it is no incident, such as a certificate that will expire. */
+export interface Notice {
+  /** What it is about. A page carries it in place of an incident's id, too. */
+  readonly subject: string;
+  /** It tells this notice from others about the same subject. */
+  readonly key: string;
+  readonly text: string;
+  /** The command to type. */
+  readonly next: string;
+}
+
 export interface PagerOptions {
   readonly runtime: Pick<Runtime, 'clock'>;
   readonly journal: Journal;

@@ -1,7 +1,8 @@
-// Serves the agent's `/metrics` on a local port of its own. Healing matters more than metrics, so if the port is taken
+// Serves the agent's `/metrics` on a port of its own. Healing matters more than metrics, so if the port is taken
 // the agent uses another one.
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
+import net, { type AddressInfo } from 'node:net';
+import type { Tls } from '@reknit/runtime/node';
 import type { MetricsText } from './agent-metrics.js';
 
 export interface MetricsServer {
@@ -14,27 +15,39 @@ export interface MetricsServerOptions {
   /** The `host:port` addresses in order of preference. If all are taken, any free port is used. */
   readonly wanted: readonly string[];
   readonly render: () => Promise<MetricsText>;
+  /** With it the metrics are served over TLS. */
+  readonly secure?: Tls['secure'] | undefined;
 }
 
 /** This is enough for the scrapers of one machine. */
 const CONNECTIONS_MAX = 16;
+/** A silent connection gives up its place after this. */
+const IDLE_MS_MAX = 60_000;
 const ANY_PORT = '127.0.0.1:0';
 
-export async function startMetricsServer({ wanted, render }: MetricsServerOptions): Promise<MetricsServer> {
-  const server = http.createServer((request, response) => void answer(request, response, render));
+export async function startMetricsServer({ wanted, render, secure }: MetricsServerOptions): Promise<MetricsServer> {
+  const web = http.createServer((request, response) => void answer(request, response, render));
+  const sockets = new Set<net.Socket>();
+  const server = net.createServer({ noDelay: true }, (socket) => {
+    sockets.add(socket.once('close', () => sockets.delete(socket)));
+    const serve = (ready: net.Socket): void => void web.emit('connection', ready);
+    if (secure === undefined) serve(socket);
+    else secure(socket, serve);
+  });
+  web.setTimeout(IDLE_MS_MAX);
   server.maxConnections = CONNECTIONS_MAX;
   server.unref();
   const close = (): void => {
     server.close();
-    server.closeAllConnections();
+    for (const socket of sockets) socket.destroy();
   };
   for (const address of [...wanted, ANY_PORT]) {
-    if (await listens(server, address)) return { url: urlOf(server), close };
+    if (await listens(server, address)) return { url: urlOf(server, secure === undefined ? 'http' : 'https'), close };
   }
   return { url: undefined, close };
 }
 
-function listens(server: http.Server, address: string): Promise<boolean> {
+function listens(server: net.Server, address: string): Promise<boolean> {
   const [, host = '', port] = /^(.*):(\d+)$/.exec(address) ?? [];
   return new Promise((resolve) => {
     const onError = (): void => resolve(false);
@@ -46,10 +59,10 @@ function listens(server: http.Server, address: string): Promise<boolean> {
   });
 }
 
-function urlOf(server: http.Server): string {
+function urlOf(server: net.Server, scheme: string): string {
   // A server that listens on TCP has such an address.
   const { address, port, family } = server.address() as AddressInfo;
-  return `http://${family === 'IPv6' ? `[${address}]` : address}:${port}/metrics`;
+  return `${scheme}://${family === 'IPv6' ? `[${address}]` : address}:${port}/metrics`;
 }
 
 async function answer(

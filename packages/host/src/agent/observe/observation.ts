@@ -2,7 +2,7 @@
 // after the agent has begun its work.
 import type { Clock } from '@reknit/runtime';
 import type { MetricsSource, MetricsText } from './agent-metrics.js';
-import { startMetricsServer } from './metrics-server.js';
+import { type MetricsServerOptions, startMetricsServer } from './metrics-server.js';
 import type { Traces } from './traces.js';
 
 export interface Observation {
@@ -11,7 +11,7 @@ export interface Observation {
   end(): Promise<void>;
 }
 
-export interface ObservationOptions extends MetricsSource {
+export interface ObservationOptions extends MetricsSource, Pick<MetricsServerOptions, 'secure'> {
   readonly clock: Clock;
   readonly observer: string;
   /** The `host:port` addresses in order of preference. */
@@ -32,7 +32,7 @@ export async function startObservation(options: ObservationOptions): Promise<Obs
     metrics ??= import('./agent-metrics.js').then(({ createAgentMetrics }) => createAgentMetrics(options));
     return metrics;
   };
-  const server = await startMetricsServer({ wanted, render: async () => (await load())() });
+  const server = await startMetricsServer({ wanted, secure: options.secure, render: async () => (await load())() });
   let traces: Promise<Traces | undefined> | undefined;
   const timer = clock.after(LOAD_AFTER_MS, () => {
     void load();

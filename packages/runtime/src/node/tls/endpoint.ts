@@ -33,6 +33,8 @@ export interface Tls {
   acceptSession(socket: Socket, done: (socket: TLSSocket) => void): void;
   /** The counterpart of `acceptSession` for a socket that has connected. The caller sets the time limit. */
   dialSession(socket: Socket, host: string, done: (socket: TLSSocket) => void): void;
+  /** Returns the current certificate and authorities, for a connection that the caller makes and Node verifies. */
+  dialContext(): SecureContext;
 }
 
 /** Throws TlsError if the settings or their files cannot be used. */
@@ -127,6 +129,10 @@ class TlsEndpoint implements Tls {
         secured.destroy();
       });
     });
+  }
+
+  dialContext(): SecureContext {
+    return this.#dialling.current();
   }
 
   /** The rule is etcd's. A list of allowed names would otherwise be without effect, so it demands a certificate too. */

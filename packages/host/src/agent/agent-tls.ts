@@ -1,0 +1,38 @@
+// TLS for an agent whose configuration has `tls`: its gossip, and its look at the members of other agents.
+import { askProbe, type ClusterTls, httpAsk, openClusterTls } from '@reknit/drivers';
+import type { Instruments } from '@reknit/recovery';
+import type { Logger, Network } from '@reknit/runtime';
+import { createNodeNetwork, TlsError } from '@reknit/runtime/node';
+import type { AgentConfig } from './agent-config.js';
+import { AgentError } from './agent-error.js';
+
+/** @throws AgentError if the files cannot be used */
+export function openAgentTls({ tls }: AgentConfig, log: Logger): ClusterTls | undefined {
+  try {
+    return tls === undefined ? undefined : openClusterTls(tls, log);
+  } catch (error) {
+    throw error instanceof TlsError ? new AgentError('bad-config', `tls: ${error.message}`) : error;
+  }
+}
+
+/** Returns a network that uses TLS at every address, so that gossip can keep naming agents by `host:port`. */
+export function secureNetwork({ endpoint }: ClusterTls, log: Logger): Network {
+  const network = createNodeNetwork({ tls: endpoint, log });
+  return {
+    listen: (address, accept, ready) => network.listen(`tls:${address}`, accept, ready),
+    connect: (address, handlers) => network.connect(`tls:${address}`, handlers),
+  };
+}
+
+/**
+ * Asks whether a member answers at all. Nothing secret is sent and the answer is not read, so the member's certificate is not
+ * checked: one that has expired must not make the witnesses vote that a living member is down.
+ */
+export const askWithCertificate =
+  ({ endpoint }: ClusterTls): Instruments['ask'] =>
+  async (probe, timeoutMs) => {
+    if (probe.kind !== 'http' || !probe.url.startsWith('https:') || !URL.canParse(probe.url)) return askProbe(probe, timeoutMs);
+    const tls = { secureContext: endpoint.dialContext(), rejectUnauthorized: false };
+    const { kind } = await httpAsk({ url: probe.url, tls, timeoutMs, bodyBytesMax: 0 });
+    return { outcome: kind === 'answered' ? 'good' : kind === 'refused' ? kind : 'silent', detail: kind };
+  };

@@ -1,0 +1,65 @@
+// A supervised cluster with TLS and client certificates: the agent heals it, and the commands reach it.
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { createClient } from '@reknit/client';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePortBlock } from '../support/ports.js';
+import { killQuietly, type Running, Workbench } from '../support/reknit-command.js';
+
+interface Status {
+  readonly agent: { readonly pid: number; readonly metricsUrl: string };
+}
+
+const bench = new Workbench();
+let up: Running;
+let port: number;
+
+beforeAll(async () => {
+  port = await freePortBlock();
+  expect(bench.run('certs', 'init', '--days', '5').code).toBe(0);
+  const page = `{ command: [sh, -c, "cat >> ${bench.path('pages')}"] }`;
+  writeFileSync(bench.path('reknit.yaml'), `tls: certs/member\ncluster: { clientPort: ${port} }\npages: [${page}]\n`);
+  up = bench.start('up', '-f', 'reknit.yaml');
+  await up.said(/Ctrl-C stops the cluster/);
+});
+afterAll(() => bench.close());
+
+test('only a client with a certificate is served', async () => {
+  const [ca, cert, key] = ['ca', 'cert', 'key'].map((name) => bench.path(`certs/clients/client/${name}.pem`));
+  const endpoints = [`https://127.0.0.1:${port}`];
+  await using client = createClient({ endpoints, tls: { ca, cert, key }, timeoutMs: 60_000 });
+  await client.kv.put({ key: 'a', value: 'b' });
+  await using anonymous = createClient({ endpoints, tls: { ca }, retry: 'none' });
+  await expect(anonymous.kv.range({ key: 'a' })).rejects.toThrow(/certificate/);
+});
+
+test('the agent reports a certificate that ends soon, with the command to type', async () => {
+  await expect
+    .poll(() => readFileSync(bench.path('pages'), 'utf8'))
+    .toMatch(/expires within 5 days.*"next":"reknit certs renew"/);
+});
+
+test('a killed member is healed after the certificates were renewed, and the commands show it', async () => {
+  expect(bench.run('certs', 'renew').code).toBe(0);
+  const from = up.output.length;
+  killQuietly(bench.processes('--name=n2')[0]!);
+  await up.said(/resolved/, from);
+  expect(bench.json('incidents')).toMatchObject({
+    source: 'store',
+    incidents: expect.arrayContaining([expect.objectContaining({ subject: 'n2' })]),
+  });
+  expect(bench.json<Status>('status', '--endpoints', `127.0.0.1:${port}`).agent.metricsUrl).toMatch(/^https:/);
+  expect(bench.json('check')).toMatchObject({ verdict: 'equal' });
+  const bundle = bench.run('bundle', '--json').output;
+  expect(bundle).toContain('agent/metrics.txt');
+  expect(bundle).not.toMatch(/HTTP 4|certificate/);
+});
+
+test('a certificate that does not fit is refused before anything starts', () => {
+  expect(bench.run('certs', 'init', 'other').code).toBe(0);
+  copyFileSync(bench.path('certs/member/ca.pem'), bench.path('other/member/ca.pem'));
+  writeFileSync(bench.path('other.yaml'), 'tls: other/member\n');
+  expect(bench.run('up', '-f', 'other.yaml', '--data', 'other-data')).toMatchObject({
+    code: 2,
+    errors: expect.stringContaining('is not signed by an authority'),
+  });
+});
