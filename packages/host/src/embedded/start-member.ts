@@ -16,6 +16,7 @@ import {
   StoreMember,
   servicesOf,
 } from '@reknit/store';
+import { BcryptHasher } from '../auth/bcrypt-hasher.js';
 import { receiveBytesMax } from '../member/limits.js';
 import { isLoopback } from '../member/loopback.js';
 import { PendingWrites, trackedDisk, trackedHome } from './pending-writes.js';
@@ -165,6 +166,7 @@ function memberOptions(options: EmbeddedMemberOptions, writes: PendingWrites): S
     electionTimeout,
     heartbeatInterval: options.heartbeatIntervalMs ?? electionTimeout / 10,
     segmentBytes: SEGMENT_BYTES,
+    passwords: new BcryptHasher(),
     pagesHome: (keyspace, directory) => trackedHome(options.storage.pagesHome(keyspace, directory), writes),
   };
 }

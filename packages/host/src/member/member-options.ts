@@ -3,6 +3,7 @@ import { utf8Encode } from '@reknit/base';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { addressOfUrl } from '@reknit/runtime';
 import type { Bootstrap, MemberOptions } from '@reknit/store';
+import { authOptions } from './auth-options.js';
 import type { MemberSettings } from './flags/settings.js';
 
 export function memberOptions(settings: MemberSettings, { initialCluster, token }: Bootstrap): MemberOptions {
@@ -19,6 +20,7 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     advertiseClientUrls: settings.advertiseClientUrls,
     ...(membership.protocol === undefined ? {} : { protocol: membership.protocol }),
     ...(quota.bytes === undefined ? {} : { quotaBytes: quota.bytes }),
+    ...authOptions(settings.auth),
     supervised: process.env.REKNIT_LAUNCH !== undefined,
     processorTime,
     pagesHome: (_keyspace, directory) => lmdbPagesHome({ directory }),

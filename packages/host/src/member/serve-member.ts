@@ -84,6 +84,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
       settings: settings.listeners,
       secure: tls.client?.secure,
       services: servicesOf(member),
+      usersByCertificate: () => settings.auth.usersByCertificate && member.authEnabled,
       http: withFaultSwitches(
         { ...switches, injectors: faults.injectors },
         httpHandler(member, metrics.scrape, metrics.onHealthCheck),
