@@ -6,7 +6,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
-import { throwFault } from '@reknit/host/member';
+import { injectFault } from '@reknit/host/member';
 import { isClosed } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { CliError } from '../cli-error.js';
@@ -229,7 +229,7 @@ class CheckedSoak implements Soak {
     await Promise.all(
       nodes.map((node) => {
         const peers = node.name === victim ? '' : address;
-        return throwFault(clientUrl(node), secret, { kind: 'cut-links', peers, ms });
+        return injectFault(clientUrl(node), secret, { kind: 'cut-links', peers, ms });
       }),
     );
     const at = clock.now();

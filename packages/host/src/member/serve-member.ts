@@ -44,6 +44,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
   }
   const bootstrap = chooseBootstrap(settings, log, warnings);
   const options = memberOptions(settings, bootstrap);
+  if (settings.variables.length > 0) log.log('info', 'using settings from the environment', { variables: settings.variables });
   for (const { message, ...fields } of warnings) log.log('warn', message, fields);
   checkDirectory(dataDirectory);
   await checkPorts(settings);

@@ -1,6 +1,6 @@
 // Sets the fault switches of a drill's victim, which requires the cluster's secret.
 import { readFileSync } from 'node:fs';
-import { type Fault, throwFault } from '@reknit/host/member';
+import { type Fault, injectFault } from '@reknit/host/member';
 import { CliError, reasonOf } from '../../cli-error.js';
 import { clientUrl, peerUrl, secretPath } from '../../cluster/layout.js';
 import type { SupervisedCluster } from '../../cluster/supervised-cluster.js';
@@ -8,7 +8,7 @@ import type { SupervisedCluster } from '../../cluster/supervised-cluster.js';
 export async function setFaultSwitch({ layout, dataDir }: SupervisedCluster, name: string, fault: Fault): Promise<void> {
   const node = layout.nodes.find((each) => each.name === name)!;
   try {
-    await throwFault(clientUrl(node), readFileSync(secretPath(dataDir)), fault);
+    await injectFault(clientUrl(node), readFileSync(secretPath(dataDir)), fault);
   } catch (error) {
     throw new CliError(`the fault could not be made in ${name}: ${reasonOf(error)}`, `see the logs in ${dataDir}`);
   }

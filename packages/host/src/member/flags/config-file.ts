@@ -66,6 +66,7 @@ export function flagsFromConfigFile(path: string, warnings: FlagWarning[]): Give
   };
 
   readMap(contents, `--config-file ${path}`);
+  if (given.length === 0) warnings.push(ignoredSetting(`--config-file ${path}`, 'it sets nothing, so all defaults apply'));
   return given;
 }
 

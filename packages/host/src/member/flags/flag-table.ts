@@ -175,7 +175,7 @@ const IGNORED: Readonly<Record<string, string>> = {
     'experimental-enable-lease-checkpoint?=false experimental-enable-lease-checkpoint-persist?=false',
   'listeners always set SO_REUSEADDR and never SO_REUSEPORT': 'socket-reuse-address?=true socket-reuse-port?=false',
   'a member never connects to its own client URLs': 'client-cert-file= client-key-file=',
-  'slow requests are counted in metrics, not logged': 'warning-apply-duration warning-unary-request-duration',
+  'slow requests show in metrics, not in the log': 'warning-apply-duration warning-unary-request-duration',
   'versions are negotiated between members': 'downgrade-check-time',
   "profile with Node's --cpu-prof instead": 'enable-pprof?=false',
   'rotate log files with copytruncate': 'enable-log-rotation?=false log-rotation-config-json',

@@ -94,6 +94,12 @@ export class Flags {
     return this.#given.has(name);
   }
 
+  /** The names of the variables whose values are in effect. */
+  get variables(): string[] {
+    const origins = [...this.#given].filter(([name]) => this.#values.has(name)).map(([, { origin }]) => origin);
+    return origins.flatMap((origin) => /^variable (.*)/.exec(origin)?.[1] ?? []);
+  }
+
   origin(name: string): string {
     return this.#given.get(name)?.origin ?? `flag -${name}`;
   }

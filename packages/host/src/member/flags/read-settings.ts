@@ -84,6 +84,7 @@ export function readSettings(flags: Flags, warnings: FlagWarning[]): MemberSetti
     defragmentation: { stopsServing: gates.has('StopGRPCServiceOnDefrag') },
     log: readLog(flags, warnings),
     faultSwitches: flags.boolean('fault-switches'),
+    variables: flags.variables,
   };
 }
 

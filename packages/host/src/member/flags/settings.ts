@@ -31,6 +31,8 @@ export interface MemberSettings {
   readonly defragmentation: { readonly stopsServing: boolean };
   readonly log: LogSettings;
   readonly faultSwitches: boolean;
+  /** The names of the `ETCD_*` variables that went into these settings. */
+  readonly variables: readonly string[];
 }
 
 export interface ListenerSettings {

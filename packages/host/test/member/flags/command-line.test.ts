@@ -90,6 +90,7 @@ describe('variables', () => {
   it('stand in for flags, and a flag that wins is reported', async () => {
     const settings = await read(['--name', 'word'], { ETCD_NAME: 'env', ETCD_ELECTION_TIMEOUT: '500', ETCD_DATA_DIR: '' });
     expect(settings).toMatchObject({ name: 'word', dataDirectory: 'word.reknit', limits: { electionTimeout: 500 } });
+    expect(settings.variables).toEqual(['ETCD_ELECTION_TIMEOUT']);
     expect(settings.warnings).toEqual(['variable ETCD_NAME: flag -name takes precedence']);
   });
 

@@ -78,3 +78,7 @@ it.each([
 it('a missing file is refused', async () => {
   expect(await refusal(['--config-file', join(directory, 'none')])).toContain('cannot read --config-file');
 });
+
+it('an empty file, as a failed template leaves it, is reported', async () => {
+  expect((await read(file('# nothing\n'))).warnings).toEqual([expect.stringContaining('it sets nothing')]);
+});
