@@ -58,7 +58,7 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/turns/': [{ level: 1, format: 1 }],
 };
 
-export type Feature = 'alarms' | 'log-positions' | 'withdrawals' | 'users';
+export type Feature = 'alarms' | 'log-positions' | 'withdrawals' | 'users' | 'deferred-voters';
 
 /** Features that older versions would misunderstand although no format changes. */
 export const FEATURES: Readonly<Record<Feature, number>> = {
@@ -67,6 +67,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   withdrawals: 3,
   /** An older member would drop the users from the record of `default`, and would serve everybody. */
   users: 4,
+  /** An older leader would never give a vote to a pending member that has no plan. */
+  'deferred-voters': 4,
 };
 
 /** The level that this version speaks. */

@@ -50,13 +50,10 @@ test.each([
   expect(await refusalOf(...words)).toMatchObject({ text: expect.stringMatching(text), code });
 });
 
-test('a second change is told which one is under way, and that one can be taken back', async () => {
+test('a change that is under way is listed, and can be taken back', async () => {
   expect(await reknit('member', 'add', 'n4', '--peer-urls', 'http://127.0.0.1:1')).toBe(0);
   expect(output).toMatch(/It votes once it is up/);
   expect(output).toMatch(/reknit node --name n4 .*--initial-cluster-state existing .*n4=http:\/\/127.0.0.1:1/);
-  expect((await refusalOf('protocol', 'switch', 'zab')).text).toMatch(
-    /a reconfiguration is under way: adding member .*catching up.*; wait for its end, or end it with {2}reknit member cancel/,
-  );
   output = '';
   expect(await reknit('member', 'list')).toBe(0);
   expect(output).toMatch(/under way .*adding member .*: planned/);

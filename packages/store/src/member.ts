@@ -41,7 +41,7 @@ import { openLog } from './storage/open-log.js';
 const EXPIRE_EVERY: Millis = 100;
 
 export interface MemberEvents {
-  /** A leader of every keyspace is known and this member's attributes are published. */
+  /** A leader of every keyspace is known and this member's attributes are published. An added voter also has its vote. */
   ready(): void;
   /** The member cannot continue, but has lost nothing. The host should end the process with this error. */
   failed(error: StartError): void;
@@ -329,7 +329,7 @@ export class StoreMember {
   }
 
   #checkReady(): void {
-    if (!this.#published || !this.started) return;
+    if (!this.#published || !this.started || this.#membership.isPending) return;
     for (const group of this.#groups) if (!group.hasLeader) return;
     this.#ready = true;
     this.#events.ready();

@@ -73,6 +73,10 @@ export interface MemberOptions {
   /** How often an idle watcher gets a progress notification, if it asked for them; etcd's --watch-progress-notify-interval. */
   readonly watchProgressInterval: Millis;
   readonly segmentBytes?: number;
+  /** The limit on learners; etcd's --max-learners. The default is 1. */
+  readonly learnersMax?: number | undefined;
+  /** Whether MemberAdd is refused where etcd would call the cluster unhealthy; etcd's --strict-reconfig-check. The default is true. */
+  readonly strictReconfigCheck?: boolean;
   /** The alarm NOSPACE is raised when client data exceeds this size; etcd's --quota-backend-bytes. There is no default limit. */
   readonly quotaBytes?: number;
   /** How often all that is stored is read and checked, slowly. Default: ten minutes after the start, then every twelve hours. */

@@ -21,6 +21,8 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     ...(membership.protocol === undefined ? {} : { protocol: membership.protocol }),
     ...(quota.bytes === undefined ? {} : { quotaBytes: quota.bytes }),
     ...authOptions(settings.auth),
+    learnersMax: membership.learnersMax,
+    strictReconfigCheck: membership.strictReconfigCheck,
     supervised: process.env.REKNIT_LAUNCH !== undefined,
     processorTime,
     pagesHome: (_keyspace, directory) => lmdbPagesHome({ directory }),

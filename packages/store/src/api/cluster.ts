@@ -109,7 +109,7 @@ export function systemFor(member: ApiMember, context: CallContext, reply: Pick<U
 function additionOf(member: ApiMember, urls: readonly string[], learner: boolean): Change | Failure {
   const peerUrls = peerUrlsOf(urls);
   if (peerUrls === undefined) return EtcdErrors.badMemberUrls;
-  return { kind: 'add', id: newNodeId(member, peerUrls), peerUrls, learner };
+  return { kind: 'add', id: newNodeId(member, peerUrls), peerUrls, learner, strict: member.options.strictReconfigCheck ?? true };
 }
 
 export const newNodeId = (member: ApiMember, peerUrls: readonly string[]): ReturnType<typeof addedNodeId> =>

@@ -9,6 +9,7 @@ import { OpenCalls } from './concurrency/open-calls.js';
 import { configurationMethods } from './configuration.js';
 import type { ApiMember } from './context.js';
 import { electionMethods, observeHandler } from './election.js';
+import { FormingGate } from './forming-gate.js';
 import { healthMethods } from './health-service.js';
 import { kvMethods } from './kv.js';
 import { keepAliveHandler } from './lease/keep-alive.js';
@@ -39,6 +40,9 @@ const READS: ReadonlySet<string> = new Set([
   'RoleList',
 ]);
 
+/** These report on the member itself, so they do not wait for the cluster to form. */
+const ANSWERED_WHILE_FORMING = /^\/(reknit\.|etcdserverpb\.Maintenance\/Status$)/;
+
 export function servicesOf(member: ApiMember & { readonly isReady: boolean }): Services {
   const services = new Map<string, Method>();
   const add = (service: string, methods: Readonly<Record<string, UnaryHandler>>): void => {
@@ -61,6 +65,8 @@ export function servicesOf(member: ApiMember & { readonly isReady: boolean }): S
   for (const [path, method] of services) services.set(path, guarded(member, path, method));
   // Auth checks its callers itself, and health is open to everybody.
   add('etcdserverpb.Auth', authMethods(member));
+  const gate = new FormingGate(member);
+  for (const [path, method] of services) if (!ANSWERED_WHILE_FORMING.test(path)) services.set(path, gate.before(method));
   for (const [path, method] of healthMethods(member, services)) services.set(path, method);
   return services;
 }

@@ -22,7 +22,7 @@ import { Quarantine } from './quarantine.js';
 
 export interface CoordinatorHost {
   readonly runtime: Runtime;
-  readonly options: Pick<MemberOptions, 'protocol'>;
+  readonly options: Pick<MemberOptions, 'protocol' | 'learnersMax'>;
   readonly self: ClusterMember;
   readonly directory: DataDirectory;
   readonly membership: Membership;
@@ -59,6 +59,7 @@ export class ClusterCoordinator {
     const writer = links.writer.bind(links);
     const reconfiguration = new Reconfiguration({
       self: self.nodeId,
+      learnersMax: host.options.learnersMax,
       group: (keyspace) => groups.named(keyspace),
       known: () => membership.configuration,
       levelOf: host.levelOf,

@@ -4,7 +4,13 @@
 
 import type { NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
-import { type Configuration, decodeConfiguration, encodeConfiguration, type MemberRecord } from '../configuration/record.js';
+import {
+  type Configuration,
+  decodeConfiguration,
+  encodeConfiguration,
+  type MemberRecord,
+  type MemberRole,
+} from '../configuration/record.js';
 import type { MemberOptions } from '../options.js';
 import type { News } from '../peers/handshake.js';
 import { DataDirectory, removedError } from '../storage/data-directory.js';
@@ -41,7 +47,7 @@ export class Membership {
   #configuration: Configuration | undefined;
   readonly #self: NodeId;
   #cluster: Cluster;
-  #votes = true;
+  #role: MemberRole | undefined = 'voter';
 
   /** Throws StartError for a removed member. @param described the cluster of the flags, which counts until the first change */
   constructor(directory: DataDirectory, described: Cluster) {
@@ -62,7 +68,12 @@ export class Membership {
 
   /** Tells whether this member is a voter. */
   get votes(): boolean {
-    return this.#votes;
+    return this.#role === 'voter';
+  }
+
+  /** Tells whether this member was added as a voter and is still catching up. It refuses most requests until then. */
+  get isPending(): boolean {
+    return this.#role === 'pending';
   }
 
   /** The object is replaced as a whole when it changes. */
@@ -121,7 +132,7 @@ export class Membership {
 
   #show({ members }: Configuration): void {
     this.#cluster = { id: this.#id, token: this.#token, members: members.map((member) => memberOf(member)) };
-    this.#votes = members.some(({ id, role }) => id === this.#self && role === 'voter');
+    this.#role = members.find(({ id }) => id === this.#self)?.role;
   }
 
   /** Computes version 0, which is never stored. */

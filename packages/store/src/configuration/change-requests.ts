@@ -12,6 +12,8 @@ import { type Configuration, encodeEntry } from './record.js';
 const TRIES_MAX = 8;
 /** Nobody makes so many changes at once by hand. */
 const WAITING_MAX = 64;
+/** A learner reports its progress ten times a second, so a promotion waits this long for a report that shows it in sync. */
+const PROMOTION_WAIT: Millis = 500;
 
 /** Exactly one of the two is called, once. */
 export interface ChangeWaiter {
@@ -29,6 +31,7 @@ export interface ChangeRequestsHost extends ClusterView {
 
 interface Waiting {
   readonly id: string;
+  readonly askedAt: Millis;
   readonly deadline: Millis;
   readonly waiter: ChangeWaiter;
 }
@@ -37,6 +40,8 @@ export class ChangeRequests {
   readonly #host: ChangeRequestsHost;
   /** These requests wait for their plan to be carried out. */
   #waiting: Waiting[] = [];
+  /** These promotions wait for their learner's next report. */
+  readonly #promotions: { readonly request: Request; readonly waiting: Waiting }[] = [];
 
   constructor(host: ChangeRequestsHost) {
     this.#host = host;
@@ -45,11 +50,11 @@ export class ChangeRequests {
   request(request: Request, within: Millis, waiter: ChangeWaiter): void {
     const system = this.#host.system();
     if (system === undefined) return waiter.failed(EtcdErrors.noLeader);
-    if (this.#waiting.length >= WAITING_MAX) return waiter.failed(EtcdErrors.tooManyRequests);
-    const deadline = this.#host.now() + within;
+    if (this.#waiting.length + this.#promotions.length >= WAITING_MAX) return waiter.failed(EtcdErrors.tooManyRequests);
+    const askedAt = this.#host.now();
     system.read(
       {
-        ready: () => this.#decide(request, { id: request.id, deadline, waiter }, TRIES_MAX),
+        ready: () => this.#decide(request, { id: request.id, askedAt, deadline: askedAt + within, waiter }, TRIES_MAX),
         failed: (failure) => waiter.failed(failure),
       },
       within,
@@ -80,6 +85,7 @@ export class ChangeRequests {
   }
 
   expire(now: Millis): void {
+    for (const { request, waiting } of this.#promotions.splice(0)) this.#decide(request, waiting, TRIES_MAX);
     if (!this.#waiting.some(({ deadline }) => deadline <= now)) return;
     const late = this.#waiting.filter(({ deadline }) => deadline <= now);
     this.#waiting = this.#waiting.filter(({ deadline }) => deadline > now);
@@ -87,8 +93,7 @@ export class ChangeRequests {
   }
 
   close(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
+    const waiting = [...this.#waiting.splice(0), ...this.#promotions.splice(0).map((each) => each.waiting)];
     for (const { waiter } of waiting) waiter.failed(EtcdErrors.stopped);
   }
 
@@ -96,7 +101,7 @@ export class ChangeRequests {
     const now = this.#host.applied();
     if (now === undefined) return waiting.waiter.failed(EtcdErrors.noLeader);
     const decision = decide(now, request, this.#host);
-    if (decision.kind === 'refused') return waiting.waiter.failed(decision.failure);
+    if (decision.kind === 'refused') return this.#refuse(request, waiting, decision.failure);
     if (decision.kind === 'settled') return this.#settle(now, request.change, waiting);
     this.#write(now, decision.next, (taken, failure) => {
       if (failure !== undefined) waiting.waiter.failed(failure);
@@ -104,6 +109,12 @@ export class ChangeRequests {
       else if (tries > 1) this.#decide(request, waiting, tries - 1);
       else waiting.waiter.failed(EtcdErrors.tooManyRequests);
     });
+  }
+
+  #refuse(request: Request, waiting: Waiting, failure: Failure): void {
+    const isEarly = failure === EtcdErrors.learnerNotReady && this.#host.now() < waiting.askedAt + PROMOTION_WAIT;
+    if (isEarly) this.#promotions.push({ request, waiting });
+    else waiting.waiter.failed(failure);
   }
 
   #settle(now: Configuration, change: Change, waiting: Waiting): void {

@@ -15,7 +15,14 @@ const LEARNERS_MAX = 1;
 const REQUESTS_KEPT = 16;
 
 export type Change =
-  | { readonly kind: 'add'; readonly id: NodeId; readonly peerUrls: readonly string[]; readonly learner: boolean }
+  | {
+      readonly kind: 'add';
+      readonly id: NodeId;
+      readonly peerUrls: readonly string[];
+      readonly learner: boolean;
+      /** Applies etcd's check: the reachable voters must be a majority even if the new member counted and were down. */
+      readonly strict?: boolean;
+    }
   | { readonly kind: 'remove'; readonly member: NodeId }
   | { readonly kind: 'promote'; readonly member: NodeId }
   | { readonly kind: 'update'; readonly member: NodeId; readonly peerUrls: readonly string[] }
@@ -36,6 +43,8 @@ export interface Request {
 
 /** The other members, as seen by the member that is asked. */
 export interface ClusterView {
+  /** The limit on learners, if it is not etcd's default. */
+  readonly learnersMax?: number | undefined;
   /** Tells whether the link to that member is up. A member always reaches itself. */
   reaches(member: NodeId): boolean;
   /** A learner has nearly all of the log, and said so lately. */
@@ -58,7 +67,7 @@ export function decide(now: Configuration, request: Request, view: ClusterView):
   if (now.cancelled?.includes(id)) return refused(cancelledFailure);
   if (epoch !== undefined && epoch !== now.epoch) return refused(otherEpoch(epoch, now.epoch));
   if (change.kind === 'cancel') return cancel(now, id, change.plan);
-  if (now.plan !== undefined) return withPlan(now, now.plan, request);
+  if (now.plan !== undefined) return withPlan(now, now.plan, request, view);
   switch (change.kind) {
     case 'add':
       return add(now, id, change, view);
@@ -120,11 +129,15 @@ function add(now: Configuration, request: string, change: Change & { kind: 'add'
   const { id, peerUrls, learner } = change;
   const failure = newMemberFailure(now, id, peerUrls);
   if (failure !== undefined) return refused(failure);
+  const voters = voterIds(now.members);
+  // A single member can grow only by such an addition.
+  if (change.strict === true && voters.length > 1 && !hasMajority(voters, view, voters.length + 1))
+    return refused(EtcdErrors.unhealthy);
   if (learner) {
-    if (now.members.filter(({ role }) => role === 'learner').length >= LEARNERS_MAX) return refused(EtcdErrors.tooManyLearners);
+    const learners = now.members.filter(({ role }) => role === 'learner');
+    if (learners.length >= (view.learnersMax ?? LEARNERS_MAX)) return refused(EtcdErrors.tooManyLearners);
     return next({ ...requested(now, request), members: changed(now.members, newMember(id, peerUrls, 'learner')) });
   }
-  const voters = voterIds(now.members);
   if (!keepsQuorum(voters, voters, view)) return refused(EtcdErrors.unhealthy);
   return planned(now, request, { kind: 'add', member: id }, [...voters, id], newMember(id, peerUrls, 'pending'));
 }
@@ -188,11 +201,29 @@ function finishUpgrade(now: Configuration, view: ClusterView): Decision {
   return upgrade.waitsFor.length > 0 ? refused(unfinished(upgrade)) : next({ ...after(now), level: upgrade.to });
 }
 
-/** Removing the member that a plan announced cancels the plan. Any other change is refused. */
-function withPlan(now: Configuration, plan: Plan, { id, change }: Request): Decision {
+/**
+ * Removing the member that a plan announced cancels the plan. A plan that adds a voter which has never started gives way: the member
+ * stays pending, and `resumed` plans its vote once it has joined. No stop-sign can be in flight then, because a plan stops only
+ * after its new member has joined. Any other change is refused.
+ */
+function withPlan(now: Configuration, plan: Plan, request: Request, view: ClusterView): Decision {
+  const { id, change } = request;
   const announced = plan.change.kind === 'promote' ? undefined : newcomer(plan);
   if (change.kind === 'remove' && change.member === announced) return cancel(now, id, plan.id);
-  return refused(underWay(plan, now.members));
+  const hasJoined = now.members.some((member) => member.id === announced && member.incarnation !== undefined);
+  if (plan.change.kind !== 'add' || hasJoined || !speaks(now, 'deferred-voters')) return refused(underWay(plan, now.members));
+  return decide({ ...requested(now, plan.id), version: now.version }, request, view);
+}
+
+/** Plans the vote of a pending member whose plan gave way. Returns undefined if there is none that has joined and is reachable. */
+export function resumed(now: Configuration, view: Pick<ClusterView, 'reaches'>): Configuration | undefined {
+  const member = now.members.find(
+    ({ id, role, incarnation }) => role === 'pending' && incarnation !== undefined && view.reaches(id),
+  );
+  if (member === undefined || now.plan !== undefined) return undefined;
+  const { id } = member;
+  const decision = planned(now, `add ${id} at ${now.version}`, { kind: 'add', member: id }, [...voterIds(now.members), id]);
+  return decision.kind === 'next' ? decision.next : undefined;
 }
 
 function cancel(now: Configuration, request: string, wanted: string | undefined): Decision {
@@ -248,10 +279,11 @@ const newMember = (id: NodeId, peerUrls: readonly string[], role: MemberRole): M
 
 /** A majority must be reachable both to decide the change and to continue after it. */
 function keepsQuorum(before: readonly NodeId[], later: readonly NodeId[], view: ClusterView): boolean {
-  const within = (voters: readonly NodeId[]): boolean =>
-    voters.filter((voter) => view.reaches(voter)).length > Math.floor(voters.length / 2);
-  return within(before) && within(later);
+  return hasMajority(before, view) && hasMajority(later, view);
 }
+
+const hasMajority = (voters: readonly NodeId[], view: ClusterView, size: number = voters.length): boolean =>
+  voters.filter((voter) => view.reaches(voter)).length > Math.floor(size / 2);
 
 /** Adds the member, or replaces its record. */
 function changed(members: readonly MemberRecord[], member: MemberRecord): readonly MemberRecord[] {

@@ -10,7 +10,7 @@ import type { Group } from '../group/group.js';
 import { mostUpToDate } from '../group/leadership.js';
 import { KEYSPACES, type KeyspaceName } from '../options.js';
 import { ChangeRequests, type ChangeWaiter } from './change-requests.js';
-import { closed, closedUnchanged, type Request, stopping } from './changes.js';
+import { closed, closedUnchanged, type Request, resumed, stopping } from './changes.js';
 import { learnersOf } from './epoch-at-start.js';
 import { groupRecordOf } from './group-record.js';
 import { LearnerProgress } from './learner-progress.js';
@@ -23,6 +23,7 @@ const ORDER: readonly KeyspaceName[] = ['default', '_system'];
 
 export interface ReconfigurationHost {
   readonly self: NodeId;
+  readonly learnersMax?: number | undefined;
   group(keyspace: KeyspaceName): Group | undefined;
   /** Returns the newest configuration that this member knows, or undefined before the genesis. */
   known(): Configuration | undefined;
@@ -49,6 +50,7 @@ export class Reconfiguration {
     this.#host = host;
     this.#progress = new LearnerProgress(host);
     this.#requests = new ChangeRequests({
+      learnersMax: host.learnersMax,
       system: () => host.group('_system'),
       applied: () => this.applied,
       reaches: (node) => host.reaches(node),
@@ -103,6 +105,7 @@ export class Reconfiguration {
     this.#requests.expire(now);
     this.#progress.tick();
     this.#drive();
+    this.#resumeAddition();
     this.#raiseLevel();
   }
 
@@ -123,6 +126,19 @@ export class Reconfiguration {
     }
     const system = this.#host.group('_system');
     if (system?.status.role === 'leader') this.#advance(configuration, plan);
+  }
+
+  #resumeAddition(): void {
+    const now = this.applied;
+    if (this.#proposing || now === undefined || resumed(now, this.#host) === undefined) return;
+    if (this.#host.group('_system')?.status.role !== 'leader') return;
+    this.#proposing = true;
+    this.#requests.propose(
+      (current) => resumed(current, this.#host),
+      () => {
+        this.#proposing = false;
+      },
+    );
   }
 
   /** Raises the cluster's level where that needs no operator. */

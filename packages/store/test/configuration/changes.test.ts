@@ -91,6 +91,14 @@ describe('a change of the configuration', () => {
       expect(text(ask(busy, change))).toMatch(/under way: switching to paxos \(catching up\); .*reknit member cancel/);
   });
 
+  it('is refused during an addition once the new voter has joined, or while an older version may lead', () => {
+    const announced = taken(ask({ ...THREE, level: newestLevel() }, addition(4)));
+    const deferred = taken(ask(announced, addition(5)));
+    expect(deferred).toMatchObject({ version: announced.version + 1, plan: { change: { member: id(5) } } });
+    expect(text(ask(pinned(announced, id(4), 'n4', 'disk 4')!, addition(5)))).toMatch(/under way: adding member n4/);
+    expect(text(ask({ ...announced, level: 3 }, addition(5)))).toMatch(/under way: adding member/);
+  });
+
   it('asked twice under one id is one change, before and after it is done (stop-signs, rule 12)', () => {
     const request = { id: 'once', epoch: 1, change: { kind: 'switch', protocol: 'zab' } } as const;
     const planned = taken(decide(THREE, request, ALL_UP));

@@ -40,7 +40,6 @@ describe('a new member', () => {
     expect(own.put({ key: bytes('k1') }).failure?.message).toBe('etcdserver: rpc not supported for learner');
     expect(own.memberList(false).failure?.message).toBe('etcdserver: rpc not supported for learner');
     expect(voters(n4)).not.toContain(nodeIdOf(idOf(n4)));
-    cluster.run(500);
     expect(client.memberPromote(idOf(n4)).value?.members.map(({ isLearner }) => isLearner)).toEqual([false, false, false, false]);
     cluster.until(() => voters(n4).includes(nodeIdOf(idOf(n4))) && voters(n4, '_system').length === 4, 'it votes everywhere');
     cluster.until(() => !n4.member.isLearner, 'it knows');
@@ -60,6 +59,43 @@ describe('a new member', () => {
     cluster.until(() => n4.ready && voters(n4).length === 4 && voters(n4, '_system').length === 4, 'it votes');
     settled(cluster);
     expect(cluster.members.flatMap(({ failures }) => failures)).toEqual([]);
+  });
+
+  it('added as a voter is ready only when it accepts writes', () => {
+    const cluster = new TestCluster(3).started();
+    callsOf(cluster, cluster.leader()).memberAdd([url('n4')]);
+    const n4 = cluster.newcomer('n4').start();
+    cluster.until(() => n4.ready, 'it is ready');
+    expect(callsOf(cluster, n4).put({ key: bytes('k') }).failure).toBeUndefined();
+  });
+
+  it('added as a voter blocks no other change before it has started, and still gets its vote', () => {
+    const cluster = new TestCluster(3).started();
+    const client = callsOf(cluster, cluster.leader());
+    cluster.until(() => cluster.leader().member.reconfiguration.applied?.level !== undefined, 'the cluster has its level');
+    for (const name of ['n4', 'n5']) expect(client.memberAdd([url(name)]).failure).toBeUndefined();
+    expect(change(cluster, cluster.leader(), { kind: 'switch', protocol: 'zab' })).toMatchObject({ protocol: 'zab' });
+    expect(voters(cluster.leader())).toHaveLength(3);
+    const added = ['n4', 'n5'].map((name) => cluster.newcomer(name).start());
+    cluster.until(() => added.every((each) => each.ready && voters(each).length === 5), 'both vote');
+    expect(cluster.members.flatMap(({ failures }) => failures)).toEqual([]);
+  });
+
+  it.each([
+    [true, 'etcdserver: unhealthy cluster'],
+    [false, undefined],
+  ])('with strictReconfigCheck %s and one of three down is answered with %s', (strictReconfigCheck, message) => {
+    const cluster = new TestCluster(3, { strictReconfigCheck }).started();
+    cluster.follower().machine.kill();
+    cluster.run(3000);
+    expect(callsOf(cluster, cluster.leader()).memberAdd([url('n4')]).failure?.message).toBe(message);
+  });
+
+  it('is refused as a learner beyond learnersMax', () => {
+    const cluster = new TestCluster(3, { learnersMax: 2 }).started();
+    const client = callsOf(cluster, cluster.leader());
+    const failures = ['n4', 'n5', 'n6'].map((name) => client.memberAdd([url(name)], true).failure?.message);
+    expect(failures).toEqual([undefined, undefined, 'etcdserver: too many learner members in cluster']);
   });
 
   it('that nobody announced is not let in', () => {

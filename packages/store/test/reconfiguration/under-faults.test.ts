@@ -142,10 +142,7 @@ it('a change that is under way can be cancelled, and the member that it announce
   const cluster = new TestCluster(3).started();
   const client = callsOf(cluster, cluster.leader());
   client.memberAdd(['http://n4:2380']);
-  expect(client.memberAdd(['http://n5:2380']).failure?.message).toMatch(
-    /a reconfiguration is under way: adding member .*catching up/,
-  );
-  expect(change(cluster, cluster.follower(), { kind: 'cancel', plan: undefined })).toMatchObject({ version: 2 });
+  expect(change(cluster, cluster.follower(), { kind: 'cancel', plan: undefined })).toMatchObject({ removed: { length: 1 } });
   const n4 = cluster.newcomer('n4').start();
   cluster.until(() => n4.failures.length > 0, 'it is refused');
   expect(client.memberList(true).value?.members).toHaveLength(3);

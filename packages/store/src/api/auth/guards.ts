@@ -1,10 +1,11 @@
 // The guard in front of the gRPC methods while authentication is on. A method that is not listed here needs the role root.
+
 import { MalformedBytesError } from '@reknit/base';
 import { AlarmAction, decodeAlarmRequest } from '@reknit/etcd-api';
 import type { BidirectionalHandler, CallContext, Failure, Method, RequestStream, UnaryReply } from '@reknit/grpc';
-import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { type ApiMember, KEYSPACE_METADATA } from '../context.js';
+import { HeldStream, IGNORED } from '../held-stream.js';
 import { systemRefusal } from './cluster-proof.js';
 import { type AccessCheck, denial, tokenOf } from './identify.js';
 
@@ -77,8 +78,6 @@ function isBehindToken(member: ApiMember, { auth, space }: Group, context: CallC
   return token !== undefined && !member.closed && auth.tokens.isAhead(token, auth.access, space.applied.index);
 }
 
-const IGNORED: RequestStream = { onMessage: () => undefined, onEnd: () => undefined };
-
 function guardedStream(member: ApiMember, rule: Rule, handle: BidirectionalHandler): BidirectionalHandler {
   return (context, reply) => {
     const group = member.authEnabled ? member.group('default') : undefined;
@@ -94,46 +93,4 @@ function guardedStream(member: ApiMember, rule: Rule, handle: BidirectionalHandl
     group.read({ ready: () => held.release(context.open ? open : () => IGNORED), failed: (failure) => held.fail(failure) });
     return held;
   };
-}
-
-/** Bounds what a stream holds while it waits, where each message counts 100 bytes more than its length. */
-const HELD_BYTES_MAX = 1024 * 1024;
-
-/** Keeps the requests of a stream until its handler can be opened. */
-class HeldStream implements RequestStream {
-  readonly #fail: (failure: Failure) => void;
-  #messages: Uint8Array[] = [];
-  #bytes = 0;
-  #ended = false;
-  #target: RequestStream | undefined;
-
-  constructor(fail: (failure: Failure) => void) {
-    this.#fail = fail;
-  }
-
-  onMessage(request: Uint8Array): void {
-    if (this.#target !== undefined) return this.#target.onMessage(request);
-    this.#bytes += request.length + 100;
-    if (this.#bytes > HELD_BYTES_MAX) this.fail(EtcdErrors.tooManyRequests);
-    else this.#messages.push(new Uint8Array(request));
-  }
-
-  onEnd(): void {
-    this.#ended = true;
-    this.#target?.onEnd();
-  }
-
-  release(open: () => RequestStream): void {
-    if (this.#target !== undefined) return;
-    this.#target = open();
-    for (const message of this.#messages.splice(0)) this.#target.onMessage(message);
-    if (this.#ended) this.#target.onEnd();
-  }
-
-  fail(failure: Failure): void {
-    if (this.#target !== undefined) return;
-    this.#target = IGNORED;
-    this.#messages = [];
-    this.#fail(failure);
-  }
 }
