@@ -14,7 +14,7 @@ export interface MemberPlace {
   readonly directory: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** Only ZooKeeper has an election port. */
+  /** ZooKeeper holds its elections on this port. The others serve TLS to clients on it, if they do. */
   readonly electionPort: number;
 }
 
@@ -67,6 +67,19 @@ export function findSystem(name: SystemName, options: SystemOptions): System | T
     prepare: () => {},
   };
 }
+
+/** Returns the system with TLS between its members, and for clients on a second port. The harness still uses the first port. */
+export const withTls = (system: System): System => ({
+  ...system,
+  words: (self, all) => [
+    ...system.words(self, all).map((word) => {
+      if (word.startsWith('--listen-client-urls=')) return `${word},https://127.0.0.1:${self.electionPort}`;
+      return /^--(.*-peer-urls|initial-cluster)=/.test(word) ? word.replaceAll('http://', 'https://') : word;
+    }),
+    '--auto-tls',
+    '--peer-auto-tls',
+  ],
+});
 
 export const describeMissing = ({ file, install }: Tool): string => `${file} is missing, and left out. To install it: ${install}`;
 

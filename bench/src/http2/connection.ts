@@ -1,5 +1,6 @@
 // A link connects a protocol to a socket. It answers everything that one read brings in with one write.
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { Calls } from './calls.js';
 import type { HeaderBlocks } from './request-headers.js';
 
@@ -32,15 +33,23 @@ export class Link<P extends Protocol> {
   #now = 0;
   #open = true;
 
-  constructor(port: number, protocol: P, events: LinkEvents) {
+  constructor(port: number, protocol: P, events: LinkEvents, security: 'plain' | 'tls' = 'plain') {
     this.protocol = protocol;
     this.#events = events;
-    this.#socket = connect({
+    const options = {
       host: '127.0.0.1',
       port,
       noDelay: true,
-      onread: { buffer: Buffer.allocUnsafeSlow(READ_BYTES), callback: (count, buffer) => this.#read(buffer, count) },
-    });
+      onread: {
+        buffer: Buffer.allocUnsafeSlow(READ_BYTES),
+        callback: (count: number, buffer: Uint8Array) => this.#read(buffer, count),
+      },
+    };
+    // The members have made their own certificates, so there is nothing to verify them against.
+    this.#socket =
+      security === 'tls'
+        ? connectTls({ ...options, ALPNProtocols: ['h2'], rejectUnauthorized: false }).setNoDelay()
+        : connect(options);
     this.#socket.once('connect', () => this.flush());
     this.#socket.once('error', (error) => this.#end(error.message));
     this.#socket.once('close', () => this.#end('the server closed the connection'));

@@ -5,10 +5,14 @@ import { requestHeaders } from '../http2/request-headers.js';
 import { syncRequest } from '../zookeeper/jute.js';
 import { ZooKeeperRequests } from '../zookeeper/requests.js';
 import { Session } from '../zookeeper/session.js';
+import { GatewayCalls, GatewayPuts } from './gateway-calls.js';
 import { METHODS, type RequestKind, RequestMessages, type RequestSource } from './requests.js';
 
 /** The client protocol that a system speaks. */
 export type Dialect = 'etcd' | 'zookeeper';
+
+/** These are the other ways in which etcd's API can be reached. The gateway is measured with puts only. */
+export type Transport = 'tls' | 'gateway';
 
 export interface RequestCalls extends Protocol {
   readonly inFlight: number;
@@ -25,24 +29,33 @@ export interface RequestTarget {
   readonly dialect: Dialect;
   readonly kind: RequestKind;
   readonly port: number;
+  readonly transport?: Transport | undefined;
   /** The deadline in gRPC's notation. ZooKeeper has none. */
   readonly deadline?: string;
 }
 
 export function connectRequests(target: RequestTarget, events: ConnectionEvents): RequestLink {
   const onReply = (sentAt: number, bytes: number): void => events.reply(sentAt, bytes, link.now);
-  const link: RequestLink = new Link<RequestCalls>(target.port, protocolOf(target, onReply), events);
+  const link: RequestLink = new Link<RequestCalls>(
+    target.port,
+    protocolOf(target, onReply),
+    events,
+    target.transport === 'tls' ? 'tls' : 'plain',
+  );
   return link;
 }
 
 function protocolOf(
-  { dialect, kind, port, deadline }: RequestTarget,
+  { dialect, kind, port, deadline, transport }: RequestTarget,
   onReply: (sentAt: number, bytes: number) => void,
 ): RequestCalls {
   if (dialect === 'zookeeper') return new Session(onReply, kind === 'range' ? syncRequest(Buffer.from('/bench')) : undefined);
+  if (transport === 'gateway') return new GatewayCalls(onReply);
   const more = deadline === undefined ? {} : { 'grpc-timeout': deadline };
   return new Calls(requestHeaders(`127.0.0.1:${port}`, METHODS[kind], more), onReply);
 }
 
-export const requestsOf = (dialect: Dialect, kind: RequestKind): RequestSource =>
-  dialect === 'zookeeper' ? new ZooKeeperRequests(kind) : new RequestMessages(kind);
+export function requestsOf(dialect: Dialect, kind: RequestKind, transport?: Transport): RequestSource {
+  if (dialect === 'zookeeper') return new ZooKeeperRequests(kind);
+  return transport === 'gateway' ? new GatewayPuts() : new RequestMessages(kind);
+}

@@ -1,7 +1,7 @@
 // Makes a number of requests. Closed loop: so many in flight, the next one leaves when a reply has come. Open loop: requests are
 // due at a constant rate, whatever becomes of the others, and their latency counts from when they were due: what waits for a
 // stalled server, or for us, is charged with its wait.
-import { connectRequests, type Dialect, type RequestCalls, type RequestLink, requestsOf } from './calls-of.js';
+import { connectRequests, type Dialect, type RequestCalls, type RequestLink, requestsOf, type Transport } from './calls-of.js';
 import { Histogram, type Percentiles } from './histogram.js';
 import { type RequestKind, type RequestSource, VALUE_BYTES } from './requests.js';
 import { Schedule } from './schedule.js';
@@ -12,6 +12,7 @@ export type Pace = { readonly inFlight: number } | { readonly perSecond: number 
 export interface UnaryJob {
   readonly dialect: Dialect;
   readonly kind: RequestKind;
+  readonly transport?: Transport | undefined;
   /** Connections are assigned to these ports in turn. */
   readonly ports: readonly number[];
   readonly connections: number;
@@ -63,7 +64,7 @@ class UnaryLoad {
     this.#job = job;
     this.#resolve = resolve;
     this.#reject = reject;
-    this.#messages = requestsOf(job.dialect, job.kind);
+    this.#messages = requestsOf(job.dialect, job.kind, job.transport);
     this.#replyBytesMin = job.kind === 'put' ? 1 : VALUE_BYTES;
     this.#inFlightMax = 'inFlight' in job.pace ? job.pace.inFlight / job.connections : Number.POSITIVE_INFINITY;
     this.#waiting = job.connections;
@@ -72,9 +73,9 @@ class UnaryLoad {
 
   #connect(port: number): RequestLink {
     let settled = false;
-    const { dialect, kind } = this.#job;
+    const { dialect, kind, transport } = this.#job;
     const link = connectRequests(
-      { dialect, kind, port },
+      { dialect, kind, port, transport },
       {
         reply: (sentAt, bytes, now) => this.#reply(sentAt, bytes, now),
         turn: (now) => {

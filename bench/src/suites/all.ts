@@ -127,7 +127,9 @@ async function throughput(kind: ThroughputKind, common: Common, options: Options
       ? rates.map((perSecond) => ({ perSecond }))
       : (options.inFlight ?? IN_FLIGHT[kind]).map((inFlight) => ({ inFlight }));
   const operation = kind === 'range' ? kind : 'put';
-  return { samples: await measureThroughput({ ...common, kind: operation, paces, requests, withH2load }) };
+  return {
+    samples: await measureThroughput({ ...common, kind: operation, paces, requests, withH2load, withTransports: kind === 'put' }),
+  };
 }
 
 function hasH2load({ report }: Common): boolean {

@@ -2,7 +2,8 @@
 // measures every system once, one after the other, each alone on the machine and over an empty directory.
 import { join } from 'node:path';
 import { Cluster, type MemberProcess } from '../cluster/cluster.js';
-import type { System } from '../cluster/systems.js';
+import { type System, withTls } from '../cluster/systems.js';
+import type { Transport } from '../load/calls-of.js';
 import type { RequestKind } from '../load/requests.js';
 import { spawnLoad } from '../load/spawn-load.js';
 import type { Pace, UnaryJob, UnaryResult } from '../load/unary-load.js';
@@ -19,6 +20,8 @@ export interface ThroughputSettings {
   readonly requests: number;
   readonly directory: string;
   readonly withH2load: boolean;
+  /** Whether puts are also measured through the JSON gateway and with TLS. */
+  readonly withTransports: boolean;
   readonly report: (line: string) => void;
 }
 
@@ -27,6 +30,11 @@ const WARM_UP_REQUESTS = 20_000;
 const CONNECTIONS = 10;
 const SINGLE_SHARE = 20;
 const OPEN_SECONDS = 5;
+const TLS_IN_FLIGHT = 1000;
+/** Each of these has a connection of its own. */
+const GATEWAY_IN_FLIGHT = 100;
+/** The gateway is slower than gRPC, so its row has only this part of the requests. */
+const GATEWAY_SHARE = 2;
 const H2LOAD_IN_FLIGHT = 100;
 /** Two rounds suffice, because the generators differ by the same amount in each. */
 const GENERATOR_ROUNDS = 2;
@@ -49,6 +57,7 @@ interface Load {
   readonly requests: number;
   readonly keys: number;
   readonly firstKey: number;
+  readonly transport?: Transport;
 }
 
 interface Outcome {
@@ -69,6 +78,38 @@ class SystemRound {
   }
 
   async run(): Promise<readonly Sample[]> {
+    const plain = await this.#runPlain();
+    return this.#hasTransports ? [...plain, await this.#runTls()] : plain;
+  }
+
+  get #hasTransports(): boolean {
+    return this.#settings.withTransports && this.#system.dialect === 'etcd';
+  }
+
+  async #runTls(): Promise<Sample> {
+    const cluster = await Cluster.start(withTls(this.#system), join(this.#settings.directory, this.#system.name));
+    try {
+      const leader = await cluster.whole();
+      await this.#warmUp(leader);
+      const load = this.#load('put', { inFlight: TLS_IN_FLIGHT });
+      return await this.#sample(cluster, leader, { ...load, operation: 'put (TLS)', transport: 'tls' });
+    } finally {
+      await cluster.stop();
+    }
+  }
+
+  async #sampleGateway(cluster: Cluster, leader: MemberProcess): Promise<Sample> {
+    const requests = Math.ceil(this.#settings.requests / GATEWAY_SHARE);
+    const puts = (count: number): Load => ({
+      ...this.#load('put', { inFlight: GATEWAY_IN_FLIGHT }, count),
+      operation: 'put (gateway)',
+      transport: 'gateway',
+    });
+    await this.#drive(leader, puts(Math.min(WARM_UP_REQUESTS, requests)));
+    return this.#sample(cluster, leader, puts(requests));
+  }
+
+  async #runPlain(): Promise<readonly Sample[]> {
     const { kind, paces, requests, withH2load, directory } = this.#settings;
     const cluster = await Cluster.start(this.#system, join(directory, this.#system.name));
     const samples: Sample[] = [];
@@ -76,6 +117,7 @@ class SystemRound {
       const leader = await cluster.whole();
       await this.#warmUp(leader);
       for (const pace of paces) samples.push(await this.#sample(cluster, leader, this.#load(kind, pace)));
+      if (this.#hasTransports) samples.push(await this.#sampleGateway(cluster, leader));
       if (withH2load && this.#round <= GENERATOR_ROUNDS && this.#system.dialect === 'etcd')
         samples.push(...(await this.#compareGenerators(cluster, leader, requests)));
     } finally {
@@ -100,8 +142,7 @@ class SystemRound {
     );
   }
 
-  #load(kind: RequestKind, pace: Pace): Load {
-    const all = this.#settings.requests;
+  #load(kind: RequestKind, pace: Pace, all: number = this.#settings.requests): Load {
     const requests = requestsAt(pace, all);
     if (kind === 'range') return { operation: kind, kind, pace, requests, keys: all, firstKey: 0 };
     const firstKey = this.#nextKey;
@@ -110,8 +151,10 @@ class SystemRound {
   }
 
   #job(leader: MemberProcess, load: Omit<Load, 'operation'>): UnaryJob {
-    const connections = 'inFlight' in load.pace ? Math.min(CONNECTIONS, load.pace.inFlight) : CONNECTIONS;
-    return { ...load, dialect: this.#system.dialect, ports: [leader.place.clientPort], connections };
+    const connectionsMax = load.transport === 'gateway' ? GATEWAY_IN_FLIGHT : CONNECTIONS;
+    const connections = 'inFlight' in load.pace ? Math.min(connectionsMax, load.pace.inFlight) : connectionsMax;
+    const port = load.transport === 'tls' ? leader.place.electionPort : leader.place.clientPort;
+    return { ...load, dialect: this.#system.dialect, ports: [port], connections };
   }
 
   /** Runs the same load from both generators, to show what they cost themselves. */
