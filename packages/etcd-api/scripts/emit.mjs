@@ -3,7 +3,7 @@
 
 const BANNER = '// Generated from ../../proto by scripts/generate.mjs: change those, not this.';
 
-/** Per kind of field: TypeScript type, default, wire type, reader call, writer call, test whether it must be written. */
+/** Each kind of field has a TypeScript type, a default, a wire type, a reader call, a writer call, and a test for presence. */
 const SCALARS = {
   bytes: ['Uint8Array', 'EMPTY_BYTES', 2, 'bytes', 'bytes', (value) => `${value}.length !== 0`],
   string: ['string', "''", 2, 'string', 'string', (value) => `${value} !== ''`],
@@ -163,7 +163,7 @@ function readMessageCase(field) {
 const readCase = (tag, body) => [`      case ${tag}:`, ...[...body, 'break;'].map((line) => `        ${line}`)];
 const readBlockCase = (tag, body) => [`      case ${tag}: {`, ...[...body, 'break;'].map((line) => `        ${line}`), '      }'];
 
-/** Only embedded messages: a scalar of a oneof is read by its target, which is not in the oneof. */
+/** Only embedded messages clear their siblings. Among the scalars of a oneof, a field outside it (`target`) says which counts. */
 const clearSiblings = (field) => (field.kind === 'message' ? field.oneofSiblings.map((name) => `${name} = undefined;`) : []);
 
 function emitWrite({ name, fields }) {

@@ -20,7 +20,7 @@ import {
   undecidedOf,
 } from './server.js';
 
-/** What a call needs of its stream. After `sendStatus`, `sendUnary` or `abandoned` nothing more is asked of it. */
+/** The transport of one call. It is not used after `sendStatus`, `sendUnary` or `abandoned`. */
 export interface CallWire {
   readonly authority: string;
   readonly peer: string;
@@ -34,7 +34,7 @@ export interface CallWire {
   sendStatus(failure: Failure | undefined): void;
 }
 
-/** What all calls of a server share. */
+/** All calls of a server share this object. */
 export interface CallEnvironment {
   readonly receiveBytesMax: number;
   readonly deadlines: Deadlines;

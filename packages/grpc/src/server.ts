@@ -28,7 +28,7 @@ export interface Failure {
   readonly message: string;
 }
 
-/** What a call brings besides its messages. */
+/** The metadata, the deadline and the state of a call. */
 export interface CallContext {
   /** Takes a name in lower case, and returns the first value if there are several. */
   metadata(name: string): string | undefined;

@@ -1,4 +1,4 @@
-// What a gRPC client relies on, shown with @grpc/grpc-js against every back end.
+// These tests check what a gRPC client relies on, with @grpc/grpc-js as the client.
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import * as grpc from '@grpc/grpc-js';

@@ -78,7 +78,7 @@ test('a call that is read after a stall of the loop has all of its time', async 
   vi.spyOn(performance, 'now').mockImplementation(() => real() + stalled);
   const outcome = deferred<boolean>();
   const contexts: CallContext[] = [];
-  // Of a method of this kind the service hears at the call's headers, before the next ones are read.
+  // A bidirectional handler runs as soon as the headers of its call are read, before those of the next call.
   const method: Method = {
     kind: 'bidirectional',
     handle: (context) => {
@@ -91,7 +91,7 @@ test('a call that is read after a stall of the loop has all of its time', async 
   const [host, port] = harness.address.split(':');
   const socket = connect(Number(port), host);
   const call = (stream: number, timeout: string): Buffer => headers(stream, [...COMPLETE, ...field('grpc-timeout', timeout)]);
-  // In one piece: no timer comes between the stall at the first call and the calls behind it.
+  // One write ensures that no timer runs between the stall at the first call and the calls behind it.
   socket.write(Buffer.concat([GREETING, call(1, '9H'), call(3, '30M'), call(5, '1m')]));
   expect(await outcome.promise).toBe(true);
   socket.destroy();

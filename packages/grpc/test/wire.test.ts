@@ -1,4 +1,4 @@
-// What only a bare HTTP/2 client shows: odd framing, deadlines that the client itself does not keep, malformed requests.
+// A bare HTTP/2 client sends odd framing, malformed requests, and deadlines that it does not enforce itself.
 import { connect } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
 import { type Method, Status } from '../src/index.js';

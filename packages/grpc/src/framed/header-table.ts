@@ -27,7 +27,7 @@ const STATIC: readonly (readonly [string, string])[] = [
 /** The only entry of the static table that no request may hold. */
 export const TRANSFER_ENCODING_INDEX: number = STATIC.findIndex(([name]) => name === 'transfer-encoding') + 1;
 
-/** What a field counts for besides its name and value, in tables and lists (RFC 9113, section 6.5.2). */
+/** Each field counts this much beyond its name and value, in tables and lists (RFC 9113, section 6.5.2). */
 export const FIELD_OVERHEAD_BYTES = 32;
 
 export class HeaderTable {

@@ -15,7 +15,7 @@ export interface ScheduledStream {
 export type SocketState = 'open' | 'paused' | 'full';
 
 export class SendScheduler {
-  /** What all streams together may send. */
+  /** The bytes that all streams together may still send. */
   window: number = DEFAULT_WINDOW_BYTES;
   /** The window of each stream is computed from this value, so that a new setting is one assignment. */
   initialWindow: number = DEFAULT_WINDOW_BYTES;

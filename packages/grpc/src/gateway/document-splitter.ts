@@ -24,7 +24,7 @@ export class DocumentSplitter {
     for (let at = from; at < chunk.length; at++) {
       const byte = chunk[at]!;
       if (this.#string !== 'outside') this.#readString(byte);
-      // What is no object cannot be a request, and the parser says why.
+      // Only an object can be a request. Anything else goes to the parser, which says what is wrong.
       else if (this.#depth === 0 && byte > SPACE && byte !== OPENING) return chunk.length;
       else if (this.#closesDocument(byte)) return at + 1;
     }
