@@ -13,6 +13,21 @@ export {
   utf8Encode,
 } from './bytes.js';
 export { checkOptions, type OptionRule, type OptionRules, optionRule } from './check-options.js';
+export {
+  acceptedSecrets,
+  type ClusterSecret,
+  challengeIn,
+  challengeText,
+  currentSecret,
+  derivedSecret,
+  isDerivedSecret,
+  PROOF_HEADER,
+  PROOF_OFFER,
+  provenText,
+  type RotatingSecret,
+  SECRET_ID_BYTES,
+  SECRET_ID_TEXT,
+} from './cluster-secret.js';
 export { crc32c, crc32cOf } from './crc32c.js';
 export { formatDuration, parseDuration, parseLenientDuration } from './duration.js';
 export {

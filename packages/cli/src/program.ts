@@ -1,4 +1,5 @@
 // The command tree. Each command's code is loaded when it runs, so that `--help` and quick commands stay quick.
+
 import { Command, CommanderError, Option } from 'commander';
 import { parseEndpoints } from './cluster/find-cluster.js';
 import { LAYOUT_DEFAULTS, PROTOCOLS } from './cluster/layout.js';
@@ -9,6 +10,7 @@ import { addDesiredState } from './commands/declare-desired-state.js';
 import { addMember, addProtocol, addUpgrade } from './commands/declare-membership.js';
 import { addOperations } from './commands/declare-operations.js';
 import { addRing } from './commands/declare-ring.js';
+import { addTrust } from './commands/declare-trust.js';
 import { DRILL_WORDS, parseSubject } from './drill/subjects.js';
 import { EXIT } from './exit-codes.js';
 import { duration, durationFrom, ENDPOINTS, oneOf, whole } from './flag-values.js';
@@ -72,6 +74,7 @@ function createProgram(done: Done): Command {
   addProtocol(program, done);
   addUpgrade(program, done);
   addCerts(program, done);
+  addTrust(program, done);
   addPause(program, done);
   addBundle(program, done);
   addDemo(program, done);

@@ -1,4 +1,5 @@
 // The client as applications see it, put together from its parts.
+
 import { checkOptions, optionRule } from '@reknit/base';
 import { Caller } from './caller.js';
 import { type ConfigurationClient, configurationClient } from './configuration.js';
@@ -14,6 +15,7 @@ import { parseEndpoint } from './node/connect.js';
 import { createNodeTransport } from './node/transport.js';
 import { type ClientOptions, resolveOptions } from './options.js';
 import { prefixedContext } from './prefix.js';
+import { provingTransport } from './proof.js';
 import type { ConnectionEvent } from './transport.js';
 import type { Codec } from './values/codecs.js';
 import { type TextValues, textValuesOf, type Values, valuesOf } from './values/values.js';
@@ -177,7 +179,8 @@ const DEFAULT_TIMEOUT_MS = 5000;
 export function createClient(given: ClientOptions = {}): Client {
   const options = resolveOptions(given, process.env);
   if (options.transport === undefined) options.endpoints.forEach(parseEndpoint);
-  const transport = options.transport ?? createNodeTransport(undefined, undefined, options.tls);
+  const plain = options.transport ?? createNodeTransport(undefined, undefined, options.tls);
+  const transport = options.secret === undefined ? plain : provingTransport(plain, options.secret);
   const caller = new Caller({
     endpoints: options.endpoints,
     balance: options.balance ?? 'round-robin',

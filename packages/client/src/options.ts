@@ -1,5 +1,5 @@
 // The options of a client: what they mean, how they are checked, and what the environment adds.
-import { checkOptions, type OptionRule, type OptionRules, optionRule } from '@reknit/base';
+import { type ClusterSecret, checkOptions, type OptionRule, type OptionRules, optionRule } from '@reknit/base';
 import type { Credentials } from './auth-token.js';
 import type { Balance } from './endpoints.js';
 import { isMetadataValue, type MetadataHook } from './metadata.js';
@@ -16,6 +16,8 @@ export interface ClientOptions {
   readonly tls?: TlsOptions | undefined;
   /** The client logs in as this user, and again whenever its token has expired. */
   readonly auth?: Credentials | undefined;
+  /** The cluster's secret, for tools that act as the cluster itself. While users are on, its proof opens everything. It is never sent. */
+  readonly secret?: ClusterSecret | undefined;
   /** Returns gRPC metadata to add. It is called for each attempt of a call, and for each stream. */
   readonly metadata?: MetadataHook | undefined;
   /** The default is the server's keyspace `default`. */
@@ -41,6 +43,11 @@ const RULES: OptionRules<ClientOptions> = {
   },
   tls: optionRule.object,
   auth: optionRule.object,
+  secret: {
+    expected: 'the bytes of the secret file',
+    accepts: (value) => value instanceof Uint8Array || Object(value).current instanceof Uint8Array,
+    secret: true,
+  },
   metadata: optionRule.function,
   keyspace: { expected: 'a name in printable ASCII', accepts: isMetadataValue },
   timeoutMs: optionRule.milliseconds,

@@ -9,6 +9,7 @@ export { proofOf } from './node/handshake.js';
 export { type HttpOutcome, httpGet } from './node/http-get.js';
 export { createNodeDriver, type NodeDriverOptions, type NodeSpec } from './node/node-driver.js';
 export { createNodePlatform, type NodePlatform } from './node/node-platform.js';
+export { provingPlatform } from './node/proving-platform.js';
 export type { Holdings, LastResort } from './node/unsafe-recovery.js';
 export { askProbe } from './probes/ask-probe.js';
 export { type HttpAnswer, type HttpQuestion, httpAsk } from './probes/http-ask.js';

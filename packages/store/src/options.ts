@@ -1,6 +1,6 @@
 // The options of a member. The defaults are etcd's where etcd has the same option.
 
-import type { Millis } from '@reknit/base';
+import { type ClusterSecret, type Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { PagesHome } from '@reknit/mvcc';
 import type { LogEntry, WalGroupLog } from '@reknit/wal';
@@ -57,7 +57,7 @@ export interface MemberOptions {
   /** `existing`: a member with an empty directory joins a cluster that has announced it (`joinCluster`). Default `new`. */
   readonly initialClusterState?: 'new' | 'existing';
   /** All members and agents of the cluster share this secret. */
-  readonly secret: Uint8Array;
+  readonly secret: ClusterSecret;
   /** The addresses to listen on for peers, each as `host:port`. */
   readonly listenPeers: readonly string[];
   /** Clients see these URLs in the member list. */

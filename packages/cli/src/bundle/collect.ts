@@ -3,11 +3,10 @@
 import { type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
-import { httpAsk } from '@reknit/drivers';
 import { type AgentConnection, type AgentStatus, agentConfigPath, componentsDirectory } from '@reknit/host/agent';
 import { configuredComponents, configuredSecret } from '../cluster/agent-config.js';
 import { findAgent } from '../cluster/agent-launcher.js';
-import { connectTo, openTls } from '../cluster/connections.js';
+import { connectTo, httpTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { readIncidents } from '../cluster/incident-source.js';
 import { type Layout, nodeDirectory, readLayout, secretPath } from '../cluster/layout.js';
@@ -191,9 +190,7 @@ async function collectMembers(collection: Collection, cluster: FoundCluster): Pr
 
 /** The metrics of many keyspaces are longer than the engine's probes read, so they are fetched here. */
 async function bodyOf(cluster: FoundCluster, url: string): Promise<string> {
-  const secureContext = openTls(cluster)?.endpoint.dialContext();
-  const tls = secureContext === undefined ? {} : { secureContext };
-  const answer = await httpAsk({ url, tls, timeoutMs: HTTP_TIMEOUT_MS, bodyBytesMax: BODY_MAX });
+  const answer = await httpTo(cluster).ask({ url, timeoutMs: HTTP_TIMEOUT_MS, bodyBytesMax: BODY_MAX });
   if (answer.kind !== 'answered') throw new Error('cause' in answer ? answer.cause : `the connection is ${answer.kind}`);
   if (answer.status !== 200) throw new Error(`HTTP ${answer.status}`);
   return answer.body;

@@ -22,7 +22,7 @@ const CALL_TIMEOUT_MS = 2000;
 export async function readExternalAgents(cluster: FoundCluster): Promise<ExternalAgents | undefined> {
   const records = externalRecords(cluster);
   if (records === undefined) return undefined;
-  const client = connectTo(cluster, { endpoints: records.endpoints, timeoutMs: CALL_TIMEOUT_MS });
+  const client = connectTo(cluster, { endpoints: records.endpoints, secret: undefined, timeoutMs: CALL_TIMEOUT_MS });
   try {
     const [stored, agents] = await Promise.all([
       client.kv.range({ key: records.prefix + LEVEL_KEY }),
@@ -41,7 +41,7 @@ export async function readExternalAgents(cluster: FoundCluster): Promise<Externa
 export async function raiseExternalAgents(cluster: FoundCluster, level: number): Promise<void> {
   const records = externalRecords(cluster);
   if (records === undefined) return;
-  const client = connectTo(cluster, { endpoints: records.endpoints, timeoutMs: CALL_TIMEOUT_MS });
+  const client = connectTo(cluster, { endpoints: records.endpoints, secret: undefined, timeoutMs: CALL_TIMEOUT_MS });
   try {
     await client.kv.put({ key: records.prefix + LEVEL_KEY, value: String(level) });
   } finally {

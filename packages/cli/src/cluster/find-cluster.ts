@@ -4,7 +4,7 @@
 import { resolve } from 'node:path';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
-import { readAgentConfig } from './agent-config.js';
+import { configuredSecret, readAgentConfig } from './agent-config.js';
 import type { ClusterAccess } from './connections.js';
 import { readLastUp } from './last-up.js';
 import { clientUrls, readLayout } from './layout.js';
@@ -24,9 +24,9 @@ export function findCluster(given: string | undefined): FoundCluster {
     // HOST:PORT also names a member of the last `up` that uses TLS.
     const endpoints = parsed.map((url) => last?.endpoints.find((known) => known === url.replace(/^http:/, 'https:')) ?? url);
     const isLast = last?.endpoints.some((endpoint) => endpoints.includes(endpoint)) ?? false;
-    return withTls({ endpoints, dataDir: isLast ? last?.dataDir : undefined });
+    return withAccess({ endpoints, dataDir: isLast ? last?.dataDir : undefined });
   }
-  if (last !== undefined) return withTls(last);
+  if (last !== undefined) return withAccess(last);
   throw new CliError(
     'no cluster is known here',
     'start one with  reknit up , or name one with --endpoints 127.0.0.1:2379',
@@ -38,8 +38,15 @@ export function findCluster(given: string | undefined): FoundCluster {
 export function clusterIn(data: string): FoundCluster {
   const dataDir = resolve(data);
   const layout = readLayout(dataDir);
-  if (layout !== undefined) return withTls({ dataDir, endpoints: clientUrls(layout) });
+  if (layout !== undefined) return withAccess({ dataDir, endpoints: clientUrls(layout) });
   throw new CliError(`there is no cluster in ${dataDir}`, 'name its directory with --data or REKNIT_DATA', EXIT.usage);
+}
+
+/** The agent's secret serves for a cluster whose directory is known, and REKNIT_SECRET_FILE for any other. */
+function withAccess(cluster: FoundCluster): FoundCluster {
+  const own = cluster.dataDir === undefined ? undefined : configuredSecret(cluster.dataDir);
+  const secretFile = own ?? nonEmpty(process.env.REKNIT_SECRET_FILE);
+  return withTls(secretFile === undefined ? cluster : { ...cluster, secretFile });
 }
 
 /** The agent's certificate serves for a cluster whose directory is known, and etcdctl's variables for any other. */

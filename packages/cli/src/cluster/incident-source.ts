@@ -53,7 +53,9 @@ async function fromStore(cluster: FoundCluster, wanted: WantedIncidents): Promis
   const { prefix, ...where } = recordsIn(cluster);
   // Where only components run, the agent's journal is all there is.
   if (where.endpoints.length === 0) return undefined;
-  const client = connectTo(cluster, { ...where, timeoutMs: READ_TIMEOUT_MS });
+  // The secret is proven only to the cluster's own members.
+  const access = where.keyspace === undefined ? { ...cluster, secretFile: undefined } : cluster;
+  const client = connectTo(access, { ...where, timeoutMs: READ_TIMEOUT_MS });
   try {
     return { source: 'store', ...(await listIncidents(client, prefix, wanted)) };
   } catch {

@@ -2,11 +2,19 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Client } from '@reknit/client';
-import { createNodeDriver, createNodePlatform, type ProcessComponent, readRemoval, subjectsOf } from '@reknit/drivers';
+import {
+  createNodeDriver,
+  createNodePlatform,
+  type ProcessComponent,
+  provingPlatform,
+  readRemoval,
+  subjectsOf,
+} from '@reknit/drivers';
 import {
   type AgentConnection,
   AgentError,
   type AgentStatus,
+  followSecretFile,
   markStopping,
   readLastKnown,
   unmarkStopping,
@@ -20,7 +28,7 @@ import { sleep } from '../sleep.js';
 import { type AgentSettings, hasOtherComponents, readAgentConfig, specOf, writeAgentConfig } from './agent-config.js';
 import { AgentLauncher, findAgent } from './agent-launcher.js';
 import { checkCertificate } from './check-certificate.js';
-import { connectTo, openTls } from './connections.js';
+import { type ClusterAccess, connectTo, openTls } from './connections.js';
 import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
@@ -173,8 +181,12 @@ export class SupervisedCluster {
 
   /** A client of the nodes. It asserts that the cluster has nodes. */
   get client(): Client {
-    this.#client ??= connectTo({ endpoints: this.endpoints, tls: this.#tls });
+    this.#client ??= connectTo(this.#access(this.endpoints));
     return this.#client;
+  }
+
+  #access(endpoints: readonly string[]): ClusterAccess {
+    return { endpoints, tls: this.#tls, secretFile: this.#host?.secretFile ?? secretPath(this.dataDir) };
   }
 
   /** @throws while there is no agent */
@@ -202,7 +214,7 @@ export class SupervisedCluster {
     const endpoints = everyClientUrl(this.#host, unremovedNodes(this.runtime, this.dataDir, this.layout));
     return endpoints.length === 0
       ? []
-      : await readMembers(this.client, { endpoints, tls: this.#tls }, { areSpread: isSpread(this.layout) });
+      : await readMembers(this.client, this.#access(endpoints), { areSpread: isSpread(this.layout) });
   }
 
   /** Resolves when everything runs and the nodes follow one leader. */
@@ -425,11 +437,13 @@ async function livingNodes(
   runtime: Runtime,
 ): Promise<ReadonlySet<string>> {
   const nodes = nodesOn(settings.host, unremovedNodes(runtime, dataDir, layout));
+  const secretFile = settings.host?.secretFile ?? secretPath(dataDir);
+  const secret = followSecretFile(secretFile, readFileSync(secretFile));
   const driver = createNodeDriver({
     runtime,
     nodes: nodes.map((node) => specOf(dataDir, layout, node, settings)),
-    platform: createNodePlatform(openTls(settings)),
-    secret: readFileSync(settings.host?.secretFile ?? secretPath(dataDir)),
+    platform: provingPlatform(createNodePlatform(openTls(settings)), secret),
+    secret,
   });
   const found = await Promise.all(nodes.map(async ({ name }) => ({ name, lives: await proves(driver, name) })));
   return new Set(found.filter(({ lives }) => lives).map(({ name }) => name));

@@ -19,9 +19,10 @@ export interface ExistingEtcd {
 export function createExistingEtcdClient(
   etcd: ExistingEtcd,
   members: readonly string[],
-  over: Pick<ClientOptions, 'tls'> = {},
+  over: Pick<ClientOptions, 'tls' | 'secret'> = {},
 ): EtcdStoreClient {
-  const client = createClient({ endpoints: etcd.endpoints, ...over });
+  // The secret is proven only to the cluster's own members.
+  const client = createClient({ endpoints: etcd.endpoints, tls: over.tls });
   const existing = storeClientOver({ _system: client, default: client });
   const records = withPrefix(existing, etcd.prefix);
   const memberClient = members.length === 0 ? undefined : createEtcdStoreClient(members, over);

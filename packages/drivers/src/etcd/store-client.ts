@@ -35,11 +35,11 @@ export interface EtcdStoreClient extends StoreClient {
 
 /**
  * Creates a client for both keyspaces of Reknit's own members.
- * @param over the transport, by default HTTP/2, and its certificate
+ * @param over the transport, by default HTTP/2, its certificate, and who calls
  */
 export const createEtcdStoreClient = (
   endpoints: readonly string[],
-  over: Pick<ClientOptions, 'transport' | 'tls'> = {},
+  over: Pick<ClientOptions, 'transport' | 'tls' | 'secret' | 'auth'> = {},
 ): EtcdStoreClient => {
   const system = createClient({ endpoints, keyspace: '_system', ...over });
   return {

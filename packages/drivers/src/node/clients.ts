@@ -7,7 +7,7 @@ export interface MemberAddress {
 }
 
 /** The options with which every client of the driver reaches the members. */
-export type ConnectionOptions = Pick<ClientOptions, 'transport' | 'tls'>;
+export type ConnectionOptions = Pick<ClientOptions, 'transport' | 'tls' | 'secret'>;
 
 export type WithClient = <Result>(keyspace: string, use: (client: Client) => Promise<Result>) => Promise<Result>;
 

@@ -13,14 +13,21 @@ export type HttpOutcome =
   /** The connection was established, but it broke or no answer came in time. `tlsFailure` says why a certificate was refused. */
   | { readonly kind: 'silent'; readonly tlsFailure?: string };
 
+export type RequestHeaders = Readonly<Record<string, string>>;
+
 /** Health and identity take a few hundred bytes. A much larger answer comes from something else. */
 const BODY_BYTES_MAX = 64 * 1024;
 
 export const tlsOptionsOf = (tls: ClusterTls | undefined): TlsOptions =>
   tls === undefined ? {} : { secureContext: tls.endpoint.dialContext() };
 
-export async function httpGet(url: string, timeoutMs: Millis, tls?: ClusterTls): Promise<HttpOutcome> {
-  const answer = await httpAsk({ url, tls: tlsOptionsOf(tls), timeoutMs, bodyBytesMax: BODY_BYTES_MAX });
+export async function httpGet(
+  url: string,
+  timeoutMs: Millis,
+  tls?: ClusterTls,
+  headers: RequestHeaders = {},
+): Promise<HttpOutcome> {
+  const answer = await httpAsk({ url, headers, tls: tlsOptionsOf(tls), timeoutMs, bodyBytesMax: BODY_BYTES_MAX });
   const tlsFailure = url.startsWith('https:') ? certificateFailure(answer) : undefined;
   if (tlsFailure !== undefined) return { kind: 'silent', tlsFailure };
   switch (answer.kind) {

@@ -9,7 +9,7 @@ import { connect as connectTls } from 'node:tls';
 import { assert, type Millis } from '@reknit/base';
 import { answerTimeout } from '../answer-timeout.js';
 import type { ClusterTls } from './cluster-tls.js';
-import { type HttpOutcome, httpGet, tlsOptionsOf } from './http-get.js';
+import { type HttpOutcome, httpGet, type RequestHeaders, tlsOptionsOf } from './http-get.js';
 import { parseSimpleResponse, type SimpleResponse } from './simple-response.js';
 
 /** The result of a request over one particular connection. */
@@ -24,21 +24,22 @@ export class KeepAliveGetter {
   constructor(url: string, tls?: ClusterTls) {
     this.#tls = tls;
     this.#url = new URL(url);
-    this.#question = `GET ${this.#url.pathname}${this.#url.search} HTTP/1.1\r\nHost: ${this.#url.host}\r\n\r\n`;
+    this.#question = `GET ${this.#url.pathname}${this.#url.search} HTTP/1.1\r\nHost: ${this.#url.host}\r\n`;
   }
 
   /** Only one request may be in flight at a time. */
-  async get(timeoutMs: Millis): Promise<HttpOutcome> {
+  async get(timeoutMs: Millis, headers: RequestHeaders = {}): Promise<HttpOutcome> {
     const deadline = performance.now() + timeoutMs;
     const kept = this.#kept?.isOpen === true ? this.#kept : undefined;
     this.#kept = kept ?? new Connection(this.#url, this.#tls);
-    const answer = await this.#kept.ask(this.#question, timeoutMs);
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    const answer = await this.#kept.ask(`${this.#question}${lines.join('')}\r\n`, timeoutMs);
     // With TLS a certificate may have been refused, which `httpGet` can tell.
     const isSecure = this.#url.protocol === 'https:';
     if (answer.kind === 'broken' && kept === undefined && !isSecure) return { kind: 'silent' };
     const isForbidden = isSecure && answer.kind === 'answered' && answer.status === 403;
     if (answer.kind !== 'broken' && answer.kind !== 'not-plain' && !isForbidden) return answer;
-    return httpGet(this.#url.href, Math.max(1, deadline - performance.now()), this.#tls);
+    return httpGet(this.#url.href, Math.max(1, deadline - performance.now()), this.#tls, headers);
   }
 }
 

@@ -3,7 +3,8 @@
 //
 // "Ready" means that the process has proven its identity, not that it can serve. The verification checks whether the
 // cluster has a leader and a majority.
-import { type Millis, toHex } from '@reknit/base';
+
+import { acceptedSecrets, type ClusterSecret, type Millis, toHex } from '@reknit/base';
 import {
   type Boot,
   type Check,
@@ -27,6 +28,7 @@ import { replaceLostMember } from './node-move.js';
 import { createNodePlatform, type NodePlatform } from './node-platform.js';
 import { NodeSignals } from './node-signals.js';
 import { type NodeVitals, parseVitals } from './node-vitals.js';
+import { proofRefusal, provingPlatform } from './proving-platform.js';
 import { lackWithout } from './remaining-majority.js';
 import { type LastResort, UnsafeRecovery } from './unsafe-recovery.js';
 
@@ -48,7 +50,7 @@ export interface NodeSpec {
 export interface NodeDriverOptions {
   readonly runtime: Runtime;
   readonly nodes: readonly NodeSpec[];
-  readonly secret: Uint8Array;
+  readonly secret: ClusterSecret;
   /** The client URLs of the members that other agents supervise. */
   readonly otherUrls?: readonly string[];
   /** Lets the store continue after it has lost its majority for good. Without it the driver offers no unsafe recovery. */
@@ -68,10 +70,23 @@ const ROOM_ASK_MS: Millis = 500;
 const KILL_GRACE_MS: Millis = 5000;
 
 export function createNodeDriver(options: NodeDriverOptions): Driver {
-  const { runtime, nodes, secret, otherUrls = [], lastResort, otherClocks, platform = createNodePlatform() } = options;
+  const {
+    runtime,
+    nodes,
+    secret,
+    otherUrls = [],
+    lastResort,
+    otherClocks,
+    platform = provingPlatform(createNodePlatform(), secret),
+  } = options;
   const { transport, tls } = platform;
-  const connection = { ...(transport === undefined ? {} : { transport }), ...(tls === undefined ? {} : { tls }) };
+  const connection = {
+    ...(transport === undefined ? {} : { transport }),
+    ...(tls === undefined ? {} : { tls }),
+    secret: platform.secret,
+  };
   const tlsFailures = new Map<string, string | undefined>();
+  const refusing = new Set<string>();
   const who = (spec: Named, timeoutMs: Millis): Promise<Boot | undefined> => identify(platform, spec, secret, timeoutMs);
   const specs = new Map(nodes.map((node) => [node.name, node]));
   const specOf = (subject: string): NodeSpec => {
@@ -144,6 +159,14 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
       if (tlsFailure !== undefined && tlsFailure !== tlsFailures.get(subject))
         runtime.log.log('error', 'TLS to a member fails; it runs, but its state cannot be read', { subject, error: tlsFailure });
       tlsFailures.set(subject, tlsFailure);
+      const refusal = proofRefusal(outcome);
+      if (refusal !== undefined && !refusing.has(subject))
+        runtime.log.log('error', 'a member refuses the cluster secret; it runs, but its state cannot be read', {
+          subject,
+          error: refusal,
+        });
+      if (refusal === undefined) refusing.delete(subject);
+      else refusing.add(subject);
       return probeOf(outcome, said);
     },
     actions: () => acts.actions(),
@@ -199,19 +222,25 @@ type Named = Pick<NodeSpec, 'name' | 'clientUrl'>;
 async function identify(
   { get, randomBytes }: NodePlatform,
   spec: Named,
-  secret: Uint8Array,
+  secret: ClusterSecret,
   timeoutMs: Millis,
 ): Promise<Boot | undefined> {
   const challenge = toHex(randomBytes(CHALLENGE_BYTES));
   const outcome = await get(`${spec.clientUrl}/reknit/identity?challenge=${challenge}`, timeoutMs);
   if (outcome.kind !== 'answered' || outcome.status !== 200) return undefined;
-  return verifiedBoot(outcome.body, spec.name, challenge, secret);
+  const boots = acceptedSecrets(secret).map((accepted) => verifiedBoot(outcome.body, spec.name, challenge, accepted));
+  return boots.find((boot) => boot !== undefined);
 }
 
 function probeOf(outcome: HttpOutcome, said: NodeVitals | undefined): Probe {
   switch (outcome.kind) {
     case 'answered':
-      return { connect: 'accepted', health: outcome.status === 200 ? 'good' : 'bad', ...vitalsIn(said) };
+      // A member that refuses the proof serves its clients, so it is not restarted for that.
+      return {
+        connect: 'accepted',
+        health: outcome.status === 200 || proofRefusal(outcome) !== undefined ? 'good' : 'bad',
+        ...vitalsIn(said),
+      };
     case 'silent':
       // A member that got as far as the certificates is running, and a restart would only end the connections that still work.
       return { connect: 'accepted', health: outcome.tlsFailure === undefined ? 'silent' : 'good' };

@@ -1,24 +1,24 @@
 // The node driver needs more of the machine than `Runtime` offers: HTTP, /proc, free disk space and a transport to the
 // store. The simulator implements this interface too, so the rest of the driver runs there unchanged.
 import { randomBytes } from 'node:crypto';
-import type { Millis } from '@reknit/base';
+import { type ClusterSecret, type Millis } from '@reknit/base';
 import type { Transport } from '@reknit/client';
 import type { Effort, Instruments, Seen } from '@reknit/recovery';
 import { type HttpAnswer, type HttpQuestion, httpAsk } from '../probes/http-ask.js';
 import { createInstruments } from '../probes/instruments.js';
 import type { ClusterTls, TlsFiles } from './cluster-tls.js';
 import { findPidByLaunch } from './find-launched.js';
-import { type HttpOutcome, httpGet, tlsOptionsOf } from './http-get.js';
+import { type HttpOutcome, httpGet, type RequestHeaders, tlsOptionsOf } from './http-get.js';
 import { KeepAliveGetter } from './keep-alive-getter.js';
 import { lookAt, readEffort } from './proc-inspect.js';
 
 /** A connection to one URL that is polled repeatedly, one request at a time. */
 export interface PolledConnection {
-  get(timeoutMs: Millis): Promise<HttpOutcome>;
+  get(timeoutMs: Millis, headers?: RequestHeaders): Promise<HttpOutcome>;
 }
 
 export interface NodePlatform {
-  get(url: string, timeoutMs: Millis): Promise<HttpOutcome>;
+  get(url: string, timeoutMs: Millis, headers?: RequestHeaders): Promise<HttpOutcome>;
   line(url: string): PolledConnection;
   /** Sends a request that changes something, or one whose ways to fail must be told apart. */
   ask(question: HttpQuestion): Promise<HttpAnswer>;
@@ -33,10 +33,12 @@ export interface NodePlatform {
   readonly transport?: Transport;
   /** The certificate for the store's clients. */
   readonly tls?: TlsFiles;
+  /** The secret that the store's clients prove. `provingPlatform` sets it. */
+  readonly secret?: ClusterSecret;
 }
 
 export const createNodePlatform = (tls?: ClusterTls): NodePlatform => ({
-  get: (url, timeoutMs) => httpGet(url, timeoutMs, tls),
+  get: (url, timeoutMs, headers) => httpGet(url, timeoutMs, tls, headers),
   line: (url) => new KeepAliveGetter(url, tls),
   ask: (question) => httpAsk({ ...question, tls: tlsOptionsOf(tls) }),
   ...(tls === undefined ? {} : { tls: tls.files }),

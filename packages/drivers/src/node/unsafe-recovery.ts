@@ -129,6 +129,7 @@ export class UnsafeRecovery {
       case 'silent':
         return none('it is silent');
       case 'answered': {
+        if (answer.status === 401) return none(`it refuses the cluster secret: ${answer.body}`);
         const report = answer.status === 200 ? parse(answer.body) : undefined;
         return report === undefined ? none('it holds no data of a cluster') : { name, clientUrl, report, instead: '' };
       }

@@ -1,6 +1,8 @@
 // Combines the store's nodes and the declared components behind one driver, and adds how the agents of other machines see
 // them.
+
 import { hostname } from 'node:os';
+import { type ClusterSecret } from '@reknit/base';
 import {
   type ClusterTls,
   combineDrivers,
@@ -9,6 +11,7 @@ import {
   createNodePlatform,
   ownerMark,
   ProcessDriver,
+  provingPlatform,
 } from '@reknit/drivers';
 import { Detectors, type Driver, type FencingWatchdog } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
@@ -36,7 +39,7 @@ export interface AgentDriver {
 
 export interface AgentDriverContext {
   readonly runtime: Runtime;
-  readonly secret: Uint8Array;
+  readonly secret: ClusterSecret;
   readonly tls: ClusterTls | undefined;
   /** Tells whether a subject that can move runs on this host. If it does not, another agent speaks for it. */
   readonly runsHere: (subject: string) => boolean;
@@ -51,7 +54,7 @@ export async function createAgentDriver(
   const instruments = createInstruments();
   const otherClocks = (): Gossip['clocks'] => gossip?.clocks ?? [];
   const lastResort = lastResortOf(secret);
-  const platform = createNodePlatform(tls);
+  const platform = provingPlatform(createNodePlatform(tls), secret);
   const nodeDrivers =
     nodes.length === 0
       ? []

@@ -1,24 +1,26 @@
 // The paths of an agent's files. `agent.json` names the control address of the running agent.
+
 import { createHash } from 'node:crypto';
 import { lstatSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { KillSwitchReader } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
+import { SECRET_BYTES_MIN } from '../secret-file.js';
 import { AgentError } from './agent-error.js';
 
 export interface AgentFile {
   readonly process: ProcessIdentity;
   readonly address: string;
   readonly secretFile: string;
+  /** The agent follows a rotation of the secret. Older agents read the file only at their start. */
+  readonly followsSecret?: boolean;
   /** The URL at which it served its metrics. */
   readonly metricsUrl?: string;
 }
 
 /** The kernel's `sun_path`, with its closing zero. */
 const SOCKET_PATH_MAX = 107;
-/** The members require this length. */
-const SECRET_BYTES_MIN = 16;
 
 export const agentDirectory = (dataDir: string): string => join(resolve(dataDir), 'agent');
 export const journalDirectory = (dataDir: string): string => join(agentDirectory(dataDir), 'journal');

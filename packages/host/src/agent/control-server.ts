@@ -1,7 +1,7 @@
 // The agent's control socket. Only clients that prove the cluster's secret are served. A subscriber that does not read is
 // dropped, so that its events do not pile up in memory.
 
-import { unreachable } from '@reknit/base';
+import { acceptedSecrets, type ClusterSecret, unreachable } from '@reknit/base';
 import {
   type Clock,
   type Listener,
@@ -35,7 +35,7 @@ export interface ControlServerOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly address: string;
-  readonly secret: Uint8Array;
+  readonly secret: ClusterSecret;
   readonly events: EventLog;
   /** Rejections are told to the client. */
   readonly execute: (command: Exclude<Command, { readonly kind: 'subscribe' }>) => Promise<Results[keyof Results]>;
@@ -116,8 +116,9 @@ class ControlSession implements SessionHandlers {
     { challenge, timer }: Extract<State, { kind: 'challenged' }>,
     message: Readonly<Record<string, unknown>> | undefined,
   ): void {
-    const { secret } = this.#options;
-    if (typeof message?.challenge !== 'string' || !proves(secret, 'client', challenge, message.proof)) {
+    // During a rotation the agent answers with the secret that the client has used.
+    const secret = acceptedSecrets(this.#options.secret).find((known) => proves(known, 'client', challenge, message?.proof));
+    if (typeof message?.challenge !== 'string' || secret === undefined) {
       this.#send({ error: 'not authenticated: the cluster secret differs' });
       return this.close();
     }

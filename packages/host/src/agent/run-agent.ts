@@ -1,13 +1,16 @@
 // The agent of one machine: lock, journal, driver, engine and control socket. Its nodes outlive it: when it ends, by a
 // signal or by force, they keep running and the next agent adopts them. Only `stop-all` stops them.
+
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { type ClusterSecret } from '@reknit/base';
 import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '@reknit/drivers';
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { isLoopback } from '../member/loopback.js';
 import { objectionTo } from '../own-directory.js';
+import { followSecretFile } from '../secret-file.js';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
 import { AgentError } from './agent-error.js';
@@ -61,7 +64,7 @@ export async function runAgent(
   onLocked?: () => void,
   configFile?: string,
 ): Promise<RunningAgent> {
-  const secret = readSecret(config.secretFile);
+  const secret = followSecretFile(config.secretFile, readSecret(config.secretFile));
   const tls = openAgentTls(config, runtime.log);
   const objection = objectionTo(agentDirectory(config.dataDir));
   if (objection !== undefined) throw new AgentError('bad-config', `${objection.cause}; ${objection.cure}`);
@@ -71,7 +74,7 @@ export async function runAgent(
   const journal = Journal.open(runtime, journalDirectory(config.dataDir));
   const events = new EventLog();
   const running: { engine?: Engine; desired?: DesiredState } = {};
-  const etcd = store === undefined ? openStore(config) : undefined;
+  const etcd = store === undefined ? openStore(config, secret) : undefined;
   const { driver, processDriver, gossip, fencingWatchdog, ...instruments } = await createAgentDriver(config, {
     runtime,
     secret,
@@ -144,7 +147,13 @@ export async function runAgent(
       return command.kind === 'status' ? { ...result, ...found, ...elsewhere, ...othersOf(gossip) } : result;
     },
   });
-  writeAgentFile(config.dataDir, { process: runtime.processes.self, address, secretFile: config.secretFile, ...found });
+  writeAgentFile(config.dataDir, {
+    process: runtime.processes.self,
+    address,
+    secretFile: config.secretFile,
+    followsSecret: true,
+    ...found,
+  });
   const logs = rotateOwnLogs(config, runtime, engine);
   const expiry =
     config.tls &&
@@ -194,8 +203,8 @@ function othersOf(gossip: Gossip | undefined): Partial<Pick<AgentStatus, 'otherA
 }
 
 /** Returns undefined if there are neither nodes nor an existing etcd. */
-function openStore({ store, clientEndpoints, tls }: AgentConfig): EtcdStoreClient | undefined {
-  const over = tls === undefined ? {} : { tls };
+function openStore({ store, clientEndpoints, tls }: AgentConfig, secret: ClusterSecret): EtcdStoreClient | undefined {
+  const over = { tls, secret };
   if (store !== undefined) return createExistingEtcdClient(store, clientEndpoints, over);
   return clientEndpoints.length === 0 ? undefined : createEtcdStoreClient(clientEndpoints, over);
 }

@@ -1,5 +1,5 @@
 // Maps the settings of `reknit node` to the options of the store.
-import { utf8Encode } from '@reknit/base';
+import { derivedSecret } from '@reknit/base';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { addressOfUrl } from '@reknit/runtime';
 import type { Bootstrap, MemberOptions } from '@reknit/store';
@@ -15,7 +15,7 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     initialCluster,
     initialClusterState: membership.initial.state,
     token,
-    secret: membership.secret ?? utf8Encode(`reknit cluster secret of ${token}`),
+    secret: membership.secret ?? derivedSecret(token),
     listenPeers: membership.listenPeerUrls.map(addressOfUrl),
     advertiseClientUrls: settings.advertiseClientUrls,
     ...(membership.protocol === undefined ? {} : { protocol: membership.protocol }),

@@ -1,7 +1,18 @@
 // The plain HTTP routes of the client port: etcd's health checks, the version, metrics, and the identity proof by which an
-// agent checks that the expected process listens on this port.
+// agent checks that the expected process listens on this port. While users are on, the routes below /reknit/ need the proof of the
+// cluster's secret.
 
-import { MalformedBytesError, toHex } from '@reknit/base';
+import { hmac } from '@noble/hashes/hmac.js';
+import { sha256 } from '@noble/hashes/sha2.js';
+import {
+  acceptedSecrets,
+  currentSecret,
+  MalformedBytesError,
+  SECRET_ID_BYTES,
+  SECRET_ID_TEXT,
+  toHex,
+  utf8Encode,
+} from '@reknit/base';
 import type { HttpHandler, HttpRequest, HttpResponse } from '@reknit/grpc';
 import type { Wal } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
@@ -13,6 +24,7 @@ import { identityProof } from '../peers/handshake.js';
 import { decodeRecoveryOrder, takeRecoveryOrder } from '../unsafe-recovery/order.js';
 import type { RecoveryMember } from '../unsafe-recovery/report.js';
 import { holdingsOf } from '../unsafe-recovery/report.js';
+import { routeRefusal } from './auth/cluster-proof.js';
 import type { ApiMember } from './context.js';
 import { type HealthObserver, healthRoutes } from './health-checks.js';
 import { ETCD_API_VERSION, ETCD_CLUSTER_VERSION } from './maintenance.js';
@@ -47,11 +59,15 @@ export function httpHandler(member: HttpMember, metrics: Metrics, onCheck: Healt
     ['/reknit/replicas', (_query, respond) => respond(json(200, replicas(member)))],
     ['/reknit/vitals', (_query, respond) => respond(json(200, vitals(member)))],
     ['/reknit/scrub', (_query, respond) => scrub(member, respond)],
+    ['/reknit/secrets', (_query, respond) => respond(json(200, secretIds(member)))],
     ['/reknit/identity', (query, respond) => respond(identity(member, query))],
   ]);
   return (request, respond) => {
     const [path = '', query = ''] = request.path.split('?');
-    if (path === '/reknit/unsafe-recovery') return respond(unsafeRecovery(member, request));
+    const isRecovery = path === '/reknit/unsafe-recovery';
+    const refusal = path.startsWith('/reknit/') ? routeRefusal(member, request, isRecovery ? 'refused' : 'opens') : undefined;
+    if (refusal !== undefined) return respond(json(401, { error: refusal }));
+    if (isRecovery) return respond(unsafeRecovery(member, request));
     const route = routes.get(path);
     if (route === undefined) return respond({ status: 404, headers: TEXT_HEADERS, body: '404 page not found\n' });
     if (request.method === 'GET') return route(query, respond);
@@ -147,6 +163,12 @@ function replicas(member: HttpMember): unknown {
     commit: status.commit,
     applied: space.applied.index,
   }));
+}
+
+/** Names the secrets that this member uses and accepts, so that a rotation knows when it may go on. */
+function secretIds({ options: { secret } }: HttpMember): unknown {
+  const idOf = (bytes: Uint8Array): string => toHex(hmac(sha256, bytes, utf8Encode(SECRET_ID_TEXT)).subarray(0, SECRET_ID_BYTES));
+  return { current: idOf(currentSecret(secret)), accepted: acceptedSecrets(secret).map(idOf) };
 }
 
 function identity(member: HttpMember, query: string): HttpResponse {

@@ -62,11 +62,11 @@ export function servicesOf(member: ApiMember & { readonly isReady: boolean }): S
   add('etcdserverpb.Maintenance', maintenanceMethods(member));
   add('etcdserverpb.Cluster', clusterMethods(member));
   add('reknit.v1.Configuration', configurationMethods(member));
-  for (const [path, method] of services) services.set(path, guarded(member, path, method));
-  // Auth checks its callers itself, and health is open to everybody.
   add('etcdserverpb.Auth', authMethods(member));
+  for (const [path, method] of services) services.set(path, guarded(member, path, method));
   const gate = new FormingGate(member);
   for (const [path, method] of services) if (!ANSWERED_WHILE_FORMING.test(path)) services.set(path, gate.before(method));
+  // Health is open to everybody.
   for (const [path, method] of healthMethods(member, services)) services.set(path, method);
   return services;
 }

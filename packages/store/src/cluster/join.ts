@@ -1,6 +1,6 @@
 // A new member joins a running cluster with an empty directory, its own peer URLs and the addresses of other members. It asks
 // them in turn until one admits it, and stores the answer. From then on its directory is like any other.
-import { MalformedBytesError, type Millis } from '@reknit/base';
+import { type ClusterSecret, MalformedBytesError, type Millis } from '@reknit/base';
 import { addressOfUrl, DiskError, MAX_FRAME_BYTES, type Runtime, type Session } from '@reknit/runtime';
 import type { MemberOptions } from '../options.js';
 import { PEER_PROTOCOL_VERSION } from '../peers/frames.js';
@@ -9,9 +9,9 @@ import {
   encodeHandshake,
   type HandshakeFrame,
   type Introduction,
+  isProvenBy,
   NO_CLUSTER,
   NONCE_BYTES,
-  proofHolds,
   prove,
 } from '../peers/handshake.js';
 import { StartError } from '../start-error.js';
@@ -86,7 +86,7 @@ type Answer =
 /** @param answered called once */
 function askToJoin(
   runtime: Runtime,
-  secret: Uint8Array,
+  secret: ClusterSecret,
   address: string,
   applicant: { readonly name: string; readonly peerUrls: readonly string[]; readonly incarnation: string },
   answered: (answer: Answer) => void,
@@ -107,7 +107,7 @@ function askToJoin(
   const onFrame = (frame: HandshakeFrame | undefined): void => {
     if (frame?.kind === 'challenge' && !proved) {
       const { introduction, proof } = frame;
-      if (!proofHolds(proof, prove(secret, 'acceptor', hello, introduction)))
+      if (!isProvenBy(proof, secret, 'acceptor', hello, introduction))
         return finish({ kind: 'lost', why: 'it does not prove that it knows the cluster secret' });
       proved = true;
       session.frameBytesMax = MAX_FRAME_BYTES;

@@ -14,7 +14,15 @@
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
-import { ByteReader, ByteWriter, unreachable, utf8Encode } from '@reknit/base';
+import {
+  acceptedSecrets,
+  ByteReader,
+  ByteWriter,
+  type ClusterSecret,
+  currentSecret,
+  unreachable,
+  utf8Encode,
+} from '@reknit/base';
 import { PEER_PROTOCOL_VERSION } from './frames.js';
 
 const MAGIC = 0x52454b4e;
@@ -129,12 +137,26 @@ export function decodeHandshake(bytes: Uint8Array): HandshakeFrame | undefined {
 }
 
 /** @param side keeps the two proofs of one exchange apart, so that one cannot be sent back as the other */
-export function prove(secret: Uint8Array, side: 'dialer' | 'acceptor', hello: Introduction, challenge: Introduction): Uint8Array {
+export function prove(
+  secret: ClusterSecret,
+  side: 'dialer' | 'acceptor',
+  hello: Introduction,
+  challenge: Introduction,
+): Uint8Array {
   const writer = new ByteWriter().string(side).u16(PEER_PROTOCOL_VERSION);
   writeIntroduction(writer, hello);
   writeIntroduction(writer, challenge);
-  return hmac(sha256, secret, writer.view());
+  return hmac(sha256, currentSecret(secret), writer.view());
 }
+
+/** Tells whether the other side's proof holds. During a rotation it may be made with either secret. */
+export const isProvenBy = (
+  proof: Uint8Array,
+  secret: ClusterSecret,
+  side: 'dialer' | 'acceptor',
+  hello: Introduction,
+  challenge: Introduction,
+): boolean => acceptedSecrets(secret).some((candidate) => proofHolds(proof, prove(candidate, side, hello, challenge)));
 
 /** The comparison takes the same time wherever the two differ. */
 export function proofHolds(proof: Uint8Array, expected: Uint8Array): boolean {
@@ -149,7 +171,7 @@ export function proofHolds(proof: Uint8Array, expected: Uint8Array): boolean {
  * process that takes a dead member's port cannot relay the proof of a living one.
  */
 export function identityProof(
-  secret: Uint8Array,
+  secret: ClusterSecret,
   challenge: string,
   name: string,
   pid: number,
@@ -157,7 +179,11 @@ export function identityProof(
   incarnation: string,
   bootId: string,
 ): Uint8Array {
-  return hmac(sha256, secret, utf8Encode(`reknit identity|${challenge}|${name}|${pid}|${startTime}|${incarnation}|${bootId}`));
+  return hmac(
+    sha256,
+    currentSecret(secret),
+    utf8Encode(`reknit identity|${challenge}|${name}|${pid}|${startTime}|${incarnation}|${bootId}`),
+  );
 }
 
 function writeIntroduction(writer: ByteWriter, introduction: Introduction): void {

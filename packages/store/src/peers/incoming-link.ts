@@ -9,10 +9,10 @@ import {
   encodeHandshake,
   type HandshakeFrame,
   type Introduction,
+  isProvenBy,
   type News,
   NO_CLUSTER,
   NONCE_BYTES,
-  proofHolds,
   prove,
   type RefusalReason,
 } from './handshake.js';
@@ -138,12 +138,12 @@ export class IncomingLink implements SessionHandlers {
   }
 
   #onObjection({ hello, challenge }: Challenged, { reason, detail, proof }: HandshakeFrame & { kind: 'objection' }): void {
-    if (hello.clusterId === NO_CLUSTER || !proofHolds(proof, prove(this.#directory.secret, 'dialer', hello, challenge))) return;
+    if (hello.clusterId === NO_CLUSTER || !isProvenBy(proof, this.#directory.secret, 'dialer', hello, challenge)) return;
     this.#handlers.onObjection(hello.from as NodeId, reason, detail);
   }
 
   #onProof(hello: Introduction, challenge: Introduction, proof: Uint8Array): void {
-    if (!proofHolds(proof, prove(this.#directory.secret, 'dialer', hello, challenge))) {
+    if (!isProvenBy(proof, this.#directory.secret, 'dialer', hello, challenge)) {
       return this.#refuse('secret', 'the proof of the cluster secret does not hold');
     }
     this.#session.frameBytesMax = MAX_FRAME_BYTES;

@@ -13,8 +13,8 @@ import {
   encodeHandshake,
   type HandshakeFrame,
   type Introduction,
+  isProvenBy,
   NONCE_BYTES,
-  proofHolds,
   prove,
   type RefusalReason,
 } from './handshake.js';
@@ -192,7 +192,7 @@ export class OutgoingLink {
 
   #onChallenge(greeting: Greeting, challenge: Introduction, theirs: Uint8Array): void {
     const { secret } = this.#directory;
-    const isProven = proofHolds(theirs, prove(secret, 'acceptor', greeting.hello, challenge));
+    const isProven = isProvenBy(theirs, secret, 'acceptor', greeting.hello, challenge);
     if (!isProven || challenge.clusterId !== this.#directory.clusterId)
       return this.#refuse(greeting, 'secret', `${this.#dialer.address} does not prove that it knows the cluster secret`);
     if (challenge.from !== this.peer)

@@ -1,4 +1,5 @@
 // The facts that both ends of a session need to check each other.
+import { type ClusterSecret } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { ClusterId } from '../cluster/identity.js';
 import type { Membership, Objection } from '../cluster/membership.js';
@@ -9,7 +10,7 @@ export interface PeerDirectory {
   readonly self: NodeId;
   readonly incarnation: string;
   readonly bootId: string;
-  readonly secret: Uint8Array;
+  readonly secret: ClusterSecret;
   /** Tells whether the node is or was a member. Its session is judged once it has proved its identity. */
   knows(node: NodeId): boolean;
   /** Returns undefined if this incarnation may act as that member. */

@@ -4,7 +4,15 @@
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
-import { MalformedBytesError, toHex, utf8Decode, utf8Encode } from '@reknit/base';
+import {
+  acceptedSecrets,
+  type ClusterSecret,
+  currentSecret,
+  MalformedBytesError,
+  toHex,
+  utf8Decode,
+  utf8Encode,
+} from '@reknit/base';
 import { StartError } from '../start-error.js';
 import type { RecoveryMember } from './report.js';
 import { type Choice, chooseSurvivor, type HoldingsReport, holdingsOf } from './report.js';
@@ -44,7 +52,7 @@ export function decodeRecoveryOrder(body: Uint8Array): RecoveryOrder {
 export function takeRecoveryOrder(member: RecoveryMember, order: RecoveryOrder): OrderAnswer {
   const refuse = (status: 400 | 401 | 409, reason: string): OrderAnswer => ({ accepted: false, status, reason });
   // The proof is over 256 bits of a keyed hash: how long a comparison takes tells nothing that helps to forge one.
-  if (order.proof !== proveRecoveryOrder(member.options.secret, order))
+  if (!acceptedSecrets(member.options.secret).some((secret) => order.proof === proveRecoveryOrder(secret, order)))
     return refuse(401, 'the proof of the cluster secret does not hold');
   if (member.runtime.clock.wall() > order.expiresAt) return refuse(409, 'the order has expired: look at the report again');
   const report = holdingsOf(member);
@@ -100,7 +108,7 @@ export interface LastResort {
 }
 
 /** @param secret the cluster's secret */
-export const lastResortOf = (secret: Uint8Array): LastResort => ({
+export const lastResortOf = (secret: ClusterSecret): LastResort => ({
   choose: (reports) => chooseSurvivor(reports as readonly HoldingsReport[]),
-  prove: (order) => proveRecoveryOrder(secret, order),
+  prove: (order) => proveRecoveryOrder(currentSecret(secret), order),
 });

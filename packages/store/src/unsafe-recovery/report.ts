@@ -2,7 +2,7 @@
 // for good. The fingerprint names exactly this state, so an order that quotes it is void once anything has changed.
 
 import { sha256 } from '@noble/hashes/sha2.js';
-import { toHex, utf8Encode } from '@reknit/base';
+import { type ClusterSecret, toHex, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
 import type { ClusterMember } from '../cluster/identity.js';
@@ -14,7 +14,7 @@ import type { DataDirectory } from '../storage/data-directory.js';
 /** The part of a member that reports its holdings and takes a recovery order. */
 export interface RecoveryMember {
   readonly runtime: Runtime;
-  readonly options: { readonly secret: Uint8Array };
+  readonly options: { readonly secret: ClusterSecret };
   readonly self: ClusterMember;
   readonly directory: DataDirectory;
   readonly started: boolean;

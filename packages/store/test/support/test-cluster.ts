@@ -160,9 +160,9 @@ export class TestMember {
     view.close();
   }
 
-  post(path: string, body: unknown): HttpResponse {
+  post(path: string, body: unknown, headers: Readonly<Record<string, string>> = {}): HttpResponse {
     const answers: HttpResponse[] = [];
-    const request = { method: 'POST', path, headers: {}, body: utf8Encode(JSON.stringify(body)) };
+    const request = { method: 'POST', path, headers, body: utf8Encode(JSON.stringify(body)) };
     httpHandler(this.member, noMetrics)(request, (response) => void answers.push(response));
     return answers[0]!;
   }

@@ -4,7 +4,7 @@
 //
 // An agent that finds all others dead suspects itself. It reports on nobody until it hears another agent again, and until
 // then it treats its own votes as stale too.
-import { type Millis, unreachable } from '@reknit/base';
+import { type ClusterSecret, type Millis, unreachable } from '@reknit/base';
 import {
   type CountedVote,
   type MemberView,
@@ -26,7 +26,7 @@ import { RemoteClocks } from './remote-clocks.js';
 export interface GossipOptions {
   readonly runtime: Runtime;
   readonly instruments: Instruments;
-  readonly secret: Uint8Array;
+  readonly secret: ClusterSecret;
   /** This agent's name, which is unique in the cluster. */
   readonly name: string;
   /** The machine that it runs on. Agents on one host share one vote. */

@@ -1,7 +1,9 @@
 // Authenticates the frames between agents with the cluster's secret. Each session has its own key, derived from a fresh
 // nonce of each end. Each frame carries a MAC over its direction, its sequence number and its bytes, so a replayed,
 // altered, reordered or reflected frame is rejected.
+
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import { acceptedSecrets, type ClusterSecret } from '@reknit/base';
 
 /** A nonce of this size never repeats. */
 export const NONCE_BYTES = 16;
@@ -18,18 +20,19 @@ const sessionKey = (secret: Uint8Array, { dialler, listener }: Nonces): Buffer =
   createHmac('sha256', secret).update('reknit gossip|').update(dialler).update(listener).digest();
 
 export class Sealer {
-  readonly #key: Uint8Array;
+  /** The key of the current secret comes first. During a rotation the other end may seal with the second. */
+  readonly #keys: readonly Uint8Array[];
   readonly #from: End;
   #number = 0;
 
-  constructor(secret: Uint8Array, nonces: Nonces, from: End) {
-    this.#key = sessionKey(secret, nonces);
+  constructor(secret: ClusterSecret, nonces: Nonces, from: End) {
+    this.#keys = acceptedSecrets(secret).map((known) => sessionKey(known, nonces));
     this.#from = from;
   }
 
   /** The code and the payload, as the chunks of one frame. */
   seal(payload: Uint8Array): readonly Uint8Array[] {
-    return [code(this.#key, this.#from, this.#number++, payload), payload];
+    return [code(this.#keys[0]!, this.#from, this.#number++, payload), payload];
   }
 
   /**
@@ -39,8 +42,8 @@ export class Sealer {
   open(frame: Uint8Array): Uint8Array | undefined {
     if (frame.length < CODE_BYTES) return undefined;
     const payload = frame.subarray(CODE_BYTES);
-    const expected = code(this.#key, this.#from, this.#number, payload);
-    if (!timingSafeEqual(expected, frame.subarray(0, CODE_BYTES))) return undefined;
+    const given = frame.subarray(0, CODE_BYTES);
+    if (!this.#keys.some((key) => timingSafeEqual(code(key, this.#from, this.#number, payload), given))) return undefined;
     this.#number++;
     return payload;
   }

@@ -4,7 +4,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { unreachable } from '@reknit/base';
+import { type ClusterSecret, currentSecret, unreachable } from '@reknit/base';
 import type { HttpHandler, HttpResponse } from '@reknit/grpc';
 import type { Clock, Runtime } from '@reknit/runtime';
 import { describeFault, type Fault, KNOWN_FAULTS, parseFault } from './fault.js';
@@ -23,7 +23,7 @@ const AFTER_ANSWER_MS = 20;
 export interface FaultSwitchOptions {
   readonly enabled: boolean;
   readonly clock: Clock;
-  readonly secret: Uint8Array;
+  readonly secret: ClusterSecret;
   readonly dataDirectory: string;
   readonly injectors: FaultInjectors;
 }
@@ -95,7 +95,7 @@ function authorizeAndInject(query: URLSearchParams, challenges: Map<string, numb
   const until = challenges.get(challenge) ?? Number.NEGATIVE_INFINITY;
   challenges.delete(challenge);
   const proof = Buffer.from(query.get('proof') ?? '', 'hex');
-  const expected = Buffer.from(proveFault(options.secret, challenge, fault), 'hex');
+  const expected = Buffer.from(proveFault(currentSecret(options.secret), challenge, fault), 'hex');
   const proves = proof.length === expected.length && timingSafeEqual(proof, expected);
   if (!proves || until < options.clock.now())
     return refusal(401, 'not authenticated: the cluster secret differs, or the challenge is old');

@@ -1,12 +1,13 @@
 // Reads the flags that say where a member listens, what it advertises, and which cluster it belongs to.
+
 import { readFileSync } from 'node:fs';
+import { type RotatingSecret } from '@reknit/base';
 import type { InitialMember, ProtocolName } from '@reknit/store';
+import { followSecretFile, SECRET_BYTES_MIN } from '../../secret-file.js';
 import { isLoopback } from '../loopback.js';
 import { FlagError, normalizeUrl, splitUrl } from './flag-values.js';
 import type { Flags, FlagWarning } from './given-flags.js';
 import type { ListenerSettings, MemberSettings, MembershipSettings } from './settings.js';
-
-const SECRET_BYTES_MIN = 16;
 
 export type NetworkSettings = Pick<MemberSettings, 'listeners' | 'advertiseClientUrls' | 'membership'>;
 
@@ -106,7 +107,7 @@ function refusePlainBeyondLoopback(urls: readonly string[]): void {
   );
 }
 
-function readSecret(file: string): Uint8Array | undefined {
+function readSecret(file: string): RotatingSecret | undefined {
   if (file === '') return undefined;
   let secret: Uint8Array;
   try {
@@ -114,7 +115,7 @@ function readSecret(file: string): Uint8Array | undefined {
   } catch (error) {
     throw new FlagError(`cannot read --secret-file ${file}: ${error instanceof Error ? error.message : String(error)}`);
   }
-  if (secret.length >= SECRET_BYTES_MIN) return secret;
+  if (secret.length >= SECRET_BYTES_MIN) return followSecretFile(file, secret);
   throw new FlagError(
     `the secret in ${file} is shorter than ${SECRET_BYTES_MIN} bytes: make one with  head -c 32 /dev/urandom > ${file}`,
   );

@@ -1,6 +1,6 @@
 // The settings of `reknit node` after parsing, in one group for each part of the member. Durations are in milliseconds, and
 // undefined means that the flag was not given.
-import type { Millis } from '@reknit/base';
+import { type Millis, type RotatingSecret } from '@reknit/base';
 import type { InitialMember, MemberOptions, ProtocolName } from '@reknit/store';
 import type { MemberTlsSettings } from '../../tls/member-tls.js';
 
@@ -58,7 +58,7 @@ export interface MembershipSettings {
   };
   readonly protocol: ProtocolName | undefined;
   /** The content of --secret-file. Without it the secret is derived from the cluster token. */
-  readonly secret: Uint8Array | undefined;
+  readonly secret: RotatingSecret | undefined;
   readonly strictReconfigCheck: boolean;
   readonly learnersMax: number | undefined;
   readonly forceNewCluster: boolean;

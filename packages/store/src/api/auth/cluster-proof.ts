@@ -1,21 +1,81 @@
-// Decides what the proof of the cluster's secret opens while authentication is on.
-import type { CallContext, Failure } from '@reknit/grpc';
-import type { ApiMember } from '../context.js';
+// Decides what the proof of the cluster's secret opens while authentication is on. No user is involved, so neither a lost quorum nor a
+// forgotten password locks the agents out. A secret that was derived from the cluster token opens only the routes that report state.
+import { challengeText, currentSecret, FEATURES, isDerivedSecret, PROOF_HEADER, speaks } from '@reknit/base';
+import { type CallContext, type Failure, type HttpHead, Status } from '@reknit/grpc';
+import { agentsIn } from '../../cluster/agents.js';
+import { EtcdErrors } from '../../errors.js';
+import type { Group } from '../../group/group.js';
+import { type ApiMember, KEYSPACE_METADATA } from '../context.js';
+import { ProofChecker, type ProofVerdict } from './proof-checker.js';
 
-/** Tells whether the call proves the cluster's secret. No call carries such a proof yet. */
-export function isProven(_member: ApiMember, _context: CallContext): boolean {
-  return false;
+const DERIVED_CURE = 'give the members a real one with --secret-file; see  reknit secret rotate --help';
+
+const REFUSALS = {
+  absent: 'reknit: while users are on, this needs the proof of the cluster secret, and no user may do it; use the reknit command',
+  wrong: "reknit: the proof of the cluster secret does not hold; compare the secret file with the member's --secret-file",
+  derived: `reknit: while users are on, a secret that was derived from the cluster token does not open this; ${DERIVED_CURE}`,
+} as const;
+
+const checkers = new WeakMap<ApiMember, ProofChecker>();
+/** A proof is accepted only once, so the verdict is kept for the whole call, however long a stream lasts. */
+const verdicts = new WeakMap<CallContext, ProofVerdict>();
+
+function check(member: ApiMember, proof: string, target: string): ProofVerdict {
+  const checker = checkers.get(member) ?? new ProofChecker(member.runtime, member.options.secret);
+  checkers.set(member, checker);
+  return checker.check(proof, target);
 }
 
-/**
- * Returns the reason why a call may not use `_system`, if any.
- * @param asRoot returns the failure for a caller who has neither the proof nor the role root
- */
-export function systemRefusal(_member: ApiMember, _context: CallContext, asRoot: () => Failure | undefined): Failure | undefined {
-  return asRoot();
+/** Checks the proof of a call as it arrives. Returns the failure if it has one that is not valid. */
+export function admitProof(member: ApiMember, path: string, context: CallContext): Failure | undefined {
+  const proof = context.metadata(PROOF_HEADER);
+  if (proof === undefined) return undefined;
+  const verdict = check(member, proof, `${context.metadata(KEYSPACE_METADATA) ?? 'default'} ${path}`);
+  if (verdict.kind === 'challenged') return { code: Status.unauthenticated, message: challengeText(verdict.challenge) };
+  if (verdict.kind === 'wrong') return { code: Status.permissionDenied, message: REFUSALS.wrong };
+  verdicts.set(context, verdict);
+  return undefined;
+}
+
+export const isProven = (context: CallContext): boolean => verdicts.get(context)?.kind === 'proven';
+
+/** Returns the reason why a call may not use `_system`, if any. */
+export function systemRefusal(context: CallContext): Failure | undefined {
+  if (isProven(context)) return undefined;
+  return { code: Status.permissionDenied, message: verdicts.has(context) ? REFUSALS.derived : REFUSALS.absent };
+}
+
+/** Returns the reason why a request may not use a control route, if any. */
+export function routeRefusal(member: ApiMember, request: HttpHead, derived: 'opens' | 'refused'): string | undefined {
+  if (!member.authEnabled) return undefined;
+  const proof = request.headers[PROOF_HEADER];
+  if (proof === undefined) return REFUSALS.absent;
+  const verdict = check(member, proof, `${request.method} ${request.path}`);
+  if (verdict.kind === 'challenged') return challengeText(verdict.challenge);
+  return verdict.kind === 'proven' || (verdict.kind === 'derived' && derived === 'opens') ? undefined : REFUSALS[verdict.kind];
 }
 
 /** Answers with the reason why authentication must not be enabled now, if any. */
-export function enableVeto(_member: ApiMember, done: (refusal: Failure | undefined) => void): void {
-  done(undefined);
+export function enableVeto(member: ApiMember, done: (refusal: Failure | undefined) => void): void {
+  const system = member.group('_system');
+  if (system === undefined) return done(EtcdErrors.noLeader);
+  system.read({
+    ready: () => {
+      const reason = whyAgentsWouldBeLockedOut(member, system);
+      done(reason === undefined ? undefined : { code: Status.failedPrecondition, message: `reknit: users stay off: ${reason}` });
+    },
+    failed: done,
+  });
+}
+
+function whyAgentsWouldBeLockedOut({ options }: ApiMember, system: Group): string | undefined {
+  const agents = agentsIn(system);
+  const old = agents.filter(({ level }) => !speaks(level ?? 0, 'users')).map(({ name }) => name);
+  if (old.length > 0)
+    return `these agents cannot prove the cluster secret, because they speak a level below ${FEATURES.users}: ${old.join(', ')}; start the new version there, or stop them`;
+  // An agent that is restarting, or keeps its records in another etcd, has no record here.
+  const isHealed = agents.length > 0 || options.supervised === true;
+  return isHealed && isDerivedSecret(currentSecret(options.secret))
+    ? `the agents would be locked out, because the cluster secret was derived from the cluster token; ${DERIVED_CURE}`
+    : undefined;
 }

@@ -6,7 +6,7 @@ import type { BidirectionalHandler, CallContext, Failure, Method, RequestStream,
 import type { Group } from '../../group/group.js';
 import { type ApiMember, KEYSPACE_METADATA } from '../context.js';
 import { HeldStream, IGNORED } from '../held-stream.js';
-import { systemRefusal } from './cluster-proof.js';
+import { admitProof, systemRefusal } from './cluster-proof.js';
 import { type AccessCheck, denial, tokenOf } from './identify.js';
 
 /** The check of `handler` depends on the keys or names in the request, so the method's handler makes it. */
@@ -26,6 +26,7 @@ const RULES: Readonly<Record<string, readonly [Rule, ...string[]]>> = {
 function ruleOf(path: string): Rule {
   if (path === '/etcdserverpb.Maintenance/Alarm') return 'alarm';
   const [, service = '', name = ''] = path.split('/');
+  if (service === 'etcdserverpb.Auth') return 'handler';
   const [rule, ...names] = RULES[service] ?? ['root'];
   return names.includes(name) ? rule : 'root';
 }
@@ -36,12 +37,14 @@ const ROOT_ONLY: AccessCheck = (access, caller) => access.checkRoot(caller);
 /** Returns the method behind its guard. While authentication is off, a call passes at once. */
 export function guarded(member: ApiMember, path: string, method: Method): Method {
   const rule = ruleOf(path);
-  if (method.kind === 'bidirectional') return { ...method, handle: guardedStream(member, rule, method.handle) };
+  if (method.kind === 'bidirectional') return { ...method, handle: guardedStream(member, path, rule, method.handle) };
   const guard =
     <Reply extends Pick<UnaryReply, 'fail'>>(handle: (request: Uint8Array, context: CallContext, reply: Reply) => void) =>
     (request: Uint8Array, context: CallContext, reply: Reply): void => {
       const group = member.authEnabled ? member.group('default') : undefined;
       if (group === undefined) return handle(request, context, reply);
+      const unproven = admitProof(member, path, context);
+      if (unproven !== undefined) return reply.fail(unproven);
       const enter = (bytes: Uint8Array): void => {
         const failure = refusal(member, group, context, rule === 'alarm' ? alarmRule(bytes) : rule);
         if (failure === undefined) handle(bytes, context, reply);
@@ -57,8 +60,7 @@ export function guarded(member: ApiMember, path: string, method: Method): Method
 
 function refusal(member: ApiMember, group: Group, context: CallContext, rule: Rule): Failure | undefined {
   if (!group.auth.access.enabled) return undefined;
-  if (context.metadata(KEYSPACE_METADATA) === '_system')
-    return systemRefusal(member, context, () => denial(member, group, context, ROOT_ONLY));
+  if (context.metadata(KEYSPACE_METADATA) === '_system') return systemRefusal(context);
   return rule === 'handler' ? undefined : denial(member, group, context, rule === 'user' ? ANY_USER : ROOT_ONLY);
 }
 
@@ -78,12 +80,13 @@ function isBehindToken(member: ApiMember, { auth, space }: Group, context: CallC
   return token !== undefined && !member.closed && auth.tokens.isAhead(token, auth.access, space.applied.index);
 }
 
-function guardedStream(member: ApiMember, rule: Rule, handle: BidirectionalHandler): BidirectionalHandler {
+function guardedStream(member: ApiMember, path: string, rule: Rule, handle: BidirectionalHandler): BidirectionalHandler {
   return (context, reply) => {
     const group = member.authEnabled ? member.group('default') : undefined;
     if (group === undefined) return handle(context, reply);
+    const unproven = admitProof(member, path, context);
     const open = (): RequestStream => {
-      const failure = refusal(member, group, context, rule);
+      const failure = unproven ?? refusal(member, group, context, rule);
       if (failure === undefined) return handle(context, reply);
       reply.fail(failure);
       return IGNORED;

@@ -8,9 +8,6 @@ import type { WriteWaiter } from '../../group/writes.js';
 import type { ApiMember } from '../context.js';
 import { isProven } from './cluster-proof.js';
 
-/** A proof holds for the whole call, so a long stream does not outlive it. */
-const proven = new WeakSet<CallContext>();
-
 export function tokenOf(context: CallContext): string | undefined {
   const token = context.metadata('token') ?? context.metadata('authorization');
   return token?.startsWith('Bearer ') ? token.slice('Bearer '.length) : token;
@@ -23,11 +20,7 @@ export function tokenOf(context: CallContext): string | undefined {
 export function identify(member: ApiMember, group: Group, context: CallContext): Caller | Failure {
   const { access, tokens } = group.auth;
   if (!access.enabled) return ANONYMOUS;
-  if (proven.has(context)) return CLUSTER;
-  if (isProven(member, context)) {
-    proven.add(context);
-    return CLUSTER;
-  }
+  if (isProven(context)) return CLUSTER;
   const token = tokenOf(context);
   if (token !== undefined) return tokens.callerOf(token, access);
   const name = member.options.usersByCertificate === true ? context.commonName : undefined;

@@ -1,0 +1,55 @@
+// Declares `reknit auth` and `reknit secret`. What they do is loaded when they run.
+import { type Command, Option } from 'commander';
+
+const withCluster = (command: Command, schema: string): Command =>
+  command
+    .option('--endpoints <list>', 'the members, as HOST:PORT,… (default: the cluster of the last  reknit up )')
+    .option('--secret-file <file>', "the cluster's secret (default: that of the cluster's directory, or REKNIT_SECRET_FILE)")
+    .option('--json', `as JSON: schemas/${schema}.schema.json`);
+
+const RESET_HELP = `
+Examples:
+  $ reknit auth reset --root-password-file - < new-password
+  $ reknit auth reset --disable --endpoints 10.0.0.1:2379 --secret-file /etc/reknit/secret
+
+Exit codes: 0 done, 1 refused, 2 wrong usage or no secret, 3 no quorum answers.`;
+
+const ROTATE_HELP = `
+Examples:
+  $ reknit secret rotate
+  $ reknit secret rotate --step add --endpoints 10.0.0.1:2379 --secret-file /etc/reknit/secret
+
+Members without --secret-file derive their secret from the cluster token. To give them a real one, run
+  printf %s 'reknit cluster secret of TOKEN' > FILE
+on each host, restart one member at a time with --secret-file FILE, and rotate.
+
+Exit codes: 0 done, 1 a member or agent is not ready for the step, 2 wrong usage or --step is needed.`;
+
+export function addTrust(program: Command, done: (code: number) => void): void {
+  const auth = program
+    .command('auth')
+    .summary("regain access when root's password is lost")
+    .description("Regains access with the cluster's secret. Manage users and roles with etcdctl.")
+    .addHelpText('after', '\nExamples:\n  $ reknit auth reset --disable');
+  withCluster(auth.command('reset'), 'auth')
+    .summary("set root's password, or turn users off")
+    .description("Sets root's password, or turns users off. It needs a quorum and the cluster's secret, but no password.")
+    .option('--root-password-file <file>', 'set the password of root to the first line of this file; - is standard input')
+    .addOption(new Option('--disable', 'turn users off; users and roles are kept').conflicts('rootPasswordFile'))
+    .addHelpText('after', RESET_HELP)
+    .action(async (options) => done(await (await import('./auth-reset.js')).resetAuth(options)));
+  const secret = program
+    .command('secret')
+    .summary("replace the cluster's secret")
+    .description('Manages the secret that members, agents and this command prove to each other.')
+    .addHelpText('after', '\nExamples:\n  $ reknit secret rotate');
+  withCluster(secret.command('rotate'), 'secret')
+    .summary('replace the secret without an outage')
+    .description(
+      'Replaces the secret while the cluster runs. Both secrets are valid meanwhile, and nothing restarts. For several hosts it prints the steps. After an interruption, run it again.',
+    )
+    .addOption(new Option('--step <step>', 'take one step on this host').choices(['add', 'switch', 'finish']))
+    .option('--force', 'go on although a member does not answer; it needs the new file before its next start')
+    .addHelpText('after', ROTATE_HELP)
+    .action(async (options) => done(await (await import('./secret-rotate.js')).rotateSecret(options)));
+}

@@ -1,0 +1,216 @@
+// `reknit secret rotate`: replaces the cluster's secret in three steps. Members and agents follow the files without a restart.
+//
+//   step     FILE   also accepted        it is taken once
+//   add      old    new, FILE.next       all run a version that follows the files
+//   switch   new    old, FILE.previous   all members accept the new secret
+//   finish   new                         all members use the new secret
+//
+// Hosts that are one step apart still accept each other. The files are the only state, so an interrupted rotation can be continued.
+import { createHmac, randomBytes } from 'node:crypto';
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  existsSync,
+  fsyncSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname } from 'node:path';
+import { SECRET_ID_BYTES, SECRET_ID_TEXT } from '@reknit/base';
+import { nextSecretPath, previousSecretPath, readAgentFile, readSecret, SECRET_CACHE_MS } from '@reknit/host/agent';
+import { CliError, systemReason } from '../cli-error.js';
+import { readAgentConfig } from '../cluster/agent-config.js';
+import { findAgent } from '../cluster/agent-launcher.js';
+import { type ClusterWithSecret, findClusterWithSecret, type SecretOptions } from '../cluster/cluster-secret.js';
+import { connectTo, getFrom } from '../cluster/connections.js';
+import { EXIT } from '../exit-codes.js';
+import { jsonDocument } from '../output/json.js';
+import { createTerminal } from '../output/terminal.js';
+import { sleep } from '../sleep.js';
+
+type Step = 'add' | 'switch' | 'finish';
+
+export interface RotateOptions extends SecretOptions {
+  readonly step?: Step;
+  readonly force?: boolean;
+}
+
+interface Rotation {
+  readonly cluster: ClusterWithSecret;
+  readonly force: boolean;
+  /** These members read the same file as this command, so one that is down finds the right secret at its next start. */
+  readonly ownUrls: readonly string[];
+}
+
+/** A member's answer to `/reknit/secrets`. */
+interface SecretIds {
+  readonly current?: string;
+  readonly accepted?: readonly string[];
+}
+
+const STEPS: readonly Step[] = ['add', 'switch', 'finish'];
+const SECRET_BYTES = 32;
+const ASK_TIMEOUT_MS = 5000;
+/** After this time every process on this host has seen the files. The margin is for handshakes that are under way. */
+const SETTLE_MS = SECRET_CACHE_MS + 500;
+
+const DONE: Readonly<Record<Step, string>> = {
+  add: 'the new secret is accepted beside the old one',
+  switch: 'the new secret is in use',
+  finish: 'the old secret is no longer accepted',
+};
+
+export async function rotateSecret(options: RotateOptions): Promise<number> {
+  const cluster = findClusterWithSecret(options);
+  const file = cluster.secretFile;
+  const config = cluster.dataDir === undefined ? undefined : readAgentConfig(cluster.dataDir);
+  const own = config?.secretFile === file ? config : undefined;
+  const rotation = { cluster, force: options.force === true, ownUrls: own?.nodes.map(({ clientUrl }) => clientUrl) ?? [] };
+  const isOneHost = own !== undefined && own.gossip === undefined;
+  const steps = options.step !== undefined ? [options.step] : isOneHost ? stepsLeft(file) : [];
+  const terminal = options.json === true ? undefined : createTerminal();
+  for (const step of steps) {
+    await takeStep(rotation, step);
+    await sleep(SETTLE_MS);
+    terminal?.line(`  ${terminal.paint.green('✔')} ${DONE[step]}`);
+  }
+  const next = instructions(file, steps.at(-1));
+  if (steps.length === 0)
+    terminal?.line('  Nothing was changed. This cluster may span several hosts, so take these steps in order:');
+  for (const [at, instruction] of next.entries()) terminal?.line(`  ${at + 1}. ${instruction}`);
+  if (options.json === true) jsonDocument({ format: 1, file, done: steps, next });
+  return steps.length === 0 ? EXIT.usage : EXIT.ok;
+}
+
+const isSwitched = (file: string): boolean => existsSync(previousSecretPath(file)) && !existsSync(nextSecretPath(file));
+
+const stepsLeft = (file: string): readonly Step[] => (isSwitched(file) ? ['finish'] : STEPS);
+
+function instructions(file: string, last: Step | undefined): readonly string[] {
+  const all = [
+    'on one host:  reknit secret rotate --step add',
+    `copy ${nextSecretPath(file)} to every other host, beside its secret file and with the same owner and mode`,
+    'on every host:  reknit secret rotate --step switch',
+    'when all have switched, on every host:  reknit secret rotate --step finish',
+  ];
+  return all.slice(last === undefined ? 0 : { add: 1, switch: 3, finish: 4 }[last]);
+}
+
+async function takeStep(rotation: Rotation, step: Step): Promise<void> {
+  const file = rotation.cluster.secretFile;
+  const [next, previous] = [nextSecretPath(file), previousSecretPath(file)];
+  switch (step) {
+    case 'add':
+      if (isSwitched(file)) throw new CliError('the last rotation is not finished', 'run  reknit secret rotate --step finish');
+      await requireFollowingAgent(rotation.cluster);
+      await requireMembers(rotation, file, 'accepted', 'check that it has the same secret file');
+      if (!existsSync(next)) changeFiles(file, () => writeBeside(file, next, randomBytes(SECRET_BYTES)));
+      return;
+    case 'switch':
+      if (isSwitched(file)) return;
+      if (!existsSync(next)) throw new CliError(`there is no ${next}`, 'copy it from the host where  --step add  was run');
+      await requireFollowingAgent(rotation.cluster);
+      await requireMembers(rotation, next, 'accepted', `copy ${next} to its host first`);
+      return changeFiles(file, () => {
+        writeBeside(file, previous, readSecret(file));
+        renameSync(next, file);
+      });
+    case 'finish':
+      if (existsSync(next)) throw new CliError('this host still uses the old secret', 'run  reknit secret rotate --step switch');
+      await requireMembers(rotation, file, 'current', 'run  reknit secret rotate --step switch  on its host first');
+      return changeFiles(file, () => rmSync(previous, { force: true }));
+  }
+}
+
+async function requireFollowingAgent({ dataDir }: ClusterWithSecret): Promise<void> {
+  if (dataDir === undefined || readAgentFile(dataDir)?.followsSecret === true) return;
+  const agent = await findAgent(dataDir);
+  agent?.close();
+  if (agent !== undefined)
+    throw new CliError('the agent runs a version that cannot change its secret', 'start the new version first');
+}
+
+/** Throws unless every member accepts, or uses, the secret in this file. */
+async function requireMembers(
+  { cluster, force, ownUrls }: Rotation,
+  file: string,
+  role: keyof SecretIds,
+  cure: string,
+): Promise<void> {
+  const id = createHmac('sha256', readSecret(file)).update(SECRET_ID_TEXT).digest().subarray(0, SECRET_ID_BYTES).toString('hex');
+  const check = async (url: string): Promise<void> => {
+    const answer = await getFrom(cluster, `${url}/reknit/secrets`, ASK_TIMEOUT_MS);
+    if (answer.kind !== 'answered') {
+      if (force || ownUrls.includes(url)) return;
+      throw new CliError(`the member at ${url} does not answer`, 'bring it back, or go on without it with --force');
+    }
+    if (answer.status === 404)
+      throw new CliError(
+        `the member at ${url} runs a version that cannot change its secret`,
+        'start the new version there first',
+      );
+    if (![idsIn(answer.body)[role]].flat().includes(id))
+      throw new CliError(`the member at ${url} does not ${role === 'current' ? 'use' : 'accept'} the secret in ${file}`, cure);
+  };
+  await Promise.all((await memberUrls(cluster)).map(check));
+}
+
+function idsIn(body: string): SecretIds {
+  try {
+    return Object(JSON.parse(body));
+  } catch {
+    return {};
+  }
+}
+
+/** Learners are included. Without a list from a member, the known endpoints are used. */
+async function memberUrls(cluster: ClusterWithSecret): Promise<readonly string[]> {
+  if (cluster.endpoints.length === 0) return [];
+  const client = connectTo(cluster);
+  try {
+    const { members } = await client.cluster.memberList({ linearizable: false, timeoutMs: ASK_TIMEOUT_MS });
+    const urls = members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
+    return urls.length === 0 ? cluster.endpoints : urls;
+  } catch {
+    return cluster.endpoints;
+  } finally {
+    client.close();
+  }
+}
+
+/** The change is durable before the next step relies on it. */
+function changeFiles(file: string, change: () => void): void {
+  try {
+    change();
+    sync(dirname(file));
+  } catch (error) {
+    throw new CliError(`cannot write beside ${file}: ${systemReason(error)}`, 'run this as its owner', EXIT.failed, {
+      cause: error,
+    });
+  }
+}
+
+/** Writes atomically, with the owner and mode of the secret file, so that whoever reads that one can read this one. */
+function writeBeside(file: string, path: string, secret: Uint8Array): void {
+  const { uid, gid, mode } = statSync(file);
+  const draft = `${path}.new`;
+  rmSync(draft, { force: true });
+  writeFileSync(draft, secret, { mode: 0o600, flag: 'wx' });
+  chownSync(draft, uid, gid);
+  chmodSync(draft, mode & 0o777);
+  sync(draft);
+  renameSync(draft, path);
+}
+
+function sync(path: string): void {
+  const descriptor = openSync(path, 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}

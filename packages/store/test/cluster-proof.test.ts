@@ -1,0 +1,135 @@
+// What the proof of the cluster's secret opens while users are on, and how peers change their secret.
+import { createHmac } from 'node:crypto';
+import { challengeIn, derivedSecret, PROOF_HEADER, PROOF_OFFER, provenText, utf8Encode } from '@reknit/base';
+import {
+  createAuthRoleAddRequest,
+  createAuthUserAddRequest,
+  createAuthUserGrantRoleRequest,
+  createPutRequest,
+  createRangeRequest,
+  encodeAuthRoleAddRequest,
+  encodeAuthUserAddRequest,
+  encodeAuthUserGrantRoleRequest,
+  encodePutRequest,
+  encodeRangeRequest,
+} from '@reknit/etcd-api';
+import { describe, expect, test } from 'vitest';
+import type { MemberOptions } from '../src/index.js';
+import { SECRET, TestCluster, type TestMember } from './support/test-cluster.js';
+
+const RANGE = '/etcdserverpb.KV/Range';
+const PUT = '/etcdserverpb.KV/Put';
+const READ = encodeRangeRequest(createRangeRequest({ key: utf8Encode('k'), serializable: true }));
+const SYSTEM = { 'reknit-keyspace': '_system' };
+const DERIVED = derivedSecret('etcd-cluster');
+
+const put = (key: string, value: string): Uint8Array =>
+  encodePutRequest(createPutRequest({ key: utf8Encode(key), value: utf8Encode(value) }));
+
+/** Returns a cluster in which only `auth enable` is missing. */
+function withRoot(options: Partial<MemberOptions> = {}, agentLevel?: number): TestCluster {
+  const cluster = new TestCluster(3, options).started();
+  const call = (path: string, request: Uint8Array, metadata = {}): void =>
+    expect(cluster.settle(cluster.leader().call(path, request, { metadata })).failure).toBeUndefined();
+  call('/etcdserverpb.Auth/UserAdd', encodeAuthUserAddRequest(createAuthUserAddRequest({ name: 'root', password: 'pw' })));
+  call('/etcdserverpb.Auth/RoleAdd', encodeAuthRoleAddRequest(createAuthRoleAddRequest({ name: 'root' })));
+  call(
+    '/etcdserverpb.Auth/UserGrantRole',
+    encodeAuthUserGrantRoleRequest(createAuthUserGrantRoleRequest({ user: 'root', role: 'root' })),
+  );
+  if (agentLevel !== undefined)
+    call(PUT, put('reknit/agents/1', JSON.stringify({ observer: 'agent of a', level: agentLevel })), SYSTEM);
+  return cluster;
+}
+
+const enable = (cluster: TestCluster): string | undefined =>
+  cluster.settle(cluster.leader().call('/etcdserverpb.Auth/AuthEnable', new Uint8Array())).failure?.message;
+
+function withUsers(options: Partial<MemberOptions> = {}): TestCluster {
+  const cluster = withRoot(options);
+  expect(enable(cluster)).toBeUndefined();
+  cluster.until(() => cluster.members.every(({ member }) => member.authEnabled), 'users are on everywhere');
+  return cluster;
+}
+
+let nonces = 0;
+
+function proofFor(member: TestMember, secret: Uint8Array, target: string): Record<string, string> {
+  const challenge = challengeIn(member.call(RANGE, READ, { metadata: { [PROOF_HEADER]: PROOF_OFFER } }).failure!.message)!;
+  const nonce = String(nonces++).padStart(24, '0');
+  const code = createHmac('sha256', secret)
+    .update(provenText(challenge, nonce, target))
+    .digest('hex');
+  return { [PROOF_HEADER]: `${challenge}.${nonce}.${code}` };
+}
+
+const readSystem = (cluster: TestCluster, member: TestMember, proof: Record<string, string>): string | undefined =>
+  cluster.settle(member.call(RANGE, READ, { metadata: { ...SYSTEM, ...proof } })).failure?.message;
+
+/** An empty order is malformed, so status 400 shows that the request has passed the guard. */
+const orderRecovery = (member: TestMember, secret: Uint8Array): number =>
+  member.post('/reknit/unsafe-recovery', {}, proofFor(member, secret, 'POST /reknit/unsafe-recovery')).status;
+
+describe('while users are on', () => {
+  test('the proof opens `_system` and unsafe recovery without a quorum', () => {
+    const cluster = withUsers();
+    const [survivor, ...lost] = cluster.members as [TestMember, ...TestMember[]];
+    for (const { machine } of lost) machine.kill();
+    cluster.run(5000);
+    expect(readSystem(cluster, survivor, {})).toMatch(/needs the proof/);
+    expect(readSystem(cluster, survivor, proofFor(survivor, SECRET, `_system ${RANGE}`))).toBeUndefined();
+    expect(survivor.post('/reknit/unsafe-recovery', {}).status).toBe(401);
+    expect(orderRecovery(survivor, SECRET)).toBe(400);
+  });
+
+  test('a proof holds once, at one process, for one method and keyspace, and for a short time', () => {
+    const cluster = withUsers();
+    const [member, other] = cluster.members as [TestMember, TestMember];
+    const fresh = (target = `_system ${RANGE}`): Record<string, string> => proofFor(member, SECRET, target);
+    const used = fresh();
+    expect(readSystem(cluster, member, used)).toBeUndefined();
+    expect(readSystem(cluster, member, used)).toMatch(/over the challenge/);
+    expect(readSystem(cluster, other, fresh())).toMatch(/over the challenge/);
+    expect(readSystem(cluster, member, fresh(`_system ${PUT}`))).toMatch(/does not hold/);
+    expect(readSystem(cluster, member, fresh(`default ${RANGE}`))).toMatch(/does not hold/);
+    const late = fresh();
+    // The other members are ended, because two minutes of their heartbeats would only cost time.
+    for (const { machine } of cluster.members.slice(1)) machine.kill();
+    cluster.run(120_001);
+    expect(readSystem(cluster, member, late)).toMatch(/over the challenge/);
+    expect(readSystem(cluster, member, fresh())).toBeUndefined();
+  });
+
+  test('a derived secret opens neither `_system`, nor unsafe recovery, nor the keys of clients', () => {
+    const cluster = withUsers({ secret: DERIVED });
+    const member = cluster.leader();
+    expect(readSystem(cluster, member, proofFor(member, DERIVED, `_system ${RANGE}`))).toMatch(/derived.*--secret-file/);
+    expect(orderRecovery(member, DERIVED)).toBe(401);
+    const metadata = proofFor(member, DERIVED, `default ${RANGE}`);
+    expect(cluster.settle(member.call(RANGE, READ, { metadata })).failure?.message).toMatch(/user name is empty/);
+  });
+});
+
+describe('auth enable', () => {
+  test('is refused while an older agent lives', () => {
+    expect(enable(withRoot({}, 3))).toMatch(/cannot prove the cluster secret.*agent of a; start the new version/);
+  });
+
+  test('is refused where agents would be left with a derived secret', () => {
+    expect(enable(withRoot({ secret: DERIVED }, 4))).toMatch(/locked out.*--secret-file/);
+    expect(enable(withRoot({ secret: DERIVED, supervised: true }))).toMatch(/locked out/);
+    expect(enable(withRoot({}, 4))).toBeUndefined();
+  });
+});
+
+test('members that are one step of a rotation apart form a cluster, and those two steps apart do not meet', () => {
+  const next = utf8Encode('the next secret of the tests');
+  const cluster = new TestCluster(3);
+  const [added, switched, finished] = cluster.members as [TestMember, TestMember, TestMember];
+  added.start({ secret: { current: SECRET, accepted: [SECRET, next] } });
+  switched.start({ secret: { current: next, accepted: [next, SECRET] } });
+  finished.start({ secret: next });
+  cluster.run(5000);
+  const meet = (from: TestMember, to: TestMember): boolean => from.member.reaches(to.member.self.nodeId);
+  expect([meet(added, switched), meet(switched, finished), meet(added, finished)]).toEqual([true, true, false]);
+});

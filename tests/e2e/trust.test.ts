@@ -1,0 +1,117 @@
+// A supervised cluster with users: the agent and the commands get in by the cluster's secret, and nobody else does.
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { type ClientOptions, createClient } from '@reknit/client';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePortBlock } from '../support/ports.js';
+import { killQuietly, type Running, Workbench } from '../support/reknit-command.js';
+
+const bench = new Workbench();
+const secretFile = bench.path('data/secret');
+let up: Running;
+let endpoints: readonly string[];
+
+const connect = (options: ClientOptions) => createClient({ endpoints, timeoutMs: 30_000, ...options });
+const root = (password: string): ClientOptions => ({ auth: { user: 'root', password } });
+
+function etcdctl(...words: string[]): void {
+  const { status, stderr } = spawnSync('etcdctl', [`--endpoints=${endpoints.join()}`, '--command-timeout=30s', ...words], {
+    encoding: 'utf8',
+    env: { ...process.env, ETCDCTL_API: '3' },
+  });
+  expect(status, stderr).toBe(0);
+}
+
+async function killAndSeeHealed(name: string): Promise<void> {
+  const from = up.output.length;
+  killQuietly(bench.processes(`--name=${name}`)[0]!);
+  await up.said(/resolved/, from);
+}
+
+beforeAll(async () => {
+  writeFileSync(bench.path('reknit.yaml'), `cluster: { clientPort: ${await freePortBlock()} }\n`);
+  up = bench.start('up', '-f', 'reknit.yaml', '--data', 'data');
+  await up.said(/Ctrl-C stops the cluster/);
+  const { nodes } = JSON.parse(readFileSync(bench.path('data/agent/config.json'), 'utf8'));
+  endpoints = nodes.map(({ clientUrl }: { clientUrl: string }) => clientUrl);
+  etcdctl('user', 'add', 'root:first');
+  etcdctl('auth', 'enable');
+});
+afterAll(() => bench.close());
+
+test('a killed member is healed while users are on, and the commands show it without a password', async () => {
+  await killAndSeeHealed('n2');
+  expect(bench.json('incidents')).toMatchObject({
+    source: 'store',
+    incidents: expect.arrayContaining([expect.objectContaining({ subject: 'n2' })]),
+  });
+  expect(bench.run('status')).toMatchObject({ code: 0, output: expect.stringContaining('leader') });
+  expect(bench.json('check')).toMatchObject({ verdict: 'equal' });
+});
+
+test('`_system` and the control routes are closed to root, and health stays open', async () => {
+  await using asRoot = connect({ ...root('first'), keyspace: '_system' });
+  await expect(asRoot.kv.range({ key: 'reknit/controller' })).rejects.toThrow(/needs the proof of the cluster secret/);
+  for (const route of ['vitals', 'replicas', 'scrub', 'secrets', 'identity?challenge=00', 'unsafe-recovery'])
+    expect((await fetch(`${endpoints[0]}/reknit/${route}`)).status, route).toBe(401);
+  expect((await fetch(`${endpoints[0]}/livez`)).status).toBe(200);
+});
+
+test('the secret opens calls and streams', async () => {
+  await using client = connect({ secret: readFileSync(secretFile), keyspace: '_system', endpoints: endpoints[0] });
+  for await (const { events } of client.watch({ key: 'reknit/agents/', prefix: true, startRevision: 1 })) {
+    expect(events).not.toHaveLength(0);
+    break;
+  }
+  expect((await client.kv.range({ key: 'reknit/controller' })).kvs).toHaveLength(1);
+});
+
+test("the secret sets root's password, and another secret does not", async () => {
+  writeFileSync(bench.path('password'), 'second\n');
+  writeFileSync(bench.path('other'), 'the secret of another cluster');
+  const reset = ['auth', 'reset', '--root-password-file', 'password'];
+  expect(bench.run(...reset, '--secret-file', 'other')).toMatchObject({
+    code: 1,
+    errors: expect.stringContaining('does not hold'),
+  });
+  expect(bench.run('auth', 'reset').code).toBe(2);
+  expect(bench.json(...reset)).toEqual({ format: 1, done: 'root-password' });
+  await using before = connect(root('first'));
+  await expect(before.kv.range({ key: 'a' })).rejects.toThrow(/authentication failed/);
+});
+
+test('a rotation fails no write, shuts the old secret out, and lets a restarted member back in', async () => {
+  const old = readFileSync(secretFile);
+  const from = up.output.length;
+  await using writer = connect(root('second'));
+  const rotation = bench.start('secret', 'rotate');
+  let rotating = true;
+  const rotated = rotation.said(/no longer accepted/).finally(() => {
+    rotating = false;
+  });
+  while (rotating) await writer.kv.put({ key: 'a', value: 'b' });
+  await rotated;
+  expect(up.output.slice(from)).not.toMatch(/resolved|escalated/);
+  expect(readFileSync(secretFile)).not.toEqual(old);
+  expect([`${secretFile}.next`, `${secretFile}.previous`].filter(existsSync)).toEqual([]);
+  await using outdated = connect({ secret: old });
+  await expect(outdated.kv.range({ key: 'a' })).rejects.toThrow(/does not hold/);
+  await killAndSeeHealed('n3');
+  expect(bench.run('why', 'n3').code).toBe(0);
+});
+
+test('with a copy of the secret, as on another host, the steps are told and none can be skipped', () => {
+  writeFileSync(bench.path('copy'), readFileSync(secretFile));
+  const rotate = (...words: string[]) => bench.run('secret', 'rotate', '--secret-file', 'copy', ...words);
+  expect(rotate()).toMatchObject({ code: 2, output: expect.stringContaining('--step add') });
+  expect(JSON.parse(rotate('--step', 'add', '--json').output)).toMatchObject({ done: ['add'] });
+  expect(rotate('--step', 'switch')).toMatchObject({ code: 1, errors: expect.stringContaining('does not accept the secret') });
+  expect(rotate('--step', 'finish')).toMatchObject({ code: 1, errors: expect.stringContaining('still uses the old secret') });
+});
+
+test('the secret turns users off', async () => {
+  expect(bench.json('auth', 'reset', '--disable')).toEqual({ format: 1, done: 'disabled' });
+  await using anonymous = connect({});
+  await expect.poll(() => anonymous.kv.put({ key: 'a', value: 'c' })).toBeDefined();
+});
