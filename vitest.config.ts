@@ -82,6 +82,7 @@ const suites: Readonly<Record<string, () => Options>> = {
   e2e: () => ({ include: ['tests/e2e/**/*.test.ts'], exclude: [SMOKE], fileParallelism: false }),
   waiting: () => ({ include: ['tests/waiting/**/*.test.ts'], maxWorkers: WAITING_AT_ONCE }),
   peers: () => ({ include: ['tests/peers/**/*.test.ts'] }),
+  conformance: () => ({ include: ['tests/conformance/*.test.ts'] }),
 };
 
 /** Every test file that draws its cases, or has more of them than `npm test` has time for. */
