@@ -1,13 +1,13 @@
 // A member or an agent may write only to files that it owns. This check runs before anything is written.
 import { findUntrusted } from '@reknit/runtime/node';
 
-export interface Objection {
+export interface OwnershipProblem {
   readonly cause: string;
   readonly cure: string;
 }
 
 /** Returns why a data directory must not be used, or undefined if it is fine or does not exist yet. */
-export function objectionTo(directory: string): Objection | undefined {
+export function findOwnershipProblem(directory: string): OwnershipProblem | undefined {
   const found = findUntrusted(directory);
   if (found === undefined) return undefined;
   const { path, why, owner } = found;

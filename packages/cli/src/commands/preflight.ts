@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
 import { AgentError, agentConfigPath, componentsDirectory, readSecret } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
-import { objectionTo } from '@reknit/host/own-directory';
+import { findOwnershipProblem } from '@reknit/host/own-directory';
 import { isCliError } from '../cli-error.js';
 import { checkCertificate } from '../cluster/check-certificate.js';
 import { journalledInstances } from '../cluster/earlier-runs.js';
@@ -48,7 +48,7 @@ export async function preflightProblems(file: ReknitFile, options: Pick<UpOption
 /** The agent and each node refuse a directory of theirs that holds a link, or a file of another user. */
 const untrustedFiles = ({ dataDir, layout }: UpPlan): readonly string[] =>
   [dirname(agentConfigPath(dataDir)), ...layout.nodes.map(({ name }) => nodeDirectory(dataDir, name))]
-    .flatMap((directory) => objectionTo(directory) ?? [])
+    .flatMap((directory) => findOwnershipProblem(directory) ?? [])
     .map(({ cause, cure }) => `${cause}; ${cure}`);
 
 /** A component that only may come to this host needs its program here, too. */

@@ -9,7 +9,7 @@ import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient }
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { isLoopback } from '../member/loopback.js';
-import { objectionTo } from '../own-directory.js';
+import { findOwnershipProblem } from '../own-directory.js';
 import { followSecretFile } from '../secret-file.js';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
@@ -66,7 +66,7 @@ export async function runAgent(
 ): Promise<RunningAgent> {
   const secret = followSecretFile(config.secretFile, readSecret(config.secretFile));
   const tls = openAgentTls(config, runtime.log);
-  const objection = objectionTo(agentDirectory(config.dataDir));
+  const objection = findOwnershipProblem(agentDirectory(config.dataDir));
   if (objection !== undefined) throw new AgentError('bad-config', `${objection.cause}; ${objection.cure}`);
   await takeLock(config.dataDir, runtime);
   const afterGroupStop = takeGroupStop(config.dataDir);

@@ -203,7 +203,7 @@ const REFUSED: Readonly<Record<string, string>> = {
 };
 
 /** etcd also accepts these flags with the prefix `experimental-`. */
-export const EXPERIMENTAL_FLAGS: readonly string[] = [
+const EXPERIMENTAL_FLAGS: readonly string[] = [
   'watch-progress-notify-interval',
   'snapshot-catchup-entries',
   'max-learners',

@@ -6,7 +6,7 @@ import type { MemberMeters, StoreMember } from '@reknit/store';
 import { Registry } from 'prom-client';
 import { collectorsOf } from './collectors.js';
 import { collectEtcdMetrics } from './etcd-metrics.js';
-import { collectGrpcMetrics, handlingHistogramText } from './grpc-metrics.js';
+import { collectClientTotals, grpcServerText } from './grpc-metrics.js';
 import { createHealthMeter, createMeters, type HealthMeter } from './meters.js';
 import { collectProcessMetrics } from './process-metrics.js';
 import { collectReknitMetrics } from './reknit-metrics.js';
@@ -25,13 +25,13 @@ export class MemberMetrics {
     this.#methods = server.methodCounters();
     collectProcessMetrics(this.#registry);
     collectEtcdMetrics(collectors, member);
-    collectGrpcMetrics(collectors, this.#methods);
+    collectClientTotals(collectors, this.#methods);
     collectReknitMetrics(collectors, member, server);
   }
 
   readonly scrape = async (): Promise<{ contentType: string; text: string }> => ({
     contentType: this.#registry.contentType,
-    text: (await this.#registry.metrics()) + handlingHistogramText(this.#methods),
+    text: (await this.#registry.metrics()) + grpcServerText(this.#methods),
   });
 
   #missesHeartbeat(late: Millis): boolean {
