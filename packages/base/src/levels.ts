@@ -43,7 +43,10 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
     { level: 4, format: 11 },
   ],
   /** The highest kind of a part in the frames between members: packages/store/src/peers/frames.ts. */
-  part: [{ level: 1, format: 14 }],
+  part: [
+    { level: 1, format: 14 },
+    { level: 4, format: 16 },
+  ],
   /**
    * The format of the cluster's record: packages/store/src/configuration/record.ts. A member drops fields that it does not know,
    * so a new field needs a new format.
@@ -58,7 +61,7 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/turns/': [{ level: 1, format: 1 }],
 };
 
-export type Feature = 'alarms' | 'log-positions' | 'withdrawals' | 'users' | 'deferred-voters';
+export type Feature = 'alarms' | 'log-positions' | 'withdrawals' | 'users' | 'deferred-voters' | 'hash-checks';
 
 /** Features that older versions would misunderstand although no format changes. */
 export const FEATURES: Readonly<Record<Feature, number>> = {
@@ -69,6 +72,7 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   users: 4,
   /** An older leader would never give a vote to a pending member that has no plan. */
   'deferred-voters': 4,
+  'hash-checks': 4,
 };
 
 /** The level that this version speaks. */

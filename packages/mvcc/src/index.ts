@@ -1,6 +1,6 @@
 export { AccessError, CorruptRecordError, DamagedStateError, FormatError, SnapshotError } from './errors.js';
 export { selectsNothing } from './interval.js';
-export { type KeySpaceOptions, openKeySpace } from './key-space.js';
+export { openKeySpace } from './key-space.js';
 export { type MemoryPagesHome, type MemoryPagesHomeOptions, memoryPagesHome } from './memory-pages.js';
 export type * from './pages.js';
 export type * from './types.js';

@@ -18,6 +18,7 @@ import { PageCounts } from './page-counts.js';
 import type { Pages, PagesHome, PageWrite } from './pages.js';
 import { RangeJob, readRange } from './range-task.js';
 import { ReadView, SharedView } from './read-view.js';
+import { RewritablePages } from './rewritable-pages.js';
 import { ScrubJob } from './scrub-job.js';
 import { finishedJob } from './slicing.js';
 import { ViewSnapshot } from './snapshot.js';
@@ -31,6 +32,7 @@ import type {
   HashResult,
   Job,
   KeySpace,
+  KeySpaceOptions,
   KeyValueSink,
   LeaseGrant,
   Leases,
@@ -51,24 +53,9 @@ import type {
 } from './types.js';
 import { Writer } from './writer.js';
 
-export interface KeySpaceOptions {
-  /** The group's branch. It is used only if the keyspace has applied nothing yet. */
-  readonly branch: string;
-  /** Covered by every checksum, so that one keyspace's records never pass for another's. Must not change. Default ''. */
-  readonly keyspace?: string;
-  /** Memory for versions that are not flushed yet, beyond which `overlayFull` holds. Default 64 MiB. */
-  readonly overlayBytesMax?: number;
-  /**
-   * The overlay size at which `flushDue` becomes true. A larger one means fewer, longer flushes and a longer replay. Default 8
-   * MiB.
-   */
-  readonly flushBytes?: number;
-  /** Returns the cluster's level, which decides the format of a flush. The default is the first level. */
-  readonly level?: () => number;
-}
-
 const OVERLAY_BYTES_MAX = 64 * 1024 * 1024;
 const FLUSH_BYTES = 8 * 1024 * 1024;
+const REPLACED = 'a snapshot from another member is replacing the state, which also defragments it';
 /** The usual answer is allocated only once. */
 const PUT_DONE: Outcome<PutResult> = { ok: true, value: { prevKv: undefined } };
 const DONE: Outcome<undefined> = { ok: true, value: undefined };
@@ -82,7 +69,8 @@ class PagedKeySpace implements KeySpace {
   readonly #overlayBytesMax: number;
   readonly #flushBytes: number;
   readonly #level: () => number;
-  #pages: Pages;
+  #pages: RewritablePages;
+  #install: SnapshotInstall | undefined;
   #longKeys: LongKeys;
   #leases: LeaseTable;
   #readView: ReadView;
@@ -109,7 +97,7 @@ class PagedKeySpace implements KeySpace {
     this.#overlayBytesMax = options.overlayBytesMax ?? OVERLAY_BYTES_MAX;
     this.#flushBytes = options.flushBytes ?? FLUSH_BYTES;
     this.#level = options.level ?? (() => FIRST_LEVEL);
-    this.#pages = home.openCurrent();
+    this.#pages = new RewritablePages(home.openCurrent());
     const view = this.#pages.view();
     try {
       this.#stored = readState(view, this.#salt) ?? emptyState(options.branch);
@@ -358,8 +346,28 @@ class PagedKeySpace implements KeySpace {
   }
 
   beginInstall(position: AppliedPosition): SnapshotSink {
+    assert(this.mayInstall, 'no snapshot begins while defragmented pages become current');
+    this.cancelDefragmentation(REPLACED);
     const adopt = (installed: Installed): void => this.#adopt(installed);
-    return new SnapshotInstall({ home: this.#home, position, salt: this.#salt, adopt });
+    this.#install = new SnapshotInstall({ home: this.#home, position, salt: this.#salt, adopt });
+    return this.#install;
+  }
+
+  get mayInstall(): boolean {
+    return !this.#pages.promoting;
+  }
+
+  defragment(done: (error: Error | undefined) => void): void {
+    if (this.#install?.underWay === true) return done(new Error(REPLACED));
+    const pages = this.#pages;
+    pages.rewrite(this.#home, (error) => {
+      if (error === undefined) this.#refresh(pages);
+      done(error);
+    });
+  }
+
+  cancelDefragmentation(cause: string): void {
+    this.#pages.abandon(new Error(cause));
   }
 
   statistics(): MvccStatistics {
@@ -438,7 +446,7 @@ class PagedKeySpace implements KeySpace {
     assert(!this.#closed, 'a snapshot is installed into an open keyspace');
     const old = this.#pages;
     this.#midEntry = false;
-    this.#pages = installed.pages;
+    this.#pages = new RewritablePages(installed.pages);
     this.#longKeys = installed.longKeys;
     this.#stored = installed.state;
     this.#leftovers = [];

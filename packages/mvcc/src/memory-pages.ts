@@ -113,7 +113,7 @@ class MemoryPages implements Pages {
   readonly #tables: Tables;
   readonly #schedule: (run: () => void) => void;
   readonly #pending: PendingWrite[] = [];
-  /** The size is computed on demand and forgotten after a write. */
+  /** The size is counted at the first demand and kept up to date from then on. */
   #bytes: number | undefined;
   /** The largest size so far, which imitates a file that never shrinks. */
   #bytesMost = 0;
@@ -159,7 +159,7 @@ class MemoryPages implements Pages {
   #apply(write: PageWrite): void {
     const key = toBinaryString(write.key);
     const table = tableOf(this.#tables, write.table);
-    this.#bytes = undefined;
+    if (this.#bytes !== undefined) this.#bytes += rowBytes(key, write.value) - rowBytes(key, table.get(key));
     if (write.value === undefined) table.delete(key);
     else table.set(key, write.value);
   }
@@ -170,6 +170,8 @@ function tableOf(tables: Tables, name: string): SortedMap<Uint8Array> {
   assert(table !== undefined, 'a table of this name exists', () => name);
   return table;
 }
+
+const rowBytes = (key: string, value: Uint8Array | undefined): number => (value === undefined ? 0 : key.length + value.length);
 
 function countBytes(tables: Tables): number {
   let bytes = 0;

@@ -57,4 +57,6 @@ export interface PagesHome {
   create(): Pages;
   /** Makes the created generation the current one, atomically and durably, and drops the old. */
   promote(done: (error: Error | undefined) => void): void;
+  /** Frees the space of a created generation that will not be promoted. Without this method, the next `create` does. */
+  discard?(): void;
 }

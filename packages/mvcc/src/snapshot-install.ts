@@ -34,6 +34,7 @@ export class SnapshotInstall implements SnapshotSink {
   #batch: PageWrite[] = [];
   #failure: Error | undefined;
   #ended = false;
+  #underWay = true;
 
   constructor(options: InstallOptions) {
     this.#options = options;
@@ -42,6 +43,11 @@ export class SnapshotInstall implements SnapshotSink {
       record: (main, sub, record) => this.#take(main, sub, record),
       lease: (row) => this.#batch.push(leaseRowWrite(row, INSTALLED, options.salt)),
     });
+  }
+
+  /** The home's created generation belongs to this install until it has succeeded, failed or been aborted. */
+  get underWay(): boolean {
+    return this.#underWay;
   }
 
   add(piece: Uint8Array, written: () => void = () => undefined): void {
@@ -68,7 +74,7 @@ export class SnapshotInstall implements SnapshotSink {
     this.#pages.write(last, (error) => {
       const failure = this.#failure ?? error;
       if (failure === undefined && state !== undefined) return this.#promote(state, done);
-      this.#pages.close();
+      this.#close();
       done(failure);
     });
   }
@@ -76,12 +82,19 @@ export class SnapshotInstall implements SnapshotSink {
   abort(): void {
     if (this.#ended) return;
     this.#ended = true;
+    this.#close();
+  }
+
+  #close(): void {
+    this.#underWay = false;
     this.#pages.close();
   }
 
   #promote(state: StoredState, done: (error: Error | undefined) => void): void {
     this.#options.home.promote((error) => {
+      this.#underWay = false;
       if (error === undefined) this.#options.adopt({ pages: this.#pages, state, longKeys: this.#longKeys });
+      else this.#pages.close();
       done(error);
     });
   }

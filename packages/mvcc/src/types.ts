@@ -238,6 +238,22 @@ export interface MvccStatistics {
   readonly overlayBytes: number;
 }
 
+export interface KeySpaceOptions {
+  /** The group's branch. It is used only if the keyspace has applied nothing yet. */
+  readonly branch: string;
+  /** Covered by every checksum, so that one keyspace's records never pass for another's. Must not change. Default ''. */
+  readonly keyspace?: string;
+  /** Memory for versions that are not flushed yet, beyond which `overlayFull` holds. Default 64 MiB. */
+  readonly overlayBytesMax?: number;
+  /**
+   * The overlay size at which `flushDue` becomes true. A larger one means fewer, longer flushes and a longer replay. Default 8
+   * MiB.
+   */
+  readonly flushBytes?: number;
+  /** Returns the cluster's level, which decides the format of a flush. The default is the first level. */
+  readonly level?: () => number;
+}
+
 /**
  * One keyspace. Writes come from the log, in its order, on one thread; between `begin` and `end` of an entry no read
  * may run. Reads see everything that was applied, flushed or not.
@@ -310,7 +326,17 @@ export interface KeySpace {
   /** @param revision 0 for the current one */
   hashJob(revision: number): Job<Outcome<HashResult>>;
   snapshot(): SnapshotSource;
+  /** It cancels a defragmentation, and must not be called while `mayInstall` is false. */
   beginInstall(position: AppliedPosition): SnapshotSink;
+  /** This is false for the moment in which defragmented pages become current. */
+  readonly mayInstall: boolean;
+  /**
+   * Rewrites the pages into a new generation without their free space, one run at a time. Reads, writes, flushes and compactions
+   * go on meanwhile. After an error nothing has changed.
+   */
+  defragment(done: (error: Error | undefined) => void): void;
+  /** Ends a defragmentation with an error of this text, unless its pages are already becoming current. */
+  cancelDefragmentation(cause: string): void;
   readonly counts: Readonly<OperationCounts>;
   statistics(): MvccStatistics;
   close(): void;

@@ -52,6 +52,8 @@ export interface Disk {
   syncDirectory(path: string): void;
   /** Returns how many bytes this process may still write below `path`. */
   freeBytes(path: string): number;
+  /** Returns the size of the file system that holds `path`. A disk without a size omits this method. */
+  totalBytes?(path: string): number;
   /** Takes a lock that lasts until this process ends. Returns false if another living process holds it. */
   lock(path: string): boolean;
 }

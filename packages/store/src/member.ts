@@ -8,7 +8,7 @@
 //   4. Apply      In a later turn, once a majority has the entry, `Group.finishTurn` applies it (group/state-machine.ts).
 //   5. Reply      The member that received the write finds its waiter by the entry's envelope, and answers (group/writes.ts).
 //
-// Membership is in cluster/coordinator.ts. Failure detection, disk space and scrubbing are in health/.
+// Membership is in cluster/coordinator.ts. Failure detection, disk space and scrubbing are in health/, upkeep in housekeeping/.
 import { assert, type ByteReader, type Millis, newestLevel, toHex } from '@reknit/base';
 import { type BeginEffect, type NodeId, nextBeat } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
@@ -16,6 +16,7 @@ import type { GroupId, Wal } from '@reknit/wal';
 import { publish } from './cluster/attributes.js';
 import { ClusterCoordinator } from './cluster/coordinator.js';
 import type { Cluster, ClusterMember } from './cluster/identity.js';
+import { levelOf } from './cluster/level.js';
 import { type Membership, openMembership } from './cluster/membership.js';
 import type { Quarantine } from './cluster/quarantine.js';
 import type { Reconfiguration } from './configuration/reconfiguration.js';
@@ -27,6 +28,8 @@ import { DiskSpace } from './health/disk-space.js';
 import { DiskSpacePolicy } from './health/disk-space-policy.js';
 import { PeerMonitor, type Vitals } from './health/peer-monitor.js';
 import { Scrubber } from './health/scrubber.js';
+import { isHashPart } from './housekeeping/hash-exchange.js';
+import { Housekeeping } from './housekeeping/housekeeping.js';
 import { MemberClock, TICK } from './member-clock.js';
 import { DEFAULT_SEGMENT_BYTES, KEYSPACES, type MemberOptions } from './options.js';
 import { PartKind, readAddress } from './peers/frames.js';
@@ -60,6 +63,7 @@ export class StoreMember {
   readonly reconfiguration: Reconfiguration;
   readonly scrubber: Scrubber;
   readonly diskSpace: DiskSpace;
+  readonly housekeeping: Housekeeping;
   readonly #events: MemberEvents;
   readonly #membership: Membership;
   readonly #groups = new GroupSet();
@@ -109,7 +113,6 @@ export class StoreMember {
       wal: this.wal,
       segmentBytes: options.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
       quotaBytes: options.quotaBytes,
-      stateBytes: () => groups.named('default')?.space.statistics().inUseBytes ?? 0,
     });
     this.diskSpace = diskSpace;
     const { electionTimeout, heartbeatInterval, processorTime, meters } = options;
@@ -135,7 +138,16 @@ export class StoreMember {
       groups,
       diskSpace,
       monitor,
-      reconfiguration,
+    });
+    this.housekeeping = new Housekeeping({
+      ...common,
+      self: self.nodeId,
+      slices: this.slices,
+      scrubber: this.scrubber,
+      links,
+      diskSpace,
+      level: () => levelOf(directory.configuration),
+      fail: (error) => this.fail(error),
     });
   }
 
@@ -147,7 +159,8 @@ export class StoreMember {
     const { group: id, branch, epoch } = readAddress(reader);
     const group = this.#groups.withId(id);
     if (group === undefined || group.log.identity.branch !== branch) return;
-    group.onPart(from, kind, epoch, reader, fresh);
+    if (!isHashPart(kind)) group.onPart(from, kind, epoch, reader, fresh);
+    else if (fresh) this.housekeeping.onPart(from, kind, group, reader);
   }
 
   #scheduleTurn(): void {
@@ -243,6 +256,7 @@ export class StoreMember {
       this.reconfiguration.tick(own);
       this.#links.tick(own);
       this.scrubber.tick(now);
+      this.housekeeping.tick(now);
       this.#coordinator.remind();
     }
     if (this.#clock.stoodStill) this.#scheduleTurn();
@@ -330,6 +344,7 @@ export class StoreMember {
 
   #checkReady(): void {
     if (!this.#published || !this.started || this.#membership.isPending) return;
+    if (!this.housekeeping.passedInitialCheck) return;
     for (const group of this.#groups) if (!group.hasLeader) return;
     this.#ready = true;
     this.#events.ready();

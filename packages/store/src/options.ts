@@ -49,6 +49,19 @@ export interface MemberMeters {
   peerRoundTrip?(peer: string, took: Millis): void;
 }
 
+export type AutoCompactionOptions =
+  /** Keeps the history of this time. */
+  | { readonly mode: 'periodic'; readonly retention: Millis }
+  /** Keeps this many revisions. */
+  | { readonly mode: 'revision'; readonly revisions: number };
+
+/** Each check is off unless it is given; see housekeeping/corruption-checks.ts. */
+export interface CorruptionCheckOptions {
+  readonly atStart?: boolean;
+  readonly interval?: Millis | undefined;
+  readonly compactHashInterval?: Millis | undefined;
+}
+
 export interface MemberOptions {
   readonly name: string;
   readonly dataDirectory: string;
@@ -77,8 +90,13 @@ export interface MemberOptions {
   readonly learnersMax?: number | undefined;
   /** Whether MemberAdd is refused where etcd would call the cluster unhealthy; etcd's --strict-reconfig-check. The default is true. */
   readonly strictReconfigCheck?: boolean;
-  /** The alarm NOSPACE is raised when client data exceeds this size; etcd's --quota-backend-bytes. There is no default limit. */
+  /** A leader raises the alarm NOSPACE before client data exceeds this size; etcd's --quota-backend-bytes. There is no default limit. */
   readonly quotaBytes?: number;
+  /** Without it the history grows until a client compacts. */
+  readonly autoCompaction?: AutoCompactionOptions | undefined;
+  readonly corruptionChecks?: CorruptionCheckOptions;
+  /** gRPC's health service says NOT_SERVING during a defragmentation; etcd's gate StopGRPCServiceOnDefrag. */
+  readonly notServingWhileDefragmenting?: boolean;
   /** How often all that is stored is read and checked, slowly. Default: ten minutes after the start, then every twelve hours. */
   readonly scrubEvery?: Millis;
   /** Something starts this member again when it ends. A single member then ends itself to rebuild a damaged state from its log. */

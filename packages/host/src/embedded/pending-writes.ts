@@ -34,6 +34,7 @@ export function trackedDisk(disk: Disk, writes: PendingWrites): Disk {
     remove: (path) => disk.remove(path),
     syncDirectory: (path) => disk.syncDirectory(path),
     freeBytes: (path) => disk.freeBytes(path),
+    totalBytes: (path) => disk.totalBytes?.(path) ?? disk.freeBytes(path),
     lock: (path) => disk.lock(path),
   };
 }
@@ -55,6 +56,7 @@ export const trackedHome = (home: PagesHome, writes: PendingWrites): PagesHome =
   setAside: () => home.setAside(),
   create: () => trackedPages(home.create(), writes),
   promote: (done) => home.promote(writes.begin(done)),
+  discard: () => home.discard?.(),
 });
 
 const trackedPages = (pages: Pages, writes: PendingWrites): Pages => ({

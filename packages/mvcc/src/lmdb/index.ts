@@ -85,6 +85,10 @@ class Home implements PagesHome {
     setImmediate(() => done(this.#tryPromote()));
   }
 
+  discard(): void {
+    this.#tryRemoveOthers();
+  }
+
   /**
    * An error before CURRENT is replaced leaves the old generation in force. After a failed rename or sync it is unknown which one
    * a restart will find. That error is not caught and ends the process, because carrying on might remove the valid generation.

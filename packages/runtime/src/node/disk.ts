@@ -43,6 +43,13 @@ class NodeDisk implements Disk {
     mapErrors(path, () => syncPath(path));
   }
 
+  totalBytes(path: string): number {
+    return mapErrors(path, () => {
+      const { blocks, bsize } = fs.statfsSync(path);
+      return blocks * bsize;
+    });
+  }
+
   freeBytes(path: string): number {
     return mapErrors(path, () => {
       const { bavail, bsize } = fs.statfsSync(path);

@@ -9,6 +9,8 @@ import type { Reconfiguration } from '../configuration/reconfiguration.js';
 import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
 import type { DamageReports } from '../group/state-damage.js';
+import type { DiskSpace } from '../health/disk-space.js';
+import type { Housekeeping } from '../housekeeping/housekeeping.js';
 import { KEYSPACES, type MemberOptions, systemRequestBytesMax } from '../options.js';
 import type { Slices } from '../slices.js';
 
@@ -25,6 +27,8 @@ export interface ApiMember {
   readonly slices: Slices;
   readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'request' | 'participants'>;
   readonly scrubber: Pick<DamageReports, 'note'>;
+  readonly diskSpace: Pick<DiskSpace, 'quotaBytes'>;
+  readonly housekeeping: Pick<Housekeeping, 'defragment' | 'defragmenting'>;
   group(keyspace: string): Group | undefined;
   newRequestId(): string;
 }

@@ -19,9 +19,12 @@ const UNKNOWN: Failure = { code: Status.notFound, message: 'unknown service' };
 /** While somebody watches, the status is looked at this often. */
 const WATCH_INTERVAL: Millis = 200;
 
-type ServingMember = Pick<ApiMember, 'runtime' | 'closed'> & { readonly isReady: boolean };
+type ServingMember = Pick<ApiMember, 'runtime' | 'closed' | 'options' | 'housekeeping'> & { readonly isReady: boolean };
 
-const statusOf = (member: ServingMember): Uint8Array => (member.isReady && !member.closed ? SERVING : NOT_SERVING);
+function statusOf(member: ServingMember): Uint8Array {
+  const pauses = member.options.notServingWhileDefragmenting === true && member.housekeeping.defragmenting;
+  return member.isReady && !member.closed && !pauses ? SERVING : NOT_SERVING;
+}
 
 /** Returns the methods by path. `services` is read at each call, so it may still grow. */
 export function healthMethods(member: ServingMember, services: Services): Services {

@@ -1,16 +1,23 @@
-// etcdserverpb.Maintenance as far as it is served: Status, Alarm, HashKV and MoveLeader.
+// etcdserverpb.Maintenance without Snapshot.
 
 import type { Millis } from '@reknit/base';
 import {
+  createDefragmentResponse,
   createMoveLeaderResponse,
+  DowngradeAction,
+  type DowngradeRequest,
   decodeAlarmRequest,
+  decodeDowngradeRequest,
   decodeHashKVRequest,
   decodeMoveLeaderRequest,
+  encodeDefragmentResponse,
+  encodeDowngradeResponse,
   encodeHashKVResponse,
+  encodeHashResponse,
   encodeMoveLeaderResponse,
   encodeStatusResponse,
 } from '@reknit/etcd-api';
-import type { CallContext, UnaryHandler, UnaryReply } from '@reknit/grpc';
+import { type CallContext, type Failure, Status, type UnaryHandler, type UnaryReply } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
 import { alarm, describeAlarm } from './alarm.js';
@@ -38,6 +45,28 @@ export function maintenanceMethods(member: ApiMember): Record<string, UnaryHandl
       if (group === undefined || request === undefined) return;
       serving(member, reply, () => hash(member, group, request.revision, context, reply));
     },
+    Hash: (_bytes, context, reply) => {
+      const group = groupFor(member, context, reply);
+      if (group === undefined) return;
+      const encode = (result: { readonly hash: number }): Uint8Array =>
+        encodeHashResponse({ header: headerOf(member, group), hash: result.hash });
+      serving(member, reply, () => servingInSlices(member, new EncodedJob(group.space.hashJob(0), encode), context, reply));
+    },
+    Defragment: (_bytes, context, reply) => {
+      const group = groupFor(member, context, reply);
+      if (group === undefined) return;
+      // As in etcd, the answer has no header, and the work goes on if the client has gone.
+      member.housekeeping.defragment(group, (failure) =>
+        failure === undefined ? reply.ok(encodeDefragmentResponse(createDefragmentResponse())) : reply.fail(failure),
+      );
+    },
+    Downgrade: (bytes, context, reply) => {
+      const group = groupFor(member, context, reply);
+      const request = group && decoded(decodeDowngradeRequest, bytes, reply);
+      if (group === undefined || request === undefined) return;
+      if (request.action !== DowngradeAction.CANCEL) return reply.fail(downgradeRefusal(request));
+      reply.ok(encodeDowngradeResponse({ header: headerOf(member, group), version: ETCD_CLUSTER_VERSION.replace(/\.\d+$/, '') }));
+    },
     MoveLeader: (bytes, context, reply) => {
       const group = groupFor(member, context, reply);
       const request = group && decoded(decodeMoveLeaderRequest, bytes, reply);
@@ -48,7 +77,7 @@ export function maintenanceMethods(member: ApiMember): Record<string, UnaryHandl
 
 function status(member: ApiMember, group: Group): Parameters<typeof encodeStatusResponse>[0] {
   const { leader, commit } = group.status;
-  const { sizeBytes, inUseBytes } = group.space.statistics();
+  const { sizeBytes, inUseBytes } = group.size;
   return {
     header: headerOf(member, group),
     version: ETCD_API_VERSION,
@@ -61,8 +90,8 @@ function status(member: ApiMember, group: Group): Parameters<typeof encodeStatus
     dbSizeInUse: inUseBytes,
     isLearner: member.isLearner,
     storageVersion: ETCD_CLUSTER_VERSION,
-    dbSizeQuota: member.options.quotaBytes ?? 0,
-    downgradeInfo: undefined,
+    dbSizeQuota: member.diskSpace.quotaBytes,
+    downgradeInfo: { enabled: false, targetVersion: '' },
   };
 }
 
@@ -71,6 +100,17 @@ function hash(member: ApiMember, group: Group, revision: number, context: CallCo
     encodeHashKVResponse({ header: headerOf(member, group), hash: value, compactRevision, hashRevision }),
   );
   servingInSlices(member, job, context, reply);
+}
+
+/** No version of etcd can read Reknit's data, so no target is valid. Cancelling succeeds without a downgrade, as in etcd. */
+function downgradeRefusal({ action, version }: DowngradeRequest): Failure {
+  if (action !== DowngradeAction.VALIDATE && action !== DowngradeAction.ENABLE)
+    return { code: Status.unknown, message: 'etcdserver: unknown method' };
+  const isVersion = /^\d+\.\d+(\.\d+([-+][\w.+-]+)?)?$/.test(version);
+  const message = isVersion
+    ? 'etcdserver: invalid downgrade target version'
+    : 'etcdserver: wrong downgrade target version format';
+  return { code: Status.invalidArgument, message };
 }
 
 // The leader of the keyspace hands over to another voter without losing what it has accepted. As in etcd, the answer waits until

@@ -1,7 +1,7 @@
 // One replicated group (a keyspace) on this member. It feeds the protocol's replica and carries out the replica's effects in order.
 // It does nothing by itself: the member gives it turns. The sections below follow the pipeline that member.ts describes.
 
-import { assert, type ByteReader, type Millis, mayWrite } from '@reknit/base';
+import { assert, type ByteReader, type Millis, mayWrite, speaks } from '@reknit/base';
 import {
   type BeginEffect,
   type ConfigurationEpoch,
@@ -25,6 +25,7 @@ import { EtcdErrors } from '../errors.js';
 import type { Timed } from '../member-clock.js';
 import type { KeyspaceName } from '../options.js';
 import { PartKind } from '../peers/frames.js';
+import { AlarmRaiser } from './alarm-raiser.js';
 import { Alarms } from './alarms.js';
 import { createReplica, recordPrepared } from './create-replica.js';
 import { Operation } from './envelope.js';
@@ -34,11 +35,12 @@ import { LeaderMonitor } from './leader-monitor.js';
 import { logLeadership, transferTarget } from './leadership.js';
 import { GroupLeases } from './leases/leases.js';
 import { LogWriter } from './log-writer.js';
+import { Quota } from './quota.js';
 import { Reads, type ReadWaiter } from './reads.js';
 import { isTransfer } from './snapshots.js';
 import type { DamageReports } from './state-damage.js';
 import { StateMachine } from './state-machine.js';
-import type { CompactionWaiter } from './storage-maintenance.js';
+import type { CompactionWaiter, StateSize } from './storage-maintenance.js';
 import { narrower } from './write-admission.js';
 import { Writes, type WriteWaiter } from './writes.js';
 
@@ -52,6 +54,7 @@ export class Group implements Timed {
   readonly leaderMonitor: LeaderMonitor;
   readonly alarms: Alarms;
   readonly auth: GroupAuth;
+  readonly alarmRaiser: AlarmRaiser;
   readonly damage: DamageReports;
   /** A request waits this long for its outcome: 5 s plus two election time-outs, as in etcd. */
   readonly requestTimeout: Millis;
@@ -60,6 +63,7 @@ export class Group implements Timed {
   readonly #sender: GroupSender;
   readonly #logWriter: LogWriter;
   readonly #writes: Writes;
+  readonly #quota: Quota | undefined;
   readonly #reads: Reads;
   readonly #machine: StateMachine;
   #status: ReconfigurableStatus;
@@ -80,6 +84,13 @@ export class Group implements Timed {
     this.#logWriter = new LogWriter(host, options);
     this.alarms = new Alarms(space);
     this.auth = new GroupAuth(space, host.runtime.clock, host.options.tokens);
+    this.alarmRaiser = new AlarmRaiser({
+      raised: () => this.alarms.raised,
+      mayRaise: () => speaks(this.#level(), 'alarms'),
+      write: (operation, request, waiter) => this.write(operation, request, waiter),
+    });
+    const quota = this.#createQuota();
+    this.#quota = quota;
     this.watches = new WatchHub(space, () => host.wake());
     this.leaderMonitor = new LeaderMonitor(host.runtime.clock, electionTimeout, () => this.hasLeader);
     const sender = new GroupSender(() => this.identity, host.links);
@@ -93,7 +104,12 @@ export class Group implements Timed {
       epoch: () => replica.epoch,
       admits: (wanted) =>
         narrower(this.alarms.admits, replica.status().role === 'leader' ? host.diskSpace.admits(wanted) : 'all'),
-      propose: (payloads) => replica.propose(payloads),
+      withinQuota: () => (quota !== undefined && replica.status().role === 'leader' ? quota.admission() : undefined),
+      propose: (payloads) => {
+        const proposed = replica.propose(payloads);
+        if (proposed.accepted) quota?.onProposed(payloads, proposed.last);
+        return proposed;
+      },
       forward: (leader, payloads) => sender.forward(leader, payloads),
       refuse: (origin, sequences) => sender.refuse(origin, sequences),
     });
@@ -113,6 +129,23 @@ export class Group implements Timed {
     const { leases, alarms, auth, watches } = this;
     const parts = { replica, sender, leases, alarms, auth, watches, logWriter: this.#logWriter, writes: this.#writes };
     this.#machine = new StateMachine(host, options, parts);
+  }
+
+  /** Only the clients' keyspace has a quota. */
+  #createQuota(): Quota | undefined {
+    const { self, runtime, options } = this.#host;
+    const { quotaBytes } = options;
+    if (quotaBytes === undefined || this.name !== 'default') return undefined;
+    const cure = 'delete keys or compact, defragment, then run  etcdctl alarm disarm';
+    return new Quota(quotaBytes, {
+      size: () => this.size,
+      appliedIndex: () => this.space.applied.index,
+      flushSoon: () => this.#machine.maintenance.flushSoon(),
+      exceeded: (usedBytes) =>
+        this.alarmRaiser.raise(self, 'nospace', () =>
+          runtime.log.log('error', 'the quota is used up: writes that add data are refused', { usedBytes, quotaBytes, cure }),
+        ),
+    });
   }
 
   // 1. Receive
@@ -212,6 +245,7 @@ export class Group implements Timed {
     const sameEpoch = before.epoch === now.epoch;
     if (!sameEpoch && this.#met !== undefined) this.setMembers(this.#met);
     if (sameEpoch && before.leader === now.leader && before.round === now.round) return;
+    if (now.role !== 'leader') this.#quota?.onLeadershipLost();
     if (now.leader !== undefined && now.leader !== before.leader) this.#leaderChanges++;
     // The outcome of writes sent to an earlier leader is unknown, unless the epoch has ended and its stop-sign settles them.
     // Writes sent to the new leader left in this very turn, and stay pending.
@@ -368,6 +402,10 @@ export class Group implements Timed {
   /** The number of leader changes that this member has seen since it started. */
   get leaderChanges(): number {
     return this.#leaderChanges;
+  }
+
+  get size(): StateSize {
+    return this.#machine.maintenance.size;
   }
 
   /** The number of writes whose outcome is open. */

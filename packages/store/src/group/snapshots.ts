@@ -177,6 +177,8 @@ export class Snapshots {
     const receiving = this.#receiving;
     if (receiving === undefined || receiving.from !== from || receiving.transfer !== transfer || receiving.finishing) return;
     const begins = number === 0;
+    // The piece is asked for again after a while.
+    if (begins && !this.#space.mayInstall) return;
     if (begins && receiving.expected > 0) this.#forget(receiving);
     if (number !== receiving.expected) return;
     receiving.expected++;

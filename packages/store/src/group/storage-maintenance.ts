@@ -42,6 +42,13 @@ export interface MaintenanceCallbacks {
   failed(error: Error): void;
 }
 
+export interface StateSize {
+  readonly sizeBytes: number;
+  readonly inUseBytes: number;
+  /** The part of `inUseBytes` that is only in memory and in the log so far. */
+  readonly unflushedBytes: number;
+}
+
 /** Exactly one of the two is called, once. */
 export interface CompactionWaiter {
   /** Everything below the compaction is physically gone. */
@@ -56,6 +63,7 @@ export class StorageMaintenance {
   readonly #callbacks: MaintenanceCallbacks;
   #flushing = false;
   #flushAt: Millis;
+  #inUseBeforeFlush = 0;
   #compaction: Job<true> | undefined;
   #compacted: CompactionWaiter[] = [];
   #closed = false;
@@ -98,8 +106,17 @@ export class StorageMaintenance {
     return this.#flushing;
   }
 
+  /** The size of the state, including an estimate of what is not flushed yet. */
+  get size(): StateSize {
+    const { sizeBytes, inUseBytes: stored, overlayBytes } = this.#space.statistics();
+    // What a flush has written so far is still part of the overlay, and must not count twice.
+    const inUseBytes = (this.#flushing ? Math.min(stored, this.#inUseBeforeFlush) : stored) + overlayBytes;
+    return { sizeBytes: Math.max(sizeBytes, inUseBytes), inUseBytes, unflushedBytes: overlayBytes };
+  }
+
   /** Revisions are removed once the compaction itself is flushed: until then a crash could bring them back to be read. */
   startCompaction(waiter?: CompactionWaiter): void {
+    if (this.#closed) return waiter?.closed();
     if (waiter !== undefined) this.#compacted.push(waiter);
     this.#continueCompaction();
   }
@@ -112,6 +129,7 @@ export class StorageMaintenance {
 
   #flush(now: Millis): void {
     this.#flushing = true;
+    this.#inUseBeforeFlush = this.#space.statistics().inUseBytes;
     this.#flushAt = this.#nextFlush(now);
     this.#space.flush((error) => {
       this.#flushing = false;

@@ -19,6 +19,9 @@ export function isAdmitted(payload: Uint8Array, admits: Admits): boolean {
   return admits === 'essential' && !grows(operation, payload.subarray(HEADER_BYTES));
 }
 
+/** Tells whether the write in an envelope adds data. */
+export const adds = (payload: Uint8Array): boolean => !isAdmitted(payload, 'essential');
+
 /** Tells whether a request adds data, by the same rule as etcd. */
 export function grows(operation: number | undefined, request: Uint8Array): boolean {
   if (operation === Operation.txn) return txnGrows(request);

@@ -53,6 +53,8 @@ export interface WriteCallbacks {
   epoch(): number;
   /** Tells which writes may be proposed or forwarded now. @param wanted returns the bytes of all waiting writes */
   admits(wanted: () => number): Admits;
+  /** Returns the quota's test for this turn's writes, or undefined if no quota applies here. */
+  withinQuota?(): ((payload: Uint8Array) => boolean) | undefined;
   propose(payloads: readonly Uint8Array[]): Proposed;
   /** Returns false, and sends nothing, if the link is down or busy. */
   forward(leader: NodeId, payloads: readonly Uint8Array[]): boolean;
@@ -118,10 +120,12 @@ export class Writes implements Schedulable {
     if (!this.hasWork()) return 'done';
     this.#dropForeignOfOtherEpochs();
     const admits = this.#callbacks.admits(this.#wanted);
-    if (admits !== 'all') {
-      this.#turnAway(admits);
-      if (!this.hasWork()) return 'done';
-    }
+    if (admits !== 'all')
+      for (const write of this.#turnAway((payload) => isAdmitted(payload, admits))) this.#fail(write, EtcdErrors.noSpace);
+    // A write beyond the quota raises the alarm and waits for it, so that a client that is refused also finds the alarm.
+    const withinQuota = this.#callbacks.withinQuota?.();
+    if (withinQuota !== undefined) for (const write of this.#turnAway(withinQuota)) this.#refused.push(write);
+    if (!this.hasWork()) return 'done';
     const own = this.#queue.slice(0, countWithin(this.#queue, TURN_BYTES_MAX));
     const payloads = own.map((write) => write.payload);
     const foreign = this.#foreign.shift();
@@ -229,18 +233,24 @@ export class Writes implements Schedulable {
     this.#queue = writes.length === this.#queue.length ? [] : this.#queue.slice(writes.length);
   }
 
-  /** Refuses queued writes for lack of space. A peer that forwarded one is told, and then judges by the alarm. */
-  #turnAway(admits: Admits): void {
+  /**
+   * Removes the writes that fail the test, which sees each once, and returns this member's own. A peer that forwarded one is told,
+   * and then judges by the alarm.
+   */
+  #turnAway(passes: (payload: Uint8Array) => boolean): readonly PendingWrite[] {
     const queue = this.#queue;
-    this.#queue = queue.filter(({ payload }) => isAdmitted(payload, admits));
-    for (const write of queue) if (!isAdmitted(write.payload, admits)) this.#fail(write, EtcdErrors.noSpace);
+    const own: PendingWrite[] = [];
+    this.#queue = [];
+    // A test may queue an alarm, which is kept.
+    for (const write of queue) (passes(write.payload) ? this.#queue : own).push(write);
     this.#foreign = this.#foreign.flatMap((batch) => {
-      const refused = batch.payloads.filter((payload) => !isAdmitted(payload, admits));
-      if (refused.length === 0) return [batch];
-      this.#callbacks.refuse(batch.from, refused.map(sequenceOf));
-      const payloads = batch.payloads.filter((payload) => isAdmitted(payload, admits));
+      const payloads: Uint8Array[] = [];
+      const refused: Uint8Array[] = [];
+      for (const payload of batch.payloads) (passes(payload) ? payloads : refused).push(payload);
+      if (refused.length > 0) this.#callbacks.refuse(batch.from, refused.map(sequenceOf));
       return payloads.length === 0 ? [] : [{ ...batch, payloads }];
     });
+    return own;
   }
 
   #dropForeignOfOtherEpochs(): void {

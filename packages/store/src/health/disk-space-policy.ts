@@ -3,11 +3,7 @@
 // and writes are refused until an operator has made space and disarmed it.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
-import { AlarmAction, AlarmType, createAlarmRequest, encodeAlarmRequest } from '@reknit/etcd-api';
 import type { Logger } from '@reknit/runtime';
-import { speaks } from '../cluster/level.js';
-import type { Reconfiguration } from '../configuration/reconfiguration.js';
-import { Operation } from '../group/envelope.js';
 import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group/group-set.js';
 import type { DiskSpace } from './disk-space.js';
@@ -27,13 +23,11 @@ export interface DiskSpacePolicyHost {
   readonly groups: GroupSet;
   readonly diskSpace: DiskSpace;
   readonly monitor: Pick<PeerMonitor, 'peersWith'>;
-  readonly reconfiguration: Pick<Reconfiguration, 'applied'>;
 }
 
 export class DiskSpacePolicy {
   readonly #host: DiskSpacePolicyHost;
   #actAt: Millis = 0;
-  #raising = false;
   #looksInDoubt = 0;
 
   constructor(host: DiskSpacePolicyHost) {
@@ -63,21 +57,13 @@ export class DiskSpacePolicy {
   }
 
   #alarm(group: Group, scarce: readonly NodeId[]): void {
-    const { raised } = group.alarms;
-    const next = scarce.find((voter) => !raised.some(({ member, kind }) => member === voter && kind === 'nospace'));
-    if (next === undefined || this.#raising || !speaks(this.#host.reconfiguration.applied, 'alarms')) return;
-    this.#raising = true;
-    const failed = (): void => {
-      this.#raising = false;
-    };
-    const applied = (): void => {
-      this.#raising = false;
-      this.#host.log.log('error', 'disks run full: writes are refused until there is room and the alarm is disarmed', {
-        member: next,
-        cause: this.#host.diskSpace.scarcity ?? 'it says that its disk is nearly full',
-      });
-    };
-    const request = createAlarmRequest({ action: AlarmAction.ACTIVATE, memberID: BigInt(`0x${next}`), alarm: AlarmType.NOSPACE });
-    group.write(Operation.alarm, encodeAlarmRequest(request), { applied, failed });
+    for (const member of scarce) {
+      group.alarmRaiser.raise(member, 'nospace', () =>
+        this.#host.log.log('error', 'disks run full: writes are refused until there is room and the alarm is disarmed', {
+          member,
+          cause: this.#host.diskSpace.scarcity ?? 'it says that its disk is nearly full',
+        }),
+      );
+    }
   }
 }

@@ -11,18 +11,17 @@ const LOOK_EVERY: Millis = 1000;
 const ESSENTIAL_BELOW = 1 / 8;
 const NOTHING_BELOW = 1 / 16;
 const NO_ENTRIES_BELOW = 1 / 64;
+/** A defragmentation leaves this share of a segment free, which is enough for two flushes. */
+const KEPT_FROM_COPIES = 1 / 4;
 /** A message up to this size carries no entries worth counting. */
 const SMALL_MESSAGE_BYTES = 512;
 
 export interface DiskSpaceOptions {
-  readonly disk: Pick<Disk, 'freeBytes'>;
+  readonly disk: Pick<Disk, 'freeBytes' | 'totalBytes'>;
   readonly directory: string;
   readonly wal: Pick<Wal, 'statistics'>;
   readonly segmentBytes: number;
-  /** The limit for client data. Without it only the disk is the limit. */
   readonly quotaBytes: number | undefined;
-  /** Returns the bytes in use. The file never shrinks, but the space that a compaction frees is reused. */
-  readonly stateBytes: () => number;
 }
 
 export class DiskSpace {
@@ -37,6 +36,18 @@ export class DiskSpace {
   /** Describes the shortage for people. It is undefined while there is enough space. */
   get scarcity(): string | undefined {
     return this.#scarcity;
+  }
+
+  /** The limit for client data. Without a quota it is the size of the file system, or its free space if the size is unknown. */
+  get quotaBytes(): number {
+    const { disk, directory, quotaBytes } = this.#options;
+    return quotaBytes ?? Math.max(1, disk.totalBytes?.(directory) ?? disk.freeBytes(directory));
+  }
+
+  /** Returns how many bytes a copy of the state may take. */
+  spareBytes(): number {
+    const { disk, directory, segmentBytes } = this.#options;
+    return Math.max(0, disk.freeBytes(directory) - segmentBytes * KEPT_FROM_COPIES);
   }
 
   /** Tells which writes a leader may accept. The waiting bytes count as written, because a flood fills the rest in no time. */
@@ -61,13 +72,11 @@ export class DiskSpace {
   }
 
   #look(diskFull: boolean): string | undefined {
-    const { disk, directory, segmentBytes, quotaBytes, stateBytes } = this.#options;
+    const { disk, directory, segmentBytes } = this.#options;
     const free = disk.freeBytes(directory);
     if (diskFull || free < segmentBytes)
       return `${free} bytes are free on the disk of ${directory}, less than a log segment of ${segmentBytes}`;
-    const size = quotaBytes === undefined ? 0 : stateBytes();
-    if (quotaBytes === undefined || size <= quotaBytes) return undefined;
-    return `the state takes ${size} bytes, more than its quota of ${quotaBytes}`;
+    return undefined;
   }
 }
 

@@ -32,6 +32,9 @@ export const PartKind = {
   positions: 13,
   /** The receiver has lost what it had acknowledged, and must end. */
   distrusted: 14,
+  /** A corruption check asks for the hash of a keyspace at one revision. */
+  hashRequest: 15,
+  hashAnswer: 16,
 } as const;
 
 /** The history that a part belongs to. Parts of another branch are ignored. */

@@ -67,6 +67,7 @@ export function createFaultyDisk(disk: Disk, clock: Clock): FaultyDisk {
       remove: (path) => disk.remove(path),
       syncDirectory: (path) => disk.syncDirectory(path),
       freeBytes: (path) => (full() ? 0 : disk.freeBytes(path)),
+      totalBytes: (path) => disk.totalBytes?.(path) ?? disk.freeBytes(path),
       lock: (path) => disk.lock(path),
     },
     slow: (delayMs, forMs) => {

@@ -12,8 +12,8 @@ const GROUP_GAUGES: readonly GroupMetric[] = [
   ['etcd_server_proposals_committed_total', 'The highest decided index.', (group) => group.status.commit],
   ['etcd_server_proposals_applied_total', 'The highest applied index.', (group) => group.space.applied.index],
   ['etcd_server_proposals_pending', 'Writes that wait for their outcome.', (group) => group.waitingWrites],
-  ['etcd_mvcc_db_total_size_in_bytes', 'The size of the state on disk.', (group) => group.space.statistics().sizeBytes],
-  ['etcd_mvcc_db_total_size_in_use_in_bytes', 'The part of it that holds data.', (group) => group.space.statistics().inUseBytes],
+  ['etcd_mvcc_db_total_size_in_bytes', 'The size of the state on disk.', (group) => group.size.sizeBytes],
+  ['etcd_mvcc_db_total_size_in_use_in_bytes', 'The part of it that holds data.', (group) => group.size.inUseBytes],
   ['etcd_debugging_mvcc_keys_total', 'Live keys.', (group) => group.space.statistics().keys ?? 0],
   ['etcd_debugging_mvcc_current_revision', 'The current revision.', (group) => group.space.revision],
   ['etcd_debugging_mvcc_compact_revision', 'The last compacted revision.', (group) => Math.max(0, group.space.compactRevision)],
@@ -66,7 +66,12 @@ function collectServer({ gauge }: Collectors, member: StoreMember): void {
   info('etcd_cluster_version', 'Its major and minor number.', 'cluster_version', ETCD_API_VERSION.replace(/\.\d+$/, ''));
   info('etcd_server_id', 'The id of this member.', 'server_id', idLabel(member.self.nodeId));
   gauge('etcd_server_is_learner', 'Whether this member receives the log without a vote.', () => Number(member.isLearner));
-  gauge('etcd_server_quota_backend_bytes', 'The quota, or without one the space that the disk offers.', () => quotaOf(member));
+  gauge(
+    'etcd_server_quota_backend_bytes',
+    'The quota, or without one the size of the file system.',
+    () => member.diskSpace.quotaBytes,
+  );
+  gauge('etcd_disk_defrag_inflight', 'Whether a defragmentation runs.', () => Number(member.housekeeping.defragmenting));
   const alarms = (): Sample[] =>
     (member.group('default')?.alarms.raised ?? []).map((alarm) => [
       { server_id: idLabel(alarm.member), alarm_type: alarm.kind.toUpperCase() },
@@ -74,12 +79,6 @@ function collectServer({ gauge }: Collectors, member: StoreMember): void {
     ]);
   gauge('etcd_debugging_server_alarms', 'The alarms that are raised.', alarms, ['server_id', 'alarm_type']);
   gauge('go_memstats_alloc_bytes', 'The used part of the JavaScript heap.', () => getHeapStatistics().used_heap_size);
-}
-
-/** The alert rule for the quota divides by this value, so it must not be 0. */
-function quotaOf(member: StoreMember): number {
-  const sizeBytes = member.group('default')?.space.statistics().sizeBytes ?? 0;
-  return member.options.quotaBytes ?? sizeBytes + member.runtime.disk.freeBytes(member.directory.path);
 }
 
 function collectPeers({ gauge, counter }: Collectors, member: StoreMember): void {

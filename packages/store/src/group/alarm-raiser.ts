@@ -1,0 +1,43 @@
+// Raises the alarms that a member decides on by itself: for a full disk, an exceeded quota or a diverged copy.
+import type { NodeId } from '@reknit/consensus';
+import { AlarmAction, createAlarmRequest, encodeAlarmRequest } from '@reknit/etcd-api';
+import type { Alarm } from '../configuration/group-record.js';
+import { alarmTypeOf } from './alarms.js';
+import { Operation } from './envelope.js';
+import type { WriteWaiter } from './writes.js';
+
+export interface AlarmRaiserHost {
+  raised(): readonly Alarm[];
+  /** Tells whether every member knows alarms. */
+  mayRaise(): boolean;
+  write(operation: Operation, request: Uint8Array, waiter: WriteWaiter): void;
+}
+
+export class AlarmRaiser {
+  readonly #host: AlarmRaiserHost;
+  readonly #underWay = new Set<string>();
+
+  constructor(host: AlarmRaiserHost) {
+    this.#host = host;
+  }
+
+  /** Does nothing if the alarm is raised or being raised. After a failure the caller asks again, if the cause persists. */
+  raise(member: NodeId, kind: Alarm['kind'], raised: () => void): void {
+    const name = `${kind} ${member}`;
+    if (this.#underWay.has(name) || !this.#host.mayRaise()) return;
+    if (this.#host.raised().some((alarm) => alarm.member === member && alarm.kind === kind)) return;
+    this.#underWay.add(name);
+    const request = createAlarmRequest({
+      action: AlarmAction.ACTIVATE,
+      memberID: BigInt(`0x${member}`),
+      alarm: alarmTypeOf(kind),
+    });
+    this.#host.write(Operation.alarm, encodeAlarmRequest(request), {
+      applied: () => {
+        this.#underWay.delete(name);
+        raised();
+      },
+      failed: () => void this.#underWay.delete(name),
+    });
+  }
+}

@@ -1,0 +1,141 @@
+// etcd's three corruption checks. Each compares the members' hashes at one revision:
+//
+//   at the start    a member compares itself before it reports that it is ready, and ends if it is wrong
+//   periodic        the leader compares the current data, and raises CORRUPT for the members that are wrong
+//   compact hash    the leader does the same at the revision of each new compaction
+//
+// A member is wrong only if a majority of the voters agrees on another hash. A silent or damaged peer proves nothing.
+import { type Millis, speaks } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
+import type { Membership } from '../cluster/membership.js';
+import type { Group } from '../group/group.js';
+import type { MemberOptions } from '../options.js';
+import { JOIN_AS_NEW_MEMBER, StartError } from '../start-error.js';
+import type { Digests, HashExchange, HashExchangeHost } from './hash-exchange.js';
+
+export interface CorruptionChecksHost extends Pick<HashExchangeHost, 'runtime' | 'self' | 'level'> {
+  readonly options: Pick<MemberOptions, 'corruptionChecks' | 'dataDirectory'>;
+  readonly membership: Pick<Membership, 'cluster'>;
+  fail(error: StartError): void;
+}
+
+export class CorruptionChecks {
+  readonly #host: CorruptionChecksHost;
+  readonly #exchange: HashExchange;
+  #initial: 'due' | 'catching-up' | 'caught-up' | 'comparing' | 'passed';
+  #periodicAt: Millis;
+  #compactHashAt: Millis;
+  /** The last compaction at which all members agreed. */
+  #agreedCompaction = 0;
+
+  constructor(host: CorruptionChecksHost, exchange: HashExchange) {
+    const { atStart, interval, compactHashInterval } = host.options.corruptionChecks ?? {};
+    const now = host.runtime.clock.now();
+    this.#host = host;
+    this.#exchange = exchange;
+    this.#initial = atStart === true ? 'due' : 'passed';
+    this.#periodicAt = after(now, interval);
+    this.#compactHashAt = after(now, compactHashInterval);
+  }
+
+  get passedInitialCheck(): boolean {
+    return this.#initial === 'passed';
+  }
+
+  tick(group: Group, now: Millis): void {
+    if (this.#exchange.comparing || group.space.midEntry) return;
+    if (this.#initial !== 'passed') return this.#continueInitialCheck(group);
+    const { interval, compactHashInterval } = this.#host.options.corruptionChecks ?? {};
+    const { revision, compactRevision } = group.space;
+    if (now >= this.#periodicAt) {
+      this.#periodicAt = after(now, interval);
+      this.#checkAsLeader(group, revision);
+    } else if (now >= this.#compactHashAt) {
+      this.#compactHashAt = after(now, compactHashInterval);
+      if (compactRevision <= this.#agreedCompaction) return;
+      this.#checkAsLeader(group, compactRevision, () => {
+        this.#agreedCompaction = compactRevision;
+      });
+    }
+  }
+
+  /** The member catches up first, because its peers may have compacted the revision at which it stopped. */
+  #continueInitialCheck(group: Group): void {
+    const peers = this.#peers();
+    if (peers.length === 0) this.#initial = 'passed';
+    if (this.#initial === 'due' && group.hasLeader) {
+      this.#initial = 'catching-up';
+      const goOn = (): void => {
+        this.#initial = 'caught-up';
+      };
+      // A member that cannot catch up in time compares what it has.
+      group.read({ ready: goOn, failed: goOn });
+    }
+    if (this.#initial !== 'caught-up') return;
+    const { revision } = group.space;
+    // An empty keyspace is at revision 1.
+    this.#initial = revision > 1 ? 'comparing' : 'passed';
+    if (this.#initial === 'passed') return;
+    if (!speaks(this.#host.level(), 'hash-checks')) return this.#endInitialCheck(group, revision, new Map());
+    this.#exchange.compare({
+      group,
+      revision,
+      peers,
+      suffices: (digests) => digests.has(this.#host.self) && majorityOf(group, digests) !== undefined,
+      done: (digests) => this.#endInitialCheck(group, revision, digests),
+    });
+  }
+
+  #endInitialCheck(group: Group, revision: number, digests: Digests): void {
+    const { runtime, self, options } = this.#host;
+    const [own, majority] = [digests.get(self), majorityOf(group, digests)];
+    if (own !== undefined && majority !== undefined && own !== majority) {
+      const cause = `the data in ${options.dataDirectory} differs from that of the other members at revision ${revision}: it has ${own}, a majority has ${majority}`;
+      return this.#host.fail(new StartError('data-directory-damaged', cause, JOIN_AS_NEW_MEMBER));
+    }
+    this.#initial = 'passed';
+    if (own !== undefined && own === majority) runtime.log.log('info', 'the initial corruption check has passed', { revision });
+    else runtime.log.log('warn', 'too few members confirmed the initial corruption check', this.#fields(revision, digests));
+  }
+
+  #checkAsLeader(group: Group, revision: number, allAgree?: () => void): void {
+    const peers = this.#peers();
+    if (group.status.role !== 'leader' || peers.length === 0 || !speaks(this.#host.level(), 'hash-checks')) return;
+    const done = (digests: Digests): void => {
+      if (new Set(digests.values()).size > 1) this.#onDifference(group, revision, digests);
+      else if (digests.size > peers.length) allAgree?.();
+    };
+    this.#exchange.compare({ group, revision, peers, suffices: () => false, done });
+  }
+
+  #onDifference(group: Group, revision: number, digests: Digests): void {
+    const { log } = this.#host.runtime;
+    const majority = majorityOf(group, digests);
+    const fields = this.#fields(revision, digests);
+    if (majority === undefined) return log.log('error', 'the data of the members differs, and no majority agrees', fields);
+    for (const [member, digest] of digests) {
+      if (digest === majority) continue;
+      const cure = 'replace that member, then run  etcdctl alarm disarm';
+      group.alarmRaiser.raise(member, 'corrupt', () =>
+        log.log('error', 'the data of a member differs from the majority: writes are refused', { member, ...fields, cure }),
+      );
+    }
+  }
+
+  #peers(): readonly NodeId[] {
+    return this.#host.membership.cluster.members.map(({ nodeId }) => nodeId).filter((node) => node !== this.#host.self);
+  }
+
+  #fields(revision: number, digests: Digests): { readonly revision: number; readonly answers: string } {
+    const { members } = this.#host.membership.cluster;
+    return { revision, answers: members.map(({ name, nodeId }) => `${name}: ${digests.get(nodeId) ?? 'none'}`).join('; ') };
+  }
+}
+
+const after = (now: Millis, interval: Millis | undefined): Millis => now + (interval ?? Number.POSITIVE_INFINITY);
+
+/** Returns the digest that more than half of all voters gave, if there is one. */
+function majorityOf({ status }: Group, digests: Digests): string | undefined {
+  const given = status.stage.voters.map((voter) => digests.get(voter));
+  return given.find((digest) => digest !== undefined && given.filter((other) => other === digest).length > given.length / 2);
+}
