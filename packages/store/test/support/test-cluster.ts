@@ -1,7 +1,7 @@
 // Whole members on simulated machines, driven from outside in virtual time: start, call the API in its real bytes, break
 // things, look. The same seed gives the same run.
 import { concatBytes, utf8Encode } from '@reknit/base';
-import type { CallContext, Failure, HttpResponse } from '@reknit/grpc';
+import type { CallContext, Failure, HttpResponse, Services } from '@reknit/grpc';
 import { type MemoryPagesHome, memoryPagesHome } from '@reknit/mvcc';
 import type { Logger, Runtime } from '@reknit/runtime';
 import { createWorld, type Machine, type World, type WorldOptions } from '@reknit/runtime/simulated';
@@ -46,10 +46,16 @@ export interface CallOptions {
   readonly metadata?: Readonly<Record<string, string>>;
   /** The client goes away when it turns false. */
   readonly open?: () => boolean;
+  readonly peer?: string;
+  /** The name in the client's certificate. */
+  readonly commonName?: string;
 }
 
 /** With these the others no longer speak to it. */
 const ENDS: ReadonlySet<string> = new Set(['member-removed', 'lost-write', 'unsafe-recovery']);
+
+/** As in a real process, all calls to a member share its services, and with them their queues and limits. */
+const SERVICES = new WeakMap<StoreMember, Services>();
 
 export class TestMember {
   readonly name: string;
@@ -120,7 +126,9 @@ export class TestMember {
 
   call(path: string, request: Uint8Array, options: CallOptions = {}): Answer {
     const answer = new Answer();
-    const method = servicesOf(this.member).get(path);
+    const services = SERVICES.get(this.member) ?? servicesOf(this.member);
+    SERVICES.set(this.member, services);
+    const method = services.get(path);
     if (method?.kind !== 'unary') throw new Error(`no unary method ${path}`);
     method.handle(request, contextOf(options), {
       ok: (first, more = []) => {
@@ -276,11 +284,12 @@ export class TestCluster {
   }
 }
 
-const contextOf = ({ metadata = {}, open = () => true }: CallOptions): CallContext => ({
+const contextOf = ({ metadata = {}, open = () => true, peer = 'test', commonName }: CallOptions): CallContext => ({
   metadata: (name) => metadata[name],
   authority: '',
   timeout: undefined,
-  peer: 'test',
+  peer,
+  commonName,
   get open() {
     return open();
   },

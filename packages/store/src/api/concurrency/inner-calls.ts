@@ -41,7 +41,8 @@ export function callerFor(
 ): Caller | undefined {
   const caller = identify(member, group, context);
   if ('code' in caller) return void reply.fail(unknown(caller.message));
-  const denied = name && group.auth.access.checkKeys(caller, 'read', candidatesOf(name));
+  const { access } = group.auth;
+  const denied = name === undefined ? access.checkUser(caller) : access.checkKeys(caller, 'read', candidatesOf(name));
   return denied === undefined ? caller : void reply.fail(unknown(denied.message));
 }
 
