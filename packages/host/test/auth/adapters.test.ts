@@ -28,7 +28,8 @@ describe('JWT', () => {
   const claims = { username: 'alice', revision: 3, exp: 2_000_000_000 };
   const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const ec = (namedCurve: string) => generateKeyPairSync('ec', { namedCurve });
-  const pem = (key: KeyObject): Buffer => Buffer.from(key.export({ type: key.type === 'public' ? 'spki' : 'pkcs8', format: 'pem' }));
+  const pem = (key: KeyObject): Buffer =>
+    Buffer.from(key.export({ type: key.type === 'public' ? 'spki' : 'pkcs8', format: 'pem' }));
   const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
   it.each([
@@ -40,7 +41,9 @@ describe('JWT', () => {
     const token = createJwtSigner({ method, privateKey: pem(privateKey), publicKey: undefined }).sign(claims)!;
     const [header, payload, signature] = token.split('.') as [string, string, string];
     const key = await subtle.importKey('spki', publicKey.export({ type: 'spki', format: 'der' }), algorithm, false, ['verify']);
-    expect(await subtle.verify(algorithm, key, Buffer.from(signature, 'base64url'), Buffer.from(`${header}.${payload}`))).toBe(true);
+    expect(await subtle.verify(algorithm, key, Buffer.from(signature, 'base64url'), Buffer.from(`${header}.${payload}`))).toBe(
+      true,
+    );
 
     const verifier = createJwtSigner({ method, privateKey: undefined, publicKey: pem(publicKey) });
     expect(verifier.verify(token)).toEqual(claims);
@@ -56,14 +59,16 @@ describe('JWT', () => {
   });
 
   it('signs with a secret, and needs all claims', () => {
-    const signer = (secret: string) => createJwtSigner({ method: 'HS256', privateKey: Buffer.from(secret), publicKey: undefined });
+    const signer = (secret: string) =>
+      createJwtSigner({ method: 'HS256', privateKey: Buffer.from(secret), publicKey: undefined });
     const token = signer('one').sign(claims)!;
     expect([signer('one').verify(token), signer('two').verify(token)]).toEqual([claims, undefined]);
     expect(signer('one').verify(signer('one').sign({ ...claims, revision: 0 })!)).toBeUndefined();
   });
 
   it('says what is wrong with the keys', () => {
-    const create = (method: string, privateKey: Buffer, publicKey?: Buffer) => () => createJwtSigner({ method, privateKey, publicKey });
+    const create = (method: string, privateKey: Buffer, publicKey?: Buffer) => () =>
+      createJwtSigner({ method, privateKey, publicKey });
     const key = pem(ec('P-256').privateKey);
     expect(create('ES256', key, pem(ec('P-256').publicKey))).toThrow('pub-key does not belong to priv-key');
     expect(create('ES384', key)).toThrow('ES384 needs a key of type secp384r1');

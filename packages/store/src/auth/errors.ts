@@ -24,6 +24,7 @@ type AuthErrorName =
   | 'noPasswordUser'
   | 'passwordTooLong'
   | 'verifyOnly'
+  | 'justEnabled'
   | 'tooLarge';
 
 export const AuthErrors: Readonly<Record<AuthErrorName, Failure>> = {
@@ -47,6 +48,8 @@ export const AuthErrors: Readonly<Record<AuthErrorName, Failure>> = {
   noPasswordUser: { code: Status.unknown, message: 'auth: authentication failed, password was given for no password user' },
   passwordTooLong: { code: Status.unknown, message: 'bcrypt: password length exceeds 72 bytes' },
   verifyOnly: { code: Status.unknown, message: 'auth: token signing attempted with verify-only key' },
+  /** Its code makes clients open the stream again by themselves. */
+  justEnabled: { code: Status.unavailable, message: 'reknit: authentication was enabled; open the stream again as a user' },
   tooLarge: {
     code: Status.resourceExhausted,
     message: 'reknit: the users and roles would take more than 2 MiB; delete some, or grant ranges instead of single keys',

@@ -15,6 +15,7 @@ export class GroupAuth {
   /** The rules at the last applied entry. */
   access: Access;
   readonly #space: KeySpace;
+  readonly #awaitingEnabling = new Set<() => void>();
 
   constructor(space: KeySpace, clock: Clock, options: TokenOptions = { kind: 'simple', ttl: TOKEN_TTL }) {
     this.#space = space;
@@ -25,7 +26,15 @@ export class GroupAuth {
 
   /** Call this when an entry or a snapshot has changed the group's record. */
   reload(): void {
+    const before = this.access;
     this.access = accessOf(this.#space);
+    if (this.access.enabled && !before.enabled) for (const callback of [...this.#awaitingEnabling]) callback();
+  }
+
+  /** Calls back when authentication is turned on here. Returns a function that removes the callback. */
+  onEnabled(callback: () => void): () => void {
+    this.#awaitingEnabling.add(callback);
+    return () => void this.#awaitingEnabling.delete(callback);
   }
 
   onLogin(login: Login, index: number): void {

@@ -105,6 +105,19 @@ it('checks a watcher when it is created', () => {
   expect(watch.create(keys('app/a')).news()).toEqual(['0 put app/a=@2', refused]);
 });
 
+it('ends the streams that were opened before the enabling, so that their clients are checked', () => {
+  const { cluster, nobody, root } = users;
+  root.must('Auth/AuthDisable');
+  const watch = new WatchClient(nobody.member).create(keys('a'));
+  const observe = new OpenCall(nobody.member, '/v3electionpb.Election/Observe', new Uint8Array(0));
+  nobody.must('Auth/AuthEnable');
+  nobody.logIn('root').must('KV/Put', keys('a'));
+  cluster.run(10);
+  expect(watch.news()).toEqual(['0 created']);
+  for (const { failure } of [watch, observe])
+    expect(failure).toMatchObject({ code: 14, message: expect.stringContaining('was enabled') });
+});
+
 it('guards locks and elections by their keys', () => {
   const { root, alice } = users;
   const { key } = alice.must<{ key: Uint8Array }>('Lock/Lock', { name: bytes('app/lock') });

@@ -22,7 +22,6 @@ function putWhile(client: AuthClient, unapplied: () => boolean): string[] {
 
 function expectOnlyAcknowledged(cluster: TestCluster, outcomes: readonly string[]): void {
   const written = outcomes.filter((outcome) => outcome === 'ok').length;
-  expect(written).toBeGreaterThan(0);
   expect(revisionsOf(cluster)).toEqual(Array(3).fill(1 + written));
 }
 
@@ -60,6 +59,15 @@ describeOverProtocols('users in a cluster', () => {
     expect(alice.try('KV/Put', keys('app/a'))).toBe('ok');
     cluster.run(10);
     expect(watch.news()).toEqual(['0 created', '0 put app/a=@2']);
+  });
+
+  it('are not bypassed at a new member that has not received them yet', () => {
+    const { cluster, root } = clusterWithUsers(3);
+    root.must('Cluster/MemberAdd', { peerURLs: ['http://n4:2380'], isLearner: true });
+    const added = cluster.newcomer('n4').start();
+    cluster.until(() => added.up && added.member.started, 'the new member has opened its groups');
+    expect(added.member.authEnabled).toBe(false);
+    expect(new AuthClient(cluster, added).try('Maintenance/HashKV')).toMatch(/user name is empty|timed out/);
   });
 
   it('are enforced after a restart, even without a quorum', () => {

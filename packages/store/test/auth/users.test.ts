@@ -53,7 +53,9 @@ it('refuses wrong changes with etcd’s texts', () => {
 it('shows users their own records only, and removes a deleted role from them', () => {
   const { root, alice } = clusterWithUsers();
   root.permit('app', 'READ', 'app/', 'app0');
-  expect(alice.must('Auth/RoleGet', { role: 'app' })).toMatchObject({ perm: [{ permType: 0 }, { permType: 0 }, { permType: 1 }] });
+  expect(alice.must('Auth/RoleGet', { role: 'app' })).toMatchObject({
+    perm: [{ permType: 0 }, { permType: 0 }, { permType: 1 }],
+  });
   for (const method of ['UserGet', 'RoleGet', 'UserList', 'RoleList', 'UserChangePassword', 'AuthDisable'])
     expect(alice.try(`Auth/${method}`, { name: 'root', role: 'root' }), method).toBe('permission denied');
   root.must('Auth/RoleDelete', { role: 'app' });
@@ -72,7 +74,11 @@ it('ends a simple token with the password, with the user, and after a time witho
   root.must('Auth/UserDelete', { name: 'alice' });
   root.addUser('alice', 'app');
   expect(read(again)).toBe('invalid auth token');
-  for (const [wait, outcome] of [[1500, 'ok'], [1500, 'ok'], [2100, 'invalid auth token']] as const) {
+  for (const [wait, outcome] of [
+    [1500, 'ok'],
+    [1500, 'ok'],
+    [2100, 'invalid auth token'],
+  ] as const) {
     cluster.run(wait);
     expect(read(root)).toBe(outcome);
   }

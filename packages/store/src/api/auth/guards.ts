@@ -41,7 +41,7 @@ export function guarded(member: ApiMember, path: string, method: Method): Method
   const guard =
     <Reply extends Pick<UnaryReply, 'fail'>>(handle: (request: Uint8Array, context: CallContext, reply: Reply) => void) =>
     (request: Uint8Array, context: CallContext, reply: Reply): void => {
-      const group = member.authEnabled ? member.group('default') : undefined;
+      const group = member.authEnabled || (rule === 'root' && isEmpty(member)) ? member.group('default') : undefined;
       if (group === undefined) return handle(request, context, reply);
       const unproven = admitProof(member, path, context);
       if (unproven !== undefined) return reply.fail(unproven);
@@ -50,7 +50,7 @@ export function guarded(member: ApiMember, path: string, method: Method): Method
         if (failure === undefined) handle(bytes, context, reply);
         else reply.fail(failure);
       };
-      if (!isBehindToken(member, group, context)) return enter(request);
+      if (member.authEnabled && !isBehindToken(member, group, context)) return enter(request);
       // The request's bytes belong to the connection.
       const copy = new Uint8Array(request);
       group.read({ ready: () => context.open && enter(copy), failed: (failure) => reply.fail(failure) });
@@ -63,6 +63,9 @@ function refusal(member: ApiMember, group: Group, context: CallContext, rule: Ru
   if (context.metadata(KEYSPACE_METADATA) === '_system') return systemRefusal(context);
   return rule === 'handler' ? undefined : denial(member, group, context, rule === 'user' ? ANY_USER : ROOT_ONLY);
 }
+
+/** A new or rebuilt member cannot know yet whether there are users, so it catches up before it serves a call meant for root. */
+const isEmpty = (member: ApiMember): boolean => !member.closed && member.group('default')?.space.applied.index === 0;
 
 /** Any user may list the alarms, but only root may raise or disarm one. */
 function alarmRule(request: Uint8Array): Rule {

@@ -1,7 +1,9 @@
 // Finds out who makes a call, and lets the handlers read and write in that caller's name.
+
 import type { CallContext, Failure } from '@reknit/grpc';
 import type { Access } from '../../auth/access.js';
 import { ANONYMOUS, type Caller, CLUSTER, encodeCallerRequest } from '../../auth/caller.js';
+import { AuthErrors } from '../../auth/errors.js';
 import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
 import type { WriteWaiter } from '../../group/writes.js';
@@ -36,6 +38,13 @@ export function denial(member: ApiMember, group: Group, context: CallContext, ch
   const caller = identify(member, group, context);
   return 'code' in caller ? caller : check(access, caller);
 }
+
+/**
+ * Fails a stream of events when authentication is turned on, because nobody has checked it. Otherwise anybody could open one at a
+ * member that is still catching up, and read for ever. Returns a function to call when the stream ends.
+ */
+export const failWhenEnabled = (member: ApiMember, fail: (failure: Failure) => void): (() => void) =>
+  member.group('default')?.auth.onEnabled(() => fail(AuthErrors.justEnabled)) ?? (() => undefined);
 
 /** Proposes a write in the name of whoever makes the call. */
 export function writeFor(

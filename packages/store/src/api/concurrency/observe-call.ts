@@ -6,6 +6,7 @@ import type { CallContext, Failure, StreamReply } from '@reknit/grpc';
 import type { KeyValue, StreamSink, WatchBatch, Watcher, WatcherSink, WatchStream } from '@reknit/mvcc';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
+import { failWhenEnabled } from '../auth/identify.js';
 import type { ApiMember } from '../context.js';
 import { headerOf } from '../context.js';
 import { candidatesOf, confirmed, firstCandidate, undamaged } from './inner-calls.js';
@@ -26,6 +27,7 @@ export class ObserveCall implements StreamSink, WatcherSink {
   #watched: Watcher | undefined;
   #awaited: 'first-candidate' | 'news-of-the-leader' = 'first-candidate';
   #room = true;
+  #ended = false;
   #release: () => void = () => undefined;
 
   constructor(member: ApiMember, group: Group, name: Uint8Array, reply: StreamReply) {
@@ -40,10 +42,13 @@ export class ObserveCall implements StreamSink, WatcherSink {
     if (!open.begin(this.#reply)) return this.#stream.close();
     const strict = context.metadata('hasleader') === 'true';
     const unmonitor = strict ? this.#group.leaderMonitor.add(() => this.#fail(EtcdErrors.noLeader)) : () => undefined;
+    const unguard = failWhenEnabled(this.#member, (failure) => this.#fail(failure));
     this.#release = () => {
       this.#release = () => undefined;
+      this.#ended = true;
       open.end();
       unmonitor();
+      unguard();
       this.#stream.close();
     };
     this.#reply.onDrain(() => {
@@ -52,7 +57,7 @@ export class ObserveCall implements StreamSink, WatcherSink {
     });
     context.onCancel(() => this.#release());
     const look = (): void => {
-      if (context.open) this.#look();
+      if (context.open && !this.#ended) this.#look();
     };
     confirmed(this.#group, look, (failure) => this.#fail(failure));
   }
@@ -117,6 +122,7 @@ export class ObserveCall implements StreamSink, WatcherSink {
   }
 
   #fail(failure: Failure): void {
+    if (this.#ended) return;
     this.#release();
     this.#reply.fail(failure);
   }

@@ -16,7 +16,7 @@ import { type StreamSink, selectsNothing, type WatchStream } from '@reknit/mvcc'
 import type { Timer } from '@reknit/runtime';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
-import { denial } from '../auth/identify.js';
+import { denial, failWhenEnabled } from '../auth/identify.js';
 import type { ApiMember } from '../context.js';
 import { headerOf, MALFORMED } from '../context.js';
 import { encodeAnswer } from './answers.js';
@@ -47,6 +47,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
   readonly #stream: WatchStream;
   readonly #watchers = new Map<bigint, ClientWatcher>();
   readonly #unmonitor: () => void;
+  readonly #unguard: () => void;
   #nextId = 0n;
   #unreadAnswers = 0;
   #progressTimer: Timer | undefined;
@@ -60,6 +61,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
     this.#stream = group.watches.openStream(this);
     const strict = context.metadata('hasleader') === 'true';
     this.#unmonitor = strict ? group.leaderMonitor.add(() => this.#fail(EtcdErrors.noLeader)) : () => undefined;
+    this.#unguard = failWhenEnabled(service.member, (failure) => this.#fail(failure));
     reply.onDrain(() => this.#drained());
     context.onCancel(() => this.#close());
   }
@@ -198,6 +200,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
     this.#open = false;
     this.#progressTimer?.cancel();
     this.#unmonitor();
+    this.#unguard();
     this.#stream.close();
     this.#service.watchersChanged(-this.#watchers.size);
     this.#service.readAnswers(this.#unreadAnswers);
