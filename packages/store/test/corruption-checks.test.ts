@@ -1,5 +1,5 @@
 // The corruption checks find a member whose data has diverged, and accuse nobody without a majority.
-import { AlarmType, createPutRequest } from '@reknit/etcd-api';
+import { AlarmType, createPutRequest, createRangeRequest, encodeRangeRequest } from '@reknit/etcd-api';
 import { describe, expect, it } from 'vitest';
 import { levelOf } from '../src/cluster/level.js';
 import type { MemberOptions } from '../src/index.js';
@@ -7,6 +7,7 @@ import { bytes, callsOf } from './support/etcd-calls.js';
 import { TestCluster, type TestMember } from './support/test-cluster.js';
 
 const PERIODIC = { corruptionChecks: { interval: 1000 } };
+const STRAY = encodeRangeRequest(createRangeRequest({ key: bytes('stray'), serializable: true }));
 const AT_START = { corruptionChecks: { atStart: true } };
 
 function clusterWithData(options: Partial<MemberOptions>): TestCluster {
@@ -113,8 +114,17 @@ describe('the initial check', () => {
     expect(hasLogged(healthy, 'corruption check has passed')).toBe(true);
     wrong.machine.kill();
     wrong.start();
+    const read = callsOf(cluster, wrong).raw('KV/Range', STRAY);
     cluster.run(5000);
+    expect(read.settled).toBe(false);
     expect([wrong.ready, wrong.failures]).toEqual([false, [expect.stringContaining('differs from that of the other members')]]);
+  });
+
+  it('does not hold reads for ever without a quorum', () => {
+    const cluster = clusterWithData(AT_START);
+    for (const { machine } of cluster.members) machine.kill();
+    const alone = cluster.members[0]!.start();
+    expect(cluster.settle(callsOf(cluster, alone).raw('KV/Range', STRAY), 6000).failure).toBeUndefined();
   });
 
   it('lets a new learner start', () => {

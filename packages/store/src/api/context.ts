@@ -28,7 +28,7 @@ export interface ApiMember {
   readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'request' | 'participants'>;
   readonly scrubber: Pick<DamageReports, 'note'>;
   readonly diskSpace: Pick<DiskSpace, 'quotaBytes'>;
-  readonly housekeeping: Pick<Housekeeping, 'defragment' | 'defragmenting'>;
+  readonly housekeeping: Pick<Housekeeping, 'defragment' | 'defragmenting' | 'holdsClients'>;
   group(keyspace: string): Group | undefined;
   newRequestId(): string;
 }

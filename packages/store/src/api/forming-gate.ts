@@ -1,5 +1,6 @@
 // While a cluster forms, a member has no groups. Calls that arrive then wait, as with etcd, instead of failing. A call that has waited
-// for a request timeout goes on to its handler, which refuses it for lack of a leader.
+// for a request timeout goes on to its handler, which refuses it for lack of a leader. Calls also wait for the initial
+// corruption check, but are served after that timeout.
 import type { Millis } from '@reknit/base';
 import type { CallContext, Method, StreamReply } from '@reknit/grpc';
 import { type ApiMember, KEYSPACE_METADATA } from './context.js';
@@ -51,7 +52,8 @@ export class FormingGate {
   }
 
   get #isForming(): boolean {
-    return this.#member.group('default') === undefined && !this.#member.closed;
+    const member = this.#member;
+    return (member.group('default') === undefined || member.housekeeping.holdsClients) && !member.closed;
   }
 
   /** Agents, which name a keyspace, and clients that demand a leader want to know at once. */

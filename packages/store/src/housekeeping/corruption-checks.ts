@@ -13,6 +13,9 @@ import type { MemberOptions } from '../options.js';
 import { JOIN_AS_NEW_MEMBER, StartError } from '../start-error.js';
 import type { Digests, HashExchange, HashExchangeHost } from './hash-exchange.js';
 
+/** A member that starts beside a quorum knows its leader well within this time. */
+const LEADER_EXPECTED_WITHIN: Millis = 5000;
+
 export interface CorruptionChecksHost extends Pick<HashExchangeHost, 'runtime' | 'self' | 'level'> {
   readonly options: Pick<MemberOptions, 'corruptionChecks' | 'dataDirectory'>;
   readonly membership: Pick<Membership, 'cluster'>;
@@ -22,6 +25,7 @@ export interface CorruptionChecksHost extends Pick<HashExchangeHost, 'runtime' |
 export class CorruptionChecks {
   readonly #host: CorruptionChecksHost;
   readonly #exchange: HashExchange;
+  readonly #leaderExpectedBy: Millis;
   #initial: 'due' | 'catching-up' | 'caught-up' | 'comparing' | 'passed';
   #periodicAt: Millis;
   #compactHashAt: Millis;
@@ -34,12 +38,18 @@ export class CorruptionChecks {
     this.#host = host;
     this.#exchange = exchange;
     this.#initial = atStart === true ? 'due' : 'passed';
+    this.#leaderExpectedBy = now + LEADER_EXPECTED_WITHIN;
     this.#periodicAt = after(now, interval);
     this.#compactHashAt = after(now, compactHashInterval);
   }
 
   get passedInitialCheck(): boolean {
     return this.#initial === 'passed';
+  }
+
+  /** Without a quorum the check cannot begin, and serializable reads must not wait for it for ever. */
+  get holdsClients(): boolean {
+    return this.#initial === 'due' ? this.#host.runtime.clock.now() < this.#leaderExpectedBy : this.#initial !== 'passed';
   }
 
   tick(group: Group, now: Millis): void {

@@ -40,6 +40,11 @@ export class Housekeeping {
     return this.#checks.passedInitialCheck;
   }
 
+  /** Clients should wait, because the initial corruption check is about to decide. */
+  get holdsClients(): boolean {
+    return this.#checks.holdsClients;
+  }
+
   defragment(group: Group, done: (failure: Failure | undefined) => void): void {
     this.#defragmenter.request(group, done);
   }
