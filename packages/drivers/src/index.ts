@@ -12,7 +12,7 @@ export { createNodePlatform, type NodePlatform } from './node/node-platform.js';
 export { provingPlatform } from './node/proving-platform.js';
 export type { Holdings, LastResort } from './node/unsafe-recovery.js';
 export { askProbe } from './probes/ask-probe.js';
-export { type HttpAnswer, type HttpQuestion, httpAsk } from './probes/http-ask.js';
+export { type HttpAnswer, type HttpQuestion, httpAsk } from './probes/http-request.js';
 export { createInstruments } from './probes/instruments.js';
 export { changedFields } from './process/changed-fields.js';
 export {

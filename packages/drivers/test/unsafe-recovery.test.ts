@@ -7,7 +7,7 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { MemberAddress } from '../src/node/clients.js';
 import { type Holdings, UnsafeRecovery } from '../src/node/unsafe-recovery.js';
-import { httpAsk } from '../src/probes/http-ask.js';
+import { httpAsk } from '../src/probes/http-request.js';
 import { type Scratch, scratchDirectory } from './support/scratch.js';
 
 const { disk } = createNodeRuntime({ log: { log: () => undefined } });

@@ -1,6 +1,6 @@
 // Sends one GET to a member's status route. The result is the whole answer or none.
 import type { Millis } from '@reknit/base';
-import { type HttpAnswer, httpAsk } from '../probes/http-ask.js';
+import { type HttpAnswer, httpAsk } from '../probes/http-request.js';
 import type { TlsOptions } from '../probes/tls.js';
 import type { ClusterTls } from './cluster-tls.js';
 

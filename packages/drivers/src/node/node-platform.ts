@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { type ClusterSecret, type Millis } from '@reknit/base';
 import type { Transport } from '@reknit/client';
 import type { Effort, Instruments, Seen } from '@reknit/recovery';
-import { type HttpAnswer, type HttpQuestion, httpAsk } from '../probes/http-ask.js';
+import { type HttpAnswer, type HttpQuestion, httpAsk } from '../probes/http-request.js';
 import { createInstruments } from '../probes/instruments.js';
 import type { ClusterTls, TlsFiles } from './cluster-tls.js';
 import { findPidByLaunch } from './find-launched.js';

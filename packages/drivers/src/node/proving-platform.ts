@@ -1,7 +1,7 @@
 // Adds the proof of the cluster's secret to the HTTP requests for members, whose control routes need it while users are on.
 import type { ClusterSecret } from '@reknit/base';
 import { CHALLENGES_MAX, SecretProver } from '@reknit/client/proof';
-import type { HttpAnswer } from '../probes/http-ask.js';
+import type { HttpAnswer } from '../probes/http-request.js';
 import type { HttpOutcome, RequestHeaders } from './http-get.js';
 import type { NodePlatform } from './node-platform.js';
 

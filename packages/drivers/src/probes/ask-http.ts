@@ -2,7 +2,7 @@
 import { type Millis, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { tryOn } from '../expressions/expression-host.js';
-import { type HttpAnswer, type HttpPage, httpAsk } from './http-ask.js';
+import { type HttpAnswer, type HttpPage, httpAsk } from './http-request.js';
 import { tlsOptions } from './tls.js';
 
 type HttpProbe = Extract<ProbeSpec, { readonly kind: 'http' }>;

@@ -1,7 +1,7 @@
 // Fetches a page of metrics as Prometheus would.
 import type { Millis } from '@reknit/base';
 import type { Page, TlsSpec } from '@reknit/recovery';
-import { httpAsk } from './http-ask.js';
+import { httpAsk } from './http-request.js';
 import { tlsOptions } from './tls.js';
 
 /** The largest exporters send a few megabytes. A larger page is rejected, because the wanted sample could be in the rest. */
