@@ -5,7 +5,7 @@
 // removed entries for a while; `stored` keeps readers away from them. Entries stay in memory until they are both durable and
 // handed to the state machine, so the usual path reads nothing back.
 import { assert } from '@reknit/base';
-import { following, higher, lower, preceding, shift } from './arithmetic.js';
+import { following, higher, lower, preceding, shift } from './index-arithmetic.js';
 import type { LogReader } from './replica.js';
 import type { Entry, Index, Round } from './types.js';
 

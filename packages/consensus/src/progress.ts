@@ -4,7 +4,7 @@
 // - replicate: the guess was right. Messages are pipelined up to a limit, and `next` runs ahead of the answers.
 // - snapshot: the entries that it needs are gone. None are sent until an answer shows that it is past the gap.
 import { assert, type Millis } from '@reknit/base';
-import { following, higher } from './arithmetic.js';
+import { following, higher } from './index-arithmetic.js';
 import { type Index, type NodeId, noIndex } from './types.js';
 
 export type Flow =

@@ -1,8 +1,8 @@
 // Jump consistent hash, Lamping and Veach (2014): from a 64-bit key to one of n seats, in O(log n) steps and no memory.
 //
 // Good at: perfect balance, minimal movement when a node joins, memory of the list of nodes alone.
-// Poor at: removal. Seats are numbered, and only the last can go at the price of its own keys; when another goes, the last node
-// takes its seat, which moves up to twice the minimum. No weights. Made for shards that are replaced, not removed: `replace` is
+// Poor at: removal. Nodes are numbered, and only removing the last one moves just its own keys. Otherwise the last node
+// takes the free number, which moves up to twice the minimum. No weights. Made for shards that are replaced, not removed: `replace` is
 // exact.
 //
 // The 64-bit generator runs in two 32-bit halves, because a BigInt would cost twenty times as much.

@@ -1,7 +1,7 @@
 // The office of the controller is held by who does its work: a loop that was interrupted goes on, and one that gets nowhere
 // leaves the office to another agent.
 import { describe, expect, it } from 'vitest';
-import { Term } from '../src/controller/term.js';
+import { Term } from '../src/controller/duty-loop.js';
 import { bearKilledAgents } from './support/killed-rejections.js';
 import { ManualClock } from './support/manual-clock.js';
 import { type Agent, World } from './support/world.js';

@@ -1,4 +1,4 @@
-export { type Diagnosed, type Expectation, type Handling, judgeHandling } from './checkers/handling.js';
+export { type Diagnosed, type Expectation, type Handling, judgeHandling } from './checkers/incident-outcome.js';
 export { type Judgement, judgeHistory } from './checkers/judge.js';
 export { checkLinearizability, type LinearizabilityOptions } from './checkers/linearizability/check.js';
 export {

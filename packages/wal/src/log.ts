@@ -10,9 +10,9 @@ import { SegmentPreparer } from './commit/segment-preparer.js';
 import type { BodyBuffer } from './format/body-buffer.js';
 import { NO_BALLOT } from './format/entry.js';
 import { writeBase, writeBeginEpoch, writeCheckpoint, writeEntries, writeHardState, writeTruncate } from './format/records.js';
+import type { Segment } from './state/batch-location.js';
 import { GroupState } from './state/group-state.js';
 import { PayloadCache } from './state/payload-cache.js';
-import type { Segment } from './state/place.js';
 import type { GroupId, LogAppend, LogBase, LogIdentity, Wal, WalGroupLog, WalOptions, WalStatistics } from './types.js';
 
 /** The next segment is ready when this share of the current one is used. */

@@ -12,7 +12,7 @@ import { WriteAheadLog } from './log.js';
 import { type Chain, readChain } from './recovery/chain.js';
 import { type Recovered, recover } from './recovery/recover.js';
 import { writeRestartSegment } from './recovery/restart.js';
-import type { Segment } from './state/place.js';
+import type { Segment } from './state/batch-location.js';
 import type { LogDamage, WalOpened, WalOptions } from './types.js';
 
 const SEGMENT_BYTES_DEFAULT = 64 * 1024 * 1024;

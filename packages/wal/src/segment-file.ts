@@ -3,7 +3,7 @@
 import type { Disk, DiskFile } from '@reknit/runtime';
 import { segmentName, UNFINISHED_SUFFIX } from './format/layout.js';
 import type { SegmentHeader } from './format/segment-header.js';
-import type { Segment } from './state/place.js';
+import type { Segment } from './state/batch-location.js';
 
 export const pathOf = (directory: string, name: string): string => `${directory}/${name}`;
 

@@ -1,10 +1,10 @@
 // The follower's side of a snapshot for logs without holes (Raft's chapter 5, Zab's SNAP). The follower either is past the offered
 // index already or fetches the snapshot. The leader sends more entries only after an answer has shown that it is durable.
 import { assert } from '@reknit/base';
-import { higher } from '../arithmetic.js';
+import { higher } from '../index-arithmetic.js';
 import type { Index, NodeId, Round } from '../types.js';
-import { oweAnswer } from './answering.js';
 import { advanceCommit } from './core.js';
+import { oweAnswer } from './follower-acks.js';
 import type { OfferSnapshot } from './messages.js';
 import { truncateLog } from './own-log.js';
 import { beginInstall, finishInstall } from './snapshots.js';

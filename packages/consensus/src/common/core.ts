@@ -1,8 +1,8 @@
 // The state that the replicas of all protocols share, in one plain record. Each protocol extends it with its own fields. The
 // functions of this folder take only the part that they need, so they serve all protocols and depend on none.
 import { assert, type Millis } from '@reknit/base';
-import { higher } from '../arithmetic.js';
 import { HardStateLedger } from '../hard-state-ledger.js';
+import { higher } from '../index-arithmetic.js';
 import type { Unstored } from '../log-tail.js';
 import { majorityOf } from '../quorum.js';
 import type { LogReader, ReadOutcome, ReplicaLimits, ReplicaOptions, Resignation, SnapshotOffer } from '../replica.js';

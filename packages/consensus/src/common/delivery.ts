@@ -1,7 +1,7 @@
 // Decided entries go to the state machine in order, each index once, in batches of bounded size. An entry that the local disk has
 // damaged is never skipped: the state machine waits while other members are asked for it (`Effects.unreadable`).
 import { assert } from '@reknit/base';
-import { following } from '../arithmetic.js';
+import { following } from '../index-arithmetic.js';
 import type { Entry, Index } from '../types.js';
 import type { Core } from './core.js';
 

@@ -2,7 +2,7 @@
 // protocol-specific steps are in its `Engine`, and the rest in the files beside this one. The engine is not a field, so that a
 // replica consists only of its state, which tests copy and compare.
 import { type Millis, unreachable } from '@reknit/base';
-import { following } from '../arithmetic.js';
+import { following } from '../index-arithmetic.js';
 import type { Outbox } from '../outbox.js';
 import type { Progress } from '../progress.js';
 import type { Effects, Input, Proposed, Replica, ReplicaStatus } from '../replica.js';

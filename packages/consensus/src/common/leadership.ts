@@ -1,8 +1,8 @@
 // A leader's duties in every protocol. It resigns when no majority answers (check-quorum, Raft's section 6.2) or its disk stalls,
 // transfers leadership when asked (section 3.10), and tracks its peers.
 import { assert, type Millis } from '@reknit/base';
-import { following } from '../arithmetic.js';
 import { nextBeat } from '../beat.js';
+import { following } from '../index-arithmetic.js';
 import { Progress } from '../progress.js';
 import { reachedByMajority } from '../quorum.js';
 import type { PeerProgress, Resignation } from '../replica.js';

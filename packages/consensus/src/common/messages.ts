@@ -1,7 +1,7 @@
 // Messages that mean the same in every protocol, and the bytes of parts that several messages share. The byte that stands for
 // a kind is each protocol's own; it and the round come first, written by the protocol.
 import { type ByteReader, type ByteWriter, MalformedBytesError, unreachable } from '@reknit/base';
-import { shift } from '../arithmetic.js';
+import { shift } from '../index-arithmetic.js';
 import type { Entry, EntryKind, Index, Round } from '../types.js';
 
 /** Asks who would support the sender in `round`, which nobody has entered. Each protocol adds what it compares candidates by. */

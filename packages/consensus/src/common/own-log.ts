@@ -1,7 +1,7 @@
 // Changes of a contiguous log, with what must hold at each: nothing decided is removed, and only no-ops follow a
 // stop-sign (what a configuration decides after its end is void).
 import { assert } from '@reknit/base';
-import { following, shift } from '../arithmetic.js';
+import { following, shift } from '../index-arithmetic.js';
 import type { LogTail } from '../log-tail.js';
 import type { Entry, EntryKind, Index } from '../types.js';
 import type { Core } from './core.js';

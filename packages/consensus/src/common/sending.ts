@@ -1,5 +1,5 @@
 // The rules that all protocols share for what a leader sends at the end of a turn.
-import { preceding } from '../arithmetic.js';
+import { preceding } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
 import type { LogReader } from '../replica.js';
 import type { Entry, Index } from '../types.js';

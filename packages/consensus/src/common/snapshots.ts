@@ -2,7 +2,7 @@
 // and confirms snapshots; the hosts move the bytes. An offer is repeated at a bounded rate until the follower has passed the gap,
 // so that neither a lost message nor a failed transfer leaves it behind for ever.
 import { assert } from '@reknit/base';
-import { following, higher } from '../arithmetic.js';
+import { following, higher } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
 import type { SnapshotOffer } from '../replica.js';
 import type { Index, Round } from '../types.js';

@@ -4,8 +4,8 @@
 import { assert } from '@reknit/base';
 import type { LogTail } from '../log-tail.js';
 import type { Entry, Index, Round } from '../types.js';
-import { forgetAnswers, type Owing } from './answering.js';
 import type { Core } from './core.js';
+import { forgetAnswers, type Owing } from './follower-acks.js';
 import { appendToLog, truncateLog } from './own-log.js';
 
 export type Verifying = Owing &

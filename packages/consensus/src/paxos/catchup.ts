@@ -3,8 +3,9 @@
 // leads.
 //
 // Equal values at the snapshot's end prove nothing about earlier slots, so only slots that are held count as passed.
-import { oweAnswer } from '../common/answering.js';
+
 import { advanceCommit } from '../common/core.js';
+import { oweAnswer } from '../common/follower-acks.js';
 import type { OfferSnapshot } from '../common/messages.js';
 import { beginInstall, finishInstall } from '../common/snapshots.js';
 import type { Index, NodeId, Round } from '../types.js';

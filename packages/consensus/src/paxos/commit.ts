@@ -1,9 +1,10 @@
 // A slot is decided when a majority has durably accepted it at the leader's ballot ("Paxos Made Simple", section 2.3). The leader
 // has proposed all slots above its commit index again at its ballot, so counting is enough. It counts itself only for slots on its
 // own disk. Slots may be accepted in any order, but the commit index advances only up to the first undecided one.
-import { following } from '../arithmetic.js';
+
 import { forgetDecided } from '../common/admission.js';
 import { advanceCommit } from '../common/core.js';
+import { following } from '../index-arithmetic.js';
 import { reachedByMajority } from '../quorum.js';
 import { type Index, type NodeId, noIndex } from '../types.js';
 import { rangeEnd } from './ranges.js';

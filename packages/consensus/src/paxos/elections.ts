@@ -4,10 +4,10 @@
 // however little it has accepted, because phase 1 tells it the rest. Election timing and pre-vote are the same in every protocol;
 // the differences are in `paxosElections`.
 import { assert } from '@reknit/base';
-import { higher } from '../arithmetic.js';
 import { clock } from '../common/core.js';
 import type { ElectionRules } from '../common/pre-vote.js';
 import { drawTimeout, PATIENCE_MS } from '../common/trust.js';
+import { higher } from '../index-arithmetic.js';
 import type { NodeId, Round } from '../types.js';
 import type { Prepare, PreVote } from './messages.js';
 import { askForPage, campaign } from './phase-one.js';

@@ -2,11 +2,11 @@
 // promised; what is decided is learned in order, from the leader's commit index, for slots held at the leader's own ballot. Where a
 // hole shows, the leader is asked to fill it.
 import { assert } from '@reknit/base';
-import { higher, lower, preceding, shift } from '../arithmetic.js';
-import type { Answers } from '../common/answering.js';
-import * as answering from '../common/answering.js';
 import { advanceCommit } from '../common/core.js';
+import type { Answers } from '../common/follower-acks.js';
+import * as answering from '../common/follower-acks.js';
 import { beginRound } from '../common/trust.js';
+import { higher, lower, preceding, shift } from '../index-arithmetic.js';
 import type { Entry, Index, NodeId, Round } from '../types.js';
 import type { Accept, Accepted } from './messages.js';
 import { fillSlot, noteStopSign } from './own-log.js';

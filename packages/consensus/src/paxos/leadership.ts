@@ -9,8 +9,8 @@
 // failed and others have read and written since. A leader therefore serves only once a majority has recorded that it holds all
 // that this phase 1 found (`history`, Zab's currentEpoch). Later leaders hear of that, and take nothing from lower ballots.
 import { assert, EMPTY_BYTES } from '@reknit/base';
-import { following, higher } from '../arithmetic.js';
 import { beginLeading } from '../common/leadership.js';
+import { following, higher } from '../index-arithmetic.js';
 import { type Entry, type Index, noRound, type Round } from '../types.js';
 import { fillSlot } from './own-log.js';
 import { acceptedLater, type SlotPage } from './slots.js';

@@ -4,7 +4,6 @@
 // Phase 1 is prepare and promise ("Paxos Made Simple", section 2.2), for all open slots at once (section 3) and in pages; phase 2 is
 // accept and accepted. The values in an accept were all accepted at its ballot: it is not written beside each of them.
 import { type ByteReader, type ByteWriter, MalformedBytesError } from '@reknit/base';
-import { following } from '../arithmetic.js';
 import {
   decodeEntries,
   decodeEntry,
@@ -18,6 +17,7 @@ import {
   readRound,
   type SharedMessage,
 } from '../common/messages.js';
+import { following } from '../index-arithmetic.js';
 import type { Entry, Index, Round } from '../types.js';
 import type { SlotRange } from './ranges.js';
 

@@ -2,7 +2,7 @@
 // here, and what was accepted above it at other ballots stays: should it be decided all the same, it is void, for the
 // configuration ended before it. Only what a leader proposes itself obeys the rule that no-ops alone follow a stop-sign.
 import { assert } from '@reknit/base';
-import { following } from '../arithmetic.js';
+import { following } from '../index-arithmetic.js';
 import type { Entry, EntryKind, Index } from '../types.js';
 import type { SlotPage } from './slots.js';
 import type { PaxosState } from './state.js';

@@ -5,10 +5,10 @@
 // that is settled only once a majority has told everything. Answers come in pages that are asked for one by one, so that
 // a long log is neither one huge message nor lost as a whole.
 import { assert } from '@reknit/base';
-import { higher } from '../arithmetic.js';
 import { advanceCommit, clock, roundIsDurable } from '../common/core.js';
 import { beginInstall } from '../common/snapshots.js';
 import { drawTimeout } from '../common/trust.js';
+import { higher } from '../index-arithmetic.js';
 import { type Entry, type NodeId, noRound, type Round } from '../types.js';
 import { enterRound, holdThrough } from './following.js';
 import { lead } from './leadership.js';

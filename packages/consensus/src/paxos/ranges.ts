@@ -1,5 +1,5 @@
 // Slots that an acceptor holds beyond its first hole, as ranges: ascending, apart from each other. The usual case has none.
-import { higher, preceding } from '../arithmetic.js';
+import { higher, preceding } from '../index-arithmetic.js';
 import type { Index } from '../types.js';
 
 export interface SlotRange {

@@ -2,11 +2,11 @@
 // Made Live"): values go into the own slots at once, and out to every acceptor at the end of the turn, with everything else that is
 // new to it, in as few messages as their size allows. A hole that an acceptor reports is filled beside the pipeline.
 import { assert } from '@reknit/base';
-import { following, lower, preceding } from '../arithmetic.js';
 import { heardFrom } from '../common/leadership.js';
 import { confirmBarriers } from '../common/reads.js';
 import { announces, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
 import { offerSnapshot, passGap } from '../common/snapshots.js';
+import { following, lower, preceding } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
 import { type Entry, type Index, type NodeId, noIndex } from '../types.js';
 import { commitByCounting } from './commit.js';

@@ -5,8 +5,8 @@
 // whose current value is still on its way to the disk. Nothing is ever truncated: a slot is filled, or refilled at a higher
 // ballot, in any order. `contiguous` ends before the first hole, and `last` is the highest slot of all.
 import { assert } from '@reknit/base';
-import { following, higher, lower, preceding, shift } from '../arithmetic.js';
 import type { ReplicaLog } from '../common/core.js';
+import { following, higher, lower, preceding, shift } from '../index-arithmetic.js';
 import type { Unstored } from '../log-tail.js';
 import type { LogReader } from '../replica.js';
 import type { Entry, Index, Round } from '../types.js';

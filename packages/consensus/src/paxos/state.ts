@@ -1,8 +1,8 @@
 // The state that a Paxos replica adds to the shared one. It is proposer, acceptor and learner in one ("Paxos Made Simple", section
 // 2.5): `round` is the ballot that it has promised, which is its own while it proposes.
 
-import type { Owing } from '../common/answering.js';
 import { type Core, createCore } from '../common/core.js';
+import type { Owing } from '../common/follower-acks.js';
 import type { Follower, Leading, PreCandidate } from '../common/roles.js';
 import { Outbox } from '../outbox.js';
 import type { ReplicaOptions } from '../replica.js';

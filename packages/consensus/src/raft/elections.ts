@@ -1,11 +1,11 @@
 // Raft's elections (section 3.4). A replica votes once a round, for a candidate whose log is at least as up to date as its own.
 // Election timing and pre-vote are the same in every protocol; the differences are in `raftElections`.
 import { assert } from '@reknit/base';
-import { nextRound } from '../arithmetic.js';
 import { clock } from '../common/core.js';
 import { backOffAfterSplit, type ElectionRules, stand } from '../common/pre-vote.js';
 import { beginRound, drawTimeout, leaderSeemsAlive } from '../common/trust.js';
 import { nothingVerifiedBeyondCommit } from '../common/verified-log.js';
+import { nextRound } from '../index-arithmetic.js';
 import type { NodeId, Round } from '../types.js';
 import { lead } from './leadership.js';
 import type { PreVote, Vote, VoteAnswer } from './messages.js';

@@ -1,11 +1,11 @@
 // The follower's side of replication (section 3.5): accept what continues the log, replace what conflicts with this
 // round's leader, refuse what leaves a gap.
 import { assert } from '@reknit/base';
-import { higher, lower, preceding, shift } from '../arithmetic.js';
-import type { Answers } from '../common/answering.js';
-import * as answering from '../common/answering.js';
 import { advanceCommit } from '../common/core.js';
+import type { Answers } from '../common/follower-acks.js';
+import * as answering from '../common/follower-acks.js';
 import { adopt, agreesAt } from '../common/verified-log.js';
+import { higher, lower, preceding, shift } from '../index-arithmetic.js';
 import type { Index, NodeId, Round } from '../types.js';
 import type { Append, Appended } from './messages.js';
 import type { RaftState } from './state.js';

@@ -4,7 +4,6 @@
 // a crash can never elect the same candidate with a shorter log (this lets requests leave before the own vote is durable);
 // appends carry a heartbeat sequence, by which reads are confirmed (section 6.4) and only those with news are answered.
 import { type ByteReader, type ByteWriter, MalformedBytesError } from '@reknit/base';
-import { following } from '../arithmetic.js';
 import {
   decodeEntries,
   decodeShared,
@@ -15,6 +14,7 @@ import {
   readRound,
   type SharedMessage,
 } from '../common/messages.js';
+import { following } from '../index-arithmetic.js';
 import type { Entry, Index, Round } from '../types.js';
 
 export interface Append {

@@ -2,11 +2,11 @@
 // and out to every follower at the end of the turn, with everything else that is new to it, in as few messages as their
 // size allows.
 import { assert } from '@reknit/base';
-import { following, lower, preceding } from '../arithmetic.js';
 import { heardFrom } from '../common/leadership.js';
 import { confirmBarriers } from '../common/reads.js';
 import { announces, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
 import { passGap } from '../common/snapshots.js';
+import { following, lower, preceding } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
 import { type Entry, type Index, type NodeId, noIndex, noRound, type Round } from '../types.js';
 import { commitByCounting } from './commit.js';

@@ -5,7 +5,7 @@
 // slots, whatever the protocol. A slot replaces one entry and truncates nothing, which matters because this member's other entries
 // may be among the few copies of something decided.
 import { assert } from '@reknit/base';
-import { following, higher } from '../arithmetic.js';
+import { following, higher } from '../index-arithmetic.js';
 import type { Replica, SnapshotOffer } from '../replica.js';
 import { type Epoch, type HardState, type Index, type NodeId, noRound } from '../types.js';
 import { inform, knownEndOf, offerState } from './end-announcement.js';

@@ -1,7 +1,7 @@
 // A member that knows that an epoch has ended announces it. That is its only answer to any message of that epoch, and it also
 // repeats it unasked until the next epoch has decided an entry. Members that leave stay that long, because only then can the next
 // epoch do without them.
-import { following } from '../arithmetic.js';
+import { following } from '../index-arithmetic.js';
 import type { Epoch, NodeId } from '../types.js';
 import type { EpochEnd } from './configuration-epoch.js';
 import type { Started, Stopped } from './messages.js';

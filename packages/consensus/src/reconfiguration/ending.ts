@@ -6,7 +6,7 @@
 // know which entries were decided. With this rule, every silent member holds everything. While too few do, the others still form a
 // majority of the old epoch, whose protocol finds the decision again.
 import { assert } from '@reknit/base';
-import { following } from '../arithmetic.js';
+import { following } from '../index-arithmetic.js';
 import type { Effects, StoreEffect } from '../replica.js';
 import { type Entry, type Epoch, noRound } from '../types.js';
 import type { EpochEnd } from './configuration-epoch.js';

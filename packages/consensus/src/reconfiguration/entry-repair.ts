@@ -3,7 +3,7 @@
 //
 // The member that is asked need not know that the entry is decided. The asker knows its epoch, index and round, and these name one
 // value for ever in every protocol. So a member that merely accepted the entry can help too.
-import { following, shift } from '../arithmetic.js';
+import { following, shift } from '../index-arithmetic.js';
 import type { Entry, Index, NodeId } from '../types.js';
 import { offerState } from './end-announcement.js';
 import type { Mend, Mended } from './messages.js';

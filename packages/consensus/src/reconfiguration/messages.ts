@@ -1,8 +1,8 @@
 // The control messages, by which members talk about the epochs themselves. Each names the epoch that it is about, so it is never
 // dropped because its sender is in another one.
 import { type ByteReader, ByteWriter, crc32c, MalformedBytesError, unreachable } from '@reknit/base';
-import { shift } from '../arithmetic.js';
 import { decodeEntry, encodeEntry, readCount, readIndex, readRound } from '../common/messages.js';
+import { shift } from '../index-arithmetic.js';
 import type { Entry, Epoch, Index, Round } from '../types.js';
 import type { EpochEnd } from './configuration-epoch.js';
 import { type ConfigurationEpoch, readConfigurationEpoch, writeConfigurationEpoch } from './configuration-epoch.js';

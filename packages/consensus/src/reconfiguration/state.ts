@@ -1,6 +1,6 @@
 // A member's state of its group's epochs. It is one plain record that the other files of this folder read and change.
 import { assert, type Millis } from '@reknit/base';
-import { following, higher } from '../arithmetic.js';
+import { following, higher } from '../index-arithmetic.js';
 import type { Outbound, Protocol, ReadOutcome, Replica, SnapshotOffer } from '../replica.js';
 import { type Entry, type Epoch, type HardState, type Index, type NodeId, noIndex, noRound, type Round } from '../types.js';
 import { UnreadableLogError } from '../unreadable-log-error.js';

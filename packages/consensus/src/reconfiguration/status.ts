@@ -1,6 +1,6 @@
 // The status of a ReconfigurableReplica: that of its replica, and how far the hand-over between two epochs has come.
 import { unreachable } from '@reknit/base';
-import { higher } from '../arithmetic.js';
+import { higher } from '../index-arithmetic.js';
 import type { ReplicaStatus } from '../replica.js';
 import { noRound } from '../types.js';
 import { mayLeave } from './end-announcement.js';

@@ -4,11 +4,12 @@
 // The election's last message is discovery's first: who grants a pre-vote for epoch e' says that its acceptedEpoch is below
 // e', which is all that FOLLOWERINFO (the paper's CEPOCH) tells, so that NEWEPOCH may follow at once. That is safe since a
 // grant is only a hint: ACKEPOCH alone promises the epoch, and is refused to a second candidate.
-import { nextRound } from '../arithmetic.js';
+
 import { clock } from '../common/core.js';
 import type { ElectionRules } from '../common/pre-vote.js';
 import { beginRound, drawTimeout } from '../common/trust.js';
 import { nothingVerifiedBeyondCommit } from '../common/verified-log.js';
+import { nextRound } from '../index-arithmetic.js';
 import type { NodeId, Round } from '../types.js';
 import type { Claim, NewEpoch, PreVote } from './messages.js';
 import type { ZabState } from './state.js';

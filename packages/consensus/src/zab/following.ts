@@ -1,11 +1,11 @@
 // Phase 3, the follower's side: it accepts in the FIFO order of its session with the leader, after NEWLEADER, or not at all. A
 // gap ends the session: another is asked for, and begins where the logs agree. A repetition changes nothing.
 import { assert } from '@reknit/base';
-import { higher, lower, shift } from '../arithmetic.js';
-import type { Answers } from '../common/answering.js';
-import * as answering from '../common/answering.js';
 import { advanceCommit } from '../common/core.js';
+import type { Answers } from '../common/follower-acks.js';
+import * as answering from '../common/follower-acks.js';
 import { appendToLog } from '../common/own-log.js';
+import { higher, lower, shift } from '../index-arithmetic.js';
 import type { NodeId } from '../types.js';
 import type { Ack, Commit, Propose } from './messages.js';
 import type { FollowerSession, ZabState } from './state.js';

@@ -5,7 +5,6 @@
 // paper: an acknowledgement tells its sender's durable currentEpoch, so that the ACK of NEWLEADER is no message of its own,
 // and none that is lost is missed for long; COMMIT is also the heartbeat, and by its sequence reads are confirmed.
 import { type ByteReader, type ByteWriter, MalformedBytesError, unreachable } from '@reknit/base';
-import { following } from '../arithmetic.js';
 import {
   decodeEntries,
   decodeShared,
@@ -17,6 +16,7 @@ import {
   readRound,
   type SharedMessage,
 } from '../common/messages.js';
+import { following } from '../index-arithmetic.js';
 import type { Entry, Index, Round } from '../types.js';
 
 /** A candidate's claim to lead: its currentEpoch and the zxid of its last entry. */

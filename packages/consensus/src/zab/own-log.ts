@@ -1,6 +1,6 @@
 // Finds in one exchange where two logs diverge. (index, epoch) names an entry and all that precedes it for ever, so the ends of a
 // log's epochs describe the whole log.
-import { higher, lower, preceding } from '../arithmetic.js';
+import { higher, lower, preceding } from '../index-arithmetic.js';
 import type { LogTail } from '../log-tail.js';
 import type { Index } from '../types.js';
 import type { LogEnd } from './messages.js';

@@ -5,10 +5,10 @@
 // Proposals go to everyone that has acknowledged the epoch, right behind NEWLEADER and before its ACK, but to nobody as long as
 // no majority has acknowledged NEWLEADER.
 import { assert } from '@reknit/base';
-import { higher, preceding } from '../arithmetic.js';
 import { heardFrom } from '../common/leadership.js';
 import { confirmBarriers } from '../common/reads.js';
 import { announces, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
+import { higher, preceding } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
 import { type Entry, type Index, type NodeId, noIndex, type Round } from '../types.js';
 import { commitByCounting } from './commit.js';

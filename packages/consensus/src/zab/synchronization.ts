@@ -9,10 +9,10 @@
 // TRUNC cuts only at the first entry that differs. Shared entries stay on the disk throughout, because they may be decided, and
 // this copy may be one of those that decided them.
 import { assert } from '@reknit/base';
-import { following, higher, lower, shift } from '../arithmetic.js';
-import { oweAnswer } from '../common/answering.js';
 import { advanceCommit, clock } from '../common/core.js';
+import { oweAnswer } from '../common/follower-acks.js';
 import { adopt, agreesAt, cutFrom } from '../common/verified-log.js';
+import { following, higher, lower, shift } from '../index-arithmetic.js';
 import { type NodeId, noIndex } from '../types.js';
 import { breakOff, inSession } from './following.js';
 import type { AckEpoch, Diff, NewLeader } from './messages.js';

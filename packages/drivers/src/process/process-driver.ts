@@ -36,9 +36,9 @@ import { changedFields } from './changed-fields.js';
 import type { ProcessComponent } from './component.js';
 import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
 import { Heartbeat, heartbeatProbe, probedPort, toleratedSilence, withoutProbe } from './heartbeat.js';
-import { type Incarnation, Incarnations } from './incarnations.js';
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
+import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { type InstanceDrift, InstanceRegistry } from './instance-registry.js';
 import { lastLines, tellingLine } from './last-output.js';
 import { fileLimitWarning, launchObstacle, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
@@ -47,7 +47,7 @@ import { type ManagedInstance, nextDeclaration, takeNextDeclaration } from './ma
 import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
 import { createProcessPlatform, type ProcessPlatform } from './process-platform.js';
 import { Secrets } from './secrets.js';
-import { Servers } from './servers.js';
+import { Servers } from './socket-holders.js';
 import { verifyDeclared } from './verify.js';
 
 export interface ProcessDriverOptions {
@@ -75,7 +75,7 @@ export class ProcessDriver implements Driver {
   readonly #instruments: Instruments;
   readonly #detectors: Detectors | undefined;
   readonly #registry: InstanceRegistry;
-  readonly #incarnations: Incarnations;
+  readonly #incarnations: InstanceProcesses;
   readonly #heartbeat: Heartbeat;
   readonly #acts: InstanceActions;
   readonly #commands: InstanceCommands;
@@ -97,7 +97,7 @@ export class ProcessDriver implements Driver {
     this.#host = { clock: runtime.clock, groups, trees };
     this.#registry = new InstanceRegistry({ runtime, platform: this.#platform, directory }, components, surplus);
     const bySubject = this.#registry.bySubject;
-    this.#incarnations = new Incarnations(runtime.processes, groups, {
+    this.#incarnations = new InstanceProcesses(runtime.processes, groups, {
       scope: directory,
       trees,
       isHeld: (subject) => bySubject.has(subject),

@@ -4,7 +4,7 @@ import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import type { ProcessComponent } from './component.js';
 import { endInOrder } from './end-process.js';
-import { markedIn, oldestLeader } from './incarnations.js';
+import { markedIn, oldestLeader } from './instance-processes.js';
 import { createProcessGroups } from './process-group.js';
 import { ProcessTrees } from './process-trees.js';
 

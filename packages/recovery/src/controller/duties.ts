@@ -3,10 +3,10 @@
 import { type Incident, isClosed } from '../incidents/incident.js';
 import type { KeyMark, Write } from '../store-client.js';
 import { Archive, type OpenRecord } from './archive.js';
+import { Term } from './duty-loop.js';
 import type { ControllerElection } from './election.js';
 import { agentKey } from './keys.js';
 import { Orphan, type OrphanContext } from './orphan.js';
-import { Term } from './term.js';
 
 /** A dead agent's session lasts as long, and nobody may take its work before that. */
 const ROUND_EVERY_MS = 5000;

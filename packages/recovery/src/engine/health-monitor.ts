@@ -40,7 +40,7 @@ interface Watched {
   accusedInARow: number;
   stoppedInARow: number;
   isSlow: boolean;
-  /** This is present while it looks unwell. */
+  /** While the subject looks unhealthy, this tracks whether a dependency may be the cause. */
   doubt: DependencyDoubt | undefined;
 }
 

@@ -30,7 +30,7 @@ import { SPLIT_BRAIN } from './split-brain.js';
 import { TORN_TAIL } from './torn-tail.js';
 import { UNHEALTHY } from './unhealthy.js';
 
-/** Every class that a diagnosis weighs, gravest first. The order carries no meaning. */
+/** Every class that a diagnosis weighs. They are sorted by severity for the reader; no code depends on the order. */
 export const CATALOGUE: readonly FaultClass[] = [
   QUORUM_LOST,
   SPLIT_BRAIN,

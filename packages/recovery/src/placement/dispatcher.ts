@@ -6,8 +6,8 @@
 // instances.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
+import { Term } from '../controller/duty-loop.js';
 import type { ControllerElection } from '../controller/election.js';
-import { Term } from '../controller/term.js';
 import { enter, type Incident, isFinal } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident, encodeIncident } from '../incidents/merge.js';

@@ -5,7 +5,7 @@
 import type { Millis } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import { type Incident, isClosed, isFinal } from '@reknit/recovery';
-import { type Diagnosed, judgeHandling } from '../checkers/handling.js';
+import { type Diagnosed, judgeHandling } from '../checkers/incident-outcome.js';
 import { judgeHistory } from '../checkers/judge.js';
 import { compareHashes, haveAppliedTheSame, haveConverged } from '../cluster/final-state.js';
 import type { FinalState } from '../workloads/read-back.js';

@@ -1,7 +1,7 @@
 import type { Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { Incident } from '@reknit/recovery';
-import type { Diagnosed } from '../checkers/handling.js';
+import type { Diagnosed } from '../checkers/incident-outcome.js';
 import type { AgentAction } from './action-log.js';
 import type { HealingFaultKind } from './faults/catalogue.js';
 import type { PlannedDeath } from './simulated-agent.js';

@@ -59,7 +59,7 @@ describe('a live leader', () => {
 });
 
 /** From the fault to the first leader of `default` that is another. */
-function succession(seed: number, load: 'idle' | 'loaded', harm: (cluster: Cluster) => void, within: number): number {
+function failoverMs(seed: number, load: 'idle' | 'loaded', harm: (cluster: Cluster) => void, within: number): number {
   const cluster = new Cluster(seed);
   if (load === 'loaded') cluster.load();
   cluster.world.run(cluster.world.now + 1000 + cluster.prng.next() * 200);
@@ -73,7 +73,7 @@ function succession(seed: number, load: 'idle' | 'loaded', harm: (cluster: Clust
 describe('after the death of its leader', () => {
   it.each(['idle', 'loaded'] as const)('a cluster (%s) has another within 60 ms in the median, 250 ms at most', (load) => {
     const times = Array.from({ length: 21 }, (_, seed) =>
-      succession(100 + seed, load, (cluster) => cluster.leader.kill(), 3000),
+      failoverMs(100 + seed, load, (cluster) => cluster.leader.kill(), 3000),
     ).sort((one, other) => one - other);
     expect(times[10]).toBeLessThanOrEqual(60);
     expect(times.at(-1)).toBeLessThanOrEqual(250);
@@ -83,7 +83,7 @@ describe('after the death of its leader', () => {
 describe('after its leader was stopped with its sockets open', () => {
   it.each(['idle', 'loaded'] as const)('a cluster (%s) has another within 350 ms in the median, 450 ms at most', (load) => {
     const times = Array.from({ length: 21 }, (_, seed) =>
-      succession(200 + seed, load, (cluster) => cluster.leader.machine.pause(), 3000),
+      failoverMs(200 + seed, load, (cluster) => cluster.leader.machine.pause(), 3000),
     ).sort((one, other) => one - other);
     expect(times[10]).toBeLessThanOrEqual(350);
     expect(times.at(-1)).toBeLessThanOrEqual(450);
@@ -96,7 +96,7 @@ describe('a leader that does its work no longer, though its heartbeats flow', ()
       const hang = ({ leader }: Cluster): void => {
         leader.machine.disk.slowFactor = 1e6;
       };
-      expect(succession(300 + seed, 'loaded', hang, 5000), `seed ${seed}`).toBeLessThanOrEqual(2500);
+      expect(failoverMs(300 + seed, 'loaded', hang, 5000), `seed ${seed}`).toBeLessThanOrEqual(2500);
     }
   });
 
@@ -105,7 +105,7 @@ describe('a leader that does its work no longer, though its heartbeats flow', ()
       const stagger = ({ leader, world }: Cluster): void => {
         for (let at = 0; at < 2500; at += 250) world.after(at, () => leader.machine.pause(200));
       };
-      expect(succession(400 + seed, 'loaded', stagger, 5000), `seed ${seed}`).toBeLessThanOrEqual(2500);
+      expect(failoverMs(400 + seed, 'loaded', stagger, 5000), `seed ${seed}`).toBeLessThanOrEqual(2500);
     }
   });
 });

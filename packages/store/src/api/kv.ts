@@ -1,4 +1,4 @@
-// etcdserverpb.KV. A request is decoded once for validation, but the log carries its original bytes.
+// etcdserverpb.KV. The log carries a request's original bytes. They are decoded only for validation, and a plain put not even for that.
 
 import { assert } from '@reknit/base';
 import {

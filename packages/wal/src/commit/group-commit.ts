@@ -8,7 +8,7 @@ import { batchBytes, bodyStart, encodeBatchHeader } from '../format/batch-header
 import { BodyBuffer } from '../format/body-buffer.js';
 import { writeEcho } from '../format/echo.js';
 import { SEGMENT_HEADER_BYTES } from '../format/layout.js';
-import type { Segment } from '../state/place.js';
+import type { Segment } from '../state/batch-location.js';
 import { PendingBatch } from './pending-batch.js';
 
 /** A batch is closed above this size, because larger ones gain nothing. */

@@ -1,6 +1,6 @@
 import type { Millis } from '@reknit/base';
 import type { BodyBuffer } from '../format/body-buffer.js';
-import { BatchPlace } from '../state/place.js';
+import { BatchPlace } from '../state/batch-location.js';
 
 /** A batch from its first record until it is on disk. */
 export class PendingBatch {

@@ -8,7 +8,7 @@ import { type Clock, type Disk, DiskError, type DiskFile, type Timer } from '@re
 import { roundUpToSector } from '../format/layout.js';
 import { encodeSegmentHeader, type SegmentHeader } from '../format/segment-header.js';
 import { createUnfinished, finishSegment } from '../segment-file.js';
-import type { Segment } from '../state/place.js';
+import type { Segment } from '../state/batch-location.js';
 
 /** A disk of 100 MB/s writes this in less than a millisecond, which bounds the delay of the log's syncs. */
 const SLICE_BYTES_MIN = 64 * 1024;

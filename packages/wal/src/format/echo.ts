@@ -1,4 +1,4 @@
-// Writes what a batch repeats of its predecessor: its records in their order, entries without their payloads.
+// Each batch repeats the records of the previous one, without payloads, so that damage in one place loses no vote or entry header.
 import type { BodyBuffer } from './body-buffer.js';
 import { ENTRY_HEADER_BYTES, SLOT_HEADER_BYTES, viewOf } from './layout.js';
 import { beginRecord, endRecord, IDENTITY_BYTES, RECORD_HEAD_BYTES, RECORD_TYPE } from './records.js';

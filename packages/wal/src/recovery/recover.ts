@@ -7,7 +7,7 @@ import { bodyStart } from '../format/batch-header.js';
 import { BodyBuffer } from '../format/body-buffer.js';
 import { type BodyRecord, type Echo, readRecords } from '../format/read-records.js';
 import { writeCheckpoint } from '../format/records.js';
-import { BatchPlace, type Segment } from '../state/place.js';
+import { BatchPlace, type Segment } from '../state/batch-location.js';
 import type { LogDamage } from '../types.js';
 import { type Chain, type ChainSegment, readSegmentBytes } from './chain.js';
 import { judge, type ReplayStep, type SalvageStep, type Step } from './judge.js';

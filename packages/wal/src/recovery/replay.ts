@@ -6,8 +6,8 @@ import { type EntryForm, type EntryIdentity, readEntry, readEntryIdentity } from
 import { ENTRY_HEADER_BYTES, SLOT_HEADER_BYTES, viewOf } from '../format/layout.js';
 import type { BodyRecord } from '../format/read-records.js';
 import type { GroupCheckpoint } from '../format/records.js';
+import type { BatchPlace } from '../state/batch-location.js';
 import { GroupState } from '../state/group-state.js';
-import type { BatchPlace } from '../state/place.js';
 import type { GroupId, LogIdentity } from '../types.js';
 
 type EntryAction = (group: GroupState, entry: EntryIdentity, at: number | undefined) => void;

@@ -8,7 +8,7 @@ import type { BodyBuffer } from '../format/body-buffer.js';
 import { roundUpToSector, SEGMENT_HEADER_BYTES } from '../format/layout.js';
 import { encodeSegmentHeader, type ResumePoint, type SegmentHeader } from '../format/segment-header.js';
 import { createUnfinished, finishSegment } from '../segment-file.js';
-import type { Segment } from '../state/place.js';
+import type { Segment } from '../state/batch-location.js';
 
 /** This segment is small because it is allocated at each start, while the node waits. */
 const FIRST_SEGMENT_BYTES = 4 * 1024 * 1024;

@@ -5,7 +5,7 @@ import { assert } from '@reknit/base';
 import { NO_BALLOT } from '../format/entry.js';
 import type { Hole } from '../format/records.js';
 import type { LogEntry } from '../types.js';
-import type { BatchPlace } from './place.js';
+import type { BatchPlace } from './batch-location.js';
 
 const CAPACITY_MIN = 64;
 

@@ -5,10 +5,10 @@ import { DiskError } from '@reknit/runtime';
 import { NO_BALLOT } from '../format/entry.js';
 import type { BaseChange, EpochStart, GroupCheckpoint, Hole } from '../format/records.js';
 import type { LogBase, LogEntry, LogHardState, LogIdentity, LogView, WalGroupLog } from '../types.js';
+import type { BatchPlace } from './batch-location.js';
 import { EntryTable, ROUND_UNKNOWN } from './entry-table.js';
 import { EpochView } from './epoch-view.js';
 import { Epochs } from './epochs.js';
-import type { BatchPlace } from './place.js';
 import { readStored } from './read-stored.js';
 
 export class GroupState implements WalGroupLog {

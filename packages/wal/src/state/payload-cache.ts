@@ -1,8 +1,8 @@
 // Keeps recent entries in memory for followers that are a little behind, oldest batch out first. Entries of a batch that
 // is not yet on disk are always kept: there is nowhere else to read them from.
 import type { LogEntry } from '../types.js';
+import type { BatchPlace, CachingGroup } from './batch-location.js';
 import type { GroupState } from './group-state.js';
-import type { BatchPlace, CachingGroup } from './place.js';
 
 export class PayloadCache {
   readonly #bytesMax: number;

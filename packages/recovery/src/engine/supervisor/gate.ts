@@ -8,7 +8,7 @@ import type { WantedStep } from './contract.js';
 import * as record from './incident-record.js';
 import type { Step } from './step.js';
 
-/** A repair elsewhere is over by then, and so are most cooldowns. */
+/** An operator is told about a repair that is held this long. Other repairs and most cooldowns end sooner. */
 const HELD_LONG_MS: Millis = 5 * 60_000;
 /** The cost changes with each member that comes back, and an operator should not read an outdated one for long. */
 const FORESEE_EVERY_MS: Millis = 10_000;

@@ -1,4 +1,4 @@
-// The only writer of a subject's incident. It knows how a record may move and publishes each move; it decides nothing.
+// This file is the supervisor's only writer of its incident. It moves the record from phase to phase, and publishes each change.
 import { assert } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ExitStatus } from '../../detect/facts.js';
@@ -75,7 +75,7 @@ export function takeOver(step: Step, incident: Incident): void {
   step.emit({ kind: 'sync' });
 }
 
-/** Another host goes on with it. */
+/** Releases the incident, because the instance has moved and its new host continues the incident. */
 export function handOver(step: Step): void {
   const { incident } = step;
   step.self.isOperatorWaiting = false;
@@ -287,7 +287,7 @@ export function resolve(step: Step): void {
   close(step, { kind: 'resolved', at: step.now, by, boot }, `${HOW_RESOLVED[by]}: ${describeMoments(step.incident)}`);
 }
 
-/** The page comes first: the next agent takes a human for told if the record says so. */
+/** Pages before it records the escalation, because the next agent assumes that a recorded one was paged. */
 export function escalate(step: Step, reason: string): void {
   const { incident } = step;
   step.emit({ kind: 'page', incident, text: reason, turn: `${incident.attempt}` });

@@ -9,9 +9,9 @@ import { type Boot, type Incident, type Mender, sameBoot, sameProcess } from '..
 import { lastRun, underWay } from '../../recover/ladder.js';
 import { reasonOf } from '../../recover/why-not.js';
 import { type Down, type Found, type Opening, patientOf, type Starting } from './contract.js';
-import { ENDS_BY_ORDER, severityOf, TAKES_DOWN, whyHumanIsNeeded } from './course.js';
 import * as gate from './gate.js';
 import * as record from './incident-record.js';
+import { ENDS_BY_ORDER, severityOf, TAKES_DOWN, whyHumanIsNeeded } from './ladder-position.js';
 import * as repair from './repair.js';
 import * as starts from './starts.js';
 import type { Step } from './step.js';

@@ -11,9 +11,9 @@ import { COORDINATED, describeReasons, type Reason, reasonOf, reasonsBut } from 
 import type { VerificationOutcome } from '../../verify/verification.js';
 import { formatSeconds, withLastWords } from '../format.js';
 import { type Command, type Living, patientOf, processOf, type WantedStep } from './contract.js';
-import * as course from './course.js';
 import * as gate from './gate.js';
 import * as record from './incident-record.js';
+import * as course from './ladder-position.js';
 import * as starts from './starts.js';
 import type { Step } from './step.js';
 import { endForStep } from './stops.js';

@@ -4,7 +4,7 @@ import type { Millis } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import type { FaultName } from '@reknit/recovery';
 import type { Prng, World } from '@reknit/runtime/simulated';
-import type { Expectation } from '../../checkers/handling.js';
+import type { Expectation } from '../../checkers/incident-outcome.js';
 import type { SampleServices } from '../sample-services/sample-services.js';
 import type { SupervisedMember } from '../supervised-member.js';
 

@@ -194,7 +194,7 @@ function firstOf<T>(set: ReadonlySet<T>, max: number): T[] {
 }
 
 // Leases run by a clock that stands still while this process does. A process that was stopped, swapped out or busy has not read
-// the keep-alives that came meanwhile, so a stall counts as one tick. The clock never runs ahead of real time: a lease may live
+// the keep-alives that came meanwhile, so a stall counts as 100 ms at most. The clock never runs ahead of real time: a lease may live
 // longer than granted, but never shorter.
 
 /** A tick comes every 10 ms; one that is later than this means that nothing was read for as long. */

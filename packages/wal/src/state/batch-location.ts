@@ -1,4 +1,4 @@
-// Where the entries of one batch stand. All entries of a batch share one place, so that an entry costs no object of its
+// This is the location of one batch on disk. All entries of a batch share one place, so that an entry costs no object of its
 // own, and a place can be filled in when the batch is closed: until then its entries are read from memory only.
 import type { DiskFile } from '@reknit/runtime';
 

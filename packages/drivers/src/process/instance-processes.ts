@@ -1,4 +1,4 @@
-// Tracks the current incarnation of each instance, that is, its process from one start to its exit. A process that an
+// Tracks the current process of each instance, from its start to its exit. A process that an
 // earlier agent started is found on first use, by that agent's record or else by the mark in its environment.
 //
 // The mark is inherited, so a daemon of a dead incarnation carries it too. The record tells the two apart. Without a
@@ -29,7 +29,7 @@ export interface IncarnationsOptions {
   readonly onStray: (subject: string, pid: number) => void;
 }
 
-export class Incarnations {
+export class InstanceProcesses {
   readonly #processes: Processes;
   readonly #groups: ProcessGroups;
   readonly #scope: string;

@@ -1,4 +1,4 @@
-// Which ladder an incident gets, and where it stands on it. These functions have no effects. The position is read from the incident
+// These pure functions choose an incident's ladder and find its position on it. The position is read from the incident
 // each time, so the next agent goes on where this one ended.
 import { describeExit } from '../../detect/facts.js';
 import { isBadSignal } from '../../detect/signal.js';
