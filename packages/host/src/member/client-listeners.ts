@@ -100,7 +100,8 @@ const routeMetrics: HttpRouter = (head) =>
 const routeOwnTools: HttpRouter = (head) => (/^\/(reknit\/|version$|metrics$)/.test(pathOf(head)) ? TO_HANDLER : NOT_FOUND);
 
 function httpRouter({ settings, usersByCertificate }: ClientServerOptions): HttpRouter {
-  const corsHeaders = corsPolicy(settings.cors ?? []);
+  const origins = settings.cors ?? [];
+  const corsHeaders = corsPolicy(origins);
   const hosts = settings.hostWhitelist ?? [];
   const allowsAllHosts = hosts.length === 0 || hosts.includes('*');
   return (head) => {
@@ -111,6 +112,9 @@ function httpRouter({ settings, usersByCertificate }: ClientServerOptions): Http
     if (head.method === 'OPTIONS') return answer(200, '', headers);
     const path = pathOf(head).replace(/^\/v3beta\//, '/v3/');
     if (settings.gateway === false || !path.startsWith('/v3/')) return { to: 'handler', headers };
+    // Browsers name the page's origin in every POST and WebSocket. Any page could otherwise write to a member on the user's machine.
+    const { origin } = head.headers;
+    if (origin !== undefined && !origins.includes('*') && !origins.includes(origin)) return FOREIGN_ORIGIN;
     return head.commonName !== undefined && usersByCertificate?.() ? COMMON_NAME_IGNORED : { to: 'gateway', path, headers };
   };
 }
@@ -126,6 +130,8 @@ function corsPolicy(origins: readonly string[]): (origin: string | undefined) =>
 }
 
 const hostNameOf = ({ headers }: HttpHead): string => (headers.host ?? '').replace(/:\d*$/, '').replace(/^\[|\]$/g, '');
+
+const FOREIGN_ORIGIN: HttpRoute = answer(403, 'requests from web pages are refused: add the origin to --cors, or pass --cors=*\n');
 
 const unknownHost = (host: string): HttpRoute =>
   answer(

@@ -127,6 +127,16 @@ test('ports for HTTP and for metrics each serve their part', async () => {
   expect((await ask(`http://${metrics}/metrics`)).origin).toBeUndefined();
 });
 
+test.each([
+  [undefined, 403],
+  [['https://b.example'], 403],
+  [['https://a.example'], 200],
+  [['*'], 200],
+])('with cors %s, a web page that calls the gateway gets %i', async (cors, status) => {
+  const [address] = await listen({ cors });
+  expect(await ask(`http://${address}${JSON_PATH}`, { headers: { origin: 'https://a.example' } })).toMatchObject({ status });
+});
+
 test("only a listed origin gets CORS headers, and none for the routes of Reknit's own tools", async () => {
   const [address] = await listen({ cors: ['https://a.example'] });
   const from = (origin: string, path: string, method = 'OPTIONS') =>

@@ -77,7 +77,7 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
       'listen-client-http-urls': urls('serve HTTP here, and only gRPC on --listen-client-urls'),
       'listen-metrics-urls': urls('also serve /metrics, /health, /livez and /readyz here'),
       'enable-grpc-gateway': toggle('serve the API as JSON under /v3/', true),
-      cors: list('the origins from which browsers may call', '*'),
+      cors: list('the origins from which browsers may call the gateway, or * for all'),
       'host-whitelist': list('the Host headers that are accepted without TLS', '*'),
       'max-concurrent-streams': number('the most calls at once on one connection', 0, [0, UINT32_MAX], 'streams'),
       'grpc-keepalive-min-time': duration('disconnect clients that ping more often than this', '0'),
