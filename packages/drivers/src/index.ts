@@ -2,7 +2,7 @@ export { combineDrivers } from './combine.js';
 export { createExistingEtcdClient, type ExistingEtcd, levelIn } from './etcd/existing-etcd.js';
 export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
 export { isLinear } from './expressions/is-linear.js';
-export { type ClusterTls, openClusterTls, type TlsFiles } from './node/cluster-tls.js';
+export type { ClusterTls, TlsFiles } from './node/cluster-tls.js';
 export { readRemoval } from './node/exit-files.js';
 export { LAUNCH_VARIABLE } from './node/find-launched.js';
 export { proofOf } from './node/handshake.js';

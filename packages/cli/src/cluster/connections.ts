@@ -8,11 +8,10 @@ import {
   createNodePlatform,
   type HttpOutcome,
   type NodePlatform,
-  openClusterTls,
   provingPlatform,
   type TlsFiles,
 } from '@reknit/drivers';
-import { AgentError, followSecretFile, readSecret } from '@reknit/host/agent';
+import { AgentError, followSecretFile, openClusterTls, readSecret } from '@reknit/host/agent';
 import { TlsError } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';

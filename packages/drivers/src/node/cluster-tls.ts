@@ -1,6 +1,5 @@
 // The certificate with which an agent or a command connects to the members of a cluster that uses TLS.
-import type { Logger } from '@reknit/runtime';
-import { createTls, type Tls } from '@reknit/runtime/node';
+import type { SecureContext } from 'node:tls';
 
 /** The paths of PEM files. Without `ca` the usual public authorities are trusted. */
 export interface TlsFiles {
@@ -12,11 +11,5 @@ export interface TlsFiles {
 export interface ClusterTls {
   readonly files: TlsFiles;
   /** It reloads the files when they change. */
-  readonly endpoint: Tls;
+  readonly endpoint: { dialContext(): SecureContext };
 }
-
-/** Throws TlsError if the files cannot be used. */
-export const openClusterTls = (files: TlsFiles, log: Logger): ClusterTls => ({
-  files,
-  endpoint: createTls({ trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key }, { log, endpoint: 'agent' }),
-});

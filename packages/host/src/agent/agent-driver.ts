@@ -4,7 +4,6 @@
 import { hostname } from 'node:os';
 import { type ClusterSecret } from '@reknit/base';
 import {
-  type ClusterTls,
   combineDrivers,
   createInstruments,
   createNodeDriver,
@@ -19,7 +18,7 @@ import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { componentsDirectory } from './agent-files.js';
-import { askWithCertificate, secureNetwork } from './agent-tls.js';
+import { type AgentTls, askWithCertificate, secureNetwork } from './agent-tls.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { Gossip } from './gossip/gossip.js';
@@ -40,7 +39,7 @@ export interface AgentDriver {
 export interface AgentDriverContext {
   readonly runtime: Runtime;
   readonly secret: ClusterSecret;
-  readonly tls: ClusterTls | undefined;
+  readonly tls: AgentTls | undefined;
   /** Tells whether a subject that can move runs on this host. If it does not, another agent speaks for it. */
   readonly runsHere: (subject: string) => boolean;
 }

@@ -1,13 +1,23 @@
 // TLS for an agent whose configuration has `tls`: its gossip, and its look at the members of other agents.
-import { askProbe, type ClusterTls, httpAsk, openClusterTls } from '@reknit/drivers';
+import { askProbe, type ClusterTls, httpAsk, type TlsFiles } from '@reknit/drivers';
 import type { Instruments } from '@reknit/recovery';
 import type { Logger, Network } from '@reknit/runtime';
-import { createNodeNetwork, TlsError } from '@reknit/runtime/node';
+import { createNodeNetwork, createTls, type Tls, TlsError } from '@reknit/runtime/node';
 import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 
+export interface AgentTls extends ClusterTls {
+  readonly endpoint: Tls;
+}
+
+/** @throws TlsError if the files cannot be used */
+export const openClusterTls = (files: TlsFiles, log: Logger): AgentTls => ({
+  files,
+  endpoint: createTls({ trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key }, { log, endpoint: 'agent' }),
+});
+
 /** @throws AgentError if the files cannot be used */
-export function openAgentTls({ tls }: AgentConfig, log: Logger): ClusterTls | undefined {
+export function openAgentTls({ tls }: AgentConfig, log: Logger): AgentTls | undefined {
   try {
     return tls === undefined ? undefined : openClusterTls(tls, log);
   } catch (error) {
@@ -16,7 +26,7 @@ export function openAgentTls({ tls }: AgentConfig, log: Logger): ClusterTls | un
 }
 
 /** Returns a network that uses TLS at every address, so that gossip can keep naming agents by `host:port`. */
-export function secureNetwork({ endpoint }: ClusterTls, log: Logger): Network {
+export function secureNetwork({ endpoint }: AgentTls, log: Logger): Network {
   const network = createNodeNetwork({ tls: endpoint, log });
   return {
     listen: (address, accept, ready) => network.listen(`tls:${address}`, accept, ready),

@@ -3,6 +3,7 @@ export { runAgentCommand } from './agent-command.js';
 export { type AgentConfig, type GossipConfig, parseAgentConfig } from './agent-config.js';
 export { AgentError, type AgentErrorCode } from './agent-error.js';
 export { agentLogPath, componentsDirectory, killSwitchPath, readAgentFile, readSecret } from './agent-files.js';
+export { openClusterTls } from './agent-tls.js';
 export { type AgentConnection, connectAgent, type ModeSetting, type PauseScope } from './connect-agent.js';
 export type { AgentStatus } from './control-protocol.js';
 export { agentConfigPath, writeConfigFile } from './desired/config-file.js';

@@ -41,7 +41,7 @@ function readListeners(flags: Flags): ListenerSettings {
     clientUrls: requiredUrls(flags, 'listen-client-urls'),
     httpUrls: flags.list('listen-client-http-urls'),
     metricsUrls: flags.list('listen-metrics-urls'),
-    cors: flags.has('cors') ? allowed('cors') : [],
+    cors: flags.list('cors'),
     hostWhitelist: allowed('host-whitelist'),
     gateway: flags.boolean('enable-grpc-gateway'),
     ...(streamsMax > 0 ? { streamsMax } : {}),
