@@ -201,18 +201,24 @@ function finishUpgrade(now: Configuration, view: ClusterView): Decision {
   return upgrade.waitsFor.length > 0 ? refused(unfinished(upgrade)) : next({ ...after(now), level: upgrade.to });
 }
 
-/**
- * Removing the member that a plan announced cancels the plan. A plan that adds a voter which has never started gives way: the member
- * stays pending, and `resumed` plans its vote once it has joined. No stop-sign can be in flight then, because a plan stops only
- * after its new member has joined. Any other change is refused.
- */
+/** Removing the member that a plan announced cancels the plan. Any other change is refused, unless the plan gives way. */
 function withPlan(now: Configuration, plan: Plan, request: Request, view: ClusterView): Decision {
   const { id, change } = request;
   const announced = plan.change.kind === 'promote' ? undefined : newcomer(plan);
   if (change.kind === 'remove' && change.member === announced) return cancel(now, id, plan.id);
-  const hasJoined = now.members.some((member) => member.id === announced && member.incarnation !== undefined);
-  if (plan.change.kind !== 'add' || hasJoined || !speaks(now, 'deferred-voters')) return refused(underWay(plan, now.members));
-  return decide({ ...requested(now, plan.id), version: now.version }, request, view);
+  const free = deferred(now, plan);
+  return free === undefined ? refused(underWay(plan, now.members)) : decide(free, request, view);
+}
+
+/**
+ * A plan that adds a voter which has never started gives way: the member stays pending, and `resumed` plans its vote once it has
+ * joined. No stop-sign can be in flight then, because a plan stops only after its new member has joined. Returns the same version
+ * without the plan, or undefined if the plan does not give way.
+ */
+function deferred(now: Configuration, plan: Plan): Configuration | undefined {
+  const hasJoined = now.members.some(({ id, incarnation }) => id === newcomer(plan) && incarnation !== undefined);
+  if (plan.change.kind !== 'add' || hasJoined || !speaks(now, 'deferred-voters')) return undefined;
+  return { ...requested(now, plan.id), version: now.version };
 }
 
 /** Plans the vote of a pending member whose plan gave way. Returns undefined if there is none that has joined and is reachable. */
@@ -220,9 +226,11 @@ export function resumed(now: Configuration, view: Pick<ClusterView, 'reaches'>):
   const member = now.members.find(
     ({ id, role, incarnation }) => role === 'pending' && incarnation !== undefined && view.reaches(id),
   );
-  if (member === undefined || now.plan !== undefined) return undefined;
+  if (member === undefined) return undefined;
+  const free = now.plan === undefined ? now : deferred(now, now.plan);
+  if (free === undefined) return undefined;
   const { id } = member;
-  const decision = planned(now, `add ${id} at ${now.version}`, { kind: 'add', member: id }, [...voterIds(now.members), id]);
+  const decision = planned(free, `add ${id} at ${now.version}`, { kind: 'add', member: id }, [...voterIds(now.members), id]);
   return decision.kind === 'next' ? decision.next : undefined;
 }
 

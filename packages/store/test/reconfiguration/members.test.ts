@@ -81,6 +81,17 @@ describe('a new member', () => {
     expect(cluster.members.flatMap(({ failures }) => failures)).toEqual([]);
   });
 
+  it('added as a voter gets its vote while one that was added after it has not started', () => {
+    const cluster = new TestCluster(3).started();
+    const client = callsOf(cluster, cluster.leader());
+    cluster.until(() => cluster.leader().member.reconfiguration.applied?.level !== undefined, 'the cluster has its level');
+    for (const name of ['n4', 'n5']) expect(client.memberAdd([url(name)]).failure).toBeUndefined();
+    const n4 = cluster.newcomer('n4').start();
+    cluster.until(() => n4.ready && voters(n4).length === 4, 'the first one votes');
+    const n5 = cluster.newcomer('n5').start();
+    cluster.until(() => n5.ready && voters(n5).length === 5, 'the second one votes');
+  });
+
   it.each([
     [true, 'etcdserver: unhealthy cluster'],
     [false, undefined],
