@@ -1,10 +1,12 @@
 // Little-endian growable writer and bounds-checked reader: the one codec of all of Reknit's own formats
 // (peer frames, log records, envelopes). Unsigned 64-bit numbers must be safe integers unless the name says bigint.
 import { assert } from './assert.js';
-import { utf8Decode, utf8Encode } from './bytes.js';
+import { utf8Encode } from './bytes.js';
 
 const INITIAL_CAPACITY = 256;
 const TWO_32 = 0x1_0000_0000;
+/** The usual decoder drops a leading byte order mark, so two different names would be read as one. */
+const exactDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export class ByteWriter {
   #bytes: Uint8Array;
@@ -189,7 +191,7 @@ export class ByteReader {
   }
 
   string(): string {
-    return utf8Decode(this.bytesView());
+    return exactDecoder.decode(this.bytesView());
   }
 
   #viewAt(at: number): DataView {

@@ -48,6 +48,10 @@ describe('binary strings', () => {
 });
 
 describe('byte codec', () => {
+  it('keeps a byte order mark, so that the name of one user cannot be read as that of another', () => {
+    expect(new ByteReader(new ByteWriter().string('\ufeffroot').copy()).string()).toBe('\ufeffroot');
+  });
+
   it('reads back what was written, growing as needed', () => {
     fc.assert(
       fc.property(fc.maxSafeNat(), fc.string(), bytes, fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (number, text, raw, big) => {
