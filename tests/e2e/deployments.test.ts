@@ -135,3 +135,16 @@ test('a configuration file from a guide for Patroni starts, with a warning about
   const members = () => fetch(`http://${client}/v3/cluster/member/list`, { method: 'POST' }).then((answer) => answer.text());
   await expect.poll(members, SOON).toContain('pg-1');
 });
+
+test('the flags for HTTP, compaction and the quota reach the parts that carry them out', async () => {
+  const flags = `--data-dir=${data} --listen-client-urls=http://${client} --listen-client-http-urls=http://${spare}
+    --listen-peer-urls=http://${peer} --cors=https://shop.example --auto-compaction-retention=1s --quota-backend-bytes=50000000`;
+  await new NodeProcess(words(flags)).ready();
+  const put = (address: string): Promise<Response> =>
+    fetch(`http://${address}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}', headers: { origin: 'https://shop.example' } });
+  expect((await put(client)).ok).toBe(false);
+  expect((await put(spare)).headers.get('access-control-allow-origin')).toBe('https://shop.example');
+  const metrics = async (): Promise<string> => (await fetch(`http://${spare}/metrics`)).text();
+  expect(await metrics()).toContain('\netcd_server_quota_backend_bytes 50000000\n');
+  await expect.poll(metrics, SOON).toContain('\netcd_debugging_mvcc_compact_revision 2\n');
+});

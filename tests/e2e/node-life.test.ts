@@ -15,7 +15,7 @@ const ETCD_METRICS = Object.entries({
   etcd_:
     'cluster_version debugging_snap_save_total_duration_seconds debugging_server_alarms debugging_server_lease_expired_total',
   etcd_mvcc_: 'db_total_size_in_bytes db_total_size_in_use_in_bytes put_total delete_total range_total txn_total',
-  etcd_disk_: 'wal_fsync_duration_seconds backend_commit_duration_seconds backend_snapshot_duration_seconds',
+  etcd_disk_: 'wal_fsync_duration_seconds backend_commit_duration_seconds backend_snapshot_duration_seconds defrag_inflight',
   etcd_network_: `peer_round_trip_time_seconds peer_sent_bytes_total peer_received_bytes_total peer_sent_failures_total
     peer_received_failures_total active_peers client_grpc_sent_bytes_total client_grpc_received_bytes_total`,
   grpc_server_: 'started_total msg_received_total msg_sent_total handled_total handling_seconds',

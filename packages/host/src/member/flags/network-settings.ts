@@ -1,7 +1,7 @@
 // Reads the flags that say where a member listens, what it advertises, and which cluster it belongs to.
 
 import { readFileSync } from 'node:fs';
-import { type RotatingSecret } from '@reknit/base';
+import type { RotatingSecret } from '@reknit/base';
 import type { InitialMember, ProtocolName } from '@reknit/store';
 import { followSecretFile, SECRET_BYTES_MIN } from '../../secret-file.js';
 import { isLoopback } from '../loopback.js';

@@ -1,6 +1,6 @@
 // The settings of `reknit node` after parsing, in one group for each part of the member. Durations are in milliseconds, and
 // undefined means that the flag was not given.
-import { type Millis, type RotatingSecret } from '@reknit/base';
+import type { Millis, RotatingSecret } from '@reknit/base';
 import type { InitialMember, MemberOptions, ProtocolName } from '@reknit/store';
 import type { MemberTlsSettings } from '../../tls/member-tls.js';
 
