@@ -45,12 +45,12 @@ test('a rolling restart changes the peers to TLS under checked load, and a new m
   for (const node of cluster.nodes) {
     const { members } = await client.configuration.show();
     const member = members.find(({ name }) => name === node.name)!.id;
-    await client.configuration.change({ kind: 'update', member, peerUrls: [securePeerUrl(node)] });
+    await client.configuration.change({ kind: 'update', member, peerUrls: [securePeerUrl(node)] }, { id: node.name });
     await restart(node, { ...certificates, ...securePeerFlags(node) });
   }
 
   const added = await cluster.newcomer('n4');
-  await client.configuration.change({ kind: 'add', peerUrls: [securePeerUrl(added)], learner: true });
+  await client.configuration.change({ kind: 'add', peerUrls: [securePeerUrl(added)], learner: true }, { id: added.name });
   await cluster.startNode(added, { ...certificates, ...securePeerFlags(added) });
   await using viaAdded = createClient({ endpoints: [endpointOf(added)] });
   await expect.poll(async () => (await viaAdded.kv.range({ key: 'without', serializable: true })).count).toBe(1);

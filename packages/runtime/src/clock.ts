@@ -14,3 +14,6 @@ export interface Clock {
   /** Calls back at the end of this turn of the event loop, after the available input has been read. Batches are closed there. */
   soon(callback: () => void): void;
 }
+
+export const sleep = (clock: Pick<Clock, 'after'>, delay: Millis): Promise<void> =>
+  new Promise((resolve) => void clock.after(delay, resolve));

@@ -1,5 +1,6 @@
 export { addressOfUrl, usesTls, withoutTls } from './address.js';
-export type { Clock, Timer } from './clock.js';
+export { type Clock, sleep, type Timer } from './clock.js';
+export { STRANGERS_FRAME_BYTES_MAX } from './deprecated.js';
 export { Dialer } from './dialer.js';
 export { type Disk, DiskError, type DiskErrorCode, type DiskFile } from './disk.js';
 export type { Logger, LogLevel } from './logger.js';
@@ -11,10 +12,9 @@ export {
   type Network,
   type Session,
   type SessionHandlers,
-  STRANGERS_FRAME_BYTES_MAX,
+  UNAUTHENTICATED_FRAME_BYTES_MAX,
 } from './network.js';
 export type { ProcessExit, Processes, ProcessIdentity, ProcessState, SpawnOptions } from './processes.js';
 export { MARKER_DESCRIPTOR } from './processes.js';
 export type { Random } from './random.js';
 export type { Runtime } from './runtime.js';
-export { sleep } from './sleep.js';

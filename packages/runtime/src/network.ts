@@ -53,7 +53,7 @@ export interface Listener {
 export const MAX_FRAME_BYTES: number = 64 * 1024 * 1024;
 
 /** The frame limit for a sender that has not proved who it is. Handshake frames are far smaller. */
-export const STRANGERS_FRAME_BYTES_MAX: number = 64 * 1024;
+export const UNAUTHENTICATED_FRAME_BYTES_MAX: number = 64 * 1024;
 
 export interface Network {
   /**

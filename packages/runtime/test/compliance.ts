@@ -7,7 +7,7 @@ import {
   type Runtime,
   type Session,
   type SessionHandlers,
-  STRANGERS_FRAME_BYTES_MAX,
+  UNAUTHENTICATED_FRAME_BYTES_MAX,
 } from '../src/index.js';
 
 export interface Harness {
@@ -241,7 +241,7 @@ function networkTests(harness: () => Harness): void {
     await until(() => near.opens === 1 && remotes.length === 1);
     const remote = remotes[0]!;
     for (const end of [session, remote]) {
-      expect(end.frameBytesMax).toBe(STRANGERS_FRAME_BYTES_MAX);
+      expect(end.frameBytesMax).toBe(UNAUTHENTICATED_FRAME_BYTES_MAX);
       end.frameBytesMax = MAX_FRAME_BYTES;
     }
     return { near, far, session, remote, address };

@@ -187,7 +187,7 @@ function parseGossip(gossip: Json, tls: CertificateFiles | undefined): GossipCon
   if (!isLoopback(listen) && gossip.insecure !== true && tls === undefined)
     throw bad(
       'gossip.listen',
-      `is "${listen}", beyond the loopback: what agents say there is authenticated by the secret but not encrypted; add "tls", or set "insecure": true in gossip if that network is yours`,
+      `is "${listen}", beyond the loopback: what agents say there is authenticated by the secret but not encrypted; set "insecure": true in gossip if that network is yours, or add "tls"`,
     );
   const seeds = texts(gossip, 'seeds', 'gossip');
   const wrong = seeds.find((seed) => !ADDRESS.test(seed));

@@ -4,7 +4,7 @@
 import type { Socket } from 'node:net';
 import { assert } from '@reknit/base';
 import { formatAddress } from '../address.js';
-import { type CloseReason, MAX_FRAME_BYTES, type Session, type SessionHandlers, STRANGERS_FRAME_BYTES_MAX } from '../network.js';
+import { type CloseReason, MAX_FRAME_BYTES, type Session, type SessionHandlers, UNAUTHENTICATED_FRAME_BYTES_MAX } from '../network.js';
 import { FrameReader, type FrameSink, frameHeader } from './frame-codec.js';
 
 /** Copying up to this size costs less than what the kernel and Node spend on a vector of many parts. */
@@ -24,7 +24,7 @@ const CLOSED: SocketState = { kind: 'closed' };
 
 export class SocketSession implements Session, FrameSink {
   readonly remoteAddress: string;
-  frameBytesMax: number = STRANGERS_FRAME_BYTES_MAX;
+  frameBytesMax: number = UNAUTHENTICATED_FRAME_BYTES_MAX;
   #socket: Socket;
   readonly #reader: FrameReader = new FrameReader(this);
   #handlers: SessionHandlers | undefined;

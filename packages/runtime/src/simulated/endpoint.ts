@@ -2,12 +2,12 @@
 // meet here: what arrives is dispatched to the process as its own events, so that a stopped process takes connections
 // and frames only when it goes on.
 import { assert, concatBytes, type Millis } from '@reknit/base';
-import { type CloseReason, MAX_FRAME_BYTES, type Session, type SessionHandlers, STRANGERS_FRAME_BYTES_MAX } from '../network.js';
+import { type CloseReason, MAX_FRAME_BYTES, type Session, type SessionHandlers, UNAUTHENTICATED_FRAME_BYTES_MAX } from '../network.js';
 import type { Link } from './links.js';
 import type { SimulatedProcess } from './process.js';
 
 /** The part of the network that a session's end uses. */
-export interface Carrier {
+export interface EndpointNetwork {
   transmit(from: Endpoint, frame: Uint8Array): void;
   announceClose(from: Endpoint): void;
   unsentBytes(from: Endpoint): number;
@@ -19,9 +19,9 @@ export type EndpointState = 'connecting' | 'open' | 'closed';
 
 export class Endpoint implements Session {
   readonly remoteAddress: string;
-  frameBytesMax: number = STRANGERS_FRAME_BYTES_MAX;
+  frameBytesMax: number = UNAUTHENTICATED_FRAME_BYTES_MAX;
   readonly process: SimulatedProcess;
-  readonly carrier: Carrier;
+  readonly carrier: EndpointNetwork;
   handlers: SessionHandlers | undefined;
   state: EndpointState;
   /** The other end. It is set on both ends when they connect. */
@@ -38,7 +38,7 @@ export class Endpoint implements Session {
   #early: Uint8Array[] = [];
   #earlyBytes: number = 0;
 
-  constructor(process: SimulatedProcess, carrier: Carrier, remoteAddress: string, state: 'connecting' | 'open') {
+  constructor(process: SimulatedProcess, carrier: EndpointNetwork, remoteAddress: string, state: 'connecting' | 'open') {
     this.process = process;
     this.carrier = carrier;
     this.remoteAddress = remoteAddress;

@@ -7,7 +7,7 @@ import type { ProcessExit, ProcessIdentity } from '../processes.js';
 import type { Runtime } from '../runtime.js';
 import { SimulatedDisk } from './disk.js';
 import type { DiskFaults } from './faults.js';
-import type { Host, SimulatedNetwork } from './network.js';
+import type { NetworkMachine, SimulatedNetwork } from './network.js';
 import { type PeersSee, ProcessEndedError, SimulatedProcess } from './process.js';
 import { ProcessDisk } from './process-disk.js';
 import { type ProcessHost, type Program, SimulatedProcesses } from './processes.js';
@@ -35,7 +35,7 @@ export interface MachineWorld {
   readonly diskFaults: DiskFaults;
 }
 
-export class Machine implements Host, ProcessHost {
+export class Machine implements NetworkMachine, ProcessHost {
   readonly name: string;
   readonly index: number;
   readonly disk: SimulatedDisk;

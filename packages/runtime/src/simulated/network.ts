@@ -4,7 +4,7 @@
 import type { Millis } from '@reknit/base';
 import { type Address, parseAddress } from '../address.js';
 import type { CloseReason, Listener, Network, Session, SessionHandlers } from '../network.js';
-import { type Carrier, Endpoint } from './endpoint.js';
+import { type EndpointNetwork, Endpoint } from './endpoint.js';
 import type { Link, Links } from './links.js';
 import { CloseEvent, FrameEvent, type Receiver } from './network-events.js';
 import { CallbackEvent, type PeersSee, type SimulatedProcess } from './process.js';
@@ -26,7 +26,7 @@ export type FrameListener = (from: string, to: string, sentAt: Millis, at: Milli
 type Accept = (session: Session) => SessionHandlers;
 
 /** The part of a machine that the network uses. */
-export interface Host extends TracedMachine {
+export interface NetworkMachine extends TracedMachine {
   /** A machine without power answers nothing, not even with a refusal. */
   readonly powered: boolean;
 }
@@ -36,17 +36,17 @@ interface Bound {
   readonly accept: Accept;
 }
 
-export class SimulatedNetwork implements Carrier, Receiver {
+export class SimulatedNetwork implements EndpointNetwork, Receiver {
   readonly links: Links;
   onFrame: FrameListener | undefined;
   readonly #timeline: Timeline;
-  readonly #hostNamed: (name: string) => Host | undefined;
+  readonly #hostNamed: (name: string) => NetworkMachine | undefined;
   readonly #bound: Map<string, Bound> = new Map();
   readonly #endpoints: Map<SimulatedProcess, Set<Endpoint>> = new Map();
   /** The events that wait for a retransmission, in order, for each receiver. */
   readonly #held: Map<Endpoint, (FrameEvent | CloseEvent)[]> = new Map();
 
-  constructor(timeline: Timeline, links: Links, hostNamed: (name: string) => Host | undefined) {
+  constructor(timeline: Timeline, links: Links, hostNamed: (name: string) => NetworkMachine | undefined) {
     this.#timeline = timeline;
     this.links = links;
     this.#hostNamed = hostNamed;
@@ -175,7 +175,7 @@ export class SimulatedNetwork implements Carrier, Receiver {
   }
 
   /** Simulates a connection attempt: the way there, the listener's answer and the way back. A cut may hit each of them. */
-  #knock(endpoint: Endpoint, host: Host, key: string): void {
+  #knock(endpoint: Endpoint, host: NetworkMachine, key: string): void {
     const there = this.links.link(endpoint.process.machine, host);
     const back = this.links.link(host, endpoint.process.machine);
     this.#timeline.callAt(this.links.arrival(there, this.#timeline.now), () => {
@@ -305,7 +305,7 @@ export class SimulatedNetwork implements Carrier, Receiver {
     return this.#hostNamed(endpoint.process.machine.name)?.powered ?? false;
   }
 
-  #hostOf(process: SimulatedProcess, address: Address): Host | undefined {
+  #hostOf(process: SimulatedProcess, address: Address): NetworkMachine | undefined {
     const own = address.kind === 'unix' || LOCAL_HOSTS.has(address.host);
     return this.#hostNamed(own ? process.machine.name : address.host);
   }

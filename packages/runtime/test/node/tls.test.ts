@@ -114,15 +114,19 @@ describe('accepting clients', () => {
     await logged(log, 'the client did not provide a certificate');
   });
 
-  it('gives an HTTP/2 client the reason in GOAWAY', async () => {
+  it('gives an HTTP/2 client the reason in its answers and in GOAWAY', async () => {
     const { port } = await serve(mutual);
     for (const [url, reason] of [
       [`https://127.0.0.1:${port}`, /expired on/],
       [`http://127.0.0.1:${port}`, /expects TLS/],
     ] as const) {
       const session = http2.connect(url, optionsFor(expired)).on('error', () => {});
-      const data = await new Promise((resolve) => session.on('goaway', (_code, _last, text) => resolve(String(text))));
-      expect(data).toMatch(reason);
+      const data = new Promise((resolve) => session.on('goaway', (_code, _last, text) => resolve(String(text))));
+      const page = once(session.request({ ':path': '/health' }).setEncoding('utf8'), 'data');
+      const call = once(session.request({ ':method': 'POST', 'content-type': 'application/grpc' }).end(), 'response');
+      expect(decodeURIComponent((await call)[0]['grpc-message'])).toMatch(reason);
+      expect((await page)[0]).toMatch(reason);
+      expect(await data).toMatch(reason);
     }
   });
 

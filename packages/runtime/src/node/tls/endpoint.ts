@@ -10,7 +10,7 @@ import { loadContext, loadRevoked, opensslReason, Reloading } from './credential
 import { FailureLog } from './failure-log.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { checkTlsSettings, type TlsSettings } from './settings.js';
-import { endWith, http1Refusal, http2Refusal, readSessionVerdict, sessionVerdict } from './verdicts.js';
+import { endWith, http1Refusal, readSessionVerdict, refuseHttp2, sessionVerdict } from './verdicts.js';
 
 export interface TlsOptions {
   readonly log: Logger;
@@ -48,20 +48,21 @@ const NOT_TLS = 'this port expects TLS, and the client sent plain text; use http
 /** What differs between HTTP and sessions while a connection is accepted. */
 interface Protocol {
   readonly alpn: readonly string[] | undefined;
-  refusal(socket: TLSSocket, reason: string): Buffer;
+  refuse(socket: TLSSocket, reason: string): void;
   /** Calls back with the client's reason for refusing this server, or with ''. */
   confirm(socket: TLSSocket, done: (reason: string) => void): void;
 }
 
 const HTTP: Protocol = {
   alpn: ['h2', 'http/1.1'],
-  refusal: (socket, reason) => (socket.alpnProtocol === 'h2' ? http2Refusal(reason) : http1Refusal('403 Forbidden', reason)),
+  refuse: (socket, reason) =>
+    socket.alpnProtocol === 'h2' ? refuseHttp2(socket, reason) : endWith(socket, http1Refusal('403 Forbidden', reason)),
   confirm: (_socket, done) => done(''),
 };
 
 const SESSION: Protocol = {
   alpn: undefined,
-  refusal: (_socket, reason) => sessionVerdict(reason),
+  refuse: (socket, reason) => endWith(socket, sessionVerdict(reason)),
   confirm: (socket, done) => {
     socket.write(sessionVerdict(''));
     readSessionVerdict(socket, done);
@@ -163,10 +164,16 @@ class TlsEndpoint implements Tls {
       if (first[0] !== HANDSHAKE_RECORD) {
         reject(NOT_TLS);
         if (protocol !== HTTP) return void socket.destroy();
-        return endWith(socket, first.includes('PRI * HTTP/2') ? http2Refusal(NOT_TLS) : http1Refusal('400 Bad Request', NOT_TLS));
+        if (!first.includes('PRI * HTTP/2')) return endWith(socket, http1Refusal('400 Bad Request', NOT_TLS));
+        socket.unshift(first);
+        return refuseHttp2(socket, NOT_TLS);
       }
       socket.unshift(first);
-      const leave = this.#queue.add((ended) => this.#shakeHands({ socket, protocol, reject, succeed }, ended));
+      const leave = this.#queue.add((ended) => {
+        // The time limit begins anew, or after a long wait in the queue the work would be spent on a handshake that cannot finish.
+        timer.refresh();
+        this.#shakeHands({ socket, protocol, reject, succeed }, ended);
+      });
       socket.once('close', leave);
     });
   }
@@ -191,7 +198,7 @@ class TlsEndpoint implements Tls {
       if (secured.destroyed) return;
       if (verdict.kind === 'refused') {
         handshake.reject(verdict.reason);
-        return endWith(secured, protocol.refusal(secured, verdict.reason));
+        return protocol.refuse(secured, verdict.reason);
       }
       protocol.confirm(secured, (reason) => {
         if (reason === '') return handshake.succeed(secured.off('error', onError).off('end', onEnd), verdict);
@@ -201,6 +208,8 @@ class TlsEndpoint implements Tls {
     };
     releaseErrors(secured).on('error', onError).on('end', onEnd).once('close', ended);
     secured.once('secure', () => {
+      // Only a `tls.Server` clears this flag, and `node:http2` waits while it is set.
+      Object.assign(secured, { secureConnecting: false });
       ended();
       this.#judgeClient(secured, conclude);
     });

@@ -5,10 +5,11 @@
 import type { Socket } from 'node:net';
 
 /** How long a refused connection is kept, so that the other side can read the reason. */
-const LINGER_MS = 1000;
+const LINGER_MS = 4000;
 const REASON_BYTES_MAX = 1024;
 const INADEQUATE_SECURITY = 0xc;
-const EMPTY_SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
+/** A gRPC client gets this code for any failed handshake, and tries another endpoint. */
+const UNAVAILABLE = 14;
 
 const bytesOf = (reason: string): Buffer => Buffer.from(reason).subarray(0, REASON_BYTES_MAX);
 
@@ -33,14 +34,33 @@ export function readSessionVerdict(socket: Socket, done: (reason: string) => voi
   socket.on('data', onData);
 }
 
-/** A server's preface and a GOAWAY frame whose debug data is the reason. */
-export function http2Refusal(reason: string): Buffer {
+/**
+ * Answers requests with the reason, because curl and gRPC clients do not show the debug data of a GOAWAY frame. That frame
+ * follows with the reason too, for a client that has not asked anything yet.
+ */
+export function refuseHttp2(socket: Socket, reason: string): void {
+  // Node loads the module here, so that a process which refuses nobody does not pay for it.
+  const server = process.getBuiltinModule('node:http2').createServer();
   const text = bytesOf(reason);
-  const goaway = Buffer.alloc(17);
-  goaway.writeUIntBE(8 + text.length, 0, 3);
-  goaway.writeUInt8(7, 3);
-  goaway.writeUInt32BE(INADEQUATE_SECURITY, 13);
-  return Buffer.concat([EMPTY_SETTINGS, goaway, text]);
+  server.on('sessionError', () => socket.destroy());
+  server.on('session', (session) => {
+    const goAway = (): void => void (session.destroyed || session.goaway(INADEQUATE_SECURITY, 0, text));
+    const timer = setTimeout(goAway, LINGER_MS / 2).unref();
+    socket.once('close', () => clearTimeout(timer));
+    session.on('stream', (stream, headers) => {
+      stream.on('error', () => undefined).resume();
+      if (stream.destroyed || stream.closed) return;
+      if (headers['content-type']?.startsWith('application/grpc')) {
+        const status = { 'grpc-status': UNAVAILABLE, 'grpc-message': encodeURIComponent(text.toString()) };
+        return stream.respond({ ':status': 200, 'content-type': 'application/grpc', ...status }, { endStream: true });
+      }
+      stream.respond({ ':status': 403, 'content-type': 'text/plain; charset=utf-8' });
+      if (!stream.writableEnded) stream.end(`${text}
+`);
+    });
+  });
+  server.emit('connection', socket);
+  destroyLater(socket);
 }
 
 export function http1Refusal(status: '400 Bad Request' | '403 Forbidden', reason: string): Buffer {
@@ -53,6 +73,10 @@ export function http1Refusal(status: '400 Bad Request' | '403 Forbidden', reason
 export function endWith(socket: Socket, last: Buffer): void {
   socket.end(last);
   socket.resume();
+  destroyLater(socket);
+}
+
+function destroyLater(socket: Socket): void {
   const timer = setTimeout(() => socket.destroy(), LINGER_MS).unref();
   socket.once('close', () => clearTimeout(timer));
 }
