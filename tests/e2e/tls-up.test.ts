@@ -2,6 +2,7 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createClient } from '@reknit/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { testAuthority } from '../support/certificates.js';
 import { freePortBlock } from '../support/ports.js';
 import { killQuietly, type Running, Workbench } from '../support/reknit-command.js';
 
@@ -30,6 +31,9 @@ test('only a client with a certificate is served', async () => {
   await client.kv.put({ key: 'a', value: 'b' });
   await using anonymous = createClient({ endpoints, tls: { ca }, retry: 'none' });
   await expect(anonymous.kv.range({ key: 'a' })).rejects.toThrow(/certificate/);
+  const foreign = await (await testAuthority(bench.directory)).issue('foreign');
+  await using stranger = createClient({ endpoints, tls: { ca, cert: foreign.certFile, key: foreign.keyFile }, retry: 'none' });
+  await expect(stranger.kv.range({ key: 'a' })).rejects.toThrow(/signed by an unknown authority/);
 });
 
 test('the agent reports a certificate that ends soon, with the command to type', async () => {
