@@ -159,24 +159,40 @@ describe('accepting clients', () => {
     expect(await ask(old.port, undefined, { minVersion: 'TLSv1.3' })).toContain('alert protocol version');
   });
 
-  it('spreads a burst of handshakes over many turns', async () => {
-    const { secure } = createTls(server, { log: recorder(), endpoint: 'client' });
+  it('spreads both halves of a burst of handshakes over many turns', async () => {
+    const { secure } = createTls({ ...server, handshakeTimeoutMs: 600_000 }, { log: recorder(), endpoint: 'client' });
     const accepted: net.Socket[] = [];
     const listener = net.createServer((socket) => accepted.push(socket));
     await once(listener.listen(0, '127.0.0.1'), 'listening');
-    const answers = Array.from({ length: 60 }, () => ask((listener.address() as net.AddressInfo).port));
-    await expect.poll(() => accepted.filter((socket) => socket.readableLength > 0).length).toBe(60);
-    let [inTurn, most, left] = [0, 0, accepted.length];
-    const count = (socket: tls.TLSSocket): void => {
-      socket.end('hello');
-      most = Math.max(most, ++inTurn);
-      left--;
+    // A relay holds each client's answer to the server's first flight, and then delivers all of them in one turn.
+    const held: (() => void)[] = [];
+    const relay = net.createServer((client) => {
+      const upstream = net.connect((listener.address() as net.AddressInfo).port, '127.0.0.1');
+      upstream.pipe(client);
+      client.once('data', (hello) => {
+        upstream.write(hello);
+        client.once('data', (answer) => held.push(() => upstream.write(answer)));
+      });
+    });
+    await once(relay.listen(0, '127.0.0.1'), 'listening');
+    cleanUps.push(() => listener.close() && relay.close());
+    const answers = Array.from({ length: 20 }, () => ask((relay.address() as net.AddressInfo).port));
+    await expect.poll(() => accepted.filter((socket) => socket.readableLength > 0).length).toBe(20);
+    let finished = 0;
+    const mostInOneTurn = async (count: () => number): Promise<number> => {
+      let most = 0;
+      for (let before = count(); before < 20; before = count()) {
+        await new Promise(setImmediate);
+        most = Math.max(most, count() - before);
+      }
+      return most;
     };
-    for (const socket of accepted) secure(socket, count);
-    for (; left > 0; inTurn = 0) await new Promise(setImmediate);
-    listener.close();
-    expect((await Promise.all(answers)).filter((answer) => answer.endsWith('hello'))).toHaveLength(60);
-    expect(most).toBeLessThanOrEqual(16);
+    for (const socket of accepted) secure(socket, (secured) => secured.end(`hello ${++finished}`));
+    expect(await mostInOneTurn(() => accepted.filter((socket) => socket.readableLength === 0).length)).toBe(2);
+    await expect.poll(() => held.length).toBe(20);
+    for (const deliver of held) deliver();
+    expect(await mostInOneTurn(() => finished)).toBe(2);
+    for (const answer of await Promise.all(answers)) expect(answer).toContain('hello');
   });
 });
 

@@ -26,7 +26,8 @@ const UNKNOWN_AUTHORITY = /SELF_SIGNED|UNABLE_TO_GET_ISSUER|UNABLE_TO_VERIFY_LEA
 /** To be called when the handshake is complete. */
 export function judgeCertificate(socket: TLSSocket, { settings, revoked, serverName }: Expectation): Verdict {
   const side = serverName === undefined ? 'client' : 'server';
-  const certificate: DetailedPeerCertificate | null = socket.getPeerCertificate(true);
+  // Only a revocation list needs the issuers, and decoding them is costly.
+  const certificate = socket.getPeerCertificate(revoked !== undefined) as DetailedPeerCertificate | null;
   if (certificate?.raw === undefined) return { kind: 'refused', reason: `the ${side} did not provide a certificate` };
   // Of several common names Go takes the last one.
   const commonName = [certificate.subject?.CN ?? []].flat().at(-1) || undefined;

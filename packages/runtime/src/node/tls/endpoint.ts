@@ -8,7 +8,7 @@ import { remoteAddressOf } from '../session.js';
 import { coversAddress, judgeCertificate, UNVERIFIED, type Verdict } from './certificate-checks.js';
 import { loadContext, loadRevoked, opensslReason, Reloading } from './credentials.js';
 import { FailureLog } from './failure-log.js';
-import { HandshakeQueue } from './handshake-queue.js';
+import { HandshakeQueue, type PacedHandshake } from './handshake-queue.js';
 import { checkTlsSettings, type TlsSettings } from './settings.js';
 import { endWith, http1Refusal, readSessionVerdict, refuseHttp2, sessionVerdict } from './verdicts.js';
 
@@ -169,18 +169,24 @@ class TlsEndpoint implements Tls {
         return refuseHttp2(socket, NOT_TLS);
       }
       socket.unshift(first);
-      const leave = this.#queue.add((ended) => {
-        // The time limit begins anew, or after a long wait in the queue the work would be spent on a handshake that cannot finish.
-        timer.refresh();
-        this.#shakeHands({ socket, protocol, reject, succeed }, ended);
-      });
+      let secured: TLSSocket | undefined;
+      const leave = (): void => this.#queue.remove(paced);
+      const paced: PacedHandshake = {
+        start: () => {
+          if (socket.destroyed) return;
+          // The time limit begins anew, or after a long wait in the queue the work would be spent on a handshake that cannot finish.
+          timer.refresh();
+          secured = this.#shakeHands({ socket, protocol, reject, succeed }, leave);
+        },
+        setReading: (reading) => setReading(secured, reading),
+      };
+      this.#queue.add(paced);
       socket.once('close', leave);
     });
   }
 
-  #shakeHands(handshake: Handshake, ended: () => void): void {
+  #shakeHands(handshake: Handshake, ended: () => void): TLSSocket {
     const { socket, protocol } = handshake;
-    if (socket.destroyed) return ended();
     const secured = new TLSSocket(socket, {
       isServer: true,
       secureContext: this.#serving.current(),
@@ -190,6 +196,7 @@ class TlsEndpoint implements Tls {
       ...(protocol.alpn === undefined ? {} : { ALPNProtocols: [...protocol.alpn] }),
     });
     const onError = (error: Error): void => {
+      ended();
       if (!isHangUp(error)) handshake.reject(explainFailure(error));
       secured.destroy();
     };
@@ -206,13 +213,14 @@ class TlsEndpoint implements Tls {
         secured.destroy();
       });
     };
-    releaseErrors(secured).on('error', onError).on('end', onEnd).once('close', ended);
+    releaseErrors(secured).on('error', onError).on('end', onEnd);
     secured.once('secure', () => {
       // Only a `tls.Server` clears this flag, and `node:http2` waits while it is set.
       Object.assign(secured, { secureConnecting: false });
       ended();
       this.#judgeClient(secured, conclude);
     });
+    return secured;
   }
 
   #judgeClient(socket: TLSSocket, conclude: (verdict: Verdict) => void): void {
@@ -233,6 +241,13 @@ class TlsEndpoint implements Tls {
 function releaseErrors(socket: TLSSocket): TLSSocket {
   (socket as TLSSocket & { _releaseControl(): void })._releaseControl();
   return socket;
+}
+
+/** `pause()` does not reach a handshake, because OpenSSL reads below the stream. */
+function setReading(socket: TLSSocket | undefined, reading: boolean): void {
+  const handle = (socket as { _handle?: { readStart(): void; readStop(): void } | null } | undefined)?._handle;
+  if (reading) handle?.readStart();
+  else handle?.readStop();
 }
 
 const isHangUp = ({ code }: NodeJS.ErrnoException): boolean => code === 'ECONNRESET' || code === 'EPIPE';

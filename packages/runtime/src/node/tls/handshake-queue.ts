@@ -1,58 +1,60 @@
-// Spreads handshakes over the turns of the event loop. Each costs about a millisecond of processor time, so a thousand in one
-// turn would hold up heartbeats for a whole election time-out. The handshake time limit bounds how long one waits here.
+// Spreads handshakes over the turns of the event loop. Each costs milliseconds of processor time, so a thousand in one turn would
+// hold up heartbeats for longer than an election time-out. The handshake time limit bounds how long one waits here.
+//
+// A handshake has two costly halves. The first runs when it is started here. The second runs when the client's answer is read, and
+// answers may arrive in a burst. So once a turn has finished its share, the other handshakes stop reading until their turn comes.
 
-const STARTS_PER_TURN = 2;
-/**
- * The second half of a handshake runs whenever the client answers, and answers may arrive in a burst. So only this many
- * handshakes await an answer at a time.
- */
-const AWAITED_MAX = 16;
-/** A handshake stops counting after this, so that distant or silent clients cannot keep the others waiting. */
-const AWAITED_MS_MAX = 25;
+/** The number of first halves, and of second halves, in one turn. */
+const PER_TURN = 2;
 
-/** Starts a handshake, and calls `ended` when that has succeeded or failed. */
-type Start = (ended: () => void) => void;
+export interface PacedHandshake {
+  start(): void;
+  setReading(reading: boolean): void;
+}
 
 export class HandshakeQueue {
-  readonly #waiting = new Set<Start>();
-  #awaited = 0;
+  readonly #waiting = new Set<PacedHandshake>();
+  readonly #reading = new Set<PacedHandshake>();
+  readonly #paused = new Set<PacedHandshake>();
+  #finishedInTurn = 0;
   #scheduled = false;
 
-  /** Returns a function that takes the handshake out of the queue if it has not started. */
-  add(start: Start): () => void {
-    this.#waiting.add(start);
+  add(handshake: PacedHandshake): void {
+    this.#waiting.add(handshake);
     this.#schedule();
-    return () => void this.#waiting.delete(start);
+  }
+
+  /** To be called when a handshake has succeeded, failed or been closed. It may be called more than once. */
+  remove(handshake: PacedHandshake): void {
+    this.#waiting.delete(handshake);
+    if (this.#paused.delete(handshake)) handshake.setReading(true);
+    if (!this.#reading.delete(handshake)) return;
+    this.#schedule();
+    if (++this.#finishedInTurn < PER_TURN) return;
+    for (const other of this.#reading) {
+      other.setReading(false);
+      this.#paused.add(other);
+    }
+    this.#reading.clear();
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#waiting.size === 0 || this.#awaited >= AWAITED_MAX) return;
+    if (this.#scheduled) return;
     this.#scheduled = true;
     setImmediate(() => this.#turn());
   }
 
+  /** Handshakes that have begun go first, so that their work is not lost to the time limit. */
   #turn(): void {
-    let room = Math.min(STARTS_PER_TURN, AWAITED_MAX - this.#awaited);
-    for (const start of this.#waiting) {
-      if (room-- === 0) break;
-      this.#waiting.delete(start);
-      start(this.#takeSlot());
-    }
     this.#scheduled = false;
+    this.#finishedInTurn = 0;
+    for (let room = PER_TURN; room > 0; room--) {
+      const [next] = this.#paused.size > 0 ? this.#paused : this.#waiting;
+      if (next === undefined) return;
+      this.#reading.add(next);
+      if (this.#paused.delete(next)) next.setReading(true);
+      else if (this.#waiting.delete(next)) next.start();
+    }
     this.#schedule();
-  }
-
-  #takeSlot(): () => void {
-    let held = true;
-    const release = (): void => {
-      if (!held) return;
-      held = false;
-      clearTimeout(timer);
-      this.#awaited--;
-      this.#schedule();
-    };
-    const timer = setTimeout(release, AWAITED_MS_MAX);
-    this.#awaited++;
-    return release;
   }
 }
