@@ -23,18 +23,20 @@ const SWEEPS = [
   'packages/store/test/{catching-up,reconfiguration/under-faults}.test.ts',
 ];
 
-/** Each takes 10 s of a processor or more: `npm test` leaves them out too, and a plain `vitest` for one package does not. */
+/** Each takes 5 s or more. `npm test` leaves them out too, but a plain `vitest` for one package runs them. */
 const SLOW = [
-  'packages/consensus/test/{paxos,raft,zab}/exhaustive.test.ts',
-  'packages/host/test/agent/agent.test.ts',
-  'packages/recovery/test/{agent-death,dependants,quorum-lost,relocation,starts}.test.ts',
+  'packages/cli/test/{bundle/bundle,client/coordination,simulate}.test.ts',
+  'packages/consensus/test/{paxos,raft,reconfiguration,zab}/exhaustive.test.ts',
+  'packages/drivers/test/{conformance,process-driver}.test.ts',
+  'packages/host/test/agent/{agent,components,gossip/agents,observe/traces,watchdog}.test.ts',
+  'packages/recovery/test/{agent-death,controller,dependants,quorum-lost,relocation,starts}.test.ts',
   'packages/runtime/test/simulated/crash.test.ts',
-  'packages/simulator/test/faults/disks.test.ts',
-  'packages/store/test/{busy-links,healed-cut,leases/expiry,unsafe-recovery}.test.ts',
-  'tests/{linear-parsers,run-tests}.test.ts',
+  'packages/simulator/test/{browser/browser,faults/disks,partial-connectivity}.test.ts',
+  'packages/store/test/{busy-links,healed-cut,health/silent-leader,leases/expiry,reconfiguration/rules,unsafe-recovery}.test.ts',
+  'tests/{linear-parsers,node-start,run-tests}.test.ts',
 ];
 
-/** Of tests/e2e, what `npm test` has time for: the main paths. */
+/** `npm test` has time for these main paths of tests/e2e. */
 const SMOKE = 'tests/e2e/{demo,pipes,simulate}.test.ts';
 
 /** These wait for minutes and do little. */
