@@ -55,6 +55,9 @@ test('`_system` and the control routes are closed to root, and health stays open
   await expect(asRoot.kv.range({ key: 'reknit/controller' })).rejects.toThrow(/needs the proof of the cluster secret/);
   for (const route of ['vitals', 'replicas', 'scrub', 'secrets', 'identity?challenge=00', 'unsafe-recovery'])
     expect((await fetch(`${endpoints[0]}/reknit/${route}`)).status, route).toBe(401);
+  // Under another name the command does not know the cluster's directory, and so not its secret.
+  const stranger = bench.run('status', '--endpoints', endpoints[0]!.replace('127.0.0.1', 'localhost'));
+  expect(stranger.output + stranger.errors).toContain('REKNIT_SECRET_FILE');
   expect((await fetch(`${endpoints[0]}/livez`)).status).toBe(200);
 });
 

@@ -1,6 +1,6 @@
 // The options of a member. The defaults are etcd's where etcd has the same option.
 
-import { type ClusterSecret, type Millis } from '@reknit/base';
+import type { ClusterSecret, Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
 import type { PagesHome } from '@reknit/mvcc';
 import type { LogEntry, WalGroupLog } from '@reknit/wal';

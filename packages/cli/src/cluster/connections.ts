@@ -1,7 +1,7 @@
 // Connects a command to the members of a cluster, with the cluster's certificate if it uses TLS. The command proves the cluster's secret
 // if it can read it, and otherwise logs in as the user in etcdctl's variables, if there is one.
 
-import { type ClusterSecret } from '@reknit/base';
+import type { ClusterSecret } from '@reknit/base';
 import { type Client, type ClientOptions, createClient, optionsFromEnvironment } from '@reknit/client';
 import {
   type ClusterTls,

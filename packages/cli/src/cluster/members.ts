@@ -102,6 +102,9 @@ export async function currentEndpoints(access: ClusterAccess): Promise<readonly 
   }
 }
 
+/** A member that answers so may be healthy, and must not be shown as one without a leader. */
+const NOT_ADMITTED = /user name is empty|authentication failed|permission denied|cluster secret/;
+
 async function viewOf(client: Client, access: ClusterAccess, endpoint: string): Promise<MemberView> {
   try {
     const [status, replica] = await Promise.all([
@@ -127,6 +130,8 @@ async function viewOf(client: Client, access: ClusterAccess, endpoint: string): 
     };
   } catch (error) {
     const unknown = { endpoint, name: endpoint, votes: true };
+    if (error instanceof EtcdError && NOT_ADMITTED.test(error.message))
+      return { ...unknown, role: 'unreachable', reason: 'users are on: set REKNIT_SECRET_FILE, or ETCDCTL_USER=name:password' };
     // A member that has not yet reached a majority answers without a status.
     if (error instanceof EtcdError && error.reason === 'status') return { ...unknown, role: 'no leader' };
     return { ...unknown, role: 'unreachable', reason: reasonOf(error).replace(`${endpoint}: `, '') };

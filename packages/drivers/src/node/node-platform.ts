@@ -1,7 +1,7 @@
 // The node driver needs more of the machine than `Runtime` offers: HTTP, /proc, free disk space and a transport to the
 // store. The simulator implements this interface too, so the rest of the driver runs there unchanged.
 import { randomBytes } from 'node:crypto';
-import { type ClusterSecret, type Millis } from '@reknit/base';
+import type { ClusterSecret, Millis } from '@reknit/base';
 import type { Transport } from '@reknit/client';
 import type { Effort, Instruments, Seen } from '@reknit/recovery';
 import { type HttpAnswer, type HttpQuestion, httpAsk } from '../probes/http-request.js';

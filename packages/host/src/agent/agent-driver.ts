@@ -2,7 +2,7 @@
 // them.
 
 import { hostname } from 'node:os';
-import { type ClusterSecret } from '@reknit/base';
+import type { ClusterSecret } from '@reknit/base';
 import {
   combineDrivers,
   createInstruments,

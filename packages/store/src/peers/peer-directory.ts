@@ -1,5 +1,5 @@
 // The facts that both ends of a session need to check each other.
-import { type ClusterSecret } from '@reknit/base';
+import type { ClusterSecret } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { ClusterId } from '../cluster/identity.js';
 import type { Membership, Objection } from '../cluster/membership.js';

@@ -1,6 +1,6 @@
 // The session on which an agent sends to one other. The receiver answers each message with an empty frame, its receipt. When
 // receipts stay away, the address is dialled anew beside the old session, and whichever answers first is used.
-import { type ClusterSecret } from '@reknit/base';
+import type { ClusterSecret } from '@reknit/base';
 import { type CloseReason, Dialer, type Runtime, type Session, type SessionHandlers, type Timer } from '@reknit/runtime';
 import { NONCE_BYTES, Sealer } from './seal.js';
 
