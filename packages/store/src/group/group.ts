@@ -387,6 +387,11 @@ export class Group implements Timed {
     return this.#status;
   }
 
+  /** Tells whether a read barrier has passed since the start, so that this member has everything that it missed while down. */
+  get caughtUpOnce(): boolean {
+    return this.#reads.passedOnce;
+  }
+
   get hasLeader(): boolean {
     return this.#status.leader !== undefined;
   }

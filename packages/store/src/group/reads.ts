@@ -36,6 +36,8 @@ interface Confirmed {
 }
 
 export class Reads implements Schedulable {
+  /** Tells whether a read has been served since the start. */
+  passedOnce = false;
   /** `slow` counts the barriers that went unanswered for too long, and `failed` the reads that timed out. */
   readonly counts: { slow: number; failed: number } = { slow: 0, failed: 0 };
   readonly #ask: (token: number) => void;
@@ -85,6 +87,7 @@ export class Reads implements Schedulable {
     if (this.#confirmed.length === 0) return;
     const ready = this.#confirmed.filter((confirmed) => confirmed.index <= applied);
     if (ready.length === 0) return;
+    this.passedOnce = true;
     this.#confirmed = this.#confirmed.filter((confirmed) => confirmed.index > applied);
     for (const { reads } of ready) {
       this.#count -= reads.length;

@@ -1,4 +1,5 @@
 // All members keep the same users, and decide alike on every write.
+import { PROOF_HEADER } from '@reknit/base';
 import { expect, it } from 'vitest';
 import { AuthClient, clusterWithUsers, keys, outcomeOf } from '../support/auth-calls.js';
 import { describeOverProtocols } from '../support/over-protocols.js';
@@ -61,13 +62,23 @@ describeOverProtocols('users in a cluster', () => {
     expect(watch.news()).toEqual(['0 created', '0 put app/a=@2']);
   });
 
-  it('are not bypassed at a new member that has not received them yet', () => {
-    const { cluster, root } = clusterWithUsers(3);
-    root.must('Cluster/MemberAdd', { peerURLs: ['http://n4:2380'], isLearner: true });
-    const added = cluster.newcomer('n4').start();
-    cluster.until(() => added.up && added.member.started, 'the new member has opened its groups');
-    expect(added.member.authEnabled).toBe(false);
-    expect(new AuthClient(cluster, added).try('Maintenance/HashKV')).toMatch(/user name is empty|timed out/);
+  it('are not bypassed at a member that was down when they were enabled', () => {
+    const { cluster, nobody, root } = clusterWithUsers(3);
+    const laggard = cluster.members.find((each) => each !== nobody.member && !cluster.leads(each.name, '_system'))!;
+    root.must('Auth/AuthDisable');
+    cluster.run(200);
+    laggard.machine.kill();
+    nobody.must('Auth/AuthEnable');
+    const late = nobody.at(laggard.start());
+    cluster.until(() => laggard.up && laggard.member.started, 'the member has opened its groups');
+    expect(laggard.member.authEnabled).toBe(false);
+    const calls = [
+      late.with({ 'reknit-keyspace': '_system' }).begin('KV/Put', keys('a')),
+      late.with({ 'reknit-keyspace': '_system', [PROOF_HEADER]: 'made up' }).begin('KV/Put', keys('a')),
+      late.begin('Cluster/MemberRemove', { ID: laggard.member.self.id }),
+    ];
+    const proof = expect.stringMatching(/proof|challenge/);
+    expect(calls.map((call) => outcomeOf(cluster.settle(call)))).toEqual([proof, proof, 'user name is empty']);
   });
 
   it('are enforced after a restart, even without a quorum', () => {

@@ -6,7 +6,7 @@ import type { BidirectionalHandler, CallContext, Failure, Method, RequestStream,
 import type { Group } from '../../group/group.js';
 import { type ApiMember, KEYSPACE_METADATA } from '../context.js';
 import { HeldStream, IGNORED } from '../held-stream.js';
-import { admitProof, systemRefusal } from './cluster-proof.js';
+import { admitProof, isProven, systemRefusal } from './cluster-proof.js';
 import { type AccessCheck, denial, tokenOf } from './identify.js';
 
 /** The check of `handler` depends on the keys or names in the request, so the method's handler makes it. */
@@ -31,6 +31,9 @@ function ruleOf(path: string): Rule {
   return names.includes(name) ? rule : 'root';
 }
 
+/** These calls only concern this member's own copy, and operators need them most when there is no leader. */
+const LOCAL = /\/(Snapshot|Hash|HashKV|Defragment)$/;
+
 const ANY_USER: AccessCheck = (access, caller) => access.checkUser(caller);
 const ROOT_ONLY: AccessCheck = (access, caller) => access.checkRoot(caller);
 
@@ -38,19 +41,32 @@ const ROOT_ONLY: AccessCheck = (access, caller) => access.checkRoot(caller);
 export function guarded(member: ApiMember, path: string, method: Method): Method {
   const rule = ruleOf(path);
   if (method.kind === 'bidirectional') return { ...method, handle: guardedStream(member, path, rule, method.handle) };
+  const changes = method.kind === 'unary' && method.undecided !== undefined;
+  /**
+   * A member that was down or rebuilt may not know yet that authentication is on. Writes to `default` are checked when they are
+   * applied, but calls for root and writes to `_system` are checked only here, so they first wait for a barrier.
+   */
+  const mayMissUsers = (group: Group, context: CallContext): boolean => {
+    const exposed = rule === 'root' || rule === 'alarm' || (changes && context.metadata(KEYSPACE_METADATA) === '_system');
+    return exposed && !member.closed && !member.isLearner && (group.hasLeader || !LOCAL.test(path));
+  };
   const guard =
     <Reply extends Pick<UnaryReply, 'fail'>>(handle: (request: Uint8Array, context: CallContext, reply: Reply) => void) =>
     (request: Uint8Array, context: CallContext, reply: Reply): void => {
-      const group = member.authEnabled || (rule === 'root' && isEmpty(member)) ? member.group('default') : undefined;
+      const group = member.group('default');
       if (group === undefined) return handle(request, context, reply);
+      const { enabled } = group.auth.access;
+      if (!enabled && (group.caughtUpOnce || !mayMissUsers(group, context))) return handle(request, context, reply);
       const unproven = admitProof(member, path, context);
-      if (unproven !== undefined) return reply.fail(unproven);
+      if (enabled && unproven !== undefined) return reply.fail(unproven);
       const enter = (bytes: Uint8Array): void => {
-        const failure = refusal(member, group, context, rule === 'alarm' ? alarmRule(bytes) : rule);
+        const failure = member.authEnabled
+          ? (unproven ?? refusal(member, group, context, rule === 'alarm' ? alarmRule(bytes) : rule))
+          : undefined;
         if (failure === undefined) handle(bytes, context, reply);
         else reply.fail(failure);
       };
-      if (member.authEnabled && !isBehindToken(member, group, context)) return enter(request);
+      if (enabled ? !isBehindToken(member, group, context) : isProven(context)) return enter(request);
       // The request's bytes belong to the connection.
       const copy = new Uint8Array(request);
       group.read({ ready: () => context.open && enter(copy), failed: (failure) => reply.fail(failure) });
@@ -63,9 +79,6 @@ function refusal(member: ApiMember, group: Group, context: CallContext, rule: Ru
   if (context.metadata(KEYSPACE_METADATA) === '_system') return systemRefusal(context);
   return rule === 'handler' ? undefined : denial(member, group, context, rule === 'user' ? ANY_USER : ROOT_ONLY);
 }
-
-/** A new or rebuilt member cannot know yet whether there are users, so it catches up before it serves a call meant for root. */
-const isEmpty = (member: ApiMember): boolean => !member.closed && member.group('default')?.space.applied.index === 0;
 
 /** Any user may list the alarms, but only root may raise or disarm one. */
 function alarmRule(request: Uint8Array): Rule {
