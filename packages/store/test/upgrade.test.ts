@@ -9,7 +9,7 @@ import type { Configuration } from '../src/configuration/record.js';
 import { risesTo, type UpgradeParticipant } from '../src/configuration/upgrade.js';
 import { Operation } from '../src/group/envelope.js';
 import type { MemberOptions } from '../src/options.js';
-import { beginPart, PartKind } from '../src/peers/frames.js';
+import { beginPart } from '../src/peers/frames.js';
 import { change } from './support/changes.js';
 import { bytes } from './support/etcd-calls.js';
 import { TestCluster, type TestMember } from './support/test-cluster.js';
@@ -121,7 +121,7 @@ it('It cannot be finished while somebody is old or out of reach, who is named; a
 });
 
 it('A new kind of part or operation cannot be written before the level has risen', () => {
-  const part = PartKind.distrusted + 1;
+  const part = formatAt('part', RELEASED) + 1;
   expect(() => beginPart(new ByteWriter(), part)).toThrow(/once every member reads it/);
   expect(() => beginPart(new ByteWriter(), part, () => RELEASED)).toThrow(/once every member reads it/);
   expect(beginPart(new ByteWriter(), part, () => NEXT)).toBe(1);
