@@ -49,7 +49,9 @@ test('agents gossip and serve metrics over TLS, and refuse an agent whose certif
   const [first, , third] = await Promise.all([valid, valid, expired].map(start));
   await expect.poll(() => first!.lines.join()).toMatch(/rejected connection on agent endpoint.*expired on/);
   await expect.poll(() => third!.lines.join()).toMatch(/TLS to agent failed.*expired on/);
-  await expect.poll(async () => (await first!.connection.status()).otherAgents).toMatchObject([{ host: 'h1', standing: 'alive' }]);
+  await expect
+    .poll(async () => (await first!.connection.status()).otherAgents)
+    .toMatchObject([{ host: 'h1', standing: 'alive' }]);
 
   const url = (await first!.connection.status()).metricsUrl!;
   expect(await httpGet(url, 60_000, openClusterTls(filesOf(valid), SILENT))).toMatchObject({ status: 200 });
@@ -62,7 +64,12 @@ test.each([
 ])('a member counts as running although %s certificate has expired', async (_whose, ofMember, ofAgent) => {
   const { secure } = openClusterTls(filesOf(ofMember), SILENT).endpoint;
   const server = net.createServer((raw) =>
-    secure(raw, (socket) => socket.on('error', () => {}).resume().end('HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n')),
+    secure(raw, (socket) =>
+      socket
+        .on('error', () => {})
+        .resume()
+        .end('HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n'),
+    ),
   );
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
   onTestFinished(() => void server.close());
@@ -99,14 +106,23 @@ test('a certificate is reported 30, 7 and 1 days before its end and at its end, 
   runFrom(21, 45);
   copyFileSync(valid.certFile, certFile);
   runFrom(46, 50);
-  expect(reported).toEqual(['day 10: expires within 30', 'day 33: expires within 7', 'day 39: expires within 1', 'day 40: has expired']);
+  expect(reported).toEqual([
+    'day 10: expires within 30',
+    'day 33: expires within 7',
+    'day 39: expires within 1',
+    'day 40: has expired',
+  ]);
 });
 
 test('with tls: a fleet beyond the loopback needs no insecure, and may use an etcd with TLS', () => {
   const fleet = 'fleet: { hosts: { a: "192.0.2.1:7400" }, secret: s, store: "https://192.0.2.1:2379" }\n';
   expect(parseReknitFile(fleet, '/srv').ok).toBe(false);
   expect(parseReknitFile(`${fleet}tls: m`, '/srv')).toMatchObject({
-    file: { tls: { ca: '/srv/m/ca.pem', cert: '/srv/m/cert.pem', key: '/srv/m/key.pem' }, fleet: { store: ['https://192.0.2.1:2379'] } },
+    file: {
+      tls: { ca: '/srv/m/ca.pem', cert: '/srv/m/cert.pem', key: '/srv/m/key.pem' },
+      fleet: { store: ['https://192.0.2.1:2379'] },
+    },
   });
-  for (const wrong of ['tls:', 'tls: true', 'tls: { ca: a, cert: b }']) expect(parseReknitFile(wrong, '/srv').ok, wrong).toBe(false);
+  for (const wrong of ['tls:', 'tls: true', 'tls: { ca: a, cert: b }'])
+    expect(parseReknitFile(wrong, '/srv').ok, wrong).toBe(false);
 });

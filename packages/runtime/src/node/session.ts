@@ -4,7 +4,13 @@
 import type { Socket } from 'node:net';
 import { assert } from '@reknit/base';
 import { formatAddress } from '../address.js';
-import { type CloseReason, MAX_FRAME_BYTES, type Session, type SessionHandlers, UNAUTHENTICATED_FRAME_BYTES_MAX } from '../network.js';
+import {
+  type CloseReason,
+  MAX_FRAME_BYTES,
+  type Session,
+  type SessionHandlers,
+  UNAUTHENTICATED_FRAME_BYTES_MAX,
+} from '../network.js';
 import { FrameReader, type FrameSink, frameHeader } from './frame-codec.js';
 
 /** Copying up to this size costs less than what the kernel and Node spend on a vector of many parts. */

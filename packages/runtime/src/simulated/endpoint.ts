@@ -2,7 +2,13 @@
 // meet here: what arrives is dispatched to the process as its own events, so that a stopped process takes connections
 // and frames only when it goes on.
 import { assert, concatBytes, type Millis } from '@reknit/base';
-import { type CloseReason, MAX_FRAME_BYTES, type Session, type SessionHandlers, UNAUTHENTICATED_FRAME_BYTES_MAX } from '../network.js';
+import {
+  type CloseReason,
+  MAX_FRAME_BYTES,
+  type Session,
+  type SessionHandlers,
+  UNAUTHENTICATED_FRAME_BYTES_MAX,
+} from '../network.js';
 import type { Link } from './links.js';
 import type { SimulatedProcess } from './process.js';
 

@@ -4,7 +4,7 @@
 import type { Millis } from '@reknit/base';
 import { type Address, parseAddress } from '../address.js';
 import type { CloseReason, Listener, Network, Session, SessionHandlers } from '../network.js';
-import { type EndpointNetwork, Endpoint } from './endpoint.js';
+import { Endpoint, type EndpointNetwork } from './endpoint.js';
 import type { Link, Links } from './links.js';
 import { CloseEvent, FrameEvent, type Receiver } from './network-events.js';
 import { CallbackEvent, type PeersSee, type SimulatedProcess } from './process.js';

@@ -55,7 +55,8 @@ export function refuseHttp2(socket: Socket, reason: string): void {
         return stream.respond({ ':status': 200, 'content-type': 'application/grpc', ...status }, { endStream: true });
       }
       stream.respond({ ':status': 403, 'content-type': 'text/plain; charset=utf-8' });
-      if (!stream.writableEnded) stream.end(`${text}
+      if (!stream.writableEnded)
+        stream.end(`${text}
 `);
     });
   });
