@@ -49,6 +49,7 @@ it('A rolling upgrade ends before anything new is used, and may be taken back un
 it('A version that does not know what a cluster uses is refused, whether it was a member before or joins', () => {
   const cluster = new TestCluster(3).started();
   cluster.until(() => everywhere(cluster), 'the level is in use');
+  expect(callsOf(cluster, cluster.leader()).memberAdd(['http://n4:2380'], true).failure).toBeUndefined();
   const back = cluster.follower();
   back.machine.kill();
   back.start(OLD);
@@ -56,7 +57,6 @@ it('A version that does not know what a cluster uses is refused, whether it was 
     `uses level ${LEVEL} of Reknit's formats, this version knows up to ${FIRST_LEVEL}; use the Reknit version`,
   );
   const newcomer = cluster.newcomer('n4', OLD);
-  expect(callsOf(cluster, cluster.leader()).memberAdd(['http://n4:2380'], true).failure).toBeUndefined();
   newcomer.start();
   cluster.until(() => newcomer.failures.length > 0, 'it is refused');
   expect(newcomer.failures.join()).toContain(`uses level ${LEVEL}`);
