@@ -1,0 +1,121 @@
+// Runs every check on etcd and on Reknit under each protocol, or on the endpoint that main.mjs was given.
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, describe, test } from 'vitest';
+import { authChecks } from './checks/auth.js';
+import { clusterChecks } from './checks/cluster.js';
+import { compactChecks } from './checks/compact.js';
+import { gatewayChecks } from './checks/gateway.js';
+import { healthChecks } from './checks/health.js';
+import { kvChecks } from './checks/kv.js';
+import { leaseChecks } from './checks/lease.js';
+import { electionChecks, lockChecks } from './checks/lock-and-election.js';
+import { maintenanceChecks } from './checks/maintenance.js';
+import { outageChecks } from './checks/outage.js';
+import { permissionChecks } from './checks/permissions.js';
+import { txnChecks } from './checks/txn.js';
+import { watchChecks } from './checks/watch.js';
+import { Client } from './client.js';
+import { type Checks, Probe } from './probe.js';
+import { planMember, Servers } from './servers.js';
+
+const SECTIONS = {
+  KV: kvChecks,
+  Txn: txnChecks,
+  Watch: watchChecks,
+  Lease: leaseChecks,
+  Lock: lockChecks,
+  Election: electionChecks,
+  Compact: compactChecks,
+  Gateway: gatewayChecks,
+  Health: healthChecks,
+  Auth: authChecks,
+  Permissions: permissionChecks,
+  Maintenance: maintenanceChecks,
+  Cluster: clusterChecks,
+  Outage: outageChecks,
+};
+
+interface Target {
+  readonly name: string;
+  /** Without a command, the name is the URL of a running server. */
+  readonly command?: readonly string[];
+  /** No check is left out because of the version that the server reports. */
+  readonly hasEveryFeature?: boolean;
+}
+
+interface Needs {
+  readonly version?: string;
+  readonly wholeCluster?: boolean;
+  readonly ownServers?: boolean;
+}
+
+const { CONFORMANCE_ENDPOINT, CONFORMANCE_WHOLE_CLUSTER } = process.env;
+const LAUNCHER = fileURLToPath(new URL('../../packages/cli/bin/reknit.mjs', import.meta.url));
+const OWN_TARGETS: readonly Target[] = [
+  { name: 'etcd', command: ['etcd'] },
+  ...['raft', 'paxos', 'zab'].map((protocol) => ({
+    name: `reknit-${protocol}`,
+    command: [process.execPath, LAUNCHER, 'node', `--protocol=${protocol}`],
+    hasEveryFeature: true,
+  })),
+];
+
+const isOlder = (version: string, other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
+
+function describeTarget({ name, command, hasEveryFeature }: Target): void {
+  let servers: Servers;
+  let url = name;
+  let client: Client;
+  let version: string;
+  const leftOut: string[] = [];
+
+  beforeAll(async () => {
+    if (command !== undefined) {
+      servers = new Servers(command, [await planMember('a'), await planMember('b'), await planMember('c')]);
+      await Promise.all(servers.members.map((member) => servers.start(member)));
+      url = servers.members[0]!.clientUrl;
+    }
+    client = new Client(url);
+    ({ version } = await client.call('Status'));
+  });
+
+  afterAll(async () => {
+    client?.close();
+    await servers?.stop();
+    if (leftOut.length > 0) process.stdout.write(`Left out on ${name} (${version}):\n${leftOut.sort().join('')}`);
+  });
+
+  function reasonToLeaveOut(needs: Needs): string | undefined {
+    if (command === undefined && needs.ownServers) return 'needs servers of its own';
+    if (command === undefined && needs.wholeCluster && !CONFORMANCE_WHOLE_CLUSTER) return 'needs --whole-cluster';
+    if (!hasEveryFeature && needs.version && isOlder(version, needs.version)) return `needs etcd ${needs.version}`;
+    return undefined;
+  }
+
+  const checksWith = (section: string, needs: Needs): Checks => ({
+    check: (title, run) =>
+      test(title, async ({ skip, onTestFinished }) => {
+        const reason = reasonToLeaveOut(needs);
+        if (reason !== undefined) {
+          leftOut.push(`  ${reason}: ${section}: ${title}\n`);
+          skip(reason);
+        }
+        const probe = new Probe(url, client, servers);
+        onTestFinished(() => probe.cleanUp());
+        await run(probe);
+      }),
+    since: (first) => checksWith(section, { ...needs, version: first }),
+    get wholeCluster() {
+      return checksWith(section, { ...needs, wholeCluster: true });
+    },
+    get ownServers() {
+      return checksWith(section, { ...needs, ownServers: true });
+    },
+  });
+
+  for (const [section, register] of Object.entries(SECTIONS)) describe(section, () => register(checksWith(section, {})));
+}
+
+for (const target of CONFORMANCE_ENDPOINT ? [{ name: CONFORMANCE_ENDPOINT }] : OWN_TARGETS) {
+  describe(target.name, () => describeTarget(target));
+}
