@@ -131,7 +131,10 @@ function corsPolicy(origins: readonly string[]): (origin: string | undefined) =>
 
 const hostNameOf = ({ headers }: HttpHead): string => (headers.host ?? '').replace(/:\d*$/, '').replace(/^\[|\]$/g, '');
 
-const FOREIGN_ORIGIN: HttpRoute = answer(403, 'requests from web pages are refused: add the origin to --cors, or pass --cors=*\n');
+const FOREIGN_ORIGIN: HttpRoute = answer(
+  403,
+  'requests from web pages are refused: add the origin to --cors, or pass --cors=*\n',
+);
 
 const unknownHost = (host: string): HttpRoute =>
   answer(

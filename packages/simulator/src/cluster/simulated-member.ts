@@ -186,7 +186,11 @@ export class SimulatedMember {
 
   #begin(runtime: Runtime, options: MemberOptions): void {
     const passwords = simulatedPasswords(runtime.clock);
-    const member = new StoreMember(runtime, { ...options, passwords }, { ready: () => undefined, failed: (error) => this.#refused(error) });
+    const member = new StoreMember(
+      runtime,
+      { ...options, passwords },
+      { ready: () => undefined, failed: (error) => this.#refused(error) },
+    );
     this.#id = member.self.id;
     this.#life = { kind: 'up', runtime, member, services: servicesOf(member), server: new SimulatedServer(runtime.clock) };
     member.start((error) => {

@@ -114,13 +114,7 @@ function gauge(registry: Registry, name: string, help: string, read: () => numbe
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
 /** Label sets that no longer apply disappear at the next read. */
-function gauges(
-  registry: Registry,
-  name: string,
-  help: string,
-  labelNames: string[],
-  read: () => readonly Sample[],
-): void {
+function gauges(registry: Registry, name: string, help: string, labelNames: string[], read: () => readonly Sample[]): void {
   new Gauge({
     name,
     help,
