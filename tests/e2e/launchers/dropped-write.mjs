@@ -2,7 +2,7 @@
 import { createClient } from '@reknit/client';
 import { runDemo } from 'reknit';
 
-const DROP_AFTER_WRITES = 200;
+const DROP_AFTER_WRITES = 50;
 let writes = 0;
 
 function tampered(options) {
