@@ -4,7 +4,7 @@ import { MalformedBytesError } from '@reknit/base';
 import { AlarmAction, decodeAlarmRequest } from '@reknit/etcd-api';
 import type { BidirectionalHandler, CallContext, Failure, Method, RequestStream, UnaryReply } from '@reknit/grpc';
 import type { Group } from '../../group/group.js';
-import { type ApiMember, KEYSPACE_METADATA } from '../context.js';
+import { type ApiMember, KEYSPACE_METADATA, leaderRequired } from '../context.js';
 import { HeldStream, IGNORED } from '../held-stream.js';
 import { admitProof, isProven, systemRefusal } from './cluster-proof.js';
 import { type AccessCheck, denial, tokenOf } from './identify.js';
@@ -67,6 +67,8 @@ export function guarded(member: ApiMember, path: string, method: Method): Method
         else reply.fail(failure);
       };
       if (enabled ? !isBehindToken(member, group, context) : isProven(context)) return enter(request);
+      const noLeader = leaderRequired(group, context);
+      if (noLeader !== undefined) return reply.fail(noLeader);
       // The request's bytes belong to the connection.
       const copy = new Uint8Array(request);
       group.read({ ready: () => context.open && enter(copy), failed: (failure) => reply.fail(failure) });
