@@ -25,14 +25,23 @@ const SWEEPS = [
 
 /** Each takes 5 s or more. `npm test` leaves them out too, but a plain `vitest` for one package runs them. */
 const SLOW = [
+  'bench/test/schedule.test.ts',
   'packages/cli/test/{bundle/bundle,client/coordination,simulate}.test.ts',
-  'packages/consensus/test/{paxos,raft,reconfiguration,zab}/exhaustive.test.ts',
+  'packages/consensus/test/{paxos,raft,reconfiguration,zab}/{exhaustive,failover}.test.ts',
   'packages/drivers/test/{conformance,process-driver}.test.ts',
-  'packages/host/test/agent/{agent,components,gossip/agents,observe/traces,watchdog}.test.ts',
-  'packages/recovery/test/{agent-death,controller,dependants,quorum-lost,relocation,starts}.test.ts',
-  'packages/runtime/test/simulated/crash.test.ts',
-  'packages/simulator/test/{browser/browser,faults/disks,partial-connectivity}.test.ts',
-  'packages/store/test/{busy-links,healed-cut,health/silent-leader,leases/expiry,reconfiguration/rules,unsafe-recovery}.test.ts',
+  'packages/etcd-api/test/codec.test.ts',
+  'packages/failure-detector/test/swim.test.ts',
+  'packages/hashring/test/algorithms.test.ts',
+  'packages/host/test/agent/{agent,components,fencing-watchdog,gossip/agents,observe/traces,watchdog}.test.ts',
+  'packages/mvcc/test/{damaged-file,defragment,leases-crash}.test.ts',
+  'packages/recovery/test/{agent-death,clocks-apart,controller,declarations,dependants,diagnosis-properties}.test.ts',
+  'packages/recovery/test/{fleet-restraints,journal,quorum-lost,relocation,start-retries,starts}.test.ts',
+  'packages/runtime/test/{node/tls,simulated/crash}.test.ts',
+  'packages/simulator/test/{browser/browser,checkers/linearizability.property,faults/disks,partial-connectivity}.test.ts',
+  'packages/store/test/{busy-links,disk-full,group-turns,healed-cut,health/silent-leader,leases/expiry,lost-write}.test.ts',
+  'packages/store/test/{reconfiguration/members,reconfiguration/random,reconfiguration/rules,reconfiguration/withdrawal}.test.ts',
+  'packages/store/test/{unsafe-recovery,watch-answers}.test.ts',
+  'packages/wal/test/{crash,damage}.test.ts',
   'tests/{linear-parsers,node-start,run-tests}.test.ts',
 ];
 
