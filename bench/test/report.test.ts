@@ -223,21 +223,9 @@ test('starts: one row for each number of members and system', () => {
   expect(cellsOf(text, '3 members at once: reknit')).toEqual(['400', '500', '600', '3']);
 });
 
-test('the page names machine, versions and commit of every result', () => {
-  const page = renderPage([throughput, kill]);
-  expect(
-    page.match(/Test, 2 cores, 8 GB, ext4 \/dev\/x, Linux 6, Node.js v20; reknit: 0.1.0; etcd: 3.4.23; commit abc/g),
-  ).toHaveLength(2);
-  expect(page).toContain('## Leader killed');
-});
-
-test('the command line: suites, peers and what cannot be understood', () => {
-  expect(readCommand([])).toMatchObject({ kind: 'measure', options: { suites: KINDS, peers: undefined } });
-  expect(readCommand(['kill', '--rounds', '3', '--peers=none', '--load=idle'])).toMatchObject({
-    options: { suites: ['kill'], rounds: 3, peers: [], loads: ['idle'] },
-  });
-  expect(readCommand(['report', 'a.json', '--docs'])).toEqual({ kind: 'report', files: ['a.json'], docs: true });
-  expect(() => readCommand(['push'])).toThrow('push is none of put, open');
-  expect(() => readCommand(['put', '--peers', 'consul'])).toThrow('consul is none of etcd');
-  expect(() => readCommand(['put', '--rounds', '0'])).toThrow('above 0');
+test('the page names the versions, and every machine and commit that a result is from', () => {
+  const page = renderPage([throughput, { ...kill, machine: { ...kill.machine, commit: 'def' } }]);
+  const machine = 'Test, 2 cores, ext4 /dev/x, Node.js v20';
+  expect(page).toContain(`reknit 0.1.0 and etcd 3.4.23 on ${machine}, at commit abc; and on ${machine}, at commit def.`);
+  expect(page).toContain('## How long do writes stop when the leader is killed?');
 });

@@ -1,4 +1,5 @@
 // What agents share: an older agent can read all of it until the level has risen.
+import { FIRST_RELEASED_LEVEL } from '@reknit/base';
 import { createWorld } from '@reknit/runtime/simulated';
 import { beforeEach, expect, it } from 'vitest';
 import { nextFormats } from '../../../tests/support/next-formats.js';
@@ -37,7 +38,7 @@ it('an agent follows the level of the others, never back, and stands aside where
   const { clock } = createWorld({ seed: 1 }).machine('a').boot();
   let told = RELEASED + 1;
   const level = new AgentsLevel(clock, { ...NO_STORE, level: () => Promise.resolve(told) });
-  expect(level.inUse()).toBe(RELEASED);
+  expect(level.inUse()).toBe(FIRST_RELEASED_LEVEL);
   await level.look(options);
   expect([level.inUse(), level.objection]).toEqual([RELEASED + 1, undefined]);
   told = RELEASED;

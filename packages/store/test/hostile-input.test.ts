@@ -14,7 +14,7 @@ describe('a client cannot end a member', () => {
   it('with bytes that are no message, whatever the method', () => {
     const cluster = new TestCluster(1).started();
     const calls = callsOf(cluster, cluster.members[0]!);
-    for (const method of METHODS) expect(calls.raw(method, garbage).failure?.code).toBe(13);
+    for (const method of METHODS) expect(cluster.settle(calls.raw(method, garbage)).failure?.code).toBe(13);
     expect(cluster.members[0]!.up).toBe(true);
   });
 

@@ -114,6 +114,8 @@ describe('Defragment', () => {
     const cluster = new TestCluster(1, { notServingWhileDefragmenting }).started();
     const member = cluster.leader();
     const serves = (): boolean => member.call('/grpc.health.v1.Health/Check', NOTHING).response![1] === 1;
+    // The first call for root waits for a read barrier, so only the second one begins at once.
+    cluster.settle(defragment(member));
     const answer = defragment(member);
     expect(serves()).toBe(!notServingWhileDefragmenting);
     cluster.settle(answer);
