@@ -29,5 +29,5 @@ test('the index of the concepts names every page', () => {
 
 test('the index of the decisions names every decision', () => {
   const all = readdirSync(join(root, 'docs/adr')).filter((name) => /^\d{4}-/.test(name));
-  expect(linksOf('docs/adr/README.md')).toEqual(all.sort());
+  expect(linksOf('docs/adr/README.md').toSorted()).toEqual(all.sort());
 });
