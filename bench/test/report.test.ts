@@ -229,3 +229,14 @@ test('the page names the versions, and every machine and commit that a result is
   expect(page).toContain(`reknit 0.1.0 and etcd 3.4.23 on ${machine}, at commit abc; and on ${machine}, at commit def.`);
   expect(page).toContain('## How long do writes stop when the leader is killed?');
 });
+
+test('the command line: suites, peers and what cannot be understood', () => {
+  expect(readCommand([])).toMatchObject({ kind: 'measure', options: { suites: KINDS, peers: undefined } });
+  expect(readCommand(['kill', '--rounds', '3', '--peers=none', '--load=idle'])).toMatchObject({
+    options: { suites: ['kill'], rounds: 3, peers: [], loads: ['idle'] },
+  });
+  expect(readCommand(['report', 'a.json', '--docs'])).toEqual({ kind: 'report', files: ['a.json'], docs: true });
+  expect(() => readCommand(['push'])).toThrow('push is none of put, open');
+  expect(() => readCommand(['put', '--peers', 'consul'])).toThrow('consul is none of etcd');
+  expect(() => readCommand(['put', '--rounds', '0'])).toThrow('above 0');
+});
