@@ -67,13 +67,23 @@ export function guarded(member: ApiMember, path: string, method: Method): Method
         else reply.fail(failure);
       };
       if (enabled ? !isBehindToken(member, group, context) : isProven(context)) return enter(request);
-      const noLeader = leaderRequired(group, context);
-      if (noLeader !== undefined) return reply.fail(noLeader);
-      // The request's bytes belong to the connection.
-      const copy = new Uint8Array(request);
-      group.read({ ready: () => context.open && enter(copy), failed: (failure) => reply.fail(failure) });
+      afterBarrier(group, request, context, reply, enter);
     };
   return method.kind === 'unary' ? { ...method, handle: guard(method.handle) } : { ...method, handle: guard(method.handle) };
+}
+
+function afterBarrier(
+  group: Group,
+  request: Uint8Array,
+  context: CallContext,
+  reply: Pick<UnaryReply, 'fail'>,
+  enter: (request: Uint8Array) => void,
+): void {
+  const noLeader = leaderRequired(group, context);
+  if (noLeader !== undefined) return reply.fail(noLeader);
+  // The request's bytes belong to the connection.
+  const copy = new Uint8Array(request);
+  group.read({ ready: () => context.open && enter(copy), failed: (failure) => reply.fail(failure) });
 }
 
 function refusal(member: ApiMember, group: Group, context: CallContext, rule: Rule): Failure | undefined {
