@@ -1,0 +1,1 @@
+export { BackupError, type BackupFault } from './errors.js';
