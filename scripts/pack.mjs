@@ -42,8 +42,8 @@ if (!isCurrent(home)) {
     await build({
       input: join(packages, entry),
       platform: 'node',
-      // lmdb has a binary beside it. The other two are loaded only when a certificate is issued.
-      external: ['lmdb', '@peculiar/x509', 'reflect-metadata'],
+      // The first two have a binary beside them. The others are loaded only when a certificate is issued.
+      external: ['lmdb', '@node-rs/crc32', '@peculiar/x509', 'reflect-metadata'],
       plugins: [ownPlaces],
       output: { file: `${file}.new`, format: 'esm', codeSplitting: false },
       logLevel: 'warn',

@@ -1,13 +1,32 @@
-// CRC-32C (Castagnoli, RFC 3720 appendix B.4), slicing by 8: eight table look-ups per eight bytes.
+// CRC-32C (Castagnoli, RFC 3720 appendix B.4), slicing by 8: eight table look-ups per eight bytes. An adapter may hand longer runs
+// to the processor's own instruction, which gives the same numbers.
 
 const POLYNOMIAL_REVERSED = 0x82f63b78;
 const TABLE = buildTable();
+/** A call into native code costs as much as the tables take for about this many bytes. */
+const NATIVE_BYTES_MIN = 256;
+
+type Crc32c = (bytes: Uint8Array, seed: number) => number;
+let native: Crc32c | undefined;
+
+/** Makes this thread compute the checksums of longer runs with `implementation`. Undefined goes back to the tables. */
+export function useNativeCrc32c(implementation: Crc32c | undefined): void {
+  native = implementation;
+}
 
 /** @param seed the checksum of what precedes, to continue it; 0 to begin */
 export const crc32c = (bytes: Uint8Array, seed: number = 0): number => crc32cOf(bytes, 0, bytes.length, seed);
 
 /** Computes the checksum of the bytes from `from` up to, not including, `to`, which spares hot paths a view. */
 export function crc32cOf(bytes: Uint8Array, from: number, to: number, seed: number = 0): number {
+  if (to - from < NATIVE_BYTES_MIN || native === undefined || to > bytes.length) return byTables(bytes, from, to, seed);
+  return native(
+    to - from === bytes.length ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from),
+    seed >>> 0,
+  );
+}
+
+function byTables(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let crc = ~seed;
   let at = from;
   const sliced = to - ((to - from) % 8);

@@ -28,7 +28,7 @@ export {
   SECRET_ID_BYTES,
   SECRET_ID_TEXT,
 } from './cluster-secret.js';
-export { crc32c, crc32cOf } from './crc32c.js';
+export { crc32c, crc32cOf, useNativeCrc32c } from './crc32c.js';
 export { formatDuration, parseDuration, parseLenientDuration } from './duration.js';
 export {
   FEATURES,

@@ -19,6 +19,7 @@ import {
 import { BcryptHasher } from '../auth/bcrypt-hasher.js';
 import { receiveBytesMax } from '../member/limits.js';
 import { isLoopback } from '../member/loopback.js';
+import { loadNativeChecksum } from '../native-checksum.js';
 import { PendingWrites, trackedDisk, trackedHome } from './pending-writes.js';
 import type { MemberStorage } from './storage.js';
 
@@ -96,6 +97,7 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
   checkOptions('startMember', options, RULES);
   checkTiming(options);
   checkAddresses(options);
+  await loadNativeChecksum();
   const writes = new PendingWrites();
   const node = createNodeRuntime({ log: options.log ?? SILENT });
   const runtime: Runtime = { ...node, disk: trackedDisk(options.storage.disk(node), writes) };

@@ -15,6 +15,7 @@ import {
   StoreMember,
   servicesOf,
 } from '@reknit/store';
+import { loadNativeChecksum } from '../native-checksum.js';
 import { openMemberTls } from '../tls/member-tls.js';
 import { announceReady } from './announce-ready.js';
 import { chooseBootstrap } from './bootstrap.js';
@@ -48,6 +49,8 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
   for (const { message, ...fields } of warnings) log.log('warn', message, fields);
   checkDirectory(dataDirectory);
   await checkPorts(settings);
+  const cause = await loadNativeChecksum();
+  if (cause !== undefined) log.log('info', 'computing checksums in JavaScript, which is slower for large values', { cause });
   const tls = await openMemberTls({ ...settings.tls, dataDirectory, log });
 
   let bootId = '';
