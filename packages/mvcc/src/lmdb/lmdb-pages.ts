@@ -2,8 +2,12 @@
 // handing them over, in slices of a few hundred with a turn of the event loop between them.
 //
 // A large batch therefore reaches the disk as several transactions, in order: that is the prefix which `Pages.write`
-// allows a crash to leave. LMDB itself has no checksums; the records above carry theirs.
+// allows a crash to leave. lmdb commits a transaction even if the one before it failed, which would leave a hole. So only one is
+// under way at a time, and the slices for the next one are gathered meanwhile.
+//
+// LMDB itself has no checksums; the records above carry theirs.
 import { type Database, open, type RootDatabase } from 'lmdb';
+import { copyOf } from '../copy.js';
 import { CorruptRecordError } from '../errors.js';
 import { TABLES } from '../page-keys.js';
 import type { Pages, PagesView, PageWrite } from '../pages.js';
@@ -14,8 +18,10 @@ import { PageGuard, type Roots } from './page-guard.js';
 const HASTY: Pace = { writes: 500, bytes: 1024 * 1024, pause: undefined };
 /** A slice takes half a millisecond on this thread and one short sync. The pause after it is twenty times as long. */
 const LEISURELY: Pace = { writes: 125, bytes: 256 * 1024, pause: 10 };
-/** Transactions handed over and not yet durable; bounds what waits in memory beyond the batches themselves. */
-const SLICES_UNDER_WAY_MAX = 4;
+/** This bounds what waits in memory beyond the batches themselves, and the time for handing one transaction over. */
+const SLICES_GATHERED_MAX = 3;
+/** lmdb names the cause of a failed commit in a later callback, and for a few error numbers never. */
+const CAUSE_WITHIN_MS = 1000;
 const READERS_MAX = 1000;
 
 export type Table = Database<Uint8Array, Uint8Array>;
@@ -33,6 +39,12 @@ interface QueuedBatch {
   readonly mayTakeTime: (() => boolean) | undefined;
 }
 
+interface Slice {
+  readonly writes: PageWrite[];
+  /** The batch that ends with this slice, if any. */
+  readonly ends: QueuedBatch | undefined;
+}
+
 export class LmdbPages implements Pages {
   readonly #env: RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables = new Map<string, Table>();
@@ -41,7 +53,8 @@ export class LmdbPages implements Pages {
   /** Taken from the roots of the last view; undefined after a write. */
   #size: ReturnType<Pages['sizeBytes']> | undefined;
   #pumpDue = false;
-  #slicesUnderWay = 0;
+  #gathered: Slice[] = [];
+  #committing = false;
   #unfinishedBatches = 0;
   #views = 0;
   #failure: Error | undefined;
@@ -56,6 +69,8 @@ export class LmdbPages implements Pages {
       maxReaders: READERS_MAX,
       mapSize: mapBytesMax,
       overlappingSync: false,
+      // Otherwise lmdb opens a batch of its own, whose rejection nobody can handle.
+      eventTurnBatching: false,
       ...encoding,
     });
     for (const name of TABLES) this.#tables.set(name, this.#env.openDB({ name, ...encoding }));
@@ -98,7 +113,7 @@ export class LmdbPages implements Pages {
   }
 
   #pumpSoon(): void {
-    if (this.#pumpDue || this.#queue.length === 0 || this.#slicesUnderWay >= SLICES_UNDER_WAY_MAX) return;
+    if (this.#pumpDue || this.#queue.length === 0 || this.#gathered.length >= SLICES_GATHERED_MAX) return;
     this.#pumpDue = true;
     const { pause } = this.#pace();
     if (pause === undefined) setImmediate(this.#pumpNow);
@@ -117,61 +132,76 @@ export class LmdbPages implements Pages {
     return others.length === 0 && this.#state === 'open' && first?.mayTakeTime?.() === true ? LEISURELY : HASTY;
   }
 
-  /** Hands one slice to lmdb. The last slice of a batch carries the batch's callback. */
+  /** Gathers one slice. After a failure nothing more is written, and the batches only get their answers, in order. */
   #pump(): void {
     const batch = this.#queue[0]!;
-    if (this.#state !== 'closed') this.#failure ??= this.#guard.headDamage();
-    if (this.#failure !== undefined || this.#state === 'closed') {
-      this.#queue.shift();
-      this.#finish(batch, this.#failure ?? new Error('the pages were closed'));
-      return;
-    }
-    let ended = false;
-    this.#slicesUnderWay++;
-    const written = this.#env.batch(() => {
-      ended = this.#tryHandOver(batch.writes);
+    if (this.#state === 'closed') this.#failure ??= new Error('the pages were closed');
+    const writes: PageWrite[] = [];
+    let ended = true;
+    this.#attempt(() => {
+      ended = this.#take(batch.writes, writes);
     });
     if (ended) this.#queue.shift();
-    const settled = (error: Error | undefined): void => this.#sliceSettled(ended ? batch : undefined, error);
-    written.then(() => settled(undefined), settled);
-  }
-
-  /** lmdb's batch must not be left by an exception. */
-  #tryHandOver(writes: Iterator<PageWrite>): boolean {
-    try {
-      return this.#handOver(writes);
-    } catch (error) {
-      this.#failure ??= error instanceof Error ? error : new Error(String(error));
-      return true;
-    }
+    this.#gathered.push({ writes, ends: ended ? batch : undefined });
+    this.#commit();
   }
 
   /** Returns true at the end of the batch. */
-  #handOver(writes: Iterator<PageWrite>): boolean {
+  #take(from: Iterator<PageWrite>, into: PageWrite[]): boolean {
     const most = this.#pace();
-    let bytes = 0;
-    for (let left = most.writes; left > 0 && bytes < most.bytes; left--) {
-      const next = writes.next();
+    for (let bytes = 0; into.length < most.writes && bytes < most.bytes; ) {
+      const next = from.next();
       if (next.done === true) return true;
-      bytes += this.#submit(next.value);
+      const { table, key, value } = next.value;
+      into.push({ table, key: copyOf(key), value });
+      bytes += key.length + (value?.length ?? 0);
     }
     return false;
   }
 
-  /** The promise of a single write is ignored, because the batch's promise reports the same. */
-  #submit(write: PageWrite): number {
-    const table = this.#tables.get(write.table);
-    if (table === undefined) throw new Error(`no table ${write.table}`);
-    if (write.value === undefined) table.remove(write.key).catch(noted);
-    else table.put(write.key, write.value).catch(noted);
-    return write.key.length + (write.value?.length ?? 0);
+  /** Runs the step unless something has failed before, and keeps its exception as the failure. */
+  #attempt(step: () => void): void {
+    try {
+      if (this.#failure === undefined) step();
+    } catch (error) {
+      this.#failure = error instanceof Error ? error : new Error(String(error));
+    }
   }
 
-  #sliceSettled(batch: QueuedBatch | undefined, error: Error | undefined): void {
-    this.#slicesUnderWay--;
+  /** Hands the gathered slices to lmdb as one transaction. */
+  #commit(): void {
+    if (this.#committing || this.#gathered.length === 0) return;
+    const slices = this.#gathered;
+    this.#gathered = [];
+    this.#committing = true;
+    this.#failure ??= this.#guard.headDamage();
+    if (this.#failure !== undefined) return this.#settled(slices, undefined);
+    // lmdb's batch must not be left by an exception.
+    const written = this.#env.batch(() =>
+      this.#attempt(() => {
+        for (const { writes } of slices) for (const write of writes) this.#submit(write);
+      }),
+    );
+    written.then(
+      () => this.#settled(slices, undefined),
+      (error: Error) => explain(error, (explained) => this.#settled(slices, explained)),
+    );
+  }
+
+  /** Inside a batch, the promise of a single write is always fulfilled. */
+  #submit(write: PageWrite): void {
+    const table = this.#tables.get(write.table);
+    if (table === undefined) throw new Error(`no table ${write.table}`);
+    if (write.value === undefined) void table.remove(write.key);
+    else void table.put(write.key, write.value);
+  }
+
+  #settled(slices: readonly Slice[], error: Error | undefined): void {
+    this.#committing = false;
     this.#size = undefined;
     this.#failure ??= error;
-    if (batch !== undefined) this.#finish(batch, this.#failure);
+    for (const { ends } of slices) if (ends !== undefined) this.#finish(ends, this.#failure);
+    this.#commit();
     this.#pumpSoon();
   }
 
@@ -190,6 +220,15 @@ export class LmdbPages implements Pages {
 }
 
 const noted = (): void => {};
+
+/** lmdb rejects with a general error, and with the system's error in a second promise, which must be handled too. */
+function explain(error: Error & { readonly commitError?: Promise<never> }, done: (error: Error) => void): void {
+  const late = new Promise<Error>((resolve) => setTimeout(resolve, CAUSE_WITHIN_MS, error));
+  const cause = error.commitError?.catch((cause: Error) => cause) ?? error;
+  void Promise.race([cause, late]).then((cause) =>
+    done(new Error(`the pages cannot be written (${cause.message}); check the disk and its free space`, { cause })),
+  );
+}
 
 function sizeOf({ reader, tables }: Roots): ReturnType<Pages['sizeBytes']> {
   let used = 0;
