@@ -25,6 +25,8 @@ interface Waiting {
 export class Slices {
   /** Bounds the memory of the answers that this work builds. */
   readonly budget: AnswerBudget = new AnswerBudget();
+  /** @deprecated Use `budget`. */
+  readonly room: AnswerBudget = this.budget;
   readonly #clock: Clock;
   /** The work that has yet to run in this round, the next one last. */
   #waiting: Waiting[] = [];

@@ -51,6 +51,8 @@ export interface HealingReport {
   readonly effects: number;
   readonly incidents: readonly Incident[];
   readonly actions: readonly AgentAction[];
+  /** @deprecated Use `actions`. */
+  readonly deeds: readonly AgentAction[];
   readonly operations: number;
   readonly virtualMs: Millis;
   readonly digest: string;

@@ -259,13 +259,17 @@ export class Group implements Timed {
 
   // Time
 
-  /** @param own the member's own time, so that its stalls do not make the peers seem silent */
-  tick(now: Millis, own: Millis): void {
+  /**
+   * The result is deprecated: ask `hasWork()`.
+   * @param own the member's own time, so that its stalls do not make the peers seem silent
+   */
+  tick(now: Millis, own: Millis): 'stirred' | 'at rest' {
     this.#replica.step({ kind: 'tick', now: own });
     this.#writes.tick();
     this.leases.tick(now);
     this.#machine.maintenance.tick(now);
     this.#machine.installer.snapshots.tick(own);
+    return this.hasWork() ? 'stirred' : 'at rest';
   }
 
   readonly advance = (own: Millis): void => this.#replica.advance(own);

@@ -163,6 +163,11 @@ export class DataDirectory {
     this.#write(TOMBSTONE, tombstone);
   }
 
+  /** @deprecated Use `writeTombstone`. */
+  entomb(tombstone: Tombstone): void {
+    this.writeTombstone(tombstone);
+  }
+
   /** After this no member starts in this directory until an operator has looked at its disk. */
   quarantine(why: { readonly reason: string }): void {
     this.#write(QUARANTINED, why);

@@ -76,6 +76,16 @@ export class GroupLeases implements Schedulable {
     return Math.min(this.#questions.nextDeadline(), this.#lessor.nextDeadline());
   }
 
+  /** @deprecated Use `hasWork()`. */
+  get waiting(): boolean {
+    return this.hasWork();
+  }
+
+  /** @deprecated Use `nextDeadline()`. */
+  get restless(): boolean {
+    return this.nextDeadline() !== Number.POSITIVE_INFINITY;
+  }
+
   /** Call this before the reads of the same turn are sent. */
   dispatch(): void {
     const { leader } = this.#host.status();
