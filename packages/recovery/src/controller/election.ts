@@ -34,16 +34,16 @@ export type Role =
   /** The agent has no session, because the store cannot be reached or has not been yet. */
   | { readonly kind: 'none' }
   | { readonly kind: 'candidate'; readonly session: LeaseId; readonly controller: KnownController | undefined }
-  | { readonly kind: 'controller'; readonly session: LeaseId; readonly epoch: number };
+  | { readonly kind: 'controller'; readonly session: LeaseId; readonly controllerEpoch: number };
 
 export interface KnownController extends ControllerRecord {
   readonly epoch: number;
 }
 
 export interface ControllerElectionCallbacks {
-  readonly onElected: (epoch: number) => void;
+  readonly onElected: (controllerEpoch: number) => void;
   /** Gets the controller epoch that has ended. No work of that epoch may go on. */
-  readonly onDeposed: (epoch: number, reason: string) => void;
+  readonly onDeposed: (controllerEpoch: number, reason: string) => void;
   /** Called at each attempt while the agent is too old to get a session, and so is no candidate. */
   readonly onOutdated?: (reason: string) => void;
 }
@@ -91,10 +91,10 @@ export class ControllerElection {
   }
 
   /** Steps down because the controller's work makes no progress here. Another agent may do better, and so may this one later. */
-  resign(epoch: number): void {
+  resign(controllerEpoch: number): void {
     const { clock, store } = this.#options;
     const role = this.#role;
-    if (role.kind !== 'controller' || role.epoch !== epoch) return;
+    if (role.kind !== 'controller' || role.controllerEpoch !== controllerEpoch) return;
     this.#standsBackUntil = clock.now() + STAND_BACK_MS;
     this.#lose('it has got nothing done for too long, and leaves the office to another agent');
     // If this fails the lease expires, because nobody renews it any more.
@@ -103,7 +103,9 @@ export class ControllerElection {
 
   /** Returns the controller epoch if this agent is the controller at this very moment. */
   epoch(): number | undefined {
-    return this.#role.kind === 'controller' && this.#options.clock.now() < this.#validUntil ? this.#role.epoch : undefined;
+    return this.#role.kind === 'controller' && this.#options.clock.now() < this.#validUntil
+      ? this.#role.controllerEpoch
+      : undefined;
   }
 
   /** Returns the controller, as far as this agent knows. */
@@ -111,8 +113,10 @@ export class ControllerElection {
     const role = this.#role;
     const { agentId, observer } = this.#options;
     if (role.kind === 'controller') {
-      const epoch = this.epoch();
-      return epoch === undefined ? undefined : { agentId, observer, session: role.session, epoch, mine: true };
+      const controllerEpoch = this.epoch();
+      return controllerEpoch === undefined
+        ? undefined
+        : { agentId, observer, session: role.session, epoch: controllerEpoch, mine: true };
     }
     return role.kind === 'candidate' && role.controller !== undefined ? { ...role.controller, mine: false } : undefined;
   }
@@ -121,9 +125,9 @@ export class ControllerElection {
    * Commits a write of the controller. It has no effect if the controller epoch is over, even if this agent does not know
    * that yet.
    */
-  async commit(epoch: number, when: readonly Condition[], writes: readonly Write[]): Promise<Committed> {
-    if (this.epoch() !== epoch) return { committed: false };
-    const guard: Condition = { key: CONTROLLER_KEY, createRevision: epoch };
+  async commit(controllerEpoch: number, when: readonly Condition[], writes: readonly Write[]): Promise<Committed> {
+    if (this.epoch() !== controllerEpoch) return { committed: false };
+    const guard: Condition = { key: CONTROLLER_KEY, createRevision: controllerEpoch };
     return this.#options.store.transact('_system', { when: [guard, ...when], writes }, this.#call());
   }
 
@@ -201,7 +205,7 @@ export class ControllerElection {
   #meet(role: Exclude<Role, { kind: 'none' }>, { value, createRevision }: KeyValue): void {
     const record = parseRecord(value);
     if (record?.session === role.session) {
-      if (role.kind === 'controller' && role.epoch === createRevision) return;
+      if (role.kind === 'controller' && role.controllerEpoch === createRevision) return;
       return this.#elected(role.session, createRevision);
     }
     if (role.kind === 'controller') this.#depose(`${record?.observer ?? 'another agent'} has been elected`);
@@ -209,16 +213,16 @@ export class ControllerElection {
     this.#role = { kind: 'candidate', session: role.session, controller };
   }
 
-  #elected(session: LeaseId, epoch: number): void {
-    this.#role = { kind: 'controller', session, epoch };
-    this.#callbacks.onElected(epoch);
+  #elected(session: LeaseId, controllerEpoch: number): void {
+    this.#role = { kind: 'controller', session, controllerEpoch };
+    this.#callbacks.onElected(controllerEpoch);
   }
 
   #depose(reason: string): void {
     const role = this.#role;
     if (role.kind !== 'controller') return;
     this.#role = { kind: 'candidate', session: role.session, controller: undefined };
-    this.#callbacks.onDeposed(role.epoch, reason);
+    this.#callbacks.onDeposed(role.controllerEpoch, reason);
   }
 
   #lose(reason: string): void {

@@ -304,15 +304,15 @@ export class Engine {
           if (reason !== outdated) this.#reporter.tell(undefined, reason);
           outdated = reason;
         },
-        onElected: (epoch) => {
-          this.#reporter.tell(undefined, `elected controller, epoch ${epoch}`);
-          this.#duties.begin(epoch);
-          this.#placement?.dispatcher.term.begin(epoch);
+        onElected: (controllerEpoch) => {
+          this.#reporter.tell(undefined, `elected controller, epoch ${controllerEpoch}`);
+          this.#duties.begin(controllerEpoch);
+          this.#placement?.dispatcher.term.begin(controllerEpoch);
         },
-        onDeposed: (epoch, reason) => {
+        onDeposed: (controllerEpoch, reason) => {
           this.#duties.end();
           this.#placement?.dispatcher.term.end();
-          this.#reporter.tell(undefined, `no longer the controller of epoch ${epoch}: ${reason}`);
+          this.#reporter.tell(undefined, `no longer the controller of epoch ${controllerEpoch}: ${reason}`);
         },
       },
     );

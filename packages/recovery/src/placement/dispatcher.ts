@@ -71,7 +71,7 @@ export class Dispatcher {
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
-    this.term = new Term({ ...options, everyMs: ROUND_EVERY_MS, work: (epoch) => this.#work(epoch) });
+    this.term = new Term({ ...options, everyMs: ROUND_EVERY_MS, work: (controllerEpoch) => this.#work(controllerEpoch) });
   }
 
   /** True if it may run on several hosts. The host that takes it then finishes its open incident. */
@@ -79,7 +79,7 @@ export class Dispatcher {
     return this.#read.has(placeKey(subject));
   }
 
-  async #work(epoch: number): Promise<void> {
+  async #work(controllerEpoch: number): Promise<void> {
     await this.#look();
     const places = this.#values(decodePlace);
     const hosts = new Set(places.flatMap((place) => place.hosts));
@@ -93,7 +93,7 @@ export class Dispatcher {
       places,
       held: new Set(held),
       open: new Set(open),
-      epoch,
+      epoch: controllerEpoch,
       ageMs,
       missingMs,
       restraints: restraintsAmong(this.#read),
@@ -101,14 +101,16 @@ export class Dispatcher {
     };
     const isDue = async (place: Place): Promise<boolean> =>
       objectionTo(place.subject) === undefined && !(await this.#livesOn(place));
-    for (const move of planMoves(question)) if (await isDue(move.place)) await this.#order(move, epoch);
-    for (const stranded of strandedAmong(question)) if (await isDue(stranded.place)) await this.#report(stranded, epoch);
+    for (const move of planMoves(question)) if (await isDue(move.place)) await this.#order(move, controllerEpoch);
+    for (const stranded of strandedAmong(question))
+      if (await isDue(stranded.place)) await this.#report(stranded, controllerEpoch);
     for (const place of places)
-      if (place.where.kind === 'at' && held.includes(place.where.host)) await this.#closeReport(place, place.where.host, epoch);
+      if (place.where.kind === 'at' && held.includes(place.where.host))
+        await this.#closeReport(place, place.where.host, controllerEpoch);
   }
 
   /** The place names the incident, so that it is written once. The page follows the write, and a controller may die between them. */
-  async #report({ place, differing }: Stranded, epoch: number): Promise<void> {
+  async #report({ place, differing }: Stranded, controllerEpoch: number): Promise<void> {
     const { election, onWritten, page } = this.#options;
     const { subject, where, stranded } = place;
     if (stranded !== undefined && this.#paged.get(subject) === stranded) return;
@@ -118,9 +120,9 @@ export class Dispatcher {
     const reason = `it runs nowhere: the hosts that could take it (${differing.join(', ')}) declare it otherwise than ${from} did. ${cure}`;
     let incident = stranded === undefined ? undefined : (await this.#open(incidentKey(stranded)))?.value;
     if (incident === undefined) {
-      const written = await this.#writeDown({ place, from }, epoch, (loss) => incidentOfStranding(loss, reason));
+      const written = await this.#writeDown({ place, from }, controllerEpoch, (loss) => incidentOfStranding(loss, reason));
       const writes = [putPlace({ ...place, stranded: written.incident.id }), ...written.writes];
-      if (!(await election.commit(epoch, [this.#unchanged(place), ...written.when], writes)).committed) return;
+      if (!(await election.commit(controllerEpoch, [this.#unchanged(place), ...written.when], writes)).committed) return;
       incident = written.incident;
       onWritten(incident, `${subject}: ${reason}`);
     }
@@ -129,13 +131,13 @@ export class Dispatcher {
   }
 
   /** A move has closed the incident already; the return of its host has not. */
-  async #closeReport({ stranded, ...place }: Place, host: string, epoch: number): Promise<void> {
+  async #closeReport({ stranded, ...place }: Place, host: string, controllerEpoch: number): Promise<void> {
     if (stranded === undefined) return;
     const { election, stamp } = this.#options;
     const open = await this.#open(incidentKey(stranded));
     const closed = open && enter(open.value, { kind: 'expired', at: stamp(), reason: `it is to run on ${host} again` });
     const when = [this.#unchanged(place), ...(open ? [{ key: incidentKey(stranded), modRevision: open.modRevision }] : [])];
-    await election.commit(epoch, when, [putPlace(place), ...(closed ? [putIncident(closed)] : [])]);
+    await election.commit(controllerEpoch, when, [putPlace(place), ...(closed ? [putIncident(closed)] : [])]);
     this.#paged.delete(place.subject);
   }
 
@@ -171,11 +173,11 @@ export class Dispatcher {
     return [...this.#read.values()].flatMap(({ value }) => decode(value) ?? []);
   }
 
-  async #order(move: PlannedMove, epoch: number): Promise<void> {
+  async #order(move: PlannedMove, controllerEpoch: number): Promise<void> {
     const { place, from, to, isHostGone } = move;
     const { clock, election, tell, onWritten } = this.#options;
-    const lost = isHostGone ? await this.#writeDown(move, epoch, incidentOfLoss) : undefined;
-    const where = { kind: 'ordered', to, from, epoch, expiresAt: clock.wall() + ORDER_MS } as const;
+    const lost = isHostGone ? await this.#writeDown(move, controllerEpoch, incidentOfLoss) : undefined;
+    const where = { kind: 'ordered', to, from, epoch: controllerEpoch, expiresAt: clock.wall() + ORDER_MS } as const;
     const order = lost === undefined ? {} : { order: { incident: lost.incident.id, step: 0, attempt: 1 }, refused: [from] };
     const when: readonly Condition[] = [
       this.#unchanged(place),
@@ -183,7 +185,7 @@ export class Dispatcher {
       ...(lost?.when ?? []),
     ];
     const put = putPlace({ ...place, ...order, where });
-    const outcome = await election.commit(epoch, when, [put, ...(lost?.writes ?? [])]);
+    const outcome = await election.commit(controllerEpoch, when, [put, ...(lost?.writes ?? [])]);
     if (!outcome.committed) return;
     const text = `${place.subject}: ordered from ${from} to ${to}`;
     if (lost === undefined) tell(place.subject, text);
@@ -193,14 +195,14 @@ export class Dispatcher {
   /** Prepares the incident for the same transaction as the order, so that the host that takes the instance finds it. */
   async #writeDown(
     move: Pick<PlannedMove, 'place' | 'from'>,
-    epoch: number,
+    controllerEpoch: number,
     describe: (loss: Loss) => Incident,
   ): Promise<WrittenDown> {
     const { stamp, observer } = this.#options;
     const { subject } = move.place;
     const before = await this.#lastOpen(subject);
     const policy = this.#options.policyOf(subject);
-    const incident = describe({ move, subject, policy, at: stamp(), epoch, observer, before: before?.value });
+    const incident = describe({ move, subject, policy, at: stamp(), epoch: controllerEpoch, observer, before: before?.value });
     const key = incidentKey(incident.id);
     if (before === undefined) return { incident, when: [{ key, modRevision: 0 }], writes: [putIncident(incident)] };
     const reason = `its host ${move.from} is gone: it goes on as incident ${incident.id}`;

@@ -142,12 +142,12 @@ const needsCheck = (step: Step, action: Action): boolean =>
   !course.isSilent(step) &&
   step.asker === 'engine';
 
-export function controllerEpochRead(step: Step, move: StepMove, epoch: number | 'no-quorum'): void {
-  const wanted = { action: move.action, diagnosis: step.incident.diagnosis, lacksQuorum: epoch === 'no-quorum' };
+export function controllerEpochRead(step: Step, move: StepMove, controllerEpoch: number | 'no-quorum'): void {
+  const wanted = { action: move.action, diagnosis: step.incident.diagnosis, lacksQuorum: controllerEpoch === 'no-quorum' };
   // Another repair may have begun meanwhile.
   const reasons = gate.ask(step, wanted);
   if (reasonsBut(reasons, 'quorum').length > 0) return holdBack(step, wanted, reasons);
-  if (epoch !== 'no-quorum') return begin(step, move, epoch);
+  if (controllerEpoch !== 'no-quorum') return begin(step, move, controllerEpoch);
   const next = step.incident.plan === undefined ? undefined : afterFutile(step.incident.plan, move.step);
   if (next?.kind === 'step' && next.action !== 'page') return fail(step, move, describeReasons(reasons));
   // The step waits, because a human could not do more either. But a move that waits must not keep it from being started here.
@@ -188,7 +188,7 @@ function askAgainForOrder(step: Step): void {
   step.send({ kind: 'wait', for: 'held-order' }, ['state', 'phase', 'plan'], ASK_AGAIN_MS);
 }
 
-function begin(step: Step, move: StepMove, epoch?: number): void {
+function begin(step: Step, move: StepMove, controllerEpoch?: number): void {
   const { action } = move;
   const process = processOf(step.state);
   step.self.waitingStep = undefined;
@@ -197,7 +197,7 @@ function begin(step: Step, move: StepMove, epoch?: number): void {
   if (action === 'restart' && process === undefined) return beginRestart(step, move.step);
   if (action === 'reload' && process === undefined)
     return futile(step, 'it is down: there is nothing to reload', 'rung', move.step);
-  const run = record.beginRun(step, { ...move, process, epoch });
+  const run = record.beginRun(step, { ...move, process, epoch: controllerEpoch });
   if (action === 'fence' || action === 'stop')
     return process === undefined ? stepDone(step, 'it is down') : endForStep(step, process, action);
   if (process !== undefined && (action === 'restart' || course.NEEDS_DOWN.has(action)))
