@@ -1,11 +1,14 @@
 // Installs the last commit as a user does, from a tarball and from a git URL, into empty projects outside the repository.
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { createReadStream, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { testAuthority } from '../support/certificates.js';
 import { freePorts } from '../support/ports.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -20,6 +23,7 @@ const projects = { tarball: join(scratch, 'from a tarball'), git: join(scratch, 
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name))),
   XDG_STATE_HOME: join(scratch, 'state'),
+  GIT_SSL_CAINFO: join(scratch, 'ca.pem'),
 };
 
 async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
@@ -46,8 +50,26 @@ async function packAndInstall(): Promise<void> {
   await install(projects.tarball, '--ignore-scripts', join(clone, tarball));
 }
 
+/** Git can clone from any web server that serves the files of a bare repository. */
+async function installOverHttps(): Promise<void> {
+  await run(scratch, 'git', 'clone', '--quiet', '--bare', '--no-local', ROOT, 'reknit.git');
+  await run(join(scratch, 'reknit.git'), 'git', 'update-server-info');
+  const { certFile, keyFile } = await (await testAuthority(scratch)).issue('git');
+  const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, (request, response) => {
+    createReadStream(join(scratch, new URL(request.url, 'https://localhost').pathname))
+      .on('error', () => response.writeHead(404).end())
+      .pipe(response);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  try {
+    await install(projects.git, `git+https://127.0.0.1:${server.address().port}/reknit.git`);
+  } finally {
+    server.close();
+  }
+}
+
 beforeAll(async () => {
-  const installs = [packAndInstall(), install(projects.git, `git+${pathToFileURL(ROOT)}`)];
+  const installs = [packAndInstall(), installOverHttps()];
   await Promise.allSettled(installs);
   await Promise.all(installs);
 }, 900_000);
