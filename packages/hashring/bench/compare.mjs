@@ -1,6 +1,8 @@
-// Lookup, balance and movement beside the npm packages, as the table of bench/README.md. Contenders take turns within each
-// round, and ratios are taken within a round, so that a busy machine slows all of them alike. Time is that of the
-// processor; a turn begins with a collection and some lookups untimed, so that nobody pays for the garbage of the one before.
+// Prints lookup time, balance and movement beside the npm packages, for 100 nodes and more string keys than any cache holds.
+// Contenders take turns within each round, and ratios are taken within a round, so that a busy machine slows all of them alike.
+// Times are medians of processor time. A turn begins with a collection and some untimed lookups, so that nobody pays for the
+// garbage of the one before. Peak/mean includes a sampling noise of up to 0.03 (0.10 for skeleton-rendezvous, with fewer keys).
+// jump-consistent-hash takes eight bytes, so its time includes our hash of the string. consistent-hash places its points at random.
 // Run after a build: node packages/hashring/bench/compare.mjs
 import { createHash } from 'node:crypto';
 import { setFlagsFromString } from 'node:v8';
