@@ -1,7 +1,7 @@
 // The client as applications see it, put together from its parts.
 
 import { checkOptions, optionRule } from '@reknit/base';
-import { Caller } from './caller.js';
+import { Caller, type CallOptions, type Operation } from './caller.js';
 import { type ConfigurationClient, configurationClient } from './configuration.js';
 import type { ClientContext } from './context.js';
 import { type Election, electionOf } from './coordination/election.js';
@@ -158,6 +158,11 @@ export interface Client extends KeyClient, AsyncDisposable {
    * needs it, and moves to other endpoints by itself. Returns a function that removes the listener.
    */
   on(type: ConnectionEvent['type'], listener: (event: ConnectionEvent) => void): () => void;
+  /**
+   * Makes any unary call with an encoded message, such as one of `/etcdserverpb.Auth/`, and returns the encoded answer. The effect
+   * decides whether a call that may have reached a member is repeated.
+   */
+  call(operation: Operation, message: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   /** Ends open calls, watches and connections; the client cannot be used again. */
   close(): void;
 }
@@ -207,6 +212,7 @@ export function createClient(given: ClientOptions = {}): Client {
       checkOptions('on', { type, listener }, LISTENER_RULES);
       return transport.onConnectionEvent?.((event) => event.type === type && listener(event)) ?? (() => undefined);
     },
+    call: (operation, message, callOptions = {}) => caller.call(operation, message, callOptions),
     close: () => caller.close(),
     [Symbol.asyncDispose]: async () => caller.close(),
   };
