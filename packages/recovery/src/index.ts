@@ -1,3 +1,4 @@
+export { type DutyHolder, DutyLease, type DutyLeaseOptions } from './controller/duty-lease.js';
 export {
   ControllerElection,
   type ControllerElectionCallbacks,
@@ -5,7 +6,7 @@ export {
   type ControllerRecord,
   type KnownController,
 } from './controller/election.js';
-export { agentKey, CONTROLLER_KEY, LEVEL_KEY } from './controller/keys.js';
+export { agentKey, BACKUP_KEY, CONTROLLER_KEY, LEVEL_KEY } from './controller/keys.js';
 export * from './deprecated.js';
 export { againstMedian, CLOCK_OFF_MS, type ClockReading, WallStep } from './detect/clock-offset.js';
 export { Detectors, type DetectorsOptions, type Watch } from './detect/detectors.js';
@@ -85,6 +86,7 @@ export type {
   Seen,
   StopOutcome,
 } from './driver.js';
+export type { OngoingProblem } from './engine/conditions.js';
 export { Engine, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';

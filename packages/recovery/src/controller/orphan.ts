@@ -7,6 +7,7 @@ import { type Clock, sleep } from '@reknit/runtime';
 import type { Driver } from '../driver.js';
 import {
   amend,
+  BACKUP_SUBJECT,
   type Boot,
   enter,
   type Incident,
@@ -68,6 +69,8 @@ export class Orphan {
     )
       return;
     if (phase.kind === 'suspected') return this.#close('expired', 'its agent is gone, and nothing was proven');
+    if (subject === BACKUP_SUBJECT)
+      return this.#close('expired', 'its agent is gone, and the one that runs the backup now reports what is still wrong');
     const boot = await this.#identify();
     if (boot === undefined) return this.#close('escalated', `its agent is gone, and ${subject} does not prove that it serves`);
     if (isToBeDone(this.#incident, boot))

@@ -5,13 +5,14 @@ import type { Timer } from '@reknit/runtime';
 import { ControllerDuties } from '../controller/duties.js';
 import { ControllerElection } from '../controller/election.js';
 import type { StopOutcome } from '../driver.js';
-import { type Incident, isFinal } from '../incidents/incident.js';
+import { BACKUP_SUBJECT, type Incident, isFinal } from '../incidents/incident.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
 import type { Mode } from '../recover/actions.js';
 import type { Notice } from '../recover/pager.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
 import { describeMaintenance, reasonsBut, whyNot } from '../recover/why-not.js';
+import { Conditions, type OngoingProblem } from './conditions.js';
 import { Executor } from './executor.js';
 import { CHECK_EVERY_MS, HostContext } from './host-context.js';
 import { agentView } from './host-view.js';
@@ -32,6 +33,7 @@ export class Engine {
   readonly #host: HostContext;
   readonly #reporter: Reporter;
   readonly #executor: Executor;
+  readonly #conditions: Conditions;
   readonly #shutdown: Shutdown;
   readonly #since: number;
   readonly #election: ControllerElection;
@@ -47,6 +49,7 @@ export class Engine {
     this.#host = host;
     this.#reporter = reporter;
     this.#executor = executor;
+    this.#conditions = new Conditions(host, reporter);
     this.#election = this.#newCandidacy(options.host);
     this.#placement =
       options.host === undefined
@@ -131,6 +134,14 @@ export class Engine {
     this.#reporter.notify(notice);
   }
 
+  /**
+   * Opens an incident for each problem of the backup that has none, and resolves those whose problem is gone. Nothing is repaired.
+   * @param isUndecided whether it is too early to say that a kind of problem is over
+   */
+  reportBackup(problems: readonly OngoingProblem[], isUndecided: (kind: string) => boolean): void {
+    if (!this.#host.hasEnded) this.#conditions.report(BACKUP_SUBJECT, problems, isUndecided);
+  }
+
   why(subject?: string): Why {
     return whyOf(
       {
@@ -173,7 +184,10 @@ export class Engine {
    * @throws RequestRefused
    */
   acknowledge(id: string, by: string): Incident {
-    return this.#orderAtOnce({ kind: 'acknowledge', id, by });
+    const incident = this.incident(id);
+    if (incident?.subject !== BACKUP_SUBJECT) return this.#orderAtOnce({ kind: 'acknowledge', id, by });
+    if (isFinal(incident)) throw new RequestRefused(`incident ${id} is closed: there is nothing to acknowledge`);
+    return this.#conditions.acknowledge(incident, by);
   }
 
   /** Sets the mode of everything, or of one subject in place of its declared mode. Undefined returns to the declared mode. */

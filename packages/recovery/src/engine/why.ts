@@ -1,6 +1,6 @@
 // Answers why something was done or not done. It shows the last decisions or, if there are none, since when all has been
 // quiet.
-import type { Incident } from '../incidents/incident.js';
+import { BACKUP_SUBJECT, type Incident } from '../incidents/incident.js';
 import { type Decision, EVERYTHING, type Memory } from '../journal/entries.js';
 import { restraintsIn } from '../recover/restraint.js';
 import { describeMaintenance } from '../recover/why-not.js';
@@ -49,7 +49,9 @@ function situation(known: Known, concerns: (subject: string) => boolean, quietMs
   const unquiet = subjects.filter((each) => !isQuiet(each));
   const told = unquiet.map(standing);
   const restraints = restraintsOn(known, concerns);
-  if (unquiet.length > 0) return [...restraints, ...(hasStore ? alone(status) : []), ...told];
+  const ofBackup = status.open.filter(({ subject }) => subject === BACKUP_SUBJECT && concerns(subject)).map(standingOfBackup);
+  if (unquiet.length + ofBackup.length > 0) return [...restraints, ...(hasStore ? alone(status) : []), ...told, ...ofBackup];
+  if (subjects.length === 0 && concerns(BACKUP_SUBJECT) && status.subjects.length > 0) return ['backup: no incident is open'];
   return [...restraints, `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects)}`];
 }
 
@@ -86,6 +88,9 @@ function restraintsOn({ status, memory, at }: Known, concerns: (subject: string)
   });
   return [...thrown, ...spoken, ...(status.unsharedRestraints === undefined ? [] : [status.unsharedRestraints])];
 }
+
+const standingOfBackup = ({ id, subject, phase }: Incident): string =>
+  `${subject}: ${'reason' in phase ? phase.reason : phase.kind}; next:  reknit incident ${id}`;
 
 function standing({ subject, state, summary = state, escalated, next }: SubjectStatus): string {
   const command = next ?? (escalated === undefined ? undefined : `reknit incident ${escalated}`);

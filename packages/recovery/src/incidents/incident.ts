@@ -15,6 +15,9 @@ export const INCIDENT_FORMAT = 1;
 /** Why an incident that was left to a human expires when its subject fails anew. */
 export const SUPERSEDED = 'a new incident of the same subject takes its place';
 
+/** The subject of the incidents about the backup. No instance has this name, because theirs end with a number. */
+export const BACKUP_SUBJECT = 'backup';
+
 /** One run of a component's process, from its start to its exit. */
 export interface Boot {
   readonly process: ProcessIdentity;

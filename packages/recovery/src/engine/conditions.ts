@@ -1,0 +1,81 @@
+// Incidents about something that is no process, such as the backup. The engine repairs nothing here: it pages a human, and resolves the
+// incident once the condition is over. The records have no diagnosis, so agents that know no such fault class read them too.
+import { amend, enter, type Incident, isFinal, openIncident } from '../incidents/incident.js';
+import { incidentId } from '../incidents/incident-id.js';
+import type { HostContext } from './host-context.js';
+import type { Reporter } from './reporter.js';
+
+/** Something that is wrong until somebody says that it is over. */
+export interface OngoingProblem {
+  /** One word that tells it from the other problems of its subject. Each kind has at most one open incident. */
+  readonly kind: string;
+  /** Its cause and its cure. */
+  readonly text: string;
+}
+
+export class Conditions {
+  readonly #host: HostContext;
+  readonly #reporter: Reporter;
+
+  constructor(host: HostContext, reporter: Reporter) {
+    this.#host = host;
+    this.#reporter = reporter;
+  }
+
+  /**
+   * Opens an incident for each problem that has none, and resolves those whose problem is gone.
+   * @param isUndecided whether it is too early to say that a kind is over, for example after a restart of the agent
+   */
+  report(subject: string, problems: readonly OngoingProblem[], isUndecided: (kind: string) => boolean): void {
+    const open = this.#host.incidents().filter((incident) => incident.subject === subject && !isFinal(incident));
+    for (const problem of problems) if (!open.some((each) => kindOf(each) === problem.kind)) this.#open(subject, problem);
+    for (const incident of open) {
+      const kind = kindOf(incident);
+      if (!problems.some((problem) => problem.kind === kind) && !isUndecided(kind)) this.#resolve(incident);
+    }
+  }
+
+  acknowledge(incident: Incident, by: string): Incident {
+    const seen = amend(incident, { acknowledged: { by, at: this.#host.stamp() } });
+    this.#reporter.publish(seen, 'progress', `${incident.subject}: acknowledged by ${by}: nobody is paged for it any more`);
+    this.#reporter.pager.forget(incident.id);
+    return seen;
+  }
+
+  #open(subject: string, { kind, text }: OngoingProblem): void {
+    const { observer, agentId } = this.#host;
+    const at = this.#host.stamp();
+    const detected = openIncident(
+      {
+        subject,
+        phase: { kind: 'detected', at },
+        owner: agentId,
+        onset: at,
+        onsetSource: 'signal',
+        evidence: `${kind}: ${text}`,
+        observers: [{ name: observer, vote: 'down', at }],
+        patient: {},
+      },
+      incidentId(subject, `${agentId}/${kind}`, at),
+    );
+    const escalated = enter(detected, { kind: 'escalated', at, reason: text });
+    this.#reporter.page(escalated, `${subject}: ${text}`, kind);
+    this.#reporter.publish(escalated, 'phase', `${subject}: ${text}`);
+  }
+
+  /** The record's format asks for the process that was verified. Here that is the agent, which has seen the end. */
+  #resolve(incident: Incident): void {
+    const at = this.#host.stamp();
+    const boot = { process: this.#host.runtime.processes.self, bootId: incident.subject, incarnation: '' };
+    const verifying = enter(amend(incident, { moments: { redundancyRestored: at } }), {
+      kind: 'verifying',
+      at,
+      by: 'itself',
+      boot,
+    });
+    const resolved = enter(verifying, { kind: 'resolved', at, by: 'itself', boot });
+    this.#reporter.publish(resolved, 'phase', `${incident.subject}: resolved: the problem "${kindOf(incident)}" is over`);
+  }
+}
+
+const kindOf = ({ cause }: Incident): string => (cause.kind === 'root' ? cause.evidence.split(':', 1)[0]! : '');
