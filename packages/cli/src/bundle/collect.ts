@@ -3,8 +3,14 @@
 import { type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
-import { type AgentConnection, type AgentStatus, agentConfigPath, componentsDirectory } from '@reknit/host/agent';
-import { configuredComponents, configuredSecret } from '../cluster/agent-config.js';
+import {
+  type AgentConnection,
+  type AgentStatus,
+  agentConfigPath,
+  backupCredentials,
+  componentsDirectory,
+} from '@reknit/host/agent';
+import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent-config.js';
 import { findAgent } from '../cluster/agent-launcher.js';
 import { connectTo, httpTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
@@ -56,8 +62,16 @@ function redactorFor(dataDir: string | undefined): Redactor {
     ...(secret === undefined ? [] : spellingsOf(secret)),
     ...secretValues(config),
     ...envFileValues(configuredComponents(dataDir)),
+    ...backupSecrets(dataDir),
     ...(token === undefined ? [] : [token]),
   ]);
+}
+
+function backupSecrets(dataDir: string): readonly string[] {
+  const backup = readAgentConfig(dataDir)?.backup;
+  if (backup === undefined) return [];
+  const key = backup.keyFile === undefined ? undefined : bytesOf(backup.keyFile);
+  return [...backupCredentials(backup, process.env), ...(key === undefined ? [] : spellingsOf(key))];
 }
 
 const readLayoutQuietly = (dataDir: string): Layout | undefined => {

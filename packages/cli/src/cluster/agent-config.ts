@@ -30,6 +30,8 @@ export interface AgentSettings {
   readonly components?: readonly ProcessComponent[];
   readonly pages?: AgentConfig['pages'];
   readonly tls?: AgentConfig['tls'] | undefined;
+  /** Settings without this field keep the backup that the directory has, so that a plain `reknit up` never ends it. */
+  readonly backup?: AgentConfig['backup'];
   /** This machine's place in a fleet. It is absent if the machine runs alone. */
   readonly host?: FleetHost | undefined;
   /** Lets a drill that knows the secret inject faults into the nodes. The default is false. */
@@ -38,11 +40,12 @@ export interface AgentSettings {
 
 /** No agent may be running in the directory. */
 export function writeAgentConfig(dataDir: string, layout: Layout, settings: AgentSettings): void {
-  const config = agentConfigOf(dataDir, layout, settings);
+  const last = readAgentConfig(dataDir);
+  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings });
   const directory = join(config.dataDir, 'agent');
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    writeConfigFile(agentConfigPath(dataDir), { ...config, ...revisionAfter(readAgentConfig(dataDir), config) });
+    writeConfigFile(agentConfigPath(dataDir), { ...config, ...revisionAfter(last, config) });
   } catch (error) {
     throw cannotWrite(directory, error);
   }
@@ -51,18 +54,18 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
 /** The same declaration keeps its revision and its rollout. For another one the agent restarts the instances that run the old one. */
 function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<AgentConfig, 'revision' | 'previous' | 'rollout'> {
   if (last === undefined) return { revision: 1 };
-  const { revision = 1, components = [], pages = [], previous, rollout } = last;
-  if (areSameComponents(components, next.components ?? []) && isDeepStrictEqual(pages, next.pages ?? []))
+  const { revision = 1, components = [], pages = [], backup, previous, rollout } = last;
+  if (areSameComponents(components, next.components ?? []) && isDeepStrictEqual([pages, backup], [next.pages ?? [], next.backup]))
     return { revision, ...(previous && { previous }), ...(rollout && rollout.phase !== 'failed' && { rollout }) };
   return {
     revision: revision + 1,
-    previous: { revision, components, pages },
+    previous: { revision, components, pages, ...(backup && { backup }) },
     rollout: { revision: revision + 1, by: 'reknit up', phase: 'applying', onFailure: 'stop', changes: [] },
   };
 }
 
 export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSettings): AgentConfig {
-  const { soakMs, components = [], pages, host, tls } = settings;
+  const { soakMs, components = [], pages, host, tls, backup } = settings;
   const root = resolve(dataDir);
   return {
     dataDir: root,
@@ -75,6 +78,7 @@ export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSe
     ...(tls === undefined ? {} : { tls }),
     ...(soakMs === undefined ? {} : { soakMs }),
     ...(pages === undefined ? {} : { pages }),
+    ...(backup === undefined ? {} : { backup }),
   };
 }
 

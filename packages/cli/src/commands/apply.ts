@@ -1,6 +1,7 @@
 // `reknit apply` and `reknit scale`: they check a declaration, show its difference, hand it to the agent and follow the rollout.
+import { isDeepStrictEqual } from 'node:util';
 import type { ProcessComponent } from '@reknit/drivers';
-import type { ApplyAnswer, ApplyRequest, Rollout } from '@reknit/host/agent';
+import type { ApplyAnswer, ApplyRequest, Declaration, Rollout } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
 import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from '../cluster/deployment.js';
 import { requireExecutables } from '../cluster/executables.js';
@@ -29,7 +30,7 @@ type Request = Omit<ApplyRequest, 'by' | 'dryRun'>;
 export async function apply({ file, ...options }: ChangeOptions & { readonly file: string }): Promise<number> {
   const read = await readSettingsFile(file, 'nothing was changed');
   // An empty file reads as a cluster with default settings. More likely it was cut short, and it would remove every component.
-  if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0)
+  if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
     throw new CliError(`${file} declares nothing`, 'to stop everything, use  reknit down', EXIT.usage);
   const { dataDir, layout, config } = deploymentIn(namedDirectory(options.data) ?? read.data ?? DATA_DEFAULT);
   refuseOtherCluster(read, layout);
@@ -37,12 +38,21 @@ export async function apply({ file, ...options }: ChangeOptions & { readonly fil
   const components = host === undefined ? read.components : componentsOn(host.gossip.host, read.components);
   if (components.length + config.nodes.length === 0)
     throw new CliError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down', EXIT.usage);
-  return await change(dataDir, { declaration: { components, pages: read.pages ?? [] }, scope: 'everything' }, options);
+  const declaration = { components, pages: read.pages ?? [], backup: read.backup };
+  if (read.backup !== undefined && !isDeepStrictEqual(read.backup, config.backup)) await requireBackup(dataDir, declaration);
+  return await change(dataDir, { declaration, scope: 'everything' }, options);
+}
+
+/** An older agent would accept the declaration and leave the backup out. @throws CliError */
+async function requireBackup(dataDir: string, declaration: Declaration): Promise<void> {
+  const { changes } = await sendDeclaration(dataDir, { declaration, scope: 'everything', by: userName(), dryRun: true });
+  if (changes.some(({ component, causes }) => component === undefined && causes.includes('backup'))) return;
+  throw new CliError('the running agent is too old for  backup:', 'replace it first, as docs/upgrading.md says', EXIT.usage);
 }
 
 export async function scale(name: string, instances: number, options: ChangeOptions): Promise<number> {
   const { dataDir, config } = deploymentIn(nearestDirectory(options.data));
-  const { components = [], pages = [], revision = 1 } = config;
+  const { components = [], pages = [], backup, revision = 1 } = config;
   const component = components.find((each) => each.name === name);
   if (component === undefined) {
     const names = components.map((each) => each.name).join(', ');
@@ -51,7 +61,11 @@ export async function scale(name: string, instances: number, options: ChangeOpti
   }
   requireScalable(component, instances);
   const scaled = components.map((each) => (each === component ? { ...each, instances } : each));
-  return await change(dataDir, { declaration: { components: scaled, pages }, scope: 'instances', basedOn: revision }, options);
+  return await change(
+    dataDir,
+    { declaration: { components: scaled, pages, backup }, scope: 'instances', basedOn: revision },
+    options,
+  );
 }
 
 function requireScalable({ name, ports, observe }: ProcessComponent, instances: number): void {

@@ -1,4 +1,5 @@
 // `reknit config check`: reports every mistake in a reknit.yaml without starting anything.
+import { formatDuration } from '@reknit/base';
 import { lineOf, readReknit } from '../cluster/settings.js';
 import { unenforcedLimits } from '../cluster/unenforced-limits.js';
 import { EXIT } from '../exit-codes.js';
@@ -53,11 +54,17 @@ function verdict({ warnings, obstacles }: Readonly<Record<'warnings' | 'obstacle
   return warnings.length === 0 ? 'is right' : `is well-formed, with ${plural(warnings.length, 'warning')}`;
 }
 
-function describe(heading: string, { cluster, components, fleet }: File): void {
+function describe(heading: string, { cluster, components, fleet, backup }: File): void {
   const terminal = createTerminal();
   const nodes = cluster === undefined ? 'no nodes of a store' : plural(cluster.nodes ?? 3, 'node');
   terminal.line(`${heading}: ${nodes}, ${plural(components.length, 'component')}`);
   const hosts = Object.keys(fleet?.hosts ?? {});
   if (hosts.length > 0) terminal.line(`  on ${plural(hosts.length, 'host')}: ${hosts.join(', ')}`);
+  if (backup !== undefined) terminal.line(`  ${describeBackup(backup)}`);
   for (const line of describeComponents(components)) terminal.line(`  ${line}`);
+}
+
+function describeBackup({ to, keyFile, everyMs, keepMs, verifyEveryMs }: NonNullable<File['backup']>): string {
+  const schedule = `a snapshot every ${formatDuration(everyMs)}, kept for ${formatDuration(keepMs)}`;
+  return `backup to ${to}, ${keyFile === undefined ? 'not ' : ''}encrypted: ${schedule}, verified every ${formatDuration(verifyEveryMs)}`;
 }

@@ -1,8 +1,10 @@
 // The part that `up` and `run` share: they run everything under one agent in the foreground and print its events, until a signal
 // stops all of it in order.
+import { isDeepStrictEqual } from 'node:util';
 import { componentsDirectory } from '@reknit/host/agent';
 import type { EngineEvent } from '@reknit/recovery';
 import { reasonOf } from '../cli-error.js';
+import { readAgentConfig } from '../cluster/agent-config.js';
 import { readLastUp } from '../cluster/last-up.js';
 import type { Layout } from '../cluster/layout.js';
 import { livesOn, type OpenSettings, SupervisedCluster } from '../cluster/supervised-cluster.js';
@@ -48,6 +50,8 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
     onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
     onFailed: (error) => stop.end({ kind: 'failed', error }),
   });
+  if (agent === 'attached' && 'backup' in settings && !isDeepStrictEqual(settings.backup, readAgentConfig(dataDir)?.backup))
+    tell('the running agent has another backup than this file; change it with  reknit apply -f FILE');
   try {
     if (agent === 'started') await cluster.startGivenUp(command);
     const isReady = cluster.settled(tell).catch((error: unknown) => {

@@ -10,6 +10,7 @@ import { type MemberView, readMembers, roleOf } from '../cluster/members.js';
 import { queryAgent, silentAgentSentence } from '../cluster/query-agent.js';
 import { EXIT, type ExitCode } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
+import { backupLines } from '../output/backup-status.js';
 import { type InstanceRow, instanceRows, instanceTable, subjectLines } from '../output/components.js';
 import { formatBytes, formatCount } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
@@ -163,6 +164,7 @@ function reportJson({ health, cluster, members, agent, silentPid, plan, upgrade 
     upgrade: upgrade ?? null,
     revision: agent?.declaration?.revision ?? null,
     rollout: agent?.declaration?.rollout ?? null,
+    backup: agent?.backup ?? null,
     pauses: agent?.pauses ?? [],
     modes: agent?.modes ?? [],
     killSwitch: agent?.killSwitch ?? null,
@@ -227,6 +229,7 @@ function show(terminal: Terminal, report: Report): void {
   if (upgrade?.waitsFor.length === 0) terminal.line(`  ${paint.yellow('upgrade')}  ${UPGRADED}`);
   const asked = { cluster, layout: layoutIn(cluster), members, agent };
   for (const line of whyUnreachable(asked)) terminal.line(`  ${paint.red('unreachable')}  ${line}`);
+  if (agent?.backup !== undefined) for (const line of backupLines(paint, agent.backup, Date.now())) terminal.line(line);
   showAgent(terminal, agent);
   terminal.line(`  ${report.silentPid === undefined ? adviceOf(asked, Date.now()) : silentAgentSentence(report.silentPid)}`);
 }

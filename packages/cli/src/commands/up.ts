@@ -41,7 +41,7 @@ export async function up(options: UpOptions): Promise<number> {
   const { dataDir, layout, host, components } = planUp(read, rest);
   const hint = unreadFileHint(file);
   if (layout.nodes.length + components.length === 0) await requireAgent(dataDir, hint);
-  const declared = file === undefined ? {} : { components };
+  const declared = file === undefined ? {} : { components, backup: read.backup };
   return await runInForeground(
     { dataDir, layout, settings: { ...declared, host, tls, ...(pages === undefined ? {} : { pages }) } },
     {

@@ -15,10 +15,11 @@ const MARKS: Readonly<Record<Change['kind'], string>> = {
 const KIND_WIDTH = 'refreshed'.length;
 
 export function showChanges({ line, paint }: Terminal, changes: readonly Change[]): void {
-  const width = Math.max(...changes.map(({ component = 'pages' }) => component.length));
+  const nameOf = ({ component, causes }: Change): string => component ?? causes.join(', ');
+  const width = Math.max(...changes.map((change) => nameOf(change).length));
   for (const change of changes)
     line(
-      `  ${MARKS[change.kind]} ${pad(paint.bold(change.component ?? 'pages'), width)}  ${pad(change.kind, KIND_WIDTH)}  ${detailOf(change)}`,
+      `  ${MARKS[change.kind]} ${pad(paint.bold(nameOf(change)), width)}  ${pad(change.kind, KIND_WIDTH)}  ${detailOf(change)}`,
     );
   line();
 }

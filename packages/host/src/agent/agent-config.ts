@@ -4,6 +4,7 @@ import type { ExistingEtcd, NodeSpec, ProcessComponent } from '@reknit/drivers';
 import { isLoopback } from '../member/loopback.js';
 import { isComponent, objectionTo } from './agent-components.js';
 import { AgentError } from './agent-error.js';
+import { BACKUP_DEFAULTS, type BackupSettings } from './backup/settings.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
 import type { PageSpec } from './pages.js';
 
@@ -37,7 +38,9 @@ export interface AgentConfig {
   readonly gossip?: GossipConfig;
   /** The certificate for gossip, metrics and connections to `https` URLs. Other agents and scrapers must show one too. */
   readonly tls?: CertificateFiles;
-  /** It rises with each change of `components` or `pages`. The default is 1. */
+  /** The continuous backup of the cluster at `clientEndpoints`. */
+  readonly backup?: BackupSettings | undefined;
+  /** It rises with each change of `components`, `pages` or `backup`. The default is 1. */
   readonly revision?: number;
   /** The declaration before this revision. */
   readonly previous?: Declaration & { readonly revision: number };
@@ -94,6 +97,7 @@ export function parseAgentConfig(text: string): AgentConfig {
     ...optional('pages', root.pages === undefined ? undefined : list(root, 'pages').map(parsePage)),
     ...optional('gossip', root.gossip === undefined ? undefined : parseGossip(asObject(root.gossip, 'gossip'), tls)),
     ...optional('tls', tls),
+    ...optional('backup', parseBackup(root.backup)),
     ...optional('metricsListen', root.metricsListen === undefined ? undefined : metricsAddressOf(root, tls)),
     ...optional('revision', root.revision === undefined ? undefined : revisionOf(root)),
     ...optional('previous', root.previous === undefined ? undefined : parsePrevious(asObject(root.previous, 'previous'))),
@@ -106,7 +110,20 @@ export function parseDeclaration(value: unknown): Declaration {
   const declaration = asObject(value, 'the declaration');
   const components = list(declaration, 'components').map(parseComponent);
   if (new Set(components.map(({ name }) => name)).size < components.length) throw bad('components', 'has a name twice');
-  return { components, pages: list(declaration, 'pages').map(parsePage) };
+  return { components, pages: list(declaration, 'pages').map(parsePage), ...optional('backup', parseBackup(declaration.backup)) };
+}
+
+function parseBackup(value: unknown): BackupSettings | undefined {
+  if (value === undefined) return undefined;
+  const backup = asObject(value, 'backup');
+  const given = ['endpoint', 'region', 'envFile', 'keyFile'].filter((field) => backup[field] !== undefined);
+  return {
+    to: textOf(backup, 'to', 'backup'),
+    ...Object.fromEntries(given.map((field) => [field, textOf(backup, field, 'backup')])),
+    everyMs: duration(backup, 'everyMs') ?? BACKUP_DEFAULTS.everyMs,
+    keepMs: duration(backup, 'keepMs') ?? BACKUP_DEFAULTS.keepMs,
+    verifyEveryMs: duration(backup, 'verifyEveryMs') ?? BACKUP_DEFAULTS.verifyEveryMs,
+  };
 }
 
 const parsePrevious = (previous: Json): AgentConfig['previous'] => ({

@@ -8,6 +8,7 @@ import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Standing } from '@reknit/failure-detector';
 import type { EngineEvent, EngineStatus, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { BackupReport } from './backup/duty.js';
 import type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
 import type { RolloutReport } from './desired/specification.js';
 
@@ -69,6 +70,8 @@ export interface AgentStatus extends EngineStatus {
   readonly store?: readonly string[];
   /** Its revision and its latest rollout. Agents of version 0.1 do not send it. */
   readonly declaration?: RolloutReport;
+  /** It is absent unless a backup is declared. */
+  readonly backup?: BackupReport | undefined;
 }
 
 /** The answer to each command. */

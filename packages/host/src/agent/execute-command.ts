@@ -1,6 +1,6 @@
 // Executes the commands of the control socket. A refusal is reported with its reason.
 import { unreachable } from '@reknit/base';
-import type { Engine, Incident, Mode } from '@reknit/recovery';
+import { BACKUP_SUBJECT, type Engine, type Incident, type Mode } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { parseDeclaration } from './agent-config.js';
 import { AgentError } from './agent-error.js';
@@ -29,7 +29,7 @@ export async function executeCommand(
     case 'incident':
       return findIncident(engine.incidents(), command.id);
     case 'why':
-      requireSubject(engine, command.subject);
+      if (command.subject !== BACKUP_SUBJECT) requireSubject(engine, command.subject);
       return engine.why(command.subject);
     case 'planned-stop': {
       requireSubject(engine, command.subject);

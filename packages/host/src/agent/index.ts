@@ -4,6 +4,9 @@ export { type AgentConfig, type GossipConfig, parseAgentConfig } from './agent-c
 export { AgentError, type AgentErrorCode } from './agent-error.js';
 export { agentLogPath, componentsDirectory, killSwitchPath, readAgentFile, readSecret } from './agent-files.js';
 export { openClusterTls } from './agent-tls.js';
+export type { BackupReport } from './backup/duty.js';
+export { backupCredentials } from './backup/secrets.js';
+export { type BackupSettings, isInS3 } from './backup/settings.js';
 export { type AgentConnection, connectAgent, type ModeSetting, type PauseScope } from './connect-agent.js';
 export type { AgentStatus } from './control-protocol.js';
 export { agentConfigPath, writeConfigFile } from './desired/config-file.js';

@@ -5,6 +5,8 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { CertificateFiles, PageSpec } from '../agent/agent-config.js';
+import { type BackupSettings, isInS3 } from '../agent/backup/settings.js';
+import { readBackup } from './backup.js';
 import { type ClusterSettings, readCluster } from './cluster.js';
 import { type DeclaredComponent, type FileContext, readComponent } from './component.js';
 import { type Fleet, readFleet } from './fleet.js';
@@ -24,6 +26,8 @@ export interface ReknitFile {
   readonly pages?: readonly PageSpec[];
   /** The certificate of the nodes and the agent. They use TLS if it is present. */
   readonly tls?: CertificateFiles;
+  /** The continuous backup of the nodes' data. */
+  readonly backup?: BackupSettings;
 }
 
 export type ReadFile =
@@ -76,10 +80,14 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
     .flatMap((page) => readPage(page) ?? []);
   const cluster = readCluster(fields, fields.has('components') || fields.has('fleet') ? 'when asked for' : 'always');
   refuseStrayNodes(fields, fleet, cluster);
+  const backupField = fields.get('backup');
+  const backup = fields.has('backup') ? readBackup(backupField, directory) : undefined;
+  if (backup !== undefined) checkBackup(fields, backup, { fleet, cluster });
   // As in Compose files, such keys hold what is merged in elsewhere.
   for (const name of fields.names) if (name.startsWith('x-')) fields.ignore(name);
   fields.close();
-  if (cluster !== undefined && !fields.has('cluster') && Object.keys(cluster).length === 0 && tls === undefined) root.warn(EMPTY);
+  if (cluster !== undefined && !fields.has('cluster') && Object.keys(cluster).length === 0 && (tls ?? backup) === undefined)
+    root.warn(EMPTY);
   if (cluster === undefined && declared.length === 0) root.warn('declares nothing to run: add a component, or  cluster:');
   refuseSharedPorts(declared);
   refuseUnknownDependencies(declared);
@@ -91,7 +99,23 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
     ...(fleet === undefined ? {} : { fleet }),
     ...(cluster === undefined ? {} : { cluster }),
     ...(pages.length === 0 ? {} : { pages }),
+    ...(backup === undefined ? {} : { backup }),
   };
+}
+
+function checkBackup(
+  fields: Fields,
+  { to }: BackupSettings,
+  { fleet, cluster }: { readonly fleet: Fleet | undefined; readonly cluster: ClusterSettings | undefined },
+): void {
+  if (cluster === undefined)
+    fields.failAt('backup', 'has no nodes to back up: add  cluster: , or save an existing etcd with  reknit backup now');
+  else if (Object.keys(fleet?.hosts ?? {}).length > 1 && !isInS3(to))
+    fields
+      .get('backup')
+      .warn(
+        'goes to a folder on whichever host runs the backup at the time: mount the same network folder on every host, or use s3://bucket/prefix',
+      );
 }
 
 /** A fleet has one store that all hosts reach: an existing etcd, or its own nodes, each on a different host. */

@@ -25,7 +25,8 @@ const EXPANDED_MAX = 4 * TEXT_MAX;
 const PROBLEMS_MAX = 100;
 
 /** No sensible interval or timeout is longer than a week. */
-const DURATION_MAX_MS = 7 * 24 * 3_600_000;
+const DURATION_DAYS_MAX = 7;
+const DAY_MS = 24 * 3_600_000;
 
 /** A wrong value is cut to this length when a message quotes it. */
 const SHOWN_MAX = 200;
@@ -229,10 +230,16 @@ export class Field {
   }
 
   /** Returns the duration in milliseconds. */
-  duration({ minMs = 1 }: { readonly minMs?: number } = {}): number | undefined {
+  duration({
+    minMs = 1,
+    maxDays = DURATION_DAYS_MAX,
+  }: {
+    readonly minMs?: number;
+    readonly maxDays?: number;
+  } = {}): number | undefined {
     if (!this.isPresent) return undefined;
     const ms = parseLenientDuration(this.source ?? '');
-    if (ms !== undefined && ms > DURATION_MAX_MS) return this.wrong('a duration of 7 days at the most');
+    if (ms !== undefined && ms > maxDays * DAY_MS) return this.wrong(`a duration of ${maxDays} days at the most`);
     if (ms !== undefined && ms >= minMs) return ms;
     return this.wrong(
       `a duration with its unit, such as 500ms, 1s or 10m${minMs > 1 ? `, of at least ${formatDuration(minMs)}` : ''}`,

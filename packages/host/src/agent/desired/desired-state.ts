@@ -275,7 +275,7 @@ const newPortsIn = (drift: readonly InstanceDrift[]): ApplyAnswer['newPorts'] =>
   );
 
 const isSame = (one: Declaration, other: Declaration): boolean =>
-  JSON.stringify(one.pages) === JSON.stringify(other.pages) &&
+  JSON.stringify([one.pages, one.backup]) === JSON.stringify([other.pages, other.backup]) &&
   one.components.length === other.components.length &&
   one.components.every((component) =>
     other.components.some(

@@ -15,7 +15,13 @@ export function difference(before: Declaration, after: Declaration, drift: reado
     return changesOf(old, next, instances).map((change) => ({ ...change, component: name }));
   });
   const samePages = JSON.stringify(before.pages) === JSON.stringify(after.pages);
-  return samePages ? changes : [...changes, { kind: 'refreshed', subjects: [], causes: ['pages'] }];
+  const ofPages: readonly Change[] = samePages ? [] : [{ kind: 'refreshed', subjects: [], causes: ['pages'] }];
+  return [...changes, ...ofPages, ...changeOfBackup(before, after)];
+}
+
+function changeOfBackup({ backup: old }: Declaration, { backup: next }: Declaration): readonly Change[] {
+  if (JSON.stringify(old) === JSON.stringify(next)) return [];
+  return [{ kind: old === undefined ? 'added' : next === undefined ? 'removed' : 'refreshed', subjects: [], causes: ['backup'] }];
 }
 
 function changesOf(

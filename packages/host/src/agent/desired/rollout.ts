@@ -1,17 +1,19 @@
 // The record of one change of the declaration, as plain data. It is kept in the agent's configuration, so that the next agent goes on
 // with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
 import type { ProcessComponent } from '@reknit/drivers';
+import type { BackupSettings } from '../backup/settings.js';
 import type { PageSpec } from '../pages.js';
 
 /** The part of reknit.yaml that can change while the agent runs. */
 export interface Declaration {
   readonly components: readonly ProcessComponent[];
   readonly pages: readonly PageSpec[];
+  readonly backup?: BackupSettings | undefined;
 }
 
 export interface Change {
   readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
-  /** This is absent if the change is about `pages`. */
+  /** This is absent if the change is about `pages` or `backup`, which `causes` then names. */
   readonly component?: string;
   /** The instances that it starts, stops or touches. */
   readonly subjects: readonly string[];

@@ -28,13 +28,13 @@ export class Specification {
 
   /** @param file undefined if the agent may not change its configuration */
   constructor(
-    { components = [], pages = [], revision = 1, previous, rollout }: AgentConfig,
+    { components = [], pages = [], backup, revision = 1, previous, rollout }: AgentConfig,
     file: string | undefined,
     log: Logger,
   ) {
     this.#file = file;
     this.#log = log;
-    this.#kept = { components, pages, revision, ...(previous && { previous }), ...(rollout && { rollout }) };
+    this.#kept = { components, pages, backup, revision, ...(previous && { previous }), ...(rollout && { rollout }) };
   }
 
   get canChange(): boolean {
@@ -42,7 +42,8 @@ export class Specification {
   }
 
   get declaration(): Declaration {
-    return { components: this.#kept.components, pages: this.#kept.pages };
+    const { components, pages, backup } = this.#kept;
+    return { components, pages, ...(backup && { backup }) };
   }
 
   get previous(): Declaration | undefined {
@@ -84,9 +85,9 @@ export class Specification {
     this.#take(this.#kept);
   }
 
-  #revised({ components, pages }: Declaration, rollout: Rollout): Kept {
+  #revised({ components, pages, backup }: Declaration, rollout: Rollout): Kept {
     const { revision } = this.#kept;
-    return { components, pages, revision: revision + 1, previous: { revision, ...this.declaration }, rollout };
+    return { components, pages, backup, revision: revision + 1, previous: { revision, ...this.declaration }, rollout };
   }
 
   #keep(next: Kept): void {

@@ -2,6 +2,7 @@
 // state.
 import { type EngineStatus, isBadSignal, type Signal, signalKey } from '@reknit/recovery';
 import { Gauge, type Registry } from 'prom-client';
+import type { BackupReport } from '../backup/duty.js';
 
 const MS_PER_SECOND = 1000;
 const US_PER_SECOND = 1_000_000;
@@ -66,6 +67,36 @@ export function addStateGauges(registry: Registry, status: () => EngineStatus): 
   );
   gauges(registry, 'reknit_component_restarts', 'Restarts of a component since the agent began.', ['subject'], () =>
     status().subjects.map(({ subject, restarts }) => [{ subject }, restarts]),
+  );
+}
+
+/** Only the agent that runs the backup has values beyond `reknit_backup_active`, so that an alert fires once. */
+export function addBackupGauges(registry: Registry, report: () => BackupReport | undefined): void {
+  const own = (): BackupReport | undefined => (report()?.runsHere === true ? report() : undefined);
+  const optional = (name: string, help: string, read: () => number | null | undefined): void => {
+    new Gauge({
+      name,
+      help,
+      registers: [registry],
+      collect() {
+        const value = read() ?? undefined;
+        if (value === undefined) this.remove();
+        else this.set(value);
+      },
+    });
+  };
+  const secondsOf = (point: BackupReport['snapshot'] | undefined): number | undefined =>
+    point ? point.time / MS_PER_SECOND : undefined;
+  optional('reknit_backup_active', 'Whether this agent runs the backup.', () => report() && Number(own() !== undefined));
+  optional('reknit_backup_lag_seconds', 'Seconds of writes that would be lost with all disks.', () => own()?.lostSeconds);
+  optional('reknit_backup_last_snapshot_timestamp_seconds', 'When the newest snapshot was taken.', () =>
+    secondsOf(own()?.snapshot),
+  );
+  optional('reknit_backup_last_verified_timestamp_seconds', 'When a backup was last restored and verified.', () =>
+    secondsOf(own()?.verified),
+  );
+  gauges(registry, 'reknit_backup_problem', 'What is wrong with the backup: 1 beside each kind.', ['kind'], () =>
+    (own()?.problems ?? []).map(({ kind }) => [{ kind }, 1]),
   );
 }
 

@@ -1,0 +1,25 @@
+// The lines of `reknit status` about the continuous backup.
+import type { BackupReport } from '@reknit/host/agent';
+import { formatCount, formatElapsed } from './format.js';
+import type { Paint } from './terminal.js';
+
+export function backupLines(paint: Paint, report: BackupReport, now: number): readonly string[] {
+  const { to, encrypted, runner, runsHere, verified, problems } = report;
+  const label = problems.length === 0 && runner !== null ? paint.dim('backup') : paint.yellow('backup');
+  const where = `to ${to}${encrypted ? ', encrypted' : ''}${runsHere || runner === null ? '' : `, by the ${runner}`}`;
+  const proof =
+    verified === null
+      ? 'no verified backup is known yet'
+      : `revision ${formatCount(verified.revision)} was restored and verified ${formatElapsed(Math.max(0, now - verified.time))} ago`;
+  return [
+    `  ${label}  ${where}: ${lossOf(report)}`,
+    ...(runner === null ? [] : [`  ${label}  ${proof}`]),
+    ...problems.map(({ kind, text }) => `  ${paint.red('backup')}  ${kind}: ${text}`),
+  ];
+}
+
+function lossOf({ runner, lostSeconds }: BackupReport): string {
+  if (runner === null) return 'no agent is known to run it now; that takes a quorum';
+  if (lostSeconds === null) return 'nothing is known to be stored yet';
+  return `if all disks were lost now, at most ${formatElapsed(lostSeconds * 1000)} of writes would be lost`;
+}

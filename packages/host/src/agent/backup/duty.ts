@@ -1,0 +1,161 @@
+// The agent's part in the continuous backup. Of all agents that declare it, the one that holds a lease runs it, and the others show what
+// that one reports. Problems become incidents, which close by themselves.
+import type { Millis } from '@reknit/base';
+import { BACKUP_KEY, DutyLease, type Engine, type StoreClient } from '@reknit/recovery';
+import type { Clock, Logger, Timer } from '@reknit/runtime';
+import type { BackupPoint } from './messages.js';
+import type { BackupProblem, ProblemKind } from './problems.js';
+import type { BackupSettings } from './settings.js';
+import { type Launch, Term } from './term.js';
+
+/** What `reknit status` and the metrics show. A null stands for what is not known. */
+export interface BackupReport {
+  readonly to: string;
+  readonly encrypted: boolean;
+  /** The agent that runs the backup. */
+  readonly runner: string | null;
+  readonly runsHere: boolean;
+  /** The seconds of writes that would be lost if all disks were lost now. Of another agent only an upper bound is known. */
+  readonly lostSeconds: number | null;
+  readonly storedRevision: number | null;
+  readonly snapshot: BackupPoint | null;
+  /** The newest revision that was restored into a scratch member, and when. */
+  readonly verified: BackupPoint | null;
+  readonly problems: readonly BackupProblem[];
+}
+
+/** The runner's report to the other agents. It changes seldom, because each change is a write to `_system`. */
+interface SharedReport extends Pick<BackupReport, 'to' | 'encrypted' | 'snapshot' | 'verified'> {
+  /** A wall-clock time, or `now` while the backup is at most `KEEPS_UP_MS` behind. */
+  readonly storedUntil: number | 'now' | null;
+  readonly isSettled: boolean;
+  /** The kinds of all problems, and of those that have an incident. */
+  readonly suspected: readonly ProblemKind[];
+  readonly lasting: readonly ProblemKind[];
+}
+
+export interface BackupDutyOptions {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly store: StoreClient;
+  readonly engine: Pick<Engine, 'reportBackup'>;
+  readonly agentId: string;
+  readonly hasOtherAgents: boolean;
+  readonly launch: Launch;
+}
+
+const STEP_EVERY_MS: Millis = 500;
+const KEEPS_UP_MS: Millis = 5000;
+/** The cause may lie in this host, such as a missing mount or key file, so another one gets its turn. */
+const HAND_OVER_AFTER_MS: Millis = 60_000;
+const NO_PROBLEMS: ReturnType<Term['step']> = { all: [], lasting: [] };
+
+interface Declared {
+  readonly settings: BackupSettings;
+  readonly changedAt: number;
+}
+
+export class BackupDuty {
+  readonly #options: BackupDutyOptions;
+  #declared: Declared | undefined;
+  #lease: DutyLease<SharedReport> | undefined;
+  #term: Term | undefined;
+  #problems: ReturnType<Term['step']> = NO_PROBLEMS;
+  #timer: Timer | undefined;
+  /** The processes and the lease that are being ended. */
+  #ending: Promise<unknown> = Promise.resolve();
+
+  constructor(options: BackupDutyOptions, settings: BackupSettings | undefined) {
+    this.#options = options;
+    this.#begin(settings, Number.NEGATIVE_INFINITY);
+  }
+
+  /** Takes up other settings, and verifies the backup anew with them. */
+  declare(settings: BackupSettings | undefined): void {
+    if (JSON.stringify(settings) !== JSON.stringify(this.#declared?.settings)) this.#begin(settings, this.#options.clock.wall());
+  }
+
+  /** Returns undefined if no backup is declared. */
+  report(): BackupReport | undefined {
+    if (this.#declared === undefined) return undefined;
+    const { clock, agentId } = this.#options;
+    const other = this.#term === undefined ? this.#lease?.other() : undefined;
+    const { to, encrypted, snapshot, verified, storedUntil, lasting } = other?.report ?? this.#shared();
+    const common = { to, encrypted, snapshot, verified };
+    if (this.#term !== undefined) {
+      const { lagMs, storedRevision = null } = this.#term;
+      const problems = this.#problems.lasting;
+      return { ...common, runner: agentId, runsHere: true, lostSeconds: secondsOf(lagMs), storedRevision, problems };
+    }
+    const lagMs = typeof storedUntil === 'number' ? Math.max(KEEPS_UP_MS, clock.wall() - storedUntil) : KEEPS_UP_MS;
+    return {
+      ...common,
+      runner: other?.agentId ?? null,
+      runsHere: false,
+      lostSeconds: storedUntil === null ? null : secondsOf(lagMs),
+      storedRevision: null,
+      problems: lasting.map((kind) => ({ kind, text: `the ${other?.agentId} reports it; see  reknit incidents` })),
+    };
+  }
+
+  /** Resolves once the processes have ended and the lease is given up. Never rejects. */
+  async end(): Promise<void> {
+    this.#timer?.cancel();
+    this.#endTerm();
+    await Promise.all([this.#ending, this.#lease?.end()]);
+  }
+
+  #begin(settings: BackupSettings | undefined, changedAt: number): void {
+    const { clock, store, agentId, engine } = this.#options;
+    this.#timer?.cancel();
+    this.#endTerm();
+    if (settings === undefined) {
+      this.#ending = Promise.all([this.#ending, this.#lease?.end()]);
+      this.#declared = undefined;
+      this.#lease = undefined;
+      return engine.reportBackup([], () => false);
+    }
+    this.#declared = { settings, changedAt };
+    this.#lease ??= new DutyLease({ clock, store, key: BACKUP_KEY, agentId, report: () => this.#shared() });
+    this.#step(this.#declared, this.#lease);
+  }
+
+  #step(declared: Declared, lease: DutyLease<SharedReport>): void {
+    const { clock, log, launch, engine, hasOtherAgents } = this.#options;
+    this.#timer = clock.after(STEP_EVERY_MS, () => this.#step(declared, lease));
+    if (hasOtherAgents && (this.#term?.failingForMs ?? 0) > HAND_OVER_AFTER_MS) lease.resign();
+    const isRunner = lease.heldForMs() > 0;
+    if (isRunner !== (this.#term !== undefined))
+      log.log('info', `this agent ${isRunner ? 'runs' : 'no longer runs'} the backup to ${declared.settings.to}`);
+    if (isRunner) this.#term ??= new Term({ ...declared, clock, launch });
+    else this.#endTerm();
+    this.#problems = this.#term?.step() ?? NO_PROBLEMS;
+    const { isSettled, suspected } = (isRunner ? undefined : lease.other()?.report) ?? this.#shared();
+    engine.reportBackup(this.#problems.lasting, (kind) => !isSettled || suspected.some((each) => each === kind));
+  }
+
+  #endTerm(): void {
+    if (this.#term !== undefined) this.#ending = Promise.all([this.#ending, this.#term.end()]).then(() => undefined);
+    this.#term = undefined;
+    this.#problems = NO_PROBLEMS;
+  }
+
+  #shared(): SharedReport {
+    const { to = '', keyFile } = this.#declared?.settings ?? {};
+    const { lagMs, snapshot = null, verified = null, isSettled = false } = this.#term ?? {};
+    const roundedUntil = (lag: Millis): number => Math.floor((this.#options.clock.wall() - lag) / KEEPS_UP_MS) * KEEPS_UP_MS;
+    return {
+      to,
+      encrypted: keyFile !== undefined,
+      storedUntil: lagMs === undefined ? null : lagMs <= KEEPS_UP_MS ? 'now' : roundedUntil(lagMs),
+      snapshot,
+      verified,
+      isSettled,
+      suspected: this.#problems.all.map(({ kind }) => kind),
+      lasting: this.#problems.lasting.map(({ kind }) => kind),
+    };
+  }
+}
+
+/** It rounds up to tenths, so that it never promises too much. */
+const secondsOf = (ms: Millis | undefined): number | null => (ms === undefined ? null : Math.ceil(ms / 100) / 10);

@@ -1,0 +1,46 @@
+// What the agent and its backup processes tell each other. The agent sends one job, and the process answers until it ends.
+import type { Millis } from '@reknit/base';
+import type { BackupSettings } from './settings.js';
+
+/** A revision in the backup, and a wall-clock time. */
+export interface BackupPoint {
+  readonly revision: number;
+  readonly time: number;
+}
+
+export type Task =
+  /** Takes snapshots and stores the log until the process is told to end. */
+  | { readonly kind: 'store' }
+  /** Restores the newest backup into a scratch member, unless one was verified after `unlessAfter`. */
+  | { readonly kind: 'verify'; readonly unlessAfter: number; readonly snapshotFirst: boolean };
+
+export interface Job {
+  readonly task: Task;
+  readonly settings: BackupSettings;
+  readonly endpoints: readonly string[];
+  readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+  readonly secretFile: string;
+  /** It belongs to this job alone, and is removed afterwards. */
+  readonly scratchDirectory: string;
+}
+
+export interface Failure {
+  /** The fault of a `BackupError`, `differs`, or `crashed`. */
+  readonly fault: string;
+  readonly message: string;
+}
+
+export interface Progress {
+  /** The age of the oldest write that may be missing from the storage. It is absent until something is known to be stored. */
+  readonly lagMs?: Millis | undefined;
+  readonly storedRevision?: number | undefined;
+  readonly snapshot?: BackupPoint | undefined;
+  readonly failure?: Failure | undefined;
+}
+
+export type Message =
+  | ({ readonly kind: 'progress' } & Progress)
+  /** The newest backup that counts as verified. A verification may still follow. */
+  | { readonly kind: 'known'; readonly verified: BackupPoint }
+  | { readonly kind: 'verified'; readonly verified: BackupPoint }
+  | { readonly kind: 'failed'; readonly failure: Failure };

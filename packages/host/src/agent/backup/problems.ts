@@ -1,0 +1,89 @@
+// Decides what is wrong with the backup, and when that is worth an incident. Pure.
+import { formatDuration, type Millis } from '@reknit/base';
+import type { Failure } from './messages.js';
+import type { BackupSettings } from './settings.js';
+
+export const PROBLEM_KINDS = [
+  'old',
+  'incomplete',
+  'damaged',
+  'undecryptable',
+  'foreign',
+  'storage-full',
+  'storage-away',
+  'storage-refused',
+  'no-room',
+  'bad-setting',
+  'failed',
+] as const;
+export type ProblemKind = (typeof PROBLEM_KINDS)[number];
+
+export interface BackupProblem {
+  readonly kind: ProblemKind;
+  readonly text: string;
+}
+
+/** The log is stored every second, so a minute is far beyond any load. */
+const LAG_MAX_MS: Millis = 60_000;
+/** A snapshot or a restore of several gigabytes fits into this time. */
+const WORK_MS: Millis = 15 * 60_000;
+/** These kinds often pass by themselves, so they must last this long before a human is paged. */
+const PASSING: ReadonlySet<ProblemKind> = new Set(['old', 'storage-away', 'failed']);
+const PATIENCE_MS: Millis = 30_000;
+
+const KINDS: Readonly<Record<string, ProblemKind>> = {
+  truncated: 'incomplete',
+  missing: 'incomplete',
+  empty: 'incomplete',
+  damaged: 'damaged',
+  differs: 'damaged',
+  'key-missing': 'undecryptable',
+  'wrong-key': 'undecryptable',
+  foreign: 'foreign',
+  newer: 'foreign',
+  'other-cluster': 'foreign',
+  'storage-full': 'storage-full',
+  'storage-away': 'storage-away',
+  'storage-denied': 'storage-refused',
+  'scratch-full': 'no-room',
+  'bad-setting': 'bad-setting',
+};
+
+export const kindOf = ({ fault }: Failure): ProblemKind => KINDS[fault] ?? 'failed';
+
+/** Each age is undefined while it is not known. */
+export interface BackupFacts {
+  /** How long this agent has run the backup. */
+  readonly termMs: Millis;
+  readonly lagMs: Millis | undefined;
+  readonly snapshotAgeMs: Millis | undefined;
+  readonly verifiedAgeMs: Millis | undefined;
+  readonly failures: readonly Failure[];
+}
+
+/** Age is reported only if nothing else explains it. A cluster that is away has incidents of its own. */
+export function problemsOf(facts: BackupFacts, settings: BackupSettings): readonly BackupProblem[] {
+  const found = facts.failures
+    .filter(({ fault }) => fault !== 'cluster-away')
+    .map((failure) => ({ kind: kindOf(failure), text: failure.message }))
+    .filter(({ kind }, at, all) => all.findIndex((each) => each.kind === kind) === at);
+  const old = found.length === 0 ? whyOld(facts, settings) : undefined;
+  if (old === undefined) return found;
+  const cause = facts.failures[0]?.message ?? `check that ${settings.to} and this host are fast enough`;
+  return [{ kind: 'old', text: `${old}; ${cause}` }];
+}
+
+function whyOld(facts: BackupFacts, { everyMs, verifyEveryMs }: BackupSettings): string | undefined {
+  const { termMs, lagMs, snapshotAgeMs = termMs, verifiedAgeMs = termMs } = facts;
+  // What fell due while no agent ran gets its time, too.
+  const isOverdue = (ageMs: Millis, intervalMs: Millis): boolean => termMs > WORK_MS && ageMs > 2 * intervalMs + WORK_MS;
+  if (lagMs === undefined && termMs > WORK_MS) return `nothing has been stored for ${formatDuration(WORK_MS)}`;
+  if (lagMs !== undefined && lagMs > LAG_MAX_MS)
+    return `the backup is more than ${formatDuration(LAG_MAX_MS)} behind the cluster`;
+  if (isOverdue(snapshotAgeMs, everyMs)) return `a snapshot is due every ${formatDuration(everyMs)}, but two were missed`;
+  if (isOverdue(verifiedAgeMs, verifyEveryMs))
+    return `a verification is due every ${formatDuration(verifyEveryMs)}, but two were missed`;
+  return undefined;
+}
+
+export const isWorthAnIncident = (kind: ProblemKind, lastedMs: Millis): boolean => !PASSING.has(kind) || lastedMs >= PATIENCE_MS;

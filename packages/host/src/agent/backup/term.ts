@@ -1,0 +1,188 @@
+// One agent's term as the runner of the backup. It keeps one process storing, and starts another one for each verification. A process that
+// ends or falls silent is started again with back-off. Nothing here touches a member or a component.
+import type { Millis } from '@reknit/base';
+import type { Clock } from '@reknit/runtime';
+import type { BackupPoint, Failure, Message, Progress, Task } from './messages.js';
+import { type BackupProblem, isWorthAnIncident, kindOf, type ProblemKind, problemsOf } from './problems.js';
+import type { BackupSettings } from './settings.js';
+
+export interface Worker {
+  /** Resolves once the process has ended and its scratch files are gone. Never rejects. */
+  stop(): Promise<void>;
+}
+
+export interface WorkerEvents {
+  readonly onMessage: (message: Message) => void;
+  /** Called once, after the last message, and never during the launch. */
+  readonly onExit: (how: string) => void;
+}
+
+export type Launch = (task: Task, settings: BackupSettings, events: WorkerEvents) => Worker;
+
+export interface TermOptions {
+  readonly clock: Pick<Clock, 'now' | 'wall'>;
+  readonly settings: BackupSettings;
+  readonly launch: Launch;
+  /** A verification from before this wall-clock time proves nothing about these settings. */
+  readonly changedAt: number;
+}
+
+const RESTART_FIRST_MS: Millis = 1000;
+const RESTART_CAP_MS: Millis = 60_000;
+/** The storing process reports every second. */
+const SILENT_MAX_MS: Millis = 60_000;
+const VERIFY_AGAIN_FIRST_MS: Millis = 5000;
+/** An operator who has mended the backup waits this long at most for the incident to close. */
+const VERIFY_AGAIN_CAP_MS: Millis = 10 * 60_000;
+/** A verification that takes longer hangs. */
+const VERIFY_MAX_MS: Millis = 6 * 3_600_000;
+/** A fresh snapshot makes the backup whole again. If this many have not, more would only fill the storage. */
+const FRESH_SNAPSHOTS_MAX = 3;
+const CURED_BY_SNAPSHOT: ReadonlySet<ProblemKind> = new Set(['damaged', 'incomplete']);
+
+/** One kind of process: running, or waiting for its next start. */
+interface Slot {
+  worker?: Worker | undefined;
+  /** When it is due to start or, while it runs, to be taken for hung. */
+  dueAt: Millis;
+  /** The failures in a row. */
+  failures: number;
+  failure?: Failure | undefined;
+}
+
+export class Term {
+  readonly #options: TermOptions;
+  readonly #beganAt: Millis;
+  readonly #storing: Slot = { dueAt: Number.NEGATIVE_INFINITY, failures: 0 };
+  readonly #verifying: Slot = { dueAt: Number.NEGATIVE_INFINITY, failures: 0 };
+  readonly #problemSince: Map<ProblemKind, Millis> = new Map();
+  /** On the monotonic clock: all that was acknowledged before it is stored. */
+  #storedUntil: Millis | undefined;
+  #failingSince: Millis | undefined;
+  #freshSnapshots = 0;
+  #hasVerdict = false;
+  storedRevision: number | undefined;
+  snapshot: BackupPoint | undefined;
+  verified: BackupPoint | undefined;
+
+  constructor(options: TermOptions) {
+    this.#options = options;
+    this.#beganAt = options.clock.now();
+  }
+
+  /** The time's worth of writes that would be lost with all disks. It goes on growing while no process reports. */
+  get lagMs(): Millis | undefined {
+    return this.#storedUntil === undefined ? undefined : this.#options.clock.now() - this.#storedUntil;
+  }
+
+  /** Whether this term has both stored and verified, so that the absence of a problem means something. */
+  get isSettled(): boolean {
+    return this.#storedUntil !== undefined && this.#hasVerdict;
+  }
+
+  /** For how long storing has failed without a break. */
+  get failingForMs(): Millis {
+    return this.#failingSince === undefined ? 0 : this.#options.clock.now() - this.#failingSince;
+  }
+
+  /** Starts what is due, and returns the problems: all of them, and those that deserve an incident by now. */
+  step(): { readonly all: readonly BackupProblem[]; readonly lasting: readonly BackupProblem[] } {
+    const { clock, settings } = this.#options;
+    const now = clock.now();
+    this.#tend(this.#storing, () => this.#startStoring());
+    if (this.snapshot !== undefined) this.#tend(this.#verifying, () => this.#startVerifying());
+    this.#failingSince = this.#storing.failure === undefined ? undefined : (this.#failingSince ?? now);
+    const ageOf = (point: BackupPoint | undefined): Millis | undefined => point && clock.wall() - point.time;
+    const ages = { snapshotAgeMs: ageOf(this.snapshot), verifiedAgeMs: ageOf(this.verified) };
+    const failures = [this.#storing, this.#verifying].flatMap(({ failure }) => failure ?? []);
+    const all = problemsOf({ termMs: now - this.#beganAt, lagMs: this.lagMs, ...ages, failures }, settings);
+    for (const kind of this.#problemSince.keys()) if (!all.some((each) => each.kind === kind)) this.#problemSince.delete(kind);
+    for (const { kind } of all) if (!this.#problemSince.has(kind)) this.#problemSince.set(kind, now);
+    return { all, lasting: all.filter(({ kind }) => isWorthAnIncident(kind, now - this.#problemSince.get(kind)!)) };
+  }
+
+  async end(): Promise<void> {
+    await Promise.all([this.#storing.worker?.stop(), this.#verifying.worker?.stop()]);
+  }
+
+  #tend(slot: Slot, start: () => Worker): void {
+    if (this.#options.clock.now() < slot.dueAt) return;
+    if (slot.worker === undefined) slot.worker = start();
+    else void slot.worker.stop();
+  }
+
+  #startStoring(): Worker {
+    const { clock, settings, launch } = this.#options;
+    const slot = this.#storing;
+    const startedAt = clock.now();
+    let told: Failure | undefined;
+    slot.dueAt = startedAt + SILENT_MAX_MS;
+    return launch({ kind: 'store' }, settings, {
+      onMessage: (message) => {
+        slot.dueAt = clock.now() + SILENT_MAX_MS;
+        if (message.kind === 'failed') told = message.failure;
+        if (message.kind === 'progress') this.#noteProgress(message);
+      },
+      onExit: (how) => {
+        if (clock.now() - startedAt > RESTART_CAP_MS) slot.failures = 0;
+        slot.worker = undefined;
+        slot.failure = told ?? crash('stores the backup', how);
+        slot.dueAt = clock.now() + backOff(slot.failures++, RESTART_FIRST_MS, RESTART_CAP_MS);
+      },
+    });
+  }
+
+  #noteProgress({ lagMs, storedRevision, snapshot, failure }: Progress): void {
+    // A process that has only just begun has not refuted the failure of the one before.
+    if (failure !== undefined || lagMs !== undefined) this.#storing.failure = failure;
+    if (lagMs !== undefined) this.#storedUntil = this.#options.clock.now() - lagMs;
+    this.storedRevision = storedRevision ?? this.storedRevision;
+    this.snapshot = snapshot ?? this.snapshot;
+  }
+
+  #startVerifying(): Worker {
+    const { clock, settings, launch, changedAt } = this.#options;
+    const slot = this.#verifying;
+    const isBroken = slot.failure !== undefined && CURED_BY_SNAPSHOT.has(kindOf(slot.failure));
+    const snapshotFirst = isBroken && this.#freshSnapshots++ < FRESH_SNAPSHOTS_MAX;
+    const unlessAfter = Math.max(changedAt, clock.wall() - settings.verifyEveryMs);
+    let outcome: Message | undefined;
+    slot.dueAt = clock.now() + VERIFY_MAX_MS;
+    return launch({ kind: 'verify', unlessAfter, snapshotFirst }, settings, {
+      onMessage: (message) => {
+        if (message.kind === 'known') this.verified = message.verified;
+        else outcome = message;
+      },
+      onExit: (how) => {
+        slot.worker = undefined;
+        if (outcome?.kind === 'verified') this.#noteVerified(outcome.verified);
+        else this.#noteUnverified(outcome?.kind === 'failed' ? outcome.failure : crash('verifies the backup', how));
+      },
+    });
+  }
+
+  #noteVerified(verified: BackupPoint): void {
+    const { clock, settings } = this.#options;
+    const ageMs = Math.max(0, clock.wall() - verified.time);
+    this.verified = verified;
+    this.#hasVerdict = true;
+    this.#freshSnapshots = 0;
+    Object.assign(this.#verifying, { failure: undefined, failures: 0, dueAt: clock.now() + settings.verifyEveryMs - ageMs });
+  }
+
+  #noteUnverified(failure: Failure): void {
+    const slot = this.#verifying;
+    slot.dueAt = this.#options.clock.now() + backOff(slot.failures++, VERIFY_AGAIN_FIRST_MS, VERIFY_AGAIN_CAP_MS);
+    // A try that could not look at the backup does not refute the damage that an earlier one has found.
+    const saysNothing = failure.fault === 'cluster-away' || failure.fault === 'storage-away';
+    if (!saysNothing || slot.failure === undefined) slot.failure = failure;
+    this.#hasVerdict ||= !saysNothing;
+  }
+}
+
+const backOff = (failures: number, firstMs: Millis, capMs: Millis): Millis => Math.min(capMs, firstMs * 2 ** failures);
+
+const crash = (work: string, how: string): Failure => ({
+  fault: 'crashed',
+  message: `the process that ${work} has ended ${how}; it is started again, and if this lasts, check the memory of this host`,
+});

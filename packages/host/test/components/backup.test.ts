@@ -1,0 +1,85 @@
+import { describe, expect, it } from 'vitest';
+import { parseAgentConfig } from '../../src/agent/agent-config.js';
+import { difference } from '../../src/agent/desired/difference.js';
+import { parseReknitFile } from '../../src/components/reknit-file.js';
+
+const HOUR = 3_600_000;
+const read = (text: string) => parseReknitFile(text, '/srv');
+const backupIn = (text: string) => {
+  const result = read(text);
+  if (!result.ok) throw new Error(JSON.stringify(result.problems));
+  return result.file.backup;
+};
+const problems = (text: string): string => {
+  const result = read(text);
+  return result.ok ? '' : result.problems.map(({ line, path, text: what }) => `${line}: ${path} ${what}`).join('\n');
+};
+
+const WHOLE = `backup:
+  to: s3://bucket/shop
+  endpoint: https://s3.example:9000
+  region: eu-west-1
+  envFile: s3.env
+  keyFile: keys/backup.key
+  every: 10m
+  keep: 90d
+  verifyEvery: 1d`;
+
+describe('backup: in reknit.yaml', () => {
+  it('needs only a place, and then stands for a cluster with a backup', () => {
+    const backup = { to: '/srv/backups', everyMs: HOUR, keepMs: 7 * 24 * HOUR, verifyEveryMs: 6 * HOUR };
+    expect(read('backup: backups')).toEqual({ ok: true, file: { cluster: {}, components: [], backup } });
+  });
+
+  it('reaches the agent unchanged', () => {
+    const backup = backupIn(WHOLE);
+    expect(backup).toMatchObject({ envFile: '/srv/s3.env', keyFile: '/srv/keys/backup.key', keepMs: 90 * 24 * HOUR });
+    const node = { name: 'n1', command: 'a', clientUrl: 'http://a:1', dataDir: 'd', logFile: 'l' };
+    const config = parseAgentConfig(JSON.stringify({ dataDir: 'd', nodes: [node], secretFile: 's', backup }));
+    expect(JSON.stringify(config.backup)).toBe(JSON.stringify(backup));
+  });
+
+  it.each([
+    ['backup:', /^1: backup is missing: expected a folder, or s3/],
+    ['backup:\n  every: 1h', /backup.to is missing/],
+    ['backup: https://s3.example/bucket', /goes into {2}endpoint:/],
+    ['backup: s3:/bucket', /expected a folder, or s3:\/\/bucket/],
+    ['backup: s3://', /names no bucket/],
+    ['backup:\n  to: /mnt\n  region: a', /^3: backup.region is for S3/],
+    ['backup:\n  to: /mnt\n  every: 2h\n  keep: 1h', /^4: backup.keep .* at least the time between two snapshots, 2h/],
+    ['backup:\n  to: /mnt\n  keep: 30', /^3: backup.keep is 30: expected a duration with its unit/],
+    ['backup:\n  to: /mnt\n  keyfile: a', /^3: .*did you mean "keyFile"/],
+    ['backup: /mnt\ncomponents: { web: { driver: process, command: a } }', /has no nodes to back up/],
+  ])('names the line and the cure of %j', (text, expected) => expect(problems(text)).toMatch(expected));
+
+  it.each(['backup: s3://id:hunter22@bucket', 'backup: { to: "s3://b", endpoint: "https://id:hunter22@host" }'])(
+    'refuses the password in %j without repeating it',
+    (text) => {
+      expect(problems(text)).toContain('envFile:');
+      expect(problems(text)).not.toContain('hunter22');
+    },
+  );
+
+  it('warns that a folder of a fleet must be shared', () => {
+    const fleet = 'fleet: { hosts: { a: "127.0.0.1:1", b: "127.0.0.2:1" }, secret: s }\ncluster: { nodes: 1 }\n';
+    expect(read(`${fleet}backup: /mnt`)).toMatchObject({ warnings: [{ line: 3, text: expect.stringContaining('every host') }] });
+    expect(read(`${fleet}backup: s3://b`)).not.toHaveProperty('warnings');
+  });
+
+  it('is added, changed and removed by apply without touching an instance', () => {
+    const [none, one, other] = [undefined, backupIn('backup: a'), backupIn('backup: b')].map((backup) => ({
+      components: [],
+      pages: [],
+      backup,
+    }));
+    const pairs = [
+      [none, one],
+      [one, other],
+      [one, none],
+      [one, one],
+    ] as const;
+    expect(pairs.flatMap(([before, after]) => difference(before!, after!, []))).toEqual(
+      ['added', 'refreshed', 'removed'].map((kind) => ({ kind, subjects: [], causes: ['backup'] })),
+    );
+  });
+});
