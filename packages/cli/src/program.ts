@@ -7,6 +7,7 @@ import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
 import { addConfig, addRun } from './commands/declare-components.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
+import { addMachines } from './commands/declare-machines.js';
 import { addMember, addProtocol, addUpgrade } from './commands/declare-membership.js';
 import { addOperations } from './commands/declare-operations.js';
 import { addRing } from './commands/declare-ring.js';
@@ -73,6 +74,7 @@ function createProgram(done: Done): Command {
   addMember(program, done);
   addProtocol(program, done);
   addUpgrade(program, done);
+  addMachines(program, done);
   addCerts(program, done);
   addTrust(program, done);
   addPause(program, done);

@@ -1,6 +1,6 @@
 // The cluster's secret in a file, which `reknit secret rotate` changes under running processes. During a rotation a second valid secret
 // lies beside it: first the new one in FILE.next, then the old one in FILE.previous.
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import type { RotatingSecret } from '@reknit/base';
 
 export const SECRET_BYTES_MIN = 16;
@@ -36,6 +36,17 @@ export function followSecretFile(file: string, initial: Uint8Array): RotatingSec
       return fresh().accepted;
     },
   };
+}
+
+/** Returns a warning if the file's mode lets other users read it. */
+export function exposedSecretWarning(file: string): string | undefined {
+  try {
+    if ((statSync(file).mode & 0o044) === 0) return undefined;
+    return `other users can read the secret in ${file}, and whoever reads it owns the cluster; run  chmod 600 ${file}`;
+  } catch {
+    // Whoever needs the secret reports that it is missing.
+    return undefined;
+  }
 }
 
 function secretIn(file: string): Uint8Array | undefined {

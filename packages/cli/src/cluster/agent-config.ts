@@ -32,6 +32,7 @@ export interface AgentSettings {
   readonly tls?: AgentConfig['tls'] | undefined;
   /** Settings without this field keep the backup that the directory has, so that a plain `reknit up` never ends it. */
   readonly backup?: AgentConfig['backup'];
+  readonly metricsPort?: number | undefined;
   /** This machine's place in a fleet. It is absent if the machine runs alone. */
   readonly host?: FleetHost | undefined;
   /** Lets a drill that knows the secret inject faults into the nodes. The default is false. */
@@ -65,7 +66,7 @@ function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<A
 }
 
 export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSettings): AgentConfig {
-  const { soakMs, components = [], pages, host, tls, backup } = settings;
+  const { soakMs, components = [], pages, host, tls, backup, metricsPort } = settings;
   const root = resolve(dataDir);
   return {
     dataDir: root,
@@ -76,6 +77,7 @@ export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSe
     clientEndpoints: everyClientUrl(host, layout),
     ...(layout.store === undefined ? {} : { store: recordsOf(layout.store, layout.token) }),
     ...(tls === undefined ? {} : { tls }),
+    ...(metricsPort === undefined ? {} : { metricsListen: `${host?.seat.address ?? '127.0.0.1'}:${metricsPort}` }),
     ...(soakMs === undefined ? {} : { soakMs }),
     ...(pages === undefined ? {} : { pages }),
     ...(backup === undefined ? {} : { backup }),
@@ -136,7 +138,7 @@ export function specOf(
     'secret-file': host?.secretFile ?? secretPath(root),
     ...(host?.gossip.insecure === true ? { insecure: 'true' } : {}),
     ...(tls === undefined ? {} : tlsFlags(tls)),
-    ...(isAway ? { 'initial-cluster-state': 'existing' } : {}),
+    ...(isAway || host?.joins === true ? { 'initial-cluster-state': 'existing' } : {}),
     ...(faultSwitches ? { 'fault-switches': 'true' } : {}),
   };
   return {

@@ -6,7 +6,7 @@ import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { agentConfigOf } from './agent-config.js';
 import { type FleetHost, hostIn } from './fleet-host.js';
-import type { Layout } from './layout.js';
+import { isPerHost, type Layout } from './layout.js';
 
 const refusal = (what: string, cure: string): CliError =>
   new CliError(`${what}, which cannot be applied in place`, cure, EXIT.usage);
@@ -18,6 +18,7 @@ const DOWN_AND_UP = 'stop this host with  reknit down , and start it with  rekni
 export function refuseOtherCluster({ cluster }: ReknitFile, layout: Layout): void {
   if (cluster === undefined) return;
   if (layout.nodes.length === 0) throw refusal('the file adds a cluster', NEW_DIRECTORY);
+  if (isPerHost(layout) !== (cluster.perHost ?? false)) throw refusal('the file changes cluster.nodes', NEW_DIRECTORY);
   const present = { ...layout, nodes: layout.nodes.length };
   const cures = {
     nodes: 'change the members with  reknit member add  or  reknit member remove',
@@ -35,11 +36,13 @@ export function refuseOtherCluster({ cluster }: ReknitFile, layout: Layout): voi
 
 /** @returns this machine in the file's fleet @throws CliError */
 export function requireSameFleet(
-  { fleet, cluster, tls }: ReknitFile,
+  { fleet, cluster, tls, metricsPort }: ReknitFile,
   layout: Layout,
   running: AgentConfig,
 ): FleetHost | undefined {
   if (tls !== undefined && !isDeepStrictEqual(tls, running.tls)) throw refusal('the file changes tls', DOWN_AND_UP);
+  if (metricsPort !== undefined && running.metricsListen?.endsWith(`:${metricsPort}`) !== true)
+    throw refusal('the file changes metrics', DOWN_AND_UP);
   const name = running.gossip?.host;
   if (fleet === undefined && name === undefined) return undefined;
   if (fleet === undefined || name === undefined)

@@ -15,6 +15,8 @@ export interface FleetHost {
   /** The hosts on which no node starts. A lost node can be replaced there. */
   readonly spares: readonly HostAddress[];
   readonly replaceAfterMs: number;
+  /** Whether a node without data joins the running cluster instead of founding one. */
+  readonly joins: boolean;
 }
 
 /** A machine that reboots is back within this time. */
@@ -38,8 +40,9 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
     secretFile,
     gossip: { listen, host, seeds, ...(insecure ? { insecure } : {}) },
     seat: { host, address: addressIn(listen) },
-    spares: cluster === undefined ? [] : hostAddressesOf(fleet).slice(cluster.nodes ?? LAYOUT_DEFAULTS.nodes),
+    spares: cluster === undefined || cluster.perHost ? [] : hostAddressesOf(fleet).slice(cluster.nodes ?? LAYOUT_DEFAULTS.nodes),
     replaceAfterMs: cluster?.replaceAfterMs ?? REPLACE_AFTER_MS,
+    joins: cluster?.state === 'existing',
   };
 }
 

@@ -17,6 +17,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { ProtocolName } from '@reknit/host/embedded';
 import { CliError, systemReason } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
@@ -50,6 +51,7 @@ export interface Layout {
   /** Tells this cluster from every other that has the same URLs. */
   readonly token: string;
   readonly clientPort: number;
+  /** It is 0 if each host of a fleet has one node. The nodes then follow reknit.yaml at each start. */
   readonly portStep: number;
   /** This has no effect. It is stored because version 0.1 expects the field. */
   readonly dashboardPort: number;
@@ -89,6 +91,7 @@ export const peerUrl = (node: LayoutNode): string => urlOf(node, node.peerPort);
 export const isSecure = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ secure }) => secure);
 /** Whether the nodes run on several hosts. */
 export const isSpread = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ home }) => home !== undefined);
+export const isPerHost = ({ portStep }: Pick<Layout, 'portStep'>): boolean => portStep === 0;
 export const clientUrls = (layout: Layout): readonly string[] => layout.nodes.map(clientUrl);
 
 export function planLayout(settings: LayoutSettings, purpose: Layout['purpose']): Layout {
@@ -100,6 +103,13 @@ export function planLayout(settings: LayoutSettings, purpose: Layout['purpose'])
   const token = `reknit-${randomBytes(8).toString('hex')}`;
   const records = store === undefined ? {} : { store };
   return { format: 1, purpose, nodes, protocol, token, clientPort, portStep, dashboardPort, ...records };
+}
+
+/** Gives each host one node, with the host's name. */
+export function withNodePerHost(layout: Layout, hosts: readonly HostAddress[]): Layout {
+  const { clientPort } = layout;
+  const common = { clientPort, peerPort: clientPort + 1, ...(isSecure(layout) ? { secure: true as const } : {}) };
+  return { ...layout, portStep: 0, nodes: hosts.map((home) => ({ name: home.host, ...common, home })) };
 }
 
 /** Returns undefined if the directory holds no cluster. */
@@ -140,6 +150,18 @@ export function writeLayout(dataDir: string, layout: Layout): void {
   } catch (error) {
     rmSync(draft, { force: true });
     if (made !== undefined) rmSync(made, { recursive: true, force: true });
+    throw cannotWrite(dataDir, error);
+  }
+}
+
+/** Replaces the stored layout atomically if its nodes differ. */
+export function updateLayout(dataDir: string, layout: Layout): void {
+  if (isDeepStrictEqual(readLayout(dataDir)?.nodes, layout.nodes)) return;
+  const draft = `${layoutPath(dataDir)}.new`;
+  try {
+    writeFileSync(draft, `${JSON.stringify(layout, null, 2)}\n`, { flush: true });
+    renameSync(draft, layoutPath(dataDir));
+  } catch (error) {
     throw cannotWrite(dataDir, error);
   }
 }

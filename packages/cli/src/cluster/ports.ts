@@ -8,21 +8,21 @@ import type { Layout } from './layout.js';
 
 const HOST = '127.0.0.1';
 
-export function isFree(port: number): Promise<boolean> {
+export function isFree(port: number, host: string = HOST): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen({ port, host: HOST, exclusive: true }, () => server.close(() => resolve(true)));
+    // The member itself reports an address that this machine does not have.
+    server.once('error', ({ code }: NodeJS.ErrnoException) => resolve(host !== HOST && code !== 'EADDRINUSE'));
+    server.listen({ port, host: host.replace(/^\[|\]$/g, ''), exclusive: true }, () => server.close(() => resolve(true)));
   });
 }
 
 /** @param ours the names of nodes that already run and hold their own ports */
 export async function requireFreePorts(layout: Pick<Layout, 'nodes'>, ours: ReadonlySet<string>): Promise<void> {
-  const ports = layout.nodes.filter((node) => !ours.has(node.name)).flatMap((node) => [node.clientPort, node.peerPort]);
-  for (const port of ports) {
-    if (!(await isFree(port)))
-      throw inUse(port, 'end that process, or use other ports with --client-port (and --data for another cluster)');
-  }
+  for (const { clientPort, peerPort, home } of layout.nodes.filter((node) => !ours.has(node.name)))
+    for (const port of [clientPort, peerPort])
+      if (!(await isFree(port, home?.address)))
+        throw inUse(port, 'end that process, or use other ports with --client-port (and --data for another cluster)');
 }
 
 /** @param isOurs whether a process is one that an earlier agent of this directory started */

@@ -33,7 +33,18 @@ import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { rememberUp } from './last-up.js';
-import { isSecure, isSpread, type Layout, nodeDirectory, nodeLog, readLayout, secretPath, writeLayout } from './layout.js';
+import {
+  isPerHost,
+  isSecure,
+  isSpread,
+  type Layout,
+  nodeDirectory,
+  nodeLog,
+  readLayout,
+  secretPath,
+  updateLayout,
+  writeLayout,
+} from './layout.js';
 import { isLed, type MemberView, readMembers } from './members.js';
 import { requireFreePorts } from './ports.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
@@ -141,6 +152,7 @@ export class SupervisedCluster {
       const hasNodes = layout.nodes.length > 0;
       await prepareComponents({ dataDir, runtime, components: settings.components, hasNodes, tell: watcher.onNote });
       if (isNew) writeLayout(dataDir, layout);
+      else if (isPerHost(layout)) updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
     } else refuseOtherComponents(dataDir, settings.components ?? []);
     const wasRunning = agent !== undefined || isAnyLeft(dataDir, runtime);

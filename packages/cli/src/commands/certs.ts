@@ -3,6 +3,8 @@
 //   authority/      ca.pem, ca-key.pem           stays with the operator
 //   member/         ca.pem, cert.pem, key.pem    for members and agents
 //   clients/NAME/   ca.pem, cert.pem, key.pem    for the client whose common name is NAME
+//
+// `reknit init` has machines/NAME/certs/ in place of member/, and monitoring/certs/ for Prometheus.
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -47,18 +49,35 @@ const filesIn = (folder: string): PairFiles => ({ cert: join(folder, 'cert.pem')
 const exists = ({ cert, key }: PairFiles): boolean => existsSync(cert) || existsSync(key);
 const withLoopback = (hosts: readonly string[] = []): readonly string[] => [...new Set([...hosts, ...LOOPBACK])];
 
+const foldersIn = (dir: string): readonly string[] =>
+  existsSync(dir) ? usingFiles(dir, () => readdirSync(dir)).map((name) => join(dir, name)) : [];
+const machinesIn = (dir: string): readonly string[] => foldersIn(join(dir, 'machines')).map((folder) => join(folder, 'certs'));
+
 /** Returns the folders that hold a certificate or a key of this authority. */
-function holdersIn(dir: string): readonly string[] {
-  const clients = join(dir, 'clients');
-  const names = existsSync(clients) ? usingFiles(clients, () => readdirSync(clients)) : [];
-  return [join(dir, 'member'), ...names.map((name) => join(clients, name))].filter((folder) => exists(filesIn(folder)));
+const holdersIn = (dir: string): readonly string[] =>
+  [join(dir, 'member'), ...machinesIn(dir), ...foldersIn(join(dir, 'clients')), join(dir, 'monitoring', 'certs')].filter(
+    (folder) => exists(filesIn(folder)),
+  );
+
+export interface Holder extends Omit<CertificateRequest, 'notAfter'> {
+  readonly folder: string;
 }
 
-export async function certsInit(dir: string, options: CertsOptions): Promise<number> {
-  const notAfter = Date.now() + (options.days ?? DAYS_DEFAULT) * DAY;
-  const member = join(dir, 'member');
+export const memberHolder = (folder: string, hosts: readonly string[] | undefined): Holder => ({
+  folder,
+  commonName: 'reknit-member',
+  purpose: 'server',
+  hosts: withLoopback(hosts),
+});
+
+/** Makes the authority if the directory is new, and a certificate for each holder that has none. @returns the written files */
+export async function issueMissing(
+  dir: string,
+  holders: readonly Holder[],
+  days: number = DAYS_DEFAULT,
+): Promise<readonly string[]> {
+  const notAfter = Date.now() + days * DAY;
   const existing = holdersIn(dir);
-  if (options.hosts !== undefined && existing.includes(member)) requireHosts(dir, options.hosts);
   const written: string[] = [];
   if (existing.length === 0 && !exists(authorityFiles(dir))) {
     const commonName = `Reknit CA ${randomBytes(4).toString('hex')}`;
@@ -66,17 +85,29 @@ export async function certsInit(dir: string, options: CertsOptions): Promise<num
     written.push(...writePair(authorityFiles(dir), made));
   }
   const authority = readAuthority(dir);
-  const requests = new Map<string, CertificateRequest>();
-  requests.set(member, { commonName: 'reknit-member', purpose: 'server', hosts: withLoopback(options.hosts), notAfter });
-  for (const commonName of options.clients ?? (existing.length === 0 ? ['client'] : []))
-    requests.set(join(dir, 'clients', commonName), { commonName, purpose: 'client', notAfter });
-  for (const [folder, request] of requests) {
+  for (const { folder, ...request } of holders) {
     if (existing.includes(folder)) continue;
-    written.push(...writePair(filesIn(folder), await issueCertificate(request, authority)));
+    written.push(...writePair(filesIn(folder), await issueCertificate({ ...request, notAfter }, authority)));
     written.push(write(join(folder, 'ca.pem'), authority.cert, 'certificate'));
   }
+  return written;
+}
+
+export async function certsInit(dir: string, options: CertsOptions): Promise<number> {
+  const member = join(dir, 'member');
+  const existing = holdersIn(dir);
+  if (options.hosts !== undefined && existing.includes(member)) requireHosts(dir, options.hosts);
+  const clients = (options.clients ?? (existing.length === 0 ? ['client'] : [])).map(
+    (commonName): Holder => ({ folder: join(dir, 'clients', commonName), commonName, purpose: 'client' }),
+  );
+  const hasMachines = machinesIn(dir).length > 0 && options.hosts === undefined;
+  const written = await issueMissing(
+    dir,
+    hasMachines ? clients : [memberHolder(member, options.hosts), ...clients],
+    options.days,
+  );
   const advice = [
-    `Copy ${member} to each host, and name it in reknit.yaml:  tls: ${member}`,
+    ...(hasMachines ? [] : [`Copy ${member} to each host, and name it in reknit.yaml:  tls: ${member}`]),
     `Keep ${join(dir, 'authority')} off the members: its key signs certificates.`,
   ];
   const unchanged = ['Everything exists already, and nothing was changed. To extend the certificates:  reknit certs renew'];
@@ -115,7 +146,8 @@ export async function certsRenew(dir: string, options: CertsOptions): Promise<nu
     const old = describe(own.cert)[0]!;
     const isMember = folder === join(dir, 'member');
     const hosts = isMember && options.hosts !== undefined ? withLoopback(options.hosts) : old.hosts;
-    const request = { commonName: old.commonName, purpose: isMember ? 'server' : 'client', hosts, notAfter, key } as const;
+    const purpose = isMember || machinesIn(dir).includes(folder) ? 'server' : 'client';
+    const request = { commonName: old.commonName, purpose, hosts, notAfter, key } as const;
     contents.set(own.cert, (await issueCertificate(request, authority)).cert);
     if (authority !== before) contents.set(join(folder, 'ca.pem'), authority.cert);
   }

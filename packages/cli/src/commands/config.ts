@@ -56,9 +56,10 @@ function verdict({ warnings, obstacles }: Readonly<Record<'warnings' | 'obstacle
 
 function describe(heading: string, { cluster, components, fleet, backup }: File): void {
   const terminal = createTerminal();
-  const nodes = cluster === undefined ? 'no nodes of a store' : plural(cluster.nodes ?? 3, 'node');
-  terminal.line(`${heading}: ${nodes}, ${plural(components.length, 'component')}`);
   const hosts = Object.keys(fleet?.hosts ?? {});
+  const nodes =
+    cluster === undefined ? 'no nodes of a store' : plural(cluster.perHost ? hosts.length : (cluster.nodes ?? 3), 'node');
+  terminal.line(`${heading}: ${nodes}, ${plural(components.length, 'component')}`);
   if (hosts.length > 0) terminal.line(`  on ${plural(hosts.length, 'host')}: ${hosts.join(', ')}`);
   if (backup !== undefined) terminal.line(`  ${describeBackup(backup)}`);
   for (const line of describeComponents(components)) terminal.line(`  ${line}`);

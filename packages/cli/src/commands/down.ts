@@ -1,5 +1,7 @@
 // `reknit down`: stops everything of a data directory in order, whether `reknit up` and the agent still run or not.
+import { takeSystemd } from '@reknit/host/systemd';
 import { deploymentIn, nearestDirectory } from '../cluster/deployment.js';
+import { announceStopping } from '../cluster/stop-time.js';
 import { SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { EXIT } from '../exit-codes.js';
 import { note } from '../output/events.js';
@@ -11,6 +13,7 @@ export async function down({ data, json = false }: { readonly data?: string; rea
   const terminal = json ? silentTerminal() : createTerminal();
   const deployment = deploymentIn(nearestDirectory(data));
   const { dataDir } = deployment;
+  await announceStopping(takeSystemd(process.env), dataDir);
   const wasRunning = await SupervisedCluster.shutDown(deployment, `reknit down (${userName()})`, (text) => note(terminal, text));
   terminal.line(wasRunning ? `  Stopped. The data is in ${dataDir}.` : `  Nothing runs in ${dataDir}.`);
   if (json) jsonDocument({ format: 1, dataDir, wasRunning });

@@ -1,12 +1,14 @@
 // The part that `up` and `run` share: they run everything under one agent in the foreground and print its events, until a signal
 // stops all of it in order.
 import { isDeepStrictEqual } from 'node:util';
-import { componentsDirectory } from '@reknit/host/agent';
+import { componentsDirectory, exposedSecretWarning } from '@reknit/host/agent';
+import { type Systemd, takeSystemd } from '@reknit/host/systemd';
 import type { EngineEvent } from '@reknit/recovery';
 import { reasonOf } from '../cli-error.js';
 import { readAgentConfig } from '../cluster/agent-config.js';
 import { readLastUp } from '../cluster/last-up.js';
-import type { Layout } from '../cluster/layout.js';
+import { type Layout, secretPath } from '../cluster/layout.js';
+import { announceStopping } from '../cluster/stop-time.js';
 import { livesOn, type OpenSettings, SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { EXIT } from '../exit-codes.js';
 import { instanceRows, instanceTable } from '../output/components.js';
@@ -35,15 +37,21 @@ export interface Foreground {
 
 /** A service manager signals this command first and all other processes right after it. They must not be signalled twice. */
 const GROUP_SIGNAL_MS = 200;
+/** systemd hears that the service is ready after this time at the latest, because the agent looks after what is still starting. */
+const READY_AFTER_MS_MAX = 15_000;
 
 export async function runInForeground({ dataDir, layout, settings }: ForegroundOptions, show: Foreground): Promise<number> {
   const { terminal, json, command, about } = show;
   const stop = untilStopped(() => livesOn(dataDir));
+  const systemd = takeSystemd(process.env);
+  systemd?.feedWatchdog();
   const say = (event: EngineEvent): void => (json ? jsonLine({ kind: 'event', event }) : printEvent(terminal, event));
   terminal.line(`${terminal.paint.bold(command)}  ${about}`);
   terminal.line();
   const tell = (text: string): void => (json ? jsonLine({ kind: 'note', at: Date.now(), text }) : note(terminal, text));
   if (show.hint !== undefined) tell(show.hint);
+  const exposed = exposedSecretWarning(settings.host?.secretFile ?? secretPath(dataDir));
+  if (exposed !== undefined) tell(`warning: ${exposed}`);
   const { cluster, agent, wasRunning } = await SupervisedCluster.open(dataDir, layout, settings, {
     onEvent: say,
     onNote: tell,
@@ -59,6 +67,7 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
       // A cluster that ran before this command can be watched and stopped from here in any state.
       tell(reasonOf(error));
     });
+    if (systemd !== undefined) void announceReady(systemd, isReady, stop.ended, tell);
     const first = await Promise.race([isReady.then(() => undefined), stop.ended]);
     // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
@@ -73,7 +82,22 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
     tell(livesOn(dataDir));
     return EXIT.ok;
   }
-  return await finish(cluster, end, show);
+  const announced = end.kind === 'signal' ? announceStopping(systemd, dataDir) : undefined;
+  const code = await finish(cluster, end, show);
+  await announced;
+  return code;
+}
+
+async function announceReady(
+  systemd: Systemd,
+  settled: Promise<void>,
+  ended: Promise<CommandEnd>,
+  tell: (text: string) => void,
+): Promise<void> {
+  const outcome = await Promise.race([settled, sleep(READY_AFTER_MS_MAX), ended]).catch(() => 'failed');
+  if (outcome !== undefined) return;
+  const cause = await systemd.notify('--ready', '--status=The agent runs; see  reknit status');
+  if (cause !== undefined) tell(`cannot send READY=1 to systemd: ${cause}; put systemd-notify in PATH, or use Type=exec`);
 }
 
 async function showReady(

@@ -2,19 +2,21 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
-import type { Fleet, ReknitFile } from '@reknit/host/components';
+import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { CliError } from '../cli-error.js';
 import { findAgent } from '../cluster/agent-launcher.js';
 import { DATA_DEFAULT } from '../cluster/deployment.js';
 import { componentsOn, type FleetHost, hostAddressesOf, hostIn } from '../cluster/fleet-host.js';
 import {
   type HostAddress,
+  isPerHost,
   isSecure,
   type Layout,
   type LayoutSettings,
   planLayout,
   readLayout,
   refuseContradiction,
+  withNodePerHost,
 } from '../cluster/layout.js';
 import { completeSettings, readSettingsFile } from '../cluster/settings.js';
 import { EXIT } from '../exit-codes.js';
@@ -37,13 +39,13 @@ const NO_FILE: ReknitFile = { cluster: {}, components: [] };
 export async function up(options: UpOptions): Promise<number> {
   const { file, json = false, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
-  const { pages, tls } = read;
+  const { pages, tls, metricsPort } = read;
   const { dataDir, layout, host, components } = planUp(read, rest);
   const hint = unreadFileHint(file);
   if (layout.nodes.length + components.length === 0) await requireAgent(dataDir, hint);
   const declared = file === undefined ? {} : { components, backup: read.backup };
   return await runInForeground(
-    { dataDir, layout, settings: { ...declared, host, tls, ...(pages === undefined ? {} : { pages }) } },
+    { dataDir, layout, settings: { ...declared, host, tls, metricsPort, ...(pages === undefined ? {} : { pages }) } },
     {
       command: 'reknit up',
       about: aboutBoth(layout, components, dataDir),
@@ -69,8 +71,24 @@ export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Omi
   const components = host === undefined ? read.components : componentsOn(host.gossip.host, read.components);
   const dataDir = resolve(data ?? dataInFile ?? DATA_DEFAULT);
   const given = cluster === undefined && flags.nodes === undefined ? undefined : { ...cluster, ...flags };
-  const layout = layoutFor(dataDir, given, recordsFor(fleet, flags.store));
+  const records = recordsFor(fleet, flags.store);
+  if (cluster !== undefined) refuseOtherPlacement(dataDir, cluster, flags);
+  const planned = layoutFor(dataDir, given, records);
+  const layout = cluster?.perHost ? withNodePerHost(planned, records.seats ?? []) : planned;
   return { dataDir, layout: read.tls === undefined ? layout : secured(dataDir, layout), host, components };
+}
+
+/** The nodes of the two kinds of cluster have different names, so neither finds the other's data. */
+function refuseOtherPlacement(dataDir: string, { perHost }: ClusterSettings, flags: Partial<LayoutSettings>): void {
+  if (perHost && (flags.nodes ?? flags.portStep) !== undefined)
+    throw new CliError('the file has  nodes: per-host', 'leave --nodes and --port-step out', EXIT.usage);
+  const existing = readLayout(dataDir);
+  if (existing === undefined || isPerHost(existing) === (perHost ?? false)) return;
+  throw new CliError(
+    `the cluster in ${dataDir} was made ${perHost ? 'without' : 'with'}  nodes: per-host`,
+    'keep it so in the file, or make another cluster with --data DIR',
+    EXIT.usage,
+  );
 }
 
 /** The members of an existing cluster have stored each other's peer URLs, so a restart cannot change their scheme. */

@@ -10,6 +10,6 @@ export async function freeLoopbackPorts(count: number): Promise<readonly number[
   for (;;) {
     const first = FIRST + Math.floor(Math.random() * (COUNT - count));
     const ports = Array.from({ length: count }, (_, at) => first + at);
-    if ((await Promise.all(ports.map(isFree))).every(Boolean)) return ports;
+    if ((await Promise.all(ports.map((port) => isFree(port)))).every(Boolean)) return ports;
   }
 }

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { printable, printableJson } from '@reknit/base';
 import type { Logger } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
+import { takeSystemd } from '../systemd.js';
 import { parseAgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { runAgent } from './run-agent.js';
@@ -17,6 +18,8 @@ export interface AgentCommandOptions {
 export async function runAgentCommand(configFile: string, { json = false }: AgentCommandOptions = {}): Promise<number> {
   let endWatchdog = (): void => undefined;
   let isSignalled = false;
+  // Only `reknit up` speaks to systemd. A program that inherited its socket could declare the whole service stopped.
+  takeSystemd(process.env);
   try {
     const config = parseAgentConfig(readConfig(configFile));
     const runtime = createNodeRuntime({ log: stderrLogger() });

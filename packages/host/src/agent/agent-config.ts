@@ -83,6 +83,7 @@ export function parseAgentConfig(text: string): AgentConfig {
   refuseDuplicates(nodes, 'dataDir');
   const endpoints = root.clientEndpoints === undefined ? nodes.map((node) => node.clientUrl) : texts(root, 'clientEndpoints');
   const tls = root.tls === undefined ? undefined : parseTls(asObject(root.tls, 'tls'));
+  const gossip = root.gossip === undefined ? undefined : parseGossip(asObject(root.gossip, 'gossip'), tls);
   return {
     dataDir: textOf(root, 'dataDir'),
     nodes,
@@ -95,10 +96,10 @@ export function parseAgentConfig(text: string): AgentConfig {
     ...optional('observer', root.observer === undefined ? undefined : textOf(root, 'observer')),
     ...optional('store', root.store === undefined ? undefined : parseStore(asObject(root.store, 'store'))),
     ...optional('pages', root.pages === undefined ? undefined : list(root, 'pages').map(parsePage)),
-    ...optional('gossip', root.gossip === undefined ? undefined : parseGossip(asObject(root.gossip, 'gossip'), tls)),
+    ...optional('gossip', gossip),
     ...optional('tls', tls),
     ...optional('backup', parseBackup(root.backup)),
-    ...optional('metricsListen', root.metricsListen === undefined ? undefined : metricsAddressOf(root, tls)),
+    ...optional('metricsListen', root.metricsListen === undefined ? undefined : metricsAddressOf(root, tls, gossip)),
     ...optional('revision', root.revision === undefined ? undefined : revisionOf(root)),
     ...optional('previous', root.previous === undefined ? undefined : parsePrevious(asObject(root.previous, 'previous'))),
     ...optional('rollout', root.rollout === undefined ? undefined : parseRollout(asObject(root.rollout, 'rollout'))),
@@ -262,10 +263,10 @@ function textOf(object: Json, field: string, where?: string): string {
   return value;
 }
 
-function metricsAddressOf(object: Json, tls: CertificateFiles | undefined): string {
+function metricsAddressOf(object: Json, tls: CertificateFiles | undefined, gossip: GossipConfig | undefined): string {
   const field = 'metricsListen';
   const address = textOf(object, field);
-  if ((!isLoopback(address) && tls === undefined) || !/:\d{1,5}$/.test(address))
+  if ((!isLoopback(address) && tls === undefined && gossip?.insecure !== true) || !/:\d{1,5}$/.test(address))
     throw bad(field, `is "${address}": expected an address of this machine, 127.0.0.1:PORT`);
   return address;
 }

@@ -1,4 +1,4 @@
-export { followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
+export { exposedSecretWarning, followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
 export { runAgentCommand } from './agent-command.js';
 export { type AgentConfig, type GossipConfig, parseAgentConfig } from './agent-config.js';
 export { AgentError, type AgentErrorCode } from './agent-error.js';

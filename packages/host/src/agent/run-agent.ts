@@ -10,7 +10,7 @@ import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@r
 import type { Runtime } from '@reknit/runtime';
 import { isLoopback } from '../member/loopback.js';
 import { findOwnershipProblem } from '../own-directory.js';
-import { followSecretFile } from '../secret-file.js';
+import { exposedSecretWarning, followSecretFile } from '../secret-file.js';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
 import { AgentError } from './agent-error.js';
@@ -65,6 +65,8 @@ export async function runAgent(
   configFile?: string,
 ): Promise<RunningAgent> {
   const secret = followSecretFile(config.secretFile, readSecret(config.secretFile));
+  const exposed = exposedSecretWarning(config.secretFile);
+  if (exposed !== undefined) runtime.log.log('warn', exposed);
   const tls = openAgentTls(config, runtime.log);
   const objection = findOwnershipProblem(agentDirectory(config.dataDir));
   if (objection !== undefined) throw new AgentError('bad-config', `${objection.cause}; ${objection.cure}`);
@@ -132,6 +134,14 @@ export async function runAgent(
     warn: (text) => runtime.log.log('warn', text),
   });
   if (metricsUrl === undefined) runtime.log.log('warn', 'no port is free for the metrics');
+  else if (
+    config.metricsListen !== undefined &&
+    ![':0', `:${new URL(metricsUrl).port}`].some((port) => config.metricsListen?.endsWith(port))
+  )
+    runtime.log.log(
+      'warn',
+      `cannot listen on ${config.metricsListen}, so the metrics are at ${metricsUrl}; free that port and restart the agent`,
+    );
   const found = metricsUrl === undefined ? {} : { metricsUrl };
   const elsewhere = config.store === undefined ? {} : { store: config.store.endpoints };
   const address = controlAddress(config.dataDir);
@@ -210,11 +220,11 @@ function openStore({ store, clientEndpoints, tls }: AgentConfig, secret: Cluster
 }
 
 /** The port that the last agent had is the one that scrapers know. */
-function metricsAddresses({ dataDir, metricsListen, tls }: AgentConfig): readonly string[] {
+function metricsAddresses({ dataDir, metricsListen, tls, gossip }: AgentConfig): readonly string[] {
   const last = readAgentFile(dataDir)?.metricsUrl;
   return [metricsListen, last === undefined ? undefined : new URL(last).host]
     .filter((address) => address !== undefined)
-    .filter((address) => tls !== undefined || isLoopback(address));
+    .filter((address) => tls !== undefined || isLoopback(address) || (address === metricsListen && gossip?.insecure === true));
 }
 
 function settingsOf({ soakMs, verifyTimeoutMs, probeEveryMs }: AgentConfig): Partial<typeof ENGINE_DEFAULTS> {

@@ -4,10 +4,16 @@ import { PORT_MAX } from './units.js';
 import type { Field, Fields } from './yaml-reader.js';
 
 const PROTOCOLS = ['raft', 'paxos', 'zab'] as const;
+const PER_HOST = 'per-host';
+export const NODES_MAX = 9;
 
 /** Holds only the settings that the file states. */
 export interface ClusterSettings {
   readonly nodes?: number;
+  /** It is set by `nodes: per-host`: each host of the fleet runs one node with the host's name, and all have the same ports. */
+  readonly perHost?: true;
+  /** With `existing`, a node that has no data joins the running cluster. It applies to `perHost`. */
+  readonly state?: 'new' | 'existing';
   readonly protocol?: (typeof PROTOCOLS)[number];
   readonly clientPort?: number;
   readonly portStep?: number;
@@ -16,7 +22,7 @@ export interface ClusterSettings {
   readonly replaceAfterMs?: number;
 }
 
-const KEYS: readonly Exclude<keyof ClusterSettings, 'replaceAfterMs'>[] = [
+const KEYS: readonly Exclude<keyof ClusterSettings, 'replaceAfterMs' | 'perHost' | 'state'>[] = [
   'nodes',
   'protocol',
   'clientPort',
@@ -31,27 +37,38 @@ export function readCluster(root: Fields, wanted: 'always' | 'when asked for'): 
   const isDeclared = root.has('cluster');
   if (isDeclared) for (const key of atTop) root.failAt(key, 'stands beside cluster: expected it below cluster');
   if (!isDeclared && atTop.length === 0 && wanted === 'when asked for') return undefined;
-  if (!isDeclared) return readSettings(root);
+  if (!isDeclared) return readSettings(root, countOf(root));
   for (const key of atTop) root.get(key);
   const fields = clusterFields(field);
   if (fields === undefined) return {};
-  const settings = readSettings(fields);
+  const perHost = fields.get('nodes').source === PER_HOST;
+  const settings = readSettings(fields, perHost ? { perHost } : countOf(fields));
+  const state = fields.get('state').oneOf(['new', 'existing']);
+  if (!perHost && state !== undefined) fields.failAt('state', `applies only to  nodes: ${PER_HOST}`);
+  for (const key of ['portStep', 'replaceAfter'])
+    if (perHost && fields.has(key)) fields.failAt(key, `does not apply to  nodes: ${PER_HOST} : remove it`);
   const replaceAfterMs = fields.get('replaceAfter').duration({ minMs: 1000 });
   fields.close();
-  return replaceAfterMs === undefined ? settings : { ...settings, replaceAfterMs };
+  return { ...settings, ...(state === undefined ? {} : { state }), ...(replaceAfterMs === undefined ? {} : { replaceAfterMs }) };
 }
 
 /** An empty `cluster:` asks for the defaults. */
 const clusterFields = (field: Field): Fields | undefined => field.fields('a map such as { nodes: 3, protocol: raft }');
 
-function readSettings(fields: Fields): ClusterSettings {
-  const nodes = fields.get('nodes').whole(1, 9);
+function countOf(fields: Fields): ClusterSettings {
+  const field = fields.get('nodes');
+  if (field.closestWord([PER_HOST]) !== undefined) return field.wrong(`a number, or ${PER_HOST} below  cluster:`) ?? {};
+  const nodes = field.whole(1, NODES_MAX);
+  return nodes === undefined ? {} : { nodes };
+}
+
+function readSettings(fields: Fields, count: ClusterSettings): ClusterSettings {
   const protocol = fields.get('protocol').oneOf(PROTOCOLS);
   const clientPort = fields.get('clientPort').whole(1, PORT_MAX - 1);
   const portStep = fields.get('portStep').whole(2, 10_000);
   const dashboardPort = fields.get('dashboardPort').whole(1, PORT_MAX);
   return {
-    ...(nodes === undefined ? {} : { nodes }),
+    ...count,
     ...(protocol === undefined ? {} : { protocol }),
     ...(clientPort === undefined ? {} : { clientPort }),
     ...(portStep === undefined ? {} : { portStep }),

@@ -3,15 +3,16 @@
 // with its position.
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { ProcessComponent } from '@reknit/drivers';
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { CertificateFiles, PageSpec } from '../agent/agent-config.js';
 import { type BackupSettings, isInS3 } from '../agent/backup/settings.js';
 import { readBackup } from './backup.js';
-import { type ClusterSettings, readCluster } from './cluster.js';
+import { type ClusterSettings, NODES_MAX, readCluster } from './cluster.js';
 import { type DeclaredComponent, type FileContext, readComponent } from './component.js';
 import { type Fleet, readFleet } from './fleet.js';
 import { readPage } from './pages.js';
 import { readCertificateFiles } from './tls.js';
+import { PORT_MAX } from './units.js';
 import { type Field, type Fields, type Problem, YamlReader } from './yaml-reader.js';
 
 export interface ReknitFile {
@@ -28,6 +29,8 @@ export interface ReknitFile {
   readonly tls?: CertificateFiles;
   /** The continuous backup of the nodes' data. */
   readonly backup?: BackupSettings;
+  /** The port of the agent's metrics, at the host's address in a fleet and on the loopback otherwise. */
+  readonly metricsPort?: number;
 }
 
 export type ReadFile =
@@ -83,6 +86,8 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
   const backupField = fields.get('backup');
   const backup = fields.has('backup') ? readBackup(backupField, directory) : undefined;
   if (backup !== undefined) checkBackup(fields, backup, { fleet, cluster });
+  if (cluster?.perHost) refuseUnfitHosts(fields, fleet, declared);
+  const metricsPort = fields.get('metrics').whole(1, PORT_MAX);
   // As in Compose files, such keys hold what is merged in elsewhere.
   for (const name of fields.names) if (name.startsWith('x-')) fields.ignore(name);
   fields.close();
@@ -97,6 +102,7 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
     ...(data === undefined ? {} : { data }),
     ...(tls === undefined ? {} : { tls }),
     ...(fleet === undefined ? {} : { fleet }),
+    ...(metricsPort === undefined ? {} : { metricsPort }),
     ...(cluster === undefined ? {} : { cluster }),
     ...(pages.length === 0 ? {} : { pages }),
     ...(backup === undefined ? {} : { backup }),
@@ -133,11 +139,27 @@ function refuseStrayNodes(fields: Fields, fleet: Fleet | undefined, cluster: Clu
     );
   if (cluster !== undefined && fleet.store !== undefined)
     fields.failAt('cluster', 'stands beside a fleet with a store: expected one of them');
-  if (cluster !== undefined && hosts < nodes)
+  if (cluster !== undefined && !cluster.perHost && hosts < nodes)
     fields.failAt('cluster', `has ${nodes} nodes for ${hosts} hosts: expected a host for each, and one more for each spare`);
   // A node takes its ports along.
   if (cluster !== undefined && new Set(addresses).size < hosts)
     fields.failAt('fleet', 'has hosts that share an address: expected one of its own for each, so that a node can move');
+}
+
+/** A node's name is also that of its directory, beside these entries of the data directory, and that of a subject. */
+const RESERVED_NAME = /^(agent|backup|components|secret|store)$|^secret\.|\.(json|log|new)$/;
+
+function refuseUnfitHosts(fields: Fields, fleet: Fleet | undefined, declared: readonly DeclaredComponent[]): void {
+  const names = Object.keys(fleet?.hosts ?? {});
+  if (!fields.has('fleet')) fields.failAt('cluster', 'has a node per host, but there is no  fleet:  that lists the hosts');
+  if (names.length > NODES_MAX)
+    fields.failAt('fleet', `has ${names.length} hosts with a node each: expected ${NODES_MAX} at the most`);
+  const subjects = declared.flatMap(({ component }) => [component.name, ...subjectsOf(component)]);
+  for (const name of names.filter((each) => RESERVED_NAME.test(each) || subjects.includes(each)))
+    fields.failAt(
+      'fleet',
+      `has the host "${name}", whose node would share its name with a component or a part of Reknit: rename one`,
+    );
 }
 
 function readComponents(field: Field, fileContext: FileContext): readonly DeclaredComponent[] {

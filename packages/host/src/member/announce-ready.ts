@@ -1,13 +1,10 @@
 // Tells scripts and systemd that the member serves clients. Scripts wait for etcd's exact log messages, so these must not change.
-import { execFile } from 'node:child_process';
 import type { Logger } from '@reknit/runtime';
+import type { Systemd } from '../systemd.js';
 import { splitUrl } from './flags/flag-values.js';
 import type { MemberSettings } from './flags/settings.js';
 
-/** systemd-notify waits up to five seconds for systemd to read its message. */
-const NOTIFY_TIMEOUT_MS = 10_000;
-
-export function announceReady(log: Logger, { listeners }: MemberSettings, id: bigint): void {
+export function announceReady(log: Logger, { listeners }: MemberSettings, id: bigint, systemd: Systemd | undefined): void {
   const memberId = id.toString(16);
   log.log('info', 'published local member to cluster through raft', { memberId });
   for (const { secure, address } of [...listeners.clientUrls, ...listeners.httpUrls].map(splitUrl)) {
@@ -18,19 +15,11 @@ export function announceReady(log: Logger, { listeners }: MemberSettings, id: bi
   }
   const clients = listeners.clientUrls.map((url) => splitUrl(url).address);
   log.log('info', 'ready to serve client requests', { clients, memberId });
-  notifySystemd(log);
+  if (systemd !== undefined) void notifySystemd(log, systemd);
 }
 
-/**
- * Node cannot write to a Unix datagram socket, so `systemd-notify` sends `READY=1`. Only as root can it send in the name of its
- * parent; otherwise the unit needs `NotifyAccess=all`. A member that an agent has launched is not the unit's main process.
- */
-function notifySystemd(log: Logger): void {
-  const { NOTIFY_SOCKET = '', REKNIT_LAUNCH } = process.env;
-  if (NOTIFY_SOCKET === '' || REKNIT_LAUNCH !== undefined) return;
-  execFile('systemd-notify', ['--ready'], { timeout: NOTIFY_TIMEOUT_MS }, (error) => {
-    if (error === null)
-      return log.log('info', 'sent READY=1 to systemd; if the unit keeps activating, it needs NotifyAccess=all');
-    log.log('error', 'cannot send READY=1 to systemd; put systemd-notify in PATH, or use Type=exec', { cause: error.message });
-  });
+async function notifySystemd(log: Logger, systemd: Systemd): Promise<void> {
+  const cause = await systemd.notify('--ready');
+  if (cause === undefined) log.log('info', 'sent READY=1 to systemd; if the unit keeps activating, it needs NotifyAccess=all');
+  else log.log('error', 'cannot send READY=1 to systemd; put systemd-notify in PATH, or use Type=exec', { cause });
 }

@@ -16,6 +16,7 @@ import {
   servicesOf,
 } from '@reknit/store';
 import { loadNativeChecksum } from '../native-checksum.js';
+import { takeSystemd } from '../systemd.js';
 import { openMemberTls } from '../tls/member-tls.js';
 import { announceReady } from './announce-ready.js';
 import { chooseBootstrap } from './bootstrap.js';
@@ -37,6 +38,9 @@ import { stopMember, withStopSignal } from './shutdown.js';
 export async function serveMember(settings: MemberSettings, warnings: FlagWarning[]): Promise<number> {
   const { dataDirectory } = settings;
   tuneHeap();
+  // A member that an agent has launched is not the unit's main process.
+  const systemd = process.env.REKNIT_LAUNCH === undefined ? takeSystemd(process.env) : undefined;
+  systemd?.feedWatchdog();
   const log = openLogger(settings.log, { member: settings.name });
   const exitCode = settings.faultSwitches ? exitDueAtStart(dataDirectory) : undefined;
   if (exitCode !== undefined) {
@@ -73,7 +77,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     });
     const ready = (): void => {
       if (!isNew && !bootstrap.recorded) record();
-      announceReady(log, settings, member.self.id);
+      announceReady(log, settings, member.self.id, systemd);
     };
     const metrics = new MemberMetrics();
     const member = new StoreMember(runtime, { ...options, meters: metrics.meters }, { ready, failed: fail });
@@ -100,6 +104,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
 
     const outcome = await Promise.race([failed, signalled]);
     if (outcome instanceof StartError) throw outcome;
+    void systemd?.notify('STOPPING=1');
     await stopMember(member, server);
     recordExit(`signal ${outcome}`);
     log.log('info', 'closed etcd server');

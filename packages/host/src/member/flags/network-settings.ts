@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import type { RotatingSecret } from '@reknit/base';
 import type { InitialMember, ProtocolName } from '@reknit/store';
-import { followSecretFile, SECRET_BYTES_MIN } from '../../secret-file.js';
+import { exposedSecretWarning, followSecretFile, SECRET_BYTES_MIN } from '../../secret-file.js';
 import { isLoopback } from '../loopback.js';
 import { FlagError, normalizeUrl, splitUrl } from './flag-values.js';
 import type { Flags, FlagWarning } from './given-flags.js';
@@ -20,6 +20,8 @@ export function readNetworkSettings(flags: Flags, warnings: FlagWarning[]): Netw
     refusePlainBeyondLoopback([...listeners.clientUrls, ...listeners.httpUrls, ...membership.listenPeerUrls]);
   const advertiseClientUrls = unlessEmpty(flags.list('advertise-client-urls')) ?? listeners.clientUrls;
   warnings.push(...wildcardWarnings(advertiseClientUrls, '--advertise-client-urls'));
+  const exposed = exposedSecretWarning(flags.text('secret-file'));
+  if (exposed !== undefined) warnings.push({ message: 'the secret is not private', setting: '--secret-file', reason: exposed });
   return { listeners, advertiseClientUrls, membership };
 }
 

@@ -1,0 +1,56 @@
+# Five alerts that are worth waking somebody. What Reknit heals by itself raises none. The runbooks come with the package.
+groups:
+  - name: reknit
+    rules:
+      - alert: ReknitNoQuorum
+        expr: |
+          count by (cluster) (up{job="reknit-member"})
+            unless max by (cluster) (etcd_server_has_leader{job="reknit-member"}) == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: No member of {{ $labels.cluster }} has a leader, so every write fails.
+          runbook: docs/runbooks/quorum-lost.md
+
+      # A machine that reboots is back within this time.
+      - alert: ReknitMachineLost
+        expr: |
+          count by (cluster, host) (up{job=~"reknit-member|reknit-agent"} == 0 or etcd_server_has_leader{job="reknit-member"} == 0)
+            and on (cluster) max by (cluster) (etcd_server_has_leader{job="reknit-member"}) == 1
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: The member or the agent on {{ $labels.host }} is down or cut off, and the next failure may stop {{ $labels.cluster }}.
+          runbook: docs/runbooks/full-partition.md
+
+      - alert: ReknitNeedsOperator
+        expr: sum by (cluster, host) (reknit_open_incidents{job="reknit-agent", phase=~"escalated|awaiting-approval"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: The agent on {{ $labels.host }} cannot go on with a repair by itself. "reknit incidents" shows it.
+          runbook: docs/runbooks/README.md
+
+      - alert: ReknitStoreFull
+        expr: |
+          count by (cluster, host) (
+            reknit_store_alarm{job="reknit-member", alarm="nospace"} == 1
+            or etcd_mvcc_db_total_size_in_use_in_bytes{job="reknit-member"} / (etcd_server_quota_backend_bytes{job="reknit-member"} > 0) > 0.9
+          )
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: The member on {{ $labels.host }} has little or no room, so writes fail or soon will.
+          runbook: docs/runbooks/disk-full.md
+
+      # These metrics exist only if reknit.yaml has "backup:".
+      - alert: ReknitBackupBroken
+        expr: |
+          max by (cluster) (reknit_backup_active{job="reknit-agent"}) == 0
+            or max by (cluster) (reknit_backup_lag_seconds{job="reknit-agent"}) > 300
+            or max by (cluster) (reknit_backup_problem{job="reknit-agent"}) == 1
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: The backup of {{ $labels.cluster }} does not run, is behind or cannot be restored.
+          runbook: docs/runbooks/backup.md
