@@ -40,7 +40,7 @@ const SLOW = [
   'packages/simulator/test/{browser/browser,checkers/linearizability.property,faults/disks,partial-connectivity}.test.ts',
   'packages/store/test/{busy-links,disk-full,group-turns,healed-cut,health/silent-leader,leases/expiry,lost-write}.test.ts',
   'packages/store/test/{reconfiguration/members,reconfiguration/random,reconfiguration/rules,reconfiguration/withdrawal}.test.ts',
-  'packages/store/test/{unsafe-recovery,watch-answers}.test.ts',
+  'packages/store/test/{restore/restored-cluster,unsafe-recovery,watch-answers}.test.ts',
   'packages/wal/test/{crash,damage}.test.ts',
   'tests/{linear-parsers,node-start,run-tests}.test.ts',
 ];

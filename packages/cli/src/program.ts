@@ -10,6 +10,7 @@ import { addDesiredState } from './commands/declare-desired-state.js';
 import { addMachines } from './commands/declare-machines.js';
 import { addMember, addProtocol, addUpgrade } from './commands/declare-membership.js';
 import { addOperations } from './commands/declare-operations.js';
+import { addRestore } from './commands/declare-restore.js';
 import { addRing } from './commands/declare-ring.js';
 import { addTrust } from './commands/declare-trust.js';
 import { DRILL_WORDS, parseSubject } from './drill/subjects.js';
@@ -77,6 +78,7 @@ function createProgram(done: Done): Command {
   addMachines(program, done);
   addCerts(program, done);
   addTrust(program, done);
+  addRestore(program, done);
   addPause(program, done);
   addBundle(program, done);
   addDemo(program, done);

@@ -130,8 +130,9 @@ export class Caller {
   }
 
   /** The opener reports how it went, by `succeeded` or `failed`. Throws an EtcdError if the metadata hook fails. */
-  stream({ endpoint, path, metadata }: StreamRequest, token: string | undefined, handlers: StreamHandlers): OpenStream {
-    const request = { endpoint, path, metadata: { ...this.#metadata(endpoint, path, token), ...metadata } };
+  stream(given: StreamRequest, token: string | undefined, handlers: StreamHandlers): OpenStream {
+    const { endpoint, path, metadata } = given;
+    const request = { ...given, metadata: { ...this.#metadata(endpoint, path, token), ...metadata } };
     return this.#options.transport.stream(request, handlers);
   }
 

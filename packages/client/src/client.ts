@@ -16,6 +16,7 @@ import { createNodeTransport } from './node/transport.js';
 import { type ClientOptions, resolveOptions } from './options.js';
 import { prefixedContext } from './prefix.js';
 import { provingTransport } from './proof.js';
+import { streamSnapshot } from './snapshot.js';
 import type { ConnectionEvent } from './transport.js';
 import type { Codec } from './values/codecs.js';
 import { type TextValues, textValuesOf, type Values, valuesOf } from './values/values.js';
@@ -154,6 +155,21 @@ export interface Client extends KeyClient, AsyncDisposable {
   readonly cluster: ClusterClient;
   readonly configuration: ConfigurationClient;
   /**
+   * Streams the file of `etcdctl snapshot save` from one member, as fast as it is read. A stream that breaks is not resumed.
+   * `timeoutMs` limits the wait for each chunk, and is 60 s by default.
+   *
+   * @example
+   * ```ts
+   * import { startCluster } from 'reknit';
+   *
+   * await using cluster = await startCluster({ nodes: 1 });
+   * let bytes = 0;
+   * for await (const chunk of cluster.client().snapshot()) bytes += chunk.length;
+   * console.log(bytes);
+   * ```
+   */
+  snapshot(options?: CallOptions): AsyncIterable<Uint8Array>;
+  /**
    * Calls the listener when the connection to an endpoint is made, or is lost or cannot be made. The client connects when a call
    * needs it, and moves to other endpoints by itself. Returns a function that removes the listener.
    */
@@ -208,6 +224,7 @@ export function createClient(given: ClientOptions = {}): Client {
     maintenance: maintenanceClient(caller),
     cluster: clusterClient(caller),
     configuration: configurationClient(caller),
+    snapshot: (callOptions = {}) => streamSnapshot(caller, callOptions),
     on(type, listener) {
       checkOptions('on', { type, listener }, LISTENER_RULES);
       return transport.onConnectionEvent?.((event) => event.type === type && listener(event)) ?? (() => undefined);

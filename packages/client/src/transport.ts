@@ -33,6 +33,8 @@ export interface StreamRequest {
   /** The method, for example `/etcdserverpb.Watch/Watch`. */
   readonly path: string;
   readonly metadata: Readonly<Record<string, string>>;
+  /** The request of a method in which only the server streams. The client's side ends after it. */
+  readonly onlyMessage?: Uint8Array;
 }
 
 /** How a stream ends by itself. A status of code 0 is its regular end. */

@@ -1,3 +1,4 @@
+export { KEY_BYTES_MAX as NAME_BYTES_MAX } from './bbolt/layout.js';
 export { SnapshotFileError, type SnapshotFileErrorCode } from './errors.js';
 export { readSnapshot } from './read-snapshot.js';
 export { HASH_BYTES, STORAGE_VERSION } from './records.js';

@@ -51,11 +51,8 @@ export interface SnapshotContent extends SnapshotState {
 
 /** What the writer needs. Every `SnapshotContent` is one. */
 export interface WritableContent extends SnapshotState {
-  /**
-   * A source that has worked long without finding a version yields undefined, and the writer then pauses.
-   * @param pass the first pass only measures, so a source need not verify its checksums then
-   */
-  versions(pass: 'measuring' | 'writing'): Iterable<Version | undefined>;
+  /** A source that has worked long without finding a version yields undefined, and the writer then pauses. */
+  versions(): Iterable<Version | undefined>;
 }
 
 export interface SnapshotFile extends SnapshotContent {

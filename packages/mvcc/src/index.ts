@@ -1,6 +1,7 @@
 export { AccessError, CorruptRecordError, DamagedStateError, FormatError, SnapshotError } from './errors.js';
 export { selectsNothing } from './interval.js';
 export { openKeySpace } from './key-space.js';
+export { type LoadOutcome, type LoadSource, loadKeySpace } from './load.js';
 export { type MemoryPagesHome, type MemoryPagesHomeOptions, memoryPagesHome } from './memory-pages.js';
 export type * from './pages.js';
 export type * from './types.js';

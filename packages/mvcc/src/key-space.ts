@@ -8,6 +8,7 @@ import { CompactionJob } from './compaction-job.js';
 import { DeletionJob } from './deletion-job.js';
 import { flushWrites, leftoverRemovals } from './flush.js';
 import { HashJob } from './hash-job.js';
+import { historyOf } from './history.js';
 import { select } from './interval.js';
 import { Layer } from './layer.js';
 import { LeaseTable } from './leases/lease-table.js';
@@ -30,6 +31,7 @@ import type {
   DeleteRangeRequest,
   DeleteRangeResult,
   HashResult,
+  History,
   Job,
   KeySpace,
   KeySpaceOptions,
@@ -343,6 +345,10 @@ class PagedKeySpace implements KeySpace {
 
   snapshot(): SnapshotSource {
     return new ViewSnapshot(this.#readView, this.#stored, this.#pages.sizeBytes().inUse);
+  }
+
+  history(): History {
+    return historyOf(this.#readView, this);
   }
 
   beginInstall(position: AppliedPosition): SnapshotSink {

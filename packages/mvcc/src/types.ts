@@ -326,6 +326,8 @@ export interface KeySpace {
   /** @param revision 0 for the current one */
   hashJob(revision: number): Job<Outcome<HashResult>>;
   snapshot(): SnapshotSource;
+  /** Like a job, it keeps its view until it is closed. */
+  history(): History;
   /** It cancels a defragmentation, and must not be called while `mayInstall` is false. */
   beginInstall(position: AppliedPosition): SnapshotSink;
   /** This is false for the moment in which defragmented pages become current. */
@@ -339,5 +341,28 @@ export interface KeySpace {
   cancelDefragmentation(cause: string): void;
   readonly counts: Readonly<OperationCounts>;
   statistics(): MvccStatistics;
+  close(): void;
+}
+
+/** One version of a key. The key and the value are borrowed until the iterator's next step. */
+export interface HistoryVersion extends Omit<KeyValue, 'modRevision'> {
+  readonly revision: number;
+  readonly sub: number;
+  readonly deleted: boolean;
+}
+
+export interface HistoryState {
+  readonly revision: number;
+  /** It is -1 if the keyspace was never compacted. */
+  readonly compactRevision: number;
+  readonly leases: readonly Pick<Lease, 'id' | 'ttl'>[];
+}
+
+export interface History extends HistoryState {
+  /**
+   * Yields the same versions at every call, in the order of revisions, and undefined where a long search offers a pause. Each
+   * iterator must be finished or returned before `close`. It throws CorruptRecordError.
+   */
+  versions(): Iterable<HistoryVersion | undefined>;
   close(): void;
 }

@@ -26,6 +26,9 @@ export {
   type MemberOptions,
   systemRequestBytesMax,
 } from './options.js';
+export { loadSnapshot, revisionAfterRestore, writeRestoredRecord } from './restore/load-snapshot.js';
+export type { RestoredRecord } from './restore/restored-record.js';
+export { commitSwap, finishSwap, stagingOf } from './restore/swap.js';
 export { StartError, type StartErrorCode } from './start-error.js';
 export { carryOutRecovery } from './unsafe-recovery/carry-out.js';
 export { forceNewCluster } from './unsafe-recovery/force-new-cluster.js';

@@ -2,6 +2,7 @@
 
 import type { ClusterSecret, Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
+import type { Sha256 } from '@reknit/etcd-snapshot';
 import type { PagesHome } from '@reknit/mvcc';
 import type { LogEntry, WalGroupLog } from '@reknit/wal';
 import type { PasswordHasher, TokenOptions } from './auth/adapters.js';
@@ -113,6 +114,8 @@ export interface MemberOptions {
   readonly meters?: MemberMeters;
   /** Returns the CPU time of all threads so far. It distinguishes a blocked event loop from one that waits for a CPU. */
   readonly processorTime?: () => Millis;
+  /** Hashes the snapshots for clients. The default is written in JavaScript, and several times slower than the platform's. */
+  readonly createSha256?: () => Sha256;
   /** Returns the storage for one keyspace's durable tables; `directory` lies within the data directory. */
   pagesHome(keyspace: KeyspaceName, directory: string): PagesHome;
 }

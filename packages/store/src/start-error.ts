@@ -5,6 +5,8 @@ export type StartErrorCode =
   | 'data-directory-unusable'
   | 'data-directory-foreign'
   | 'data-directory-damaged'
+  | 'data-directory-not-empty'
+  | 'restore-differs'
   | 'cluster-already-initialised'
   | 'member-removed'
   | 'not-admitted'

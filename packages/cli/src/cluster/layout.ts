@@ -178,7 +178,7 @@ export function requireUsableDirectory(dataDir: string, layout: Layout): void {
 }
 
 /** Syncs a file or a directory. */
-function sync(path: string): void {
+export function sync(path: string): void {
   const descriptor = openSync(path, 'r');
   try {
     fsyncSync(descriptor);

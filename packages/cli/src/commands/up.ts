@@ -1,6 +1,6 @@
 // `reknit up`: nodes of a store, components, or both, in the foreground under one agent, until a signal.
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { CliError } from '../cli-error.js';
@@ -34,12 +34,13 @@ export interface UpOptions extends Partial<LayoutSettings> {
 
 const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 /** Without a file there are only nodes. */
-const NO_FILE: ReknitFile = { cluster: {}, components: [] };
+export const NO_FILE: ReknitFile = { cluster: {}, components: [] };
 
 export async function up(options: UpOptions): Promise<number> {
   const { file, json = false, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { pages, tls, metricsPort } = read;
+  await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
   const { dataDir, layout, host, components } = planUp(read, rest);
   const hint = unreadFileHint(file);
   if (layout.nodes.length + components.length === 0) await requireAgent(dataDir, hint);
@@ -54,6 +55,11 @@ export async function up(options: UpOptions): Promise<number> {
       hint,
     },
   );
+}
+
+/** The store's code is loaded only if a restore was killed after its commit. */
+async function finishInterruptedRestore(dataDir: string): Promise<void> {
+  if (existsSync(join(dataDir, 'restore.ready'))) (await import('@reknit/host/member')).finishRestore(dataDir);
 }
 
 export interface UpPlan {

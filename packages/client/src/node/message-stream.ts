@@ -40,6 +40,7 @@ export class MessageStream implements OpenStream {
       onClosed();
       if (!this.#cancelled) handlers.onEnd(this.#end());
     });
+    if (request.onlyMessage !== undefined) stream.end(frame(request.onlyMessage));
   }
 
   send(message: Uint8Array): void {

@@ -1,12 +1,14 @@
 // Runs a member inside this process, for tests and for applications that need no server. It is the same store on the same wire as
 // `reknit node`. What ends a member process for good (a failed sync, a broken invariant) ends this process too, because nothing in
 // memory can be trusted then.
+import { createHash } from 'node:crypto';
 import { checkOptions, type Millis, type OptionRules, optionRule, ownValue, utf8Encode } from '@reknit/base';
 import { createFramedServer } from '@reknit/grpc/node';
 import type { Logger, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import {
   carryOutRecovery,
+  finishSwap,
   httpHandler,
   type InitialMember,
   MEMBER_DEFAULTS,
@@ -108,6 +110,7 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
     void stop('at-once');
   };
   const settings = memberOptions(options, writes);
+  finishSwap(runtime.disk, settings.dataDirectory);
   await new Promise<void>((carriedOut, impossible) => {
     carryOutRecovery(runtime, settings, (error) => (error === undefined ? carriedOut() : impossible(error)));
   });
@@ -169,6 +172,7 @@ function memberOptions(options: EmbeddedMemberOptions, writes: PendingWrites): S
     heartbeatInterval: options.heartbeatIntervalMs ?? electionTimeout / 10,
     segmentBytes: SEGMENT_BYTES,
     passwords: new BcryptHasher(),
+    createSha256: () => createHash('sha256'),
     pagesHome: (keyspace, directory) => trackedHome(options.storage.pagesHome(keyspace, directory), writes),
   };
 }

@@ -1,4 +1,5 @@
 // Maps the settings of `reknit node` to the options of the store.
+import { createHash } from 'node:crypto';
 import { derivedSecret } from '@reknit/base';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { addressOfUrl } from '@reknit/runtime';
@@ -28,6 +29,7 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     notServingWhileDefragmenting: settings.defragmentation.stopsServing,
     supervised: process.env.REKNIT_LAUNCH !== undefined,
     processorTime,
+    createSha256: () => createHash('sha256'),
     pagesHome: (_keyspace, directory) => lmdbPagesHome({ directory }),
   };
 }

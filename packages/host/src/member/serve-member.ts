@@ -16,6 +16,7 @@ import {
   servicesOf,
 } from '@reknit/store';
 import { loadNativeChecksum } from '../native-checksum.js';
+import { finishRestore } from '../restore/replace-directory.js';
 import { takeSystemd } from '../systemd.js';
 import { openMemberTls } from '../tls/member-tls.js';
 import { announceReady } from './announce-ready.js';
@@ -47,11 +48,12 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     log.log('error', 'ending: a fault switch says so', { exitCode });
     return exitCode;
   }
+  checkDirectory(dataDirectory);
+  finishRestore(dataDirectory);
   const bootstrap = chooseBootstrap(settings, log, warnings);
   const options = memberOptions(settings, bootstrap);
   if (settings.variables.length > 0) log.log('info', 'using settings from the environment', { variables: settings.variables });
   for (const { message, ...fields } of warnings) log.log('warn', message, fields);
-  checkDirectory(dataDirectory);
   await checkPorts(settings);
   const cause = await loadNativeChecksum();
   if (cause !== undefined) log.log('info', 'computing checksums in JavaScript, which is slower for large values', { cause });

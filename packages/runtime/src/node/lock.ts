@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
 import { basename, dirname } from 'node:path';
+import { mapErrors } from './disk-error.js';
 import { writeOwnFile } from './trusted-files.js';
 
 /**
@@ -24,6 +25,19 @@ export function tryLock(path: string): boolean {
   held.set(name, server);
   writeOwnFile(path, `${process.pid}\n`);
   return true;
+}
+
+/** Takes a lock for a while. Returns the function that gives it back, or says who holds it. Throws DiskError. */
+export function borrowLock(path: string): (() => void) | 'held-here' | 'held-elsewhere' {
+  return mapErrors(path, () => {
+    const name = lockName(path);
+    if (held.has(name)) return 'held-here';
+    if (!tryLock(path)) return 'held-elsewhere';
+    return () => {
+      held.get(name)?.close();
+      held.delete(name);
+    };
+  });
 }
 
 /**

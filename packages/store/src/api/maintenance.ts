@@ -1,4 +1,4 @@
-// etcdserverpb.Maintenance without Snapshot.
+// The unary methods of etcdserverpb.Maintenance. Snapshot is in snapshot.ts.
 
 import type { Millis } from '@reknit/base';
 import {

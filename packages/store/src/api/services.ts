@@ -16,6 +16,7 @@ import { keepAliveHandler } from './lease/keep-alive.js';
 import { leaseMethods } from './lease/lease-service.js';
 import { lockMethods } from './lock.js';
 import { maintenanceMethods } from './maintenance.js';
+import { snapshotHandler } from './snapshot.js';
 import { watchHandler } from './watch/watch-service.js';
 
 /**
@@ -60,6 +61,7 @@ export function servicesOf(member: ApiMember & { readonly isReady: boolean }): S
   add('v3electionpb.Election', electionMethods(member, open));
   services.set('/v3electionpb.Election/Observe', { kind: 'server-stream', handle: observeHandler(member, open) });
   add('etcdserverpb.Maintenance', maintenanceMethods(member));
+  services.set('/etcdserverpb.Maintenance/Snapshot', { kind: 'server-stream', handle: snapshotHandler(member) });
   add('etcdserverpb.Cluster', clusterMethods(member));
   add('reknit.v1.Configuration', configurationMethods(member));
   add('etcdserverpb.Auth', authMethods(member));

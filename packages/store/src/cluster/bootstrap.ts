@@ -1,7 +1,8 @@
 // Remembers the `--initial-*` flags in the data directory, so that a restart needs none of them, as in etcd. The ids of the members and
 // of the cluster derive from these flags, and so does the default secret. Later changes of members are in configuration.json.
-import { DiskError, type Runtime } from '@reknit/runtime';
+import { type Disk, DiskError, type Runtime } from '@reknit/runtime';
 import type { MemberOptions } from '../options.js';
+import { isRestored, RESTORED, type RestoredRecord } from '../restore/restored-record.js';
 import { StartError } from '../start-error.js';
 import { replaceJsonFile } from '../storage/atomic-file.js';
 import { type Genesis, type Identity, readOwn } from '../storage/data-directory.js';
@@ -24,24 +25,30 @@ export function recordedBootstrap(
   path: string,
   name: string,
 ): Bootstrap | undefined {
-  let identity: Identity | undefined;
-  let record: BootstrapRecord | undefined;
+  let found: RestoredRecord['bootstrap'];
   try {
-    if (!disk.exists(`${path}/${FILE}`)) return undefined;
-    if (readOwn(disk, path, 'genesis.json', (value) => value as Genesis) === undefined) return undefined;
-    identity = readOwn(disk, path, 'identity.json', (value) => value as Identity);
-    record = readOwn(disk, path, FILE, (value) => value as BootstrapRecord);
+    found = readBootstrap(disk, path);
   } catch (error) {
     if (!(error instanceof StartError || error instanceof DiskError)) throw error;
     log.log('warn', 'cannot read how this member was bootstrapped, so the --initial-* flags are used', { cause: error.message });
   }
-  if (identity === undefined || record?.incarnation !== identity.incarnation) return undefined;
-  if (identity.name === name) return { initialCluster: record.initialCluster, token: record.token };
+  if (found === undefined) return undefined;
+  if (found.name === name) return { initialCluster: found.initialCluster, token: found.token };
   throw new StartError(
     'data-directory-foreign',
-    `the data directory ${path} belongs to member ${identity.name}, not to ${name}`,
-    `start it with --name ${identity.name}, or give each member its own --data-dir`,
+    `the data directory ${path} belongs to member ${found.name}, not to ${name}`,
+    `start it with --name ${found.name}, or give each member its own --data-dir`,
   );
+}
+
+/** Before the genesis, only a restore can have fixed the flags. */
+function readBootstrap(disk: Disk, path: string): RestoredRecord['bootstrap'] {
+  if (!disk.exists(`${path}/${FILE}`) || readOwn(disk, path, 'genesis.json', (value) => value as Genesis) === undefined) {
+    return isRestored(disk, path) ? readOwn(disk, path, RESTORED, (value) => (value as RestoredRecord).bootstrap) : undefined;
+  }
+  const identity = readOwn(disk, path, 'identity.json', (value) => value as Identity);
+  const record = readOwn(disk, path, FILE, (value) => value as BootstrapRecord);
+  return identity !== undefined && record?.incarnation === identity.incarnation ? { ...record, name: identity.name } : undefined;
 }
 
 /** The record is a convenience, so a disk that refuses it causes only a warning. */

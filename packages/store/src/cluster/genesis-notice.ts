@@ -1,6 +1,7 @@
 // The JSON notice by which members tell each other about the genesis. Anything but exactly this shape throws MalformedBytesError,
 // which ends the session.
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
+import type { RestoreOrigin } from '../restore/restored-record.js';
 import type { Genesis } from '../storage/data-directory.js';
 import { isProtocolName } from './protocol.js';
 
@@ -9,23 +10,37 @@ export interface GenesisNotice {
   /** The protocol with which the sender would begin the cluster. */
   readonly protocol: string;
   readonly genesis: Genesis | undefined;
+  /** It is undefined unless a restore made the sender's directory. */
+  readonly restored?: RestoreOrigin | undefined;
 }
 
 export const encodeGenesisNotice = (notice: GenesisNotice): Uint8Array => utf8Encode(JSON.stringify(notice));
 
 export function decodeGenesisNotice(bytes: Uint8Array): GenesisNotice {
-  const { incarnation, protocol, genesis } = record(parse(bytes));
+  const { incarnation, protocol, genesis, restored } = record(parse(bytes));
   return {
     incarnation: text(incarnation),
     protocol: text(protocol),
     genesis: genesis === undefined ? undefined : genesisOf(record(genesis)),
+    ...(restored === undefined ? {} : { restored: originOf(record(restored)) }),
   };
 }
 
-function genesisOf({ branch, voters, protocol, started }: Readonly<Record<string, unknown>>): Genesis {
+function originOf({ sha256, revisions, jumpTo }: Readonly<Record<string, unknown>>): RestoreOrigin {
+  if (revisions !== 'jump' && revisions !== 'keep') return malformed();
+  return { sha256: text(sha256), revisions, jumpTo: revision(jumpTo) };
+}
+
+function genesisOf({ branch, voters, protocol, started, jumpTo }: Readonly<Record<string, unknown>>): Genesis {
   if (typeof started !== 'boolean' || !isProtocolName(protocol)) return malformed();
   const entries = Object.entries(record(voters)).map(([id, incarnation]) => [id, text(incarnation)] as const);
-  return { branch: text(branch), voters: Object.fromEntries(entries), protocol, started };
+  return {
+    branch: text(branch),
+    voters: Object.fromEntries(entries),
+    protocol,
+    started,
+    ...(jumpTo === undefined ? {} : { jumpTo: revision(jumpTo) }),
+  };
 }
 
 function parse(bytes: Uint8Array): unknown {
@@ -40,6 +55,8 @@ const record = (value: unknown): Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null ? { ...value } : malformed();
 
 const text = (value: unknown): string => (typeof value === 'string' ? value : malformed());
+
+const revision = (value: unknown): number => (typeof value === 'number' && Number.isSafeInteger(value) ? value : malformed());
 
 function malformed(): never {
   throw new MalformedBytesError('a notice that tells nothing of a genesis');

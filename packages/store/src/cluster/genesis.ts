@@ -2,14 +2,19 @@
 // the genesis (the branch is a hash over all incarnations and the protocol, so all compute the same one) and makes it durable. Replicas take
 // part only once every voter's genesis is known to be durable, or one that already started says so. Thus nothing is ever
 // decided that a voter could later deny, and an emptied directory under a known name is recognised as a new replica.
+//
+// Restored voters begin with data, so they must all be restored from the same snapshot. The branch covers that, too.
 import { sha256 } from '@noble/hashes/sha2.js';
 import { assert, toHex, utf8Encode } from '@reknit/base';
 import type { NodeId, ProtocolName } from '@reknit/consensus';
+import { describeOrigin } from '../restore/restored-record.js';
 import { JOIN_AS_NEW_MEMBER, StartError } from '../start-error.js';
 import type { DataDirectory, Genesis } from '../storage/data-directory.js';
 import { decodeGenesisNotice, encodeGenesisNotice, type GenesisNotice } from './genesis-notice.js';
 import type { ClusterMember } from './identity.js';
 import { checkProtocol, DEFAULT_PROTOCOL } from './protocol.js';
+
+const RESTORE_ALL = 'a restore begins a new cluster: stop all members, and restore each from the same file with the same options';
 
 export interface GenesisEvents {
   /** Sends the notice to every peer again. */
@@ -58,13 +63,15 @@ export class GenesisRound {
 
   /** Returns the notice that each peer gets on a new session and at every change. */
   notice(): Uint8Array {
-    const { identity, genesis } = this.#directory;
-    return encodeGenesisNotice({ incarnation: identity.incarnation, protocol: this.#protocol, genesis });
+    const { identity, genesis, restored: record } = this.#directory;
+    const restored = record && { sha256: record.sha256, revisions: record.revisions, jumpTo: record.jumpTo };
+    return encodeGenesisNotice({ incarnation: identity.incarnation, protocol: this.#protocol, genesis, restored });
   }
 
   /** Throws MalformedBytesError. */
   onNotice(from: NodeId, bytes: Uint8Array): void {
     const notice = decodeGenesisNotice(bytes);
+    if (this.#beginsWithOtherData(notice)) return this.#failOverData(from, notice);
     this.#notices.set(from, notice);
     if (notice.genesis !== undefined) this.#compare(notice.genesis);
     else if (this.#directory.genesis === undefined && notice.protocol !== this.#protocol)
@@ -77,6 +84,13 @@ export class GenesisRound {
   onRefused(detail: string): void {
     if (this.#directory.genesis !== undefined) return;
     this.#fail(detail);
+  }
+
+  /** A peer whose genesis lacks this directory belongs to another cluster, which `#compare` reports. */
+  #beginsWithOtherData({ genesis, restored }: GenesisNotice): boolean {
+    const own = this.#directory;
+    if (own.genesis !== undefined || describeOrigin(restored) === describeOrigin(own.restored)) return false;
+    return own.restored !== undefined || genesis === undefined || genesis.voters[this.#self.nodeId] === own.identity.incarnation;
   }
 
   #compare(theirs: Genesis): void {
@@ -92,20 +106,20 @@ export class GenesisRound {
     else this.#adopt(theirs);
   }
 
-  #adopt({ voters, protocol }: Genesis): void {
+  #adopt({ voters, protocol, jumpTo }: Genesis): void {
     try {
       checkProtocol(this.#wanted, protocol);
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
       return this.#events.failed(error);
     }
-    this.#establish(voters, protocol);
+    this.#establish(voters, protocol, jumpTo);
   }
 
   #advance(): void {
     if (this.#directory.genesis === undefined) {
       const voters = this.#incarnations();
-      if (voters !== undefined) this.#establish(voters, this.#protocol);
+      if (voters !== undefined) this.#establish(voters, this.#protocol, this.#highestJump());
     }
     const genesis = this.#directory.genesis;
     if (genesis === undefined || genesis.started || !this.#allDurable(genesis.branch)) return;
@@ -126,14 +140,20 @@ export class GenesisRound {
     return this.#wanted ?? DEFAULT_PROTOCOL;
   }
 
-  #establish(voters: Readonly<Record<string, string>>, protocol: ProtocolName): void {
+  #establish(voters: Readonly<Record<string, string>>, protocol: ProtocolName, jumpTo: number | undefined): void {
     assert(this.#directory.genesis === undefined, 'a directory has one genesis');
     const lines = Object.keys(voters)
       .sort()
       .map((id) => `${id}:${voters[id]}`);
-    const branch = toHex(sha256(utf8Encode([...lines, protocol].join('\n')))).slice(0, 16);
-    this.#directory.writeGenesis({ branch, voters, protocol, started: false });
+    const restore = jumpTo === undefined ? [] : [describeOrigin(this.#directory.restored), jumpTo];
+    const branch = toHex(sha256(utf8Encode([...lines, protocol, ...restore].join('\n')))).slice(0, 16);
+    this.#directory.writeGenesis({ branch, voters, protocol, started: false, ...(jumpTo === undefined ? {} : { jumpTo }) });
     this.#events.announce();
+  }
+
+  #highestJump(): number | undefined {
+    const own = this.#directory.restored?.jumpTo;
+    return own && Math.max(own, ...this.#voters.map(({ nodeId }) => this.#notices.get(nodeId)?.restored?.jumpTo ?? own));
   }
 
   /** Returns every voter's incarnation, or undefined while one has not been met. */
@@ -166,12 +186,26 @@ export class GenesisRound {
     );
   }
 
+  #failOverData(from: NodeId, { genesis, restored }: GenesisNotice): void {
+    const name = this.#voters.find((voter) => voter.nodeId === from)?.name ?? from;
+    const theirs = `${describeOrigin(restored)}${genesis === undefined ? '' : ' and belongs to a cluster that has begun'}`;
+    this.#events.failed(
+      new StartError(
+        'restore-differs',
+        `member ${name} was ${theirs}, and this one was ${describeOrigin(this.#directory.restored)}`,
+        RESTORE_ALL,
+      ),
+    );
+  }
+
   #fail(detail: string): void {
     this.#events.failed(
       new StartError(
         'cluster-already-initialised',
         `the cluster was already initialised with other data: ${detail}`,
-        `start this member with the data directory that it had; if that is lost, ${JOIN_AS_NEW_MEMBER}`,
+        this.#directory.restored === undefined
+          ? `start this member with the data directory that it had; if that is lost, ${JOIN_AS_NEW_MEMBER}`
+          : RESTORE_ALL,
       ),
     );
   }

@@ -14,6 +14,7 @@ import {
   NONCE_BYTES,
   prove,
 } from '../peers/handshake.js';
+import { isRestored } from '../restore/restored-record.js';
 import { StartError } from '../start-error.js';
 import { hasBeenUsed, incarnationToJoin, unusable, writeJoined } from '../storage/data-directory.js';
 import { decodeAdmission } from './admission.js';
@@ -23,9 +24,11 @@ const ANSWER_WITHIN: Millis = 8000;
 /** The pause between two rounds through all addresses. */
 const RETRY_AFTER: Millis = 500;
 
-/** A member must join first if its cluster state is `existing` and its directory is unused. */
+/** A member must join first if its cluster state is `existing` and its directory is neither used nor restored. */
 export const mustJoin = (runtime: Runtime, options: MemberOptions): boolean =>
-  options.initialClusterState === 'existing' && !hasBeenUsed(runtime.disk, options.dataDirectory);
+  options.initialClusterState === 'existing' &&
+  !hasBeenUsed(runtime.disk, options.dataDirectory) &&
+  !isRestored(runtime.disk, options.dataDirectory);
 
 /**
  * Turns an empty directory into a member's, so that a member can then be created with the same options. It keeps asking while

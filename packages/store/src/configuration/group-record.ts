@@ -55,9 +55,11 @@ function readRecord(bytes: Uint8Array): GroupRecord {
   };
 }
 
-export function writeGroupRecord(space: KeySpace, { stage, configuration, alarms, auth }: GroupRecord): void {
+export const writeGroupRecord = (space: KeySpace, record: GroupRecord): void => space.configure(encodeGroupRecord(record));
+
+export function encodeGroupRecord({ stage, configuration, alarms, auth }: GroupRecord): Uint8Array {
   const kept = configuration === undefined ? undefined : storedConfiguration(configuration);
-  space.configure(utf8Encode(JSON.stringify({ stage, configuration: kept, ...(alarms.length > 0 ? { alarms } : {}), auth })));
+  return utf8Encode(JSON.stringify({ stage, configuration: kept, ...(alarms.length > 0 ? { alarms } : {}), auth }));
 }
 
 function parse(bytes: Uint8Array): Partial<Record<keyof GroupRecord, unknown>> {

@@ -7,6 +7,7 @@ import type { Runtime } from '@reknit/runtime';
 import type { LogIdentity, Wal, WalGroupLog } from '@reknit/wal';
 import type { EpochRecord } from '../configuration/group-record.js';
 import type { KeyspaceName } from '../options.js';
+import { isJustLoaded } from '../restore/restored-state.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import { InstallNotes } from '../storage/install-notes.js';
 
@@ -30,6 +31,7 @@ export function fitLog(
   at: EpochRecord | undefined,
 ): WalGroupLog {
   const log = place.wal.groups.get(identity.group) ?? place.wal.createGroup(identity, { index: 0, round: 0 });
+  if (isJustLoaded(flushed) && log.lastIndex === 0) standAt(place.wal, log, flushed, undefined, () => undefined);
   if (fits(log, flushed)) return log;
   const notes = new InstallNotes(place.runtime, place.directory, name);
   if (!notes.has(flushed) || flushed.index <= log.base.index) throw misfit(name, log, flushed);

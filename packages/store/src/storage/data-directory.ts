@@ -8,6 +8,7 @@ import { AccessError } from '@reknit/mvcc';
 import { type Disk, DiskError, type Runtime } from '@reknit/runtime';
 import { type Cluster, type ClusterMember, nodeIdOf } from '../cluster/identity.js';
 import { type Configuration, configurationOf, storedConfiguration } from '../configuration/record.js';
+import { isRestored, RESTORED, type RestoredRecord } from '../restore/restored-record.js';
 import { JOIN_AS_NEW_MEMBER, REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import { addChecksum, durably, makeReserve, RESERVE, readJsonFile, replaceJsonFile } from './atomic-file.js';
 
@@ -38,6 +39,8 @@ export interface Genesis {
   readonly protocol: ProtocolName;
   /** All voters are known to have made their genesis durable: replicas may take part. */
   readonly started: boolean;
+  /** The revision to which a restored cluster jumped. */
+  readonly jumpTo?: number | undefined;
 }
 
 /** The data that a member receives when it joins. */
@@ -75,6 +78,8 @@ export interface Tombstone {
 export class DataDirectory {
   readonly path: string;
   readonly identity: Identity;
+  /** It is undefined unless a restore made this directory. */
+  readonly restored: RestoredRecord | undefined;
   readonly #runtime: Pick<Runtime, 'disk' | 'fatal'>;
   #genesis: Genesis | undefined;
   #configuration: Configuration | undefined;
@@ -84,6 +89,7 @@ export class DataDirectory {
     this.#runtime = runtime;
     this.path = path;
     this.identity = identity;
+    this.restored = readOwn(disk, path, RESTORED, (value) => value as RestoredRecord);
     this.#genesis = readOwn(disk, path, 'genesis.json', (value) => value as Genesis);
     this.#configuration = readOwn(disk, path, 'configuration.json', configurationOf);
   }
@@ -287,7 +293,7 @@ const OWN_LEFTOVERS: ReadonlySet<string> = new Set([
 ]);
 
 function createIdentity(runtime: Runtime, path: string, cluster: Cluster, self: ClusterMember): Identity {
-  refuseForeign(runtime.disk, path);
+  if (!isRestored(runtime.disk, path)) refuseForeign(runtime.disk, path);
   const identity: Identity = {
     format: DATA_FORMAT,
     clusterId: cluster.id.toString(16),

@@ -16,13 +16,14 @@ import type { WalGroupLog } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
 import { fits } from '../group/fit-log.js';
 import type { KeyspaceName, MemberOptions } from '../options.js';
+import { adoptLoadedState, type RestoredDirectory } from '../restore/restored-state.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import type { DataDirectory } from './data-directory.js';
 
 export interface OpenStateOptions {
   readonly options: Pick<MemberOptions, 'pagesHome'>;
   /** The member's data directory. */
-  readonly directory: Pick<DataDirectory, 'path' | 'configuration'>;
+  readonly directory: Pick<DataDirectory, 'configuration'> & RestoredDirectory;
   readonly log: Logger;
   readonly name: KeyspaceName;
   readonly branch: string;
@@ -35,12 +36,14 @@ export function openState({ options, directory, log, name, branch, entries }: Op
   const keySpaceOptions = { branch, level: () => levelOf(directory.configuration) };
   try {
     const home = options.pagesHome(name, `${directory.path}/keyspaces/${name}`);
-    return openOrRenew(home, keySpaceOptions, entries, (error) => {
+    const space = openOrRenew(home, keySpaceOptions, entries, (error) => {
       log.log('error', 'the disk has changed the stored state: it is made anew from the log', {
         keyspace: name,
         cause: error.message,
       });
     });
+    adoptLoadedState(space, name, branch, directory);
+    return space;
   } catch (error) {
     if (!(error instanceof FormatError || isDamaged(error))) throw error;
     throw new StartError(

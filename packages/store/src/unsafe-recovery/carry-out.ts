@@ -106,7 +106,7 @@ function open({ options, runtime, directory, wal, before }: RecoveryContext, nam
     entries: log,
   });
   const self = directory.identity.memberId.padStart(16, '0') as Configuration['members'][number]['id'];
-  const renewed = space.flushed.branch !== log.identity.branch;
+  const renewed = space.applied.branch !== log.identity.branch;
   const first = renewed ? undefined : epochAtStart(self, genesis, space, log, before).first;
   return { name, group, space, log, first: first ?? { stage: groupRecordOf(space).stage!.stage, start: 0, previous: undefined } };
 }

@@ -9,6 +9,7 @@ export class OpenCall {
   readonly answers: Uint8Array[] = [];
   failure: Failure | undefined;
   reads = true;
+  ended = false;
   #open = true;
   #cancelled: () => void = () => undefined;
   #drained: () => void = () => undefined;
@@ -41,7 +42,9 @@ export class OpenCall {
       onDrain: (callback) => {
         this.#drained = callback;
       },
-      end: () => undefined,
+      end: () => {
+        this.ended = true;
+      },
       fail,
     });
   }

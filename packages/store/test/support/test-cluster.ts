@@ -1,8 +1,9 @@
 // Whole members on simulated machines, driven from outside in virtual time: start, call the API in its real bytes, break
 // things, look. The same seed gives the same run.
 import { concatBytes, utf8Encode } from '@reknit/base';
+import type { SnapshotContent } from '@reknit/etcd-snapshot';
 import type { CallContext, Failure, HttpResponse, Services } from '@reknit/grpc';
-import { type MemoryPagesHome, memoryPagesHome } from '@reknit/mvcc';
+import { type LoadOutcome, type MemoryPagesHome, memoryPagesHome } from '@reknit/mvcc';
 import type { Logger, Runtime } from '@reknit/runtime';
 import { createWorld, type Machine, type World, type WorldOptions } from '@reknit/runtime/simulated';
 import {
@@ -10,14 +11,17 @@ import {
   httpHandler,
   joinCluster,
   type KeyspaceName,
+  loadSnapshot,
   MEMBER_DEFAULTS,
   type MemberOptions,
   memberKey,
   mustJoin,
   type ProtocolName,
+  type RestoredRecord,
   StoreMember,
   servicesOf,
   simulatedPasswords,
+  writeRestoredRecord,
 } from '../../src/index.js';
 
 export { memberKey };
@@ -116,6 +120,18 @@ export class TestMember {
   #begin(runtime: Runtime): void {
     if (!mustJoin(runtime, this.#options)) this.#create(runtime);
     else joinCluster(runtime, this.#options, (error) => (error === undefined ? this.#create(runtime) : this.#fail(error)));
+  }
+
+  /** Fills the data directory of a member that has not started, as `reknit restore` does. */
+  restore(content: SnapshotContent, record: RestoredRecord, done: (outcome: LoadOutcome) => void): void {
+    const runtime = this.machine.boot({ log: { log: () => undefined }, onFatal: () => undefined });
+    this.#runtime = runtime;
+    runtime.disk.makeDirectory(this.#options.dataDirectory);
+    loadSnapshot(this.#options, content, (outcome) => {
+      writeRestoredRecord(runtime.disk, this.#options.dataDirectory, record);
+      this.machine.kill();
+      done(outcome);
+    });
   }
 
   /** A new, empty disk under the same name. */

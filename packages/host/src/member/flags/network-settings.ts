@@ -82,7 +82,7 @@ function readMembership(flags: Flags): MembershipSettings {
 }
 
 /** Parses items such as `n1=http://a:1`. A name occurs once for each of its URLs. */
-function parseCluster(items: readonly string[], origin: string): InitialMember[] {
+export function parseCluster(items: readonly string[], origin: string): InitialMember[] {
   const members = new Map<string, string[]>();
   const seen = new Set<string>();
   for (const item of items) {

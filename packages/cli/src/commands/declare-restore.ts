@@ -1,0 +1,49 @@
+// Declares `reknit restore`. What it does is loaded when it runs.
+import type { Command } from 'commander';
+import { LAYOUT_DEFAULTS, PROTOCOLS } from '../cluster/layout.js';
+import { oneOf, whole } from '../flag-values.js';
+
+export function addRestore(program: Command, done: (code: number) => void): void {
+  const { nodes, protocol, clientPort, portStep } = LAYOUT_DEFAULTS;
+  program
+    .command('restore')
+    .summary('begin a new cluster from a snapshot')
+    .description(
+      'Prepares a new cluster from the file of "etcdctl snapshot save", made by Reknit or by etcd 3.4 to 3.6. Afterwards "reknit up" runs it. With --data-dir it prepares one member for "reknit node": restore the same file for each member. Revisions jump past all that were ever issued and the gap counts as compacted, so that every client reads its data anew. Nothing may be running in the directory.',
+    )
+    .argument('<file>', 'the snapshot')
+    .option('--force', 'move existing data into a folder before-restore-TIME, instead of refusing')
+    .option('--skip-hash-check', "accept a missing or wrong hash, as in a copy of etcd's member/snap/db")
+    .option(
+      '--issued-revision <n>',
+      'a revision that clients have seen; the jump goes past it',
+      whole('--issued-revision', 0, 2 ** 52),
+    )
+    .option('--keep-revisions', 'keep the history and do not jump; clients of the old cluster may then miss changes')
+    .option('--json', 'as JSON: schemas/restore.schema.json')
+    .optionsGroup('A local cluster, as for "reknit up":')
+    .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
+    .option('-f, --file <file>', 'the cluster from a reknit.yaml')
+    .option('--host <name>', "which host of the file's fleet this machine is")
+    .option('--nodes <n>', `how many nodes (default: ${nodes})`, whole('--nodes', 1, 9))
+    .option('--protocol <name>', `the consensus protocol (default: "${protocol}")`, oneOf('--protocol', PROTOCOLS))
+    .option('--client-port <port>', `client port of the first node (default: ${clientPort})`, whole('--client-port', 1, 65_534))
+    .option('--port-step <n>', `from one node's ports to the next one's (default: ${portStep})`, whole('--port-step', 2, 10_000))
+    .optionsGroup('One member, as for "etcdutl snapshot restore":')
+    .option('--data-dir <dir>', "the member's data directory")
+    .option('--name <name>', 'the name of the member (default: "default")')
+    .option('--initial-cluster <list>', 'all members, NAME=URL,… (default: the flags of its first start)')
+    .option('--initial-cluster-token <token>', 'the token of the new cluster (default: "etcd-cluster")')
+    .option('--initial-advertise-peer-urls <list>', "this member's peer URLs")
+    .addHelpText(
+      'after',
+      `
+Examples:
+  $ reknit restore backup.db && reknit up
+  $ reknit restore backup.db --data /srv/five --force
+  $ reknit restore backup.db --data-dir /var/lib/reknit --name a --initial-cluster a=https://a:2380,b=https://b:2380,c=https://c:2380
+
+Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the command line is wrong, or the directory is taken`,
+    )
+    .action(async (snapshot, options) => done(await (await import('./restore.js')).restore(snapshot, options)));
+}
