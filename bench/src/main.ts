@@ -7,6 +7,7 @@ import { type Options, readCommand, USAGE } from './options.js';
 import { renderProfile } from './profile.js';
 import { describeMachine, isInMemory } from './report/machine.js';
 import { describeRun, isWhole, PAGE, renderPage, renderResult } from './report/page.js';
+import { whyNotPublishable } from './report/publishable.js';
 import {
   type Kind,
   loadResult,
@@ -16,6 +17,7 @@ import {
   type Result,
   type Results,
   saveResult,
+  type Versions,
 } from './report/results.js';
 import { QUICK_PEERS, SUITES } from './suites/all.js';
 
@@ -40,6 +42,8 @@ async function run(): Promise<number> {
 }
 
 async function measure(options: Options): Promise<number> {
+  const peers = options.suites.flatMap((suite) => peersOf(suite, options));
+  if (options.docs) requirePublishable(present([...new Set(peers)], options));
   const directory = ownDirectory(options.directory);
   if (isInMemory(directory)) say(`warning: ${directory} is in memory, where a sync costs nothing; choose a disk with --data`);
   const results: Result[] = [];
@@ -68,10 +72,7 @@ function ownDirectory(parent: string): string {
 
 async function measureSuite<K extends Kind>(kind: K, options: Options): Promise<Results[K]> {
   const suite = SUITES[kind];
-  const peers: readonly string[] = (options.peers ?? (options.quick ? QUICK_PEERS : suite.peers)).filter(
-    (peer) => peer !== 'h2load',
-  );
-  const installed = present([...options.reknit, ...peers] as readonly SystemName[], options);
+  const installed = present([...options.reknit, ...peersOf(kind, options)], options);
   const systems = installed.filter(({ dialect, name }) => {
     const fits = dialect === 'etcd' || suite.dialects === 'all';
     if (!fits) say(`${name} has nothing that ${kind} could measure, and is left out`);
@@ -88,6 +89,14 @@ async function measureSuite<K extends Kind>(kind: K, options: Options): Promise<
   const body = await suite.measure({ systems, rounds, directory: options.directory, report: say }, options);
   // A run and a suite's body are a result, which TypeScript cannot follow through the kind.
   return { ...run, ...body } as unknown as Results[K];
+}
+
+const peersOf = (kind: Kind, { peers, quick }: Options): readonly SystemName[] =>
+  (peers ?? (quick ? QUICK_PEERS : SUITES[kind].peers)).filter((peer) => peer !== 'h2load') as SystemName[];
+
+function requirePublishable(systems: readonly Versions[]): void {
+  const cause = whyNotPublishable(systems);
+  if (cause !== undefined) throw new TypeError(cause);
 }
 
 /** Returns the installed systems, and reports the others. */
@@ -108,6 +117,7 @@ function show(results: readonly Result[]): void {
 
 /** The page shows what is published of the other kinds too. */
 function publish(results: readonly Result[]): void {
+  requirePublishable(results.flatMap(({ systems }) => systems));
   results.forEach(publishResult);
   writeFileSync(PAGE, renderPage(publishedResults()));
   say(`\nwritten: ${PAGE}`);

@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { ReknitName, SystemName } from './cluster/systems.js';
-import { KINDS, type KillLoad, type Kind } from './report/results.js';
+import { KINDS, type KillLoad, type Kind, SCALE_PARTS, type ScalePart } from './report/results.js';
 
 export interface Options {
   readonly suites: readonly Kind[];
@@ -17,8 +17,9 @@ export interface Options {
   readonly rates: readonly number[] | undefined;
   readonly loads: readonly KillLoad[];
   readonly perSecond: number | undefined;
-  /** The number of keys for the suite `loop`. */
+  /** The number of keys for the suites `loop` and `scale`. */
   readonly keys: number | undefined;
+  readonly parts: readonly ScalePart[];
   readonly leases: number;
   readonly directory: string;
   /** Class path of another ZooKeeper than Debian's. */
@@ -36,7 +37,7 @@ export type Command =
   | { readonly kind: 'report'; readonly files: readonly string[]; readonly docs: boolean }
   | { readonly kind: 'profile'; readonly files: readonly string[] };
 
-export const USAGE = `npm run bench -- [SUITE…] [flags]           measures; all suites when none is named
+export const USAGE: string = `npm run bench -- [SUITE…] [flags]           measures; all suites when none is named
 npm run bench -- report [FILE…]                     prints results again; the newest of each suite when none is named
 npm run bench -- report --docs [FILE…]              publishes results in bench/results and writes docs/bench.md
 npm run bench -- profile FILE.cpuprofile…           where the time of a profile went
@@ -52,6 +53,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   watch    events per second and latency
   lease    processor time of leases kept alive
   loop     pings of members that are kept busy
+  scale    what grows with the data: loading, paging, compacting, catching up, large values, leases
 
   --rounds N          rounds, or kills of each system (default: each suite's own)
   --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), zookeeper, h2load, or none
@@ -63,13 +65,14 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --rates A,B         puts due a second in the open loop (default 2000,5000,8000)
   --load idle,half    what else goes on when a leader is killed or hangs (default both)
   --rate N            puts per second that make half load (default: measured for each system)
-  --keys N            in the store whose members are pinged while they work (default 1000000)
+  --keys N            of loop and scale, which also takes N/100 values of 100 KiB and N/20 leases (default 1000000)
+  --parts A,B         of scale: ${SCALE_PARTS.join(', ')} (default all)
   --leases N          that are kept alive (default 10000)
   --zookeeper CP      class path of another ZooKeeper than Debian's
   --data DIR          where members keep their data (default: the directory for temporary files)
   --cpu-prof DIR      Reknit's members write a profile there when they end; the figures suffer
   --quick             fewer rounds and keys, leaders lost when idle only: all suites beside etcd in about a quarter of an hour
-  --docs              publishes the results in bench/results and writes docs/bench.md
+  --docs              publishes the results in bench/results and writes docs/bench.md; not beside an etcd older than 3.6
 
   npm run bench -- put --rounds 3 --peers etcd
   npm run bench -- kill hang --rounds 10 --load idle
@@ -92,6 +95,7 @@ export function readCommand(words: readonly string[]): Command {
       load: { type: 'string' },
       rate: { type: 'string' },
       keys: { type: 'string' },
+      parts: { type: 'string' },
       leases: { type: 'string', default: '10000' },
       data: { type: 'string', default: tmpdir() },
       'cpu-prof': { type: 'string' },
@@ -121,6 +125,7 @@ export function readCommand(words: readonly string[]): Command {
       loads: (values.load ?? (values.quick ? 'idle' : 'idle,half')).split(',').map((load) => oneOf(LOADS, load)),
       perSecond: values.rate === undefined ? undefined : count(values.rate),
       keys: values.keys === undefined ? undefined : count(values.keys),
+      parts: values.parts?.split(',').map((part) => oneOf(SCALE_PARTS, part)) ?? SCALE_PARTS,
       leases: count(values.leases),
       directory: values.data,
       zooKeeper: values.zookeeper,

@@ -23,7 +23,7 @@ export class Control implements MemberControl {
   }
 
   async status(): Promise<MemberStatus> {
-    const fields = decodeFields(await this.#unary('/etcdserverpb.Maintenance/Status', NO_MESSAGE));
+    const fields = decodeFields(await this.call('/etcdserverpb.Maintenance/Status', NO_MESSAGE));
     const header = decodeFields(bytesIn(fields, 1));
     return {
       memberId: numberIn(header, 2),
@@ -34,7 +34,7 @@ export class Control implements MemberControl {
   }
 
   async put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    await this.#unary('/etcdserverpb.KV/Put', Buffer.concat([bytesField(1, key), bytesField(2, value)]));
+    await this.call('/etcdserverpb.KV/Put', Buffer.concat([bytesField(1, key), bytesField(2, value)]));
   }
 
   /** Reads linearizably, and returns undefined if there is no such key. */
@@ -49,21 +49,22 @@ export class Control implements MemberControl {
   }
 
   async leases(): Promise<number> {
-    return countField(await this.#unary('/etcdserverpb.Lease/LeaseLeases', NO_MESSAGE), 2);
+    return countField(await this.call('/etcdserverpb.Lease/LeaseLeases', NO_MESSAGE), 2);
   }
 
   async #range(key: Uint8Array): Promise<Fields> {
-    return decodeFields(await this.#unary('/etcdserverpb.KV/Range', bytesField(1, key)));
+    return decodeFields(await this.call('/etcdserverpb.KV/Range', bytesField(1, key)));
   }
 
-  #unary(path: string, message: Uint8Array): Promise<Uint8Array> {
+  /** Makes a unary call, and resolves to the reply's message. */
+  call(path: string, message: Uint8Array, withinMs: number = DEADLINE_MS): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const stream = this.#session.request({
         ':method': 'POST',
         ':path': path,
         'content-type': 'application/grpc',
         te: 'trailers',
-        'grpc-timeout': `${DEADLINE_MS}m`,
+        'grpc-timeout': `${withinMs}m`,
       });
       const chunks: Buffer[] = [];
       let status: unknown;
@@ -75,7 +76,7 @@ export class Control implements MemberControl {
       stream.on('response', note);
       stream.on('trailers', note);
       stream.on('data', (chunk: Buffer) => chunks.push(chunk));
-      stream.setTimeout(2 * DEADLINE_MS, () => stream.destroy(new Error(`${path}: no reply`)));
+      stream.setTimeout(2 * withinMs, () => stream.destroy(new Error(`${path}: no reply`)));
       stream.once('error', reject);
       stream.once('close', () => {
         if (status === '0') resolve(Buffer.concat(chunks).subarray(GRPC_PREFIX_BYTES));

@@ -32,7 +32,12 @@ export const stolenSeconds = (): number => parseStolenSeconds(readFileSync('/pro
 export const parseStolenSeconds = (stat: string): number =>
   Number(stat.slice(0, stat.indexOf('\n')).split(/ +/)[8]) / TICKS_PER_SECOND;
 
-export function residentMegabytes(pid: number): number {
-  const kilobytes = /^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+export const residentMegabytes = (pid: number): number => megabytesOf(pid, /^VmRSS:\s+(\d+) kB/m);
+
+/** Returns the resident memory without mapped files. */
+export const anonymousMegabytes = (pid: number): number => megabytesOf(pid, /^RssAnon:\s+(\d+) kB/m);
+
+function megabytesOf(pid: number, line: RegExp): number {
+  const kilobytes = line.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
   return Number(kilobytes ?? 0) / 1024;
 }

@@ -6,6 +6,7 @@ import {
   type KillResult,
   type LeaseResult,
   type LoopResult,
+  type ScaleResult,
   type StartResult,
   type ThroughputResult,
   type WatchResult,
@@ -72,3 +73,6 @@ export const loopFigures = ({ phases, keys }: LoopResult): readonly Figure[] =>
     const pings = phases.filter((phase) => phase.system === system).flatMap(({ members }) => members);
     return { row: `${whole(keys)} keys`, system, value: Math.max(...pings.map(({ latency }) => latency.max)) / 1000 };
   });
+
+export const scaleFigures = ({ samples }: ScaleResult): readonly Figure[] =>
+  valid(samples).flatMap(({ system, figures }) => Object.entries(figures).map(([row, value]) => ({ row, system, value })));

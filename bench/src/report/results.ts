@@ -193,6 +193,24 @@ export interface ComponentResult extends Run {
   readonly samples: readonly ComponentSample[];
 }
 
+export type ScalePart = 'list' | 'compact' | 'behind' | 'large' | 'leases';
+export const SCALE_PARTS: readonly ScalePart[] = ['list', 'compact', 'behind', 'large', 'leases'];
+
+/** One system, one round, one part, on a cluster of its own. */
+export interface ScaleSample {
+  readonly system: SystemName;
+  readonly round: number;
+  readonly part: ScalePart;
+  /** The costs, by the name of their row. */
+  readonly figures: Readonly<Record<string, number>>;
+  readonly fault: string | undefined;
+}
+
+export interface ScaleResult extends Run {
+  readonly kind: 'scale';
+  readonly samples: readonly ScaleSample[];
+}
+
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
@@ -206,6 +224,7 @@ export interface Results {
   readonly watch: WatchResult;
   readonly lease: LeaseResult;
   readonly loop: LoopResult;
+  readonly scale: ScaleResult;
 }
 
 export type Kind = keyof Results;
@@ -221,6 +240,7 @@ export const KINDS: readonly Kind[] = [
   'watch',
   'lease',
   'loop',
+  'scale',
 ];
 export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */

@@ -8,6 +8,7 @@ import {
   loopFigures,
   outageFigures,
   rateFigures,
+  scaleFigures,
   startFigures,
   watchFigures,
 } from './figures.js';
@@ -16,6 +17,7 @@ import { renderIdle } from './render-idle.js';
 import { renderKill } from './render-kill.js';
 import { renderLease } from './render-lease.js';
 import { renderLoop } from './render-loop.js';
+import { renderScale } from './render-scale.js';
 import { renderStart } from './render-start.js';
 import { renderThroughput } from './render-throughput.js';
 import { renderWatch } from './render-watch.js';
@@ -125,5 +127,13 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     figures: loopFigures,
     render: renderLoop,
     isWhole: ({ phases }) => phases.every(({ fault }) => fault === undefined),
+  },
+  scale: {
+    title: 'What does much data cost?',
+    how: 'Processor time is the sum over all members.',
+    unit: 'less is better',
+    figures: scaleFigures,
+    render: renderScale,
+    isWhole: ({ samples }) => samples.every(({ fault }) => fault === undefined),
   },
 };

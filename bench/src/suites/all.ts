@@ -7,6 +7,7 @@ import { measureIdle } from './idle.js';
 import { measureKills } from './kill.js';
 import { measureLeases } from './lease.js';
 import { measureLoops } from './loop.js';
+import { measureScale } from './scale.js';
 import { measureStarts } from './start.js';
 import { measureThroughput } from './throughput.js';
 import { measureWatches } from './watch.js';
@@ -113,6 +114,15 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
       const count = keys ?? (quick ? QUICK_KEYS : KEYS);
       return { keys: count, phases: await measureLoops({ ...common, keys: count }) };
     },
+  },
+  scale: {
+    peers: ['etcd'],
+    rounds: 1,
+    quickRounds: 1,
+    dialects: 'etcd',
+    measure: async (common, { keys, parts, quick }) => ({
+      samples: await measureScale({ ...common, parts, keys: keys ?? (quick ? QUICK_KEYS : KEYS) }),
+    }),
   },
 };
 

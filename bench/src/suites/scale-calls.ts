@@ -1,0 +1,122 @@
+// The requests of the suite `scale`. Each function throws if the store refuses a request or answers with less than it should hold.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cluster, MemberProcess } from '../cluster/cluster.js';
+import { Control } from '../cluster/control.js';
+import { bytesField, bytesIn, countField, decodeFields, numberField, numberIn } from '../cluster/protobuf.js';
+import { keyAt, valueAt } from '../load/requests.js';
+import { percentile } from '../report/statistics.js';
+
+export const KV = '/etcdserverpb.KV';
+export const PAGE_KEYS = 500;
+const WITHIN_MS = 1_800_000;
+/** This is etcd's default for --max-txn-ops. */
+const BATCH_PUTS = 128;
+const FIRST = Buffer.from('/bench/k');
+const END = Buffer.from('/bench/l');
+const PROBE_PAUSE_MS = 5;
+
+/** One connection to each member. */
+export class Calls {
+  readonly #cluster: Cluster;
+  readonly #controls = new Map<MemberProcess, Control>();
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  close(): void {
+    for (const control of this.#controls.values()) control.close();
+    this.#controls.clear();
+  }
+
+  call(member: MemberProcess, method: string, ...fields: readonly Uint8Array[]): Promise<Uint8Array> {
+    const control = this.#controls.get(member) ?? new Control(member.place.clientPort);
+    this.#controls.set(member, control);
+    return control.call(method, Buffer.concat(fields), WITHIN_MS);
+  }
+
+  /** Makes `count` calls, of which `inFlight` are under way at a time. */
+  async repeat(count: number, inFlight: number, call: (at: number) => Promise<unknown>): Promise<void> {
+    let next = 0;
+    const work = async (): Promise<void> => {
+      while (next < count) await call(next++);
+    };
+    await Promise.all(Array.from({ length: inFlight }, work));
+  }
+
+  /** Writes the load's first keys in transactions. */
+  putBatches(member: MemberProcess, keys: number): Promise<void> {
+    const putOf = (index: number): Uint8Array =>
+      bytesField(2, bytesField(2, Buffer.concat([bytesField(1, keyAt(index)), bytesField(2, valueAt(index))])));
+    return this.repeat(Math.ceil(keys / BATCH_PUTS), 8, (batch) => {
+      const first = batch * BATCH_PUTS;
+      const puts = Array.from({ length: Math.min(BATCH_PUTS, keys - first) }, (_, at) => putOf(first + at));
+      return this.call(member, `${KV}/Txn`, ...puts);
+    });
+  }
+
+  /** Asks for the load's keys, and checks the count in the reply. */
+  async expectCount(member: MemberProcess, keys: number, ask: 'count-only' | 'first-page'): Promise<void> {
+    const how = ask === 'count-only' ? numberField(9, 1) : numberField(3, PAGE_KEYS);
+    const reply = await this.call(member, `${KV}/Range`, bytesField(1, FIRST), bytesField(2, END), how);
+    expectStored(Number(numberIn(decodeFields(reply), 4)), keys, 'keys');
+  }
+
+  /** Reads the load's keys at the revision of the first page. Each page comes from the next member, after a write. */
+  async listInPages(keys: number): Promise<void> {
+    const { members } = this.#cluster;
+    let [from, revision, listed]: [Uint8Array, bigint, number] = [FIRST, 0n, 0];
+    for (let page = 0; listed < keys; page++) {
+      const member = members[page % members.length]!;
+      await this.call(member, `${KV}/Put`, bytesField(1, Buffer.from(`/bench/page/${page}`)));
+      const range = [bytesField(1, from), bytesField(2, END), numberField(3, PAGE_KEYS), numberField(4, revision)];
+      const reply = await this.call(member, `${KV}/Range`, ...range);
+      const fields = decodeFields(reply);
+      expectStored(Number(numberIn(fields, 4)), keys - listed, 'remaining keys');
+      expectStored(countField(reply, 2), Math.min(PAGE_KEYS, keys - listed), 'keys of a page');
+      listed += PAGE_KEYS;
+      if (page === 0) revision = numberIn(decodeFields(bytesIn(fields, 1)), 3);
+      from = Buffer.concat([bytesIn(decodeFields(bytesIn(fields, 2)), 1), Uint8Array.of(0)]);
+    }
+  }
+
+  async deleteAll(member: MemberProcess, keys: number): Promise<void> {
+    const reply = await this.call(member, `${KV}/DeleteRange`, bytesField(1, FIRST), bytesField(2, END));
+    expectStored(Number(numberIn(decodeFields(reply), 2)), keys, 'deleted keys');
+  }
+
+  /** Resolves when the member has removed all superseded versions. */
+  async compact(member: MemberProcess): Promise<void> {
+    const reply = await this.call(member, `${KV}/Put`, bytesField(1, Buffer.from('/bench/compact')));
+    const revision = numberIn(decodeFields(bytesIn(decodeFields(reply), 1)), 3);
+    await this.call(member, `${KV}/Compact`, numberField(1, revision), numberField(2, 1));
+  }
+
+  /** Returns the size of the member's database file. */
+  async sizeBytes(member: MemberProcess): Promise<number> {
+    return Number(numberIn(decodeFields(await this.call(member, '/etcdserverpb.Maintenance/Status')), 3));
+  }
+
+  /** Puts one key at a time until `work` is done, and returns the p99 of these puts in ms. */
+  async p99Beside(member: MemberProcess, work: Promise<unknown>): Promise<number> {
+    const latencies: number[] = [];
+    let working = true;
+    const probe = async (): Promise<void> => {
+      while (working) {
+        const begun = performance.now();
+        await this.call(member, `${KV}/Put`, bytesField(1, Buffer.from('/bench/probe')));
+        latencies.push(performance.now() - begun);
+        await sleep(PROBE_PAUSE_MS);
+      }
+    };
+    const stop = (): void => {
+      working = false;
+    };
+    await Promise.all([probe(), work.finally(stop)]);
+    return percentile(latencies, 0.99);
+  }
+}
+
+export function expectStored(found: number, expected: number, what: string): void {
+  if (found !== expected) throw new Error(`found ${found} ${what} instead of ${expected}`);
+}
