@@ -10,12 +10,12 @@ import { flushWrites, leftoverRemovals } from './flush.js';
 import { HashJob } from './hash-job.js';
 import { historyOf } from './history.js';
 import { select } from './interval.js';
+import { KeyCounts } from './key-counts.js';
 import { Layer } from './layer.js';
 import { LeaseTable } from './leases/lease-table.js';
 import { REVOKED_PER_STEP, RevocationJob } from './leases/revocation-job.js';
 import { LongKeys } from './long-keys.js';
 import { emptyState, readCompacted, readState, type StoredState } from './meta.js';
-import { PageCounts } from './page-counts.js';
 import type { Pages, PagesHome, PageWrite } from './pages.js';
 import { RangeJob, readRange } from './range-task.js';
 import { ReadView, SharedView } from './read-view.js';
@@ -90,8 +90,8 @@ class PagedKeySpace implements KeySpace {
   #compacted: { readonly revision: number; readonly job: CompactionJob | undefined };
   #closed = false;
   #midEntry = false;
-  readonly #writer: Writer;
-  #pageCounts = new PageCounts();
+  #writer: Writer;
+  #keyCounts: KeyCounts;
 
   constructor(home: PagesHome, options: KeySpaceOptions) {
     this.#home = home;
@@ -119,7 +119,8 @@ class PagedKeySpace implements KeySpace {
     this.#configuration = this.#stored.configuration;
     this.#active = new Layer(this.#salt);
     this.#readView = this.#newReadView(new SharedView(view)).retain();
-    this.#writer = new Writer(this.#readView, this.#active, this.#leases, this.counts);
+    this.#keyCounts = new KeyCounts(this.#stored);
+    this.#writer = this.#newWriter();
   }
 
   get revision(): Revision {
@@ -159,7 +160,7 @@ class PagedKeySpace implements KeySpace {
     if (error !== undefined) return finishedJob(refuse(error));
     const revision = request.revision > 0 ? request.revision : this.#revision;
     this.counts.ranges++;
-    return new RangeJob(this.#readView, request, revision, { sink, counts: this.#pageCounts });
+    return new RangeJob(this.#readView, request, revision, { sink, counts: this.#keyCounts });
   }
 
   put(request: PutRequest): Outcome<PutResult> {
@@ -399,8 +400,12 @@ class PagedKeySpace implements KeySpace {
 
   /** A half applied entry keeps its writer, so read-only transactions get a separate one meanwhile. */
   #beginWrite(): Writer {
-    const writer = this.#midEntry ? new Writer(this.#readView, this.#active, this.#leases, this.counts) : this.#writer;
+    const writer = this.#midEntry ? this.#newWriter() : this.#writer;
     return writer.begin(this.#readView, this.#active, this.#leases, this.#revision + 1);
+  }
+
+  #newWriter(): Writer {
+    return new Writer(this.#readView, this.#active, this.#leases, this.counts, this.#keyCounts);
   }
 
   #take(writer: Writer): void {
@@ -448,7 +453,6 @@ class PagedKeySpace implements KeySpace {
   }
 
   #adopt(installed: Installed): void {
-    this.#pageCounts = new PageCounts();
     assert(!this.#closed, 'a snapshot is installed into an open keyspace');
     const old = this.#pages;
     this.#midEntry = false;
@@ -467,6 +471,8 @@ class PagedKeySpace implements KeySpace {
     const view = this.#pages.view();
     this.#leases = LeaseTable.read(view, installed.state.flush, this.#salt);
     this.#replaceReadView(new SharedView(view));
+    this.#keyCounts = new KeyCounts(installed.state);
+    this.#writer = this.#newWriter();
     old.close();
   }
 

@@ -6,8 +6,10 @@
 // has a sort target but no order, only those keys are sorted.
 import { compareBytes, toBinaryString, unreachable } from '@reknit/base';
 import { select } from './interval.js';
+import type { KeyCounts } from './key-counts.js';
 import { KeyScan } from './key-scan.js';
-import type { PageCounts, PagePlace } from './page-counts.js';
+import type { PagePlace } from './page-counts.js';
+import { type Counting, countRange } from './range-count.js';
 import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
 import { SlicedSort } from './sliced-sort.js';
@@ -24,6 +26,8 @@ export const EMPTY_RANGE: RangeResult = { kvs: [], more: false, count: 0 };
 const KEPT_LIMIT_MAX = 2048;
 /** At least this many candidates are sorted together, so that a limit of one does not sort at each key. */
 const CANDIDATES_MIN = 1024;
+/** Once this many keys were only counted, the rest of the range is counted by blocks. */
+const COUNTED_ONE_BY_ONE = 128;
 
 interface Found {
   readonly key: string;
@@ -34,6 +38,7 @@ interface Found {
 
 type RangePhase =
   | { readonly kind: 'scan' }
+  | { readonly kind: 'count'; readonly counting: Counting }
   | { readonly kind: 'sort'; readonly sort: SlicedSort<Found> }
   | { readonly kind: 'load'; readonly sorted: readonly Found[]; readonly end: number; at: number }
   | { readonly kind: 'done' };
@@ -50,9 +55,11 @@ class RangeTask {
   /** The number of candidates to collect before all but the best are dropped. */
   readonly #candidatesMax: number;
   readonly #scan: KeyScan | undefined;
-  /** It is set if the answer may be one page of a paginated range. */
+  /** It is undefined for a single key. */
   readonly #place: PagePlace | undefined;
-  readonly #counts: PageCounts | undefined;
+  /** Whether the answer may be one page of a paginated range. */
+  readonly #isPage: boolean;
+  readonly #counts: KeyCounts | undefined;
   /** The count of the whole range, if an earlier page has determined it. */
   readonly #known: number | undefined;
   #found: Found[] = [];
@@ -66,7 +73,7 @@ class RangeTask {
   /** The last key that was loaded in the order of keys. */
   #last = '';
 
-  constructor(readView: ReadView, request: RangeRequest, revision: number, counts?: PageCounts) {
+  constructor(readView: ReadView, request: RangeRequest, revision: number, counts?: KeyCounts) {
     this.#readView = readView;
     this.#request = request;
     this.#filters = hasFilters(request);
@@ -78,11 +85,12 @@ class RangeTask {
     const mayForget = needsAll && request.limit > 0 && request.limit <= KEPT_LIMIT_MAX;
     this.#candidatesMax = mayForget ? Math.max(CANDIDATES_MIN, 2 * request.limit) : Number.POSITIVE_INFINITY;
     const selection = select(request.key, request.rangeEnd);
-    if (selection.kind === 'interval') this.#scan = new KeyScan(readView, selection.interval, revision);
-    if (selection.kind === 'interval' && this.#collectMax === request.limit && !this.#filters) {
+    this.#counts = counts;
+    this.#isPage = selection.kind === 'interval' && this.#collectMax === request.limit && !this.#filters;
+    if (selection.kind === 'interval') {
+      this.#scan = new KeyScan(readView, selection.interval, revision);
       this.#place = { revision, ...selection.interval };
-      this.#counts = counts;
-      this.#known = counts?.get(this.#place);
+      if (this.#isPage) this.#known = counts?.pages.get(this.#place);
     }
     if (selection.kind === 'point') this.#collect(selection.key, readView.headAt(selection.key, revision));
   }
@@ -97,6 +105,9 @@ class RangeTask {
     switch (stage.kind) {
       case 'scan':
         if (this.#scanSome()) this.#arrange();
+        break;
+      case 'count':
+        this.#countSome(stage.counting);
         break;
       case 'sort':
         this.#sortSome(stage.sort, records);
@@ -113,7 +124,7 @@ class RangeTask {
     const { limit, countOnly } = this.#request;
     const passed = this.#known ?? this.#passed;
     const more = limit > 0 && !countOnly && passed > limit;
-    if (more && this.#place !== undefined) this.#counts?.note({ ...this.#place, from: `${this.#last}\0` }, passed - limit);
+    if (more && this.#isPage) this.#counts?.pages.note({ ...this.#place!, from: `${this.#last}\0` }, passed - limit);
     return { kvs: this.#kvs, more, count: this.#known ?? this.#count };
   }
 
@@ -126,6 +137,7 @@ class RangeTask {
 
   close(): void {
     this.#scan?.close();
+    if (this.#stage.kind === 'count') this.#stage.counting.return(0);
   }
 
   /** Returns true once the whole range has been scanned. */
@@ -135,8 +147,28 @@ class RangeTask {
     for (; this.#left > 0; this.#left--) {
       if ((this.#known !== undefined && this.#passed === this.#request.limit) || !scan.next()) return true;
       this.#collect(scan.key, scan.head);
+      if (this.#counts !== undefined && this.#passed >= this.#collectMax + COUNTED_ONE_BY_ONE) {
+        this.#countFrom(`${scan.key}\0`, this.#counts);
+        break;
+      }
     }
     return false;
+  }
+
+  #countFrom(from: string, counts: KeyCounts): void {
+    const { revision, to } = this.#place!;
+    if (from === to) return;
+    this.close();
+    this.#stage = { kind: 'count', counting: countRange({ readView: this.#readView, revision }, { from, to }, counts) };
+  }
+
+  /** More keys have passed the filters than the limit allows, so it no longer matters whether the rest would. */
+  #countSome(counting: Counting): void {
+    const next = counting.next();
+    if (next.done !== true) return;
+    this.#count += next.value;
+    this.#passed += next.value;
+    this.#arrange();
   }
 
   #collect(key: string, head: Head | undefined): void {
@@ -223,7 +255,7 @@ const RECORDS_PER_STEP = 100;
 
 export interface RangeJobOptions {
   readonly sink?: KeyValueSink | undefined;
-  readonly counts?: PageCounts;
+  readonly counts?: KeyCounts;
 }
 
 /** Retains the read view until it is finished or cancelled. */

@@ -2,6 +2,7 @@
 // them at once. If anything was written, `main` becomes the keyspace's revision when the entry is done.
 import { toBinaryString } from '@reknit/base';
 import { select } from './interval.js';
+import type { KeyCounts } from './key-counts.js';
 import { KeyScan } from './key-scan.js';
 import type { Layer } from './layer.js';
 import type { LeaseTable } from './leases/lease-table.js';
@@ -12,6 +13,7 @@ import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, OperationCounts, 
 /** One writer is reused for all entries, so that a put allocates nothing but its version. */
 export class Writer {
   readonly counts: OperationCounts;
+  readonly #keyCounts: KeyCounts;
   readView: ReadView;
   main = 0;
   #layer: Layer;
@@ -28,7 +30,8 @@ export class Writer {
     deleted: false,
   };
 
-  constructor(readView: ReadView, layer: Layer, leases: LeaseTable, counts: OperationCounts) {
+  constructor(readView: ReadView, layer: Layer, leases: LeaseTable, counts: OperationCounts, keyCounts: KeyCounts) {
+    this.#keyCounts = keyCounts;
     this.counts = counts;
     this.readView = readView;
     this.#layer = layer;
@@ -73,7 +76,7 @@ export class Writer {
     head.deleted = false;
     this.#leases.move(key, before === undefined ? 0n : before.lease, head.lease);
     this.#add(key, value);
-    if (before === undefined) this.#keysAdded++;
+    if (before === undefined) this.#count(key, 1);
     return prevKv === undefined ? NO_PREVIOUS : { prevKv };
   }
 
@@ -103,7 +106,12 @@ export class Writer {
     head.lease = 0n;
     head.deleted = true;
     this.#add(key, NO_BYTES);
-    this.#keysAdded--;
+    this.#count(key, -1);
+  }
+
+  #count(key: string, change: 1 | -1): void {
+    this.#keysAdded += change;
+    this.#keyCounts.note(key, this.main, change);
   }
 
   #add(key: string, value: Uint8Array): void {

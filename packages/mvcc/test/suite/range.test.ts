@@ -140,7 +140,7 @@ describe.each(cases)('ranges on $name, data in $place', ({ newHome, place }) => 
       while (job.step() === undefined) taken++;
       return taken;
     };
-    expect(steps('k')).toBeGreaterThan(10);
+    expect(steps('k')).toBeGreaterThan(1);
     expect(steps('k0009\0')).toBe(1);
     expect(steps('k0019\0')).toBe(1);
   });

@@ -1,0 +1,79 @@
+// Knows how many keys each block of the key space holds, now and at recent revisions, so that a range is counted without a scan.
+// All of it is in memory and local to this member. It begins as one block with all keys, and ranges cut it where they count.
+//
+// Each creation and deletion changes the current tally and is noted in a short log. The tally of an earlier revision is the current
+// one with the log undone. A finer tally of an earlier revision becomes the current one with the log redone.
+import { PageCounts } from './page-counts.js';
+import { Tally, UNKNOWN } from './tally.js';
+
+/** The older half is dropped at this length. Undoing all of it takes about ten milliseconds. */
+const LOG_LENGTH_MAX = 65_536;
+/** Tallies are kept for this many revisions, so that a client can page for longer than the log reaches. */
+const REVISIONS_MAX = 16;
+
+export class KeyCounts {
+  readonly pages: PageCounts = new PageCounts();
+  #current: Tally;
+  /** The log holds every change above this revision. */
+  #loggedAbove: number;
+  /** Nothing is logged until a large range has been counted. */
+  #logging = false;
+  readonly #logKeys: string[] = [];
+  /** The revision of each change. It is negative for a deletion. */
+  readonly #logRevisions: number[] = [];
+  /** The least recently used comes first. */
+  readonly #kept = new Map<number, Tally>();
+
+  constructor({ keys, revision }: { readonly keys: number; readonly revision: number }) {
+    this.#current = new Tally([''], [keys]);
+    this.#loggedAbove = revision;
+  }
+
+  /** @param change 1 if the key was created, -1 if it was deleted */
+  note(key: string, revision: number, change: 1 | -1): void {
+    this.#current.add(key, change);
+    if (!this.#logging) {
+      this.#loggedAbove = revision;
+      return;
+    }
+    this.#logKeys.push(key);
+    if (this.#logRevisions.push(change * revision) < LOG_LENGTH_MAX) return;
+    this.#logKeys.splice(0, LOG_LENGTH_MAX / 2);
+    this.#loggedAbove = Math.abs(this.#logRevisions.splice(0, LOG_LENGTH_MAX / 2).at(-1)!);
+  }
+
+  /**
+   * The result never changes.
+   * @param revision one whose entry is completely applied
+   */
+  at(revision: number): Tally {
+    this.#logging = true;
+    const tally =
+      this.#kept.get(revision) ??
+      (revision >= this.#loggedAbove ? this.#replay(this.#current, revision, -1) : new Tally([''], [UNKNOWN]));
+    this.#keep(revision, tally);
+    return tally;
+  }
+
+  /** Takes a finer tally of a revision. Of two ranges that were counted side by side, only the later one's blocks stay. */
+  improve(revision: number, tally: Tally): void {
+    this.#keep(revision, tally);
+    if (revision >= this.#loggedAbove) this.#current = this.#replay(tally, revision, 1);
+  }
+
+  /** Returns a copy in which the changes above `revision` are redone (1) or undone (-1). */
+  #replay(tally: Tally, revision: number, direction: 1 | -1): Tally {
+    const copy = tally.copy();
+    for (let at = this.#logKeys.length - 1; at >= 0 && Math.abs(this.#logRevisions[at]!) > revision; at--)
+      copy.add(this.#logKeys[at]!, direction * Math.sign(this.#logRevisions[at]!));
+    return copy;
+  }
+
+  #keep(revision: number, tally: Tally): void {
+    this.#kept.delete(revision);
+    this.#kept.set(revision, tally);
+    if (this.#kept.size <= REVISIONS_MAX) return;
+    const [oldest] = this.#kept.keys();
+    this.#kept.delete(oldest!);
+  }
+}

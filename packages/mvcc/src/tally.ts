@@ -1,0 +1,66 @@
+// The number of live keys in each block of the key space, at one revision. Blocks are adjacent and cover all keys. They are found by
+// range-count.ts, so a block may be of any size, and its count may be unknown.
+
+/** Counting cuts blocks of this many keys. Scanning one takes about half a millisecond. */
+export const BLOCK_KEYS = 256;
+/** It stays unknown whatever is added to it. */
+export const UNKNOWN: number = Number.NaN;
+
+export class Tally {
+  /** The first key of each block as a binary string, rising. The first is the empty string. */
+  readonly starts: readonly string[];
+  readonly counts: number[];
+
+  constructor(starts: readonly string[], counts: number[]) {
+    this.starts = starts;
+    this.counts = counts;
+  }
+
+  /** Returns the position of the block that holds `key`. */
+  blockOf(key: string): number {
+    let low = 0;
+    let high = this.starts.length - 1;
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if (this.starts[middle]! <= key) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  add(key: string, keys: number): void {
+    this.counts[this.blockOf(key)]! += keys;
+  }
+
+  copy(): Tally {
+    return new Tally(this.starts, this.counts.slice());
+  }
+
+  /** Returns a tally in which some blocks, named by their positions, are replaced by their parts. */
+  refined(parts: ReadonlyMap<number, readonly Block[]>): Tally {
+    const starts: string[] = [];
+    const counts: number[] = [];
+    const append = (start: string, count: number): void => {
+      if (counts.length > 0 && shouldJoin(counts.at(-1)!, count)) counts[counts.length - 1]! += count;
+      else {
+        starts.push(start);
+        counts.push(count);
+      }
+    };
+    for (let at = 0; at < this.starts.length; at++) {
+      const blocks = parts.get(at);
+      if (blocks === undefined) append(this.starts[at]!, this.counts[at]!);
+      else for (const { start, count } of blocks) append(start, count);
+    }
+    return new Tally(starts, counts);
+  }
+}
+
+export interface Block {
+  readonly start: string;
+  readonly count: number;
+}
+
+/** Joining keeps the number of blocks proportional to the number of keys, also after many were deleted. */
+const shouldJoin = (left: number, right: number): boolean =>
+  Number.isNaN(left + right) ? (left || right || 0) < BLOCK_KEYS / 8 : left + right <= BLOCK_KEYS;
