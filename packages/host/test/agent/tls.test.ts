@@ -1,7 +1,9 @@
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import http2 from 'node:http2';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { createNodeDriver, createNodePlatform, httpGet } from '@reknit/drivers';
 import { NO_STORE } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -56,6 +58,10 @@ test('agents gossip and serve metrics over TLS, and refuse an agent whose certif
   const url = (await first!.connection.status()).metricsUrl!;
   expect(await httpGet(url, 60_000, openClusterTls(filesOf(valid), SILENT))).toMatchObject({ status: 200 });
   expect(await httpGet(url, 60_000, openClusterTls({ ca: ca.caFile }, SILENT))).toMatchObject({ kind: 'silent' });
+  const [authority, cert, key] = [ca.caFile, valid.certFile, valid.keyFile].map((file) => readFileSync(file));
+  const session = http2.connect(url, { ca: authority, cert, key });
+  onTestFinished(() => session.destroy());
+  expect(await text(session.request({ ':path': '/metrics' }))).toMatch(/^reknit_/m);
 });
 
 test.each([

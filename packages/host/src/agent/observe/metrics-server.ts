@@ -1,6 +1,7 @@
 // Serves the agent's `/metrics` on a port of its own. Healing matters more than metrics, so if the port is taken
 // the agent uses another one.
 import http from 'node:http';
+import http2 from 'node:http2';
 import net, { type AddressInfo } from 'node:net';
 import type { Tls } from '@reknit/runtime/node';
 import type { MetricsText } from './agent-metrics.js';
@@ -27,14 +28,16 @@ const ANY_PORT = '127.0.0.1:0';
 
 export async function startMetricsServer({ wanted, render, secure }: MetricsServerOptions): Promise<MetricsServer> {
   const web = http.createServer((request, response) => void answer(request, response, render));
+  // TLS offers HTTP/2 as well, and Prometheus and curl choose it.
+  const web2 = http2.createServer((request, response) => void answer(request, response, render));
   const sockets = new Set<net.Socket>();
   const server = net.createServer({ noDelay: true }, (socket) => {
     sockets.add(socket.once('close', () => sockets.delete(socket)));
-    const serve = (ready: net.Socket): void => void web.emit('connection', ready);
-    if (secure === undefined) serve(socket);
-    else secure(socket, serve);
+    if (secure === undefined) web.emit('connection', socket);
+    else secure(socket, (ready) => (ready.alpnProtocol === 'h2' ? web2 : web).emit('connection', ready));
   });
   web.setTimeout(IDLE_MS_MAX);
+  web2.setTimeout(IDLE_MS_MAX);
   server.maxConnections = CONNECTIONS_MAX;
   server.unref();
   const close = (): void => {
@@ -66,8 +69,8 @@ function urlOf(server: net.Server, scheme: string): string {
 }
 
 async function answer(
-  { method, url = '' }: http.IncomingMessage,
-  response: http.ServerResponse,
+  { method, url = '' }: http.IncomingMessage | http2.Http2ServerRequest,
+  response: { writeHead(status: number, headers: Record<string, string>): { end(body: string): unknown } },
   render: () => Promise<MetricsText>,
 ): Promise<void> {
   const path = url.split('?')[0];
