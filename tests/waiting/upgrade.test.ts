@@ -1,11 +1,15 @@
 // A rolling upgrade between two versions for real: the first release, and this one with a next log format that is made up here. Three hosts,
-// each with an agent and a member, under a checked load.
+// each with an agent and a member, under a checked load. The second test lets `reknit upgrade` do it on three machines, with the real formats.
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { newestLevel } from '@reknit/base';
+import { verifySnapshotFile } from '@reknit/etcd-snapshot/node';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { CheckedLoad } from '../../packages/cli/src/load/checked-load.js';
+import { requireShape } from '../support/json-shapes.js';
+import { canHaveMachines, Site } from '../support/machines/site.js';
 import { freePortBlock } from '../support/ports.js';
 import { killQuietly, LAUNCHER, type Running, Workbench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
@@ -81,7 +85,7 @@ test.skipIf(RELEASED === undefined)(
 
     await change('b', 'next');
     await change('c', 'next');
-    expect(await levels()).toEqual([
+    expect(await levels()).toMatchObject([
       { level: 3, knows: 3 },
       { level: 3, knows: NEXT },
       { level: 3, knows: NEXT },
@@ -103,7 +107,7 @@ test.skipIf(RELEASED === undefined)(
     await expect
       .poll(() => reknit('status').output)
       .toMatch(/every member and agent runs the new version.*reknit upgrade finish/);
-    expect(await levels()).toEqual(HOSTS.map(() => ({ level: 3, knows: NEXT })));
+    expect(await levels()).toMatchObject(HOSTS.map(() => ({ level: 3, knows: NEXT })));
     // All at once: what the older version knows then is what it finds on the disks.
     await Promise.all(HOSTS.map((host) => change(host, 'released')));
     expect(await levels()).toEqual(HOSTS.map(() => ({ level: 3, knows: 3 })));
@@ -114,5 +118,87 @@ test.skipIf(RELEASED === undefined)(
     expect(clean, JSON.stringify(found)).toBe(true);
     for (const host of HOSTS) running.get(host)!.signal('SIGINT');
     for (const host of HOSTS) expect(await running.get(host)!.ended()).toMatchObject({ code: 0, errors: '' });
+  },
+);
+
+const LOAD = fileURLToPath(new URL('../support/machines/load.mjs', import.meta.url));
+/** The first release cannot read the reknit.yaml of `reknit init`, and has neither `reknit down` nor notifications for its unit. */
+const RELEASED_FILES = {
+  'reknit.yaml': `data: /var/lib/reknit
+fleet: { hosts: { a: "10.0.0.1:7400", b: "10.0.0.2:7400", c: "10.0.0.3:7400" }, secret: secret, insecure: true }
+cluster: { nodes: 3 }`,
+  'released.service': `[Service]\nExecStart=${RELEASED} up -f /etc/reknit/reknit.yaml`,
+};
+const ENDPOINTS = ['http://10.0.0.1:2379', 'http://10.0.0.2:2389', 'http://10.0.0.3:2399'];
+
+test.skipIf(RELEASED === undefined || !canHaveMachines())(
+  'three machines go from the first release to this version and back under load, lose nothing, and return after a power cut',
+  async () => {
+    const site = new Site();
+    onTestFinished(() => site.close());
+    await site.open(...HOSTS);
+    await site.type(`
+      ln -s ${LAUNCHER} /usr/local/bin/reknit
+      reknit init --insecure --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3
+      export REKNIT_ENDPOINTS=${ENDPOINTS.join()} REKNIT_SECRET_FILE=fleet/secret`);
+    for (const host of HOSTS) {
+      for (const [name, text] of Object.entries(RELEASED_FILES)) writeFileSync(site.atDesk('fleet/machines', host, name), text);
+      await site.type(`
+        tar -cC fleet/machines/${host} . | ssh ${host} 'mkdir /etc/reknit && tar -xC /etc/reknit'
+        ssh ${host} 'ln -s ${LAUNCHER} /usr/local/bin/reknit && systemctl enable --now /etc/reknit/released.service'`);
+    }
+    const status = async (): Promise<{ health: string; members: { role: string }[] }> =>
+      JSON.parse(await site.type('reknit status --json || true'));
+    const healthy = (): Promise<void> => expect.poll(async () => (await status()).health, { interval: 500 }).toBe('healthy');
+    const powerCut = async (...hosts: readonly Host[]): Promise<void> => {
+      await site.powerOff(...hosts);
+      await Promise.all(hosts.map((host) => site.boot(host)));
+      await healthy();
+    };
+    const roll = async (flags: string, from: string, to: string): Promise<{ changed: string[]; snapshot: { file: string } }> => {
+      const step = `ssh $ADDRESS "systemctl disable --now ${from} && systemctl enable --now /etc/reknit/${to}.service"`;
+      const report = JSON.parse(await site.type(`reknit upgrade ${flags} --json --run '${step}'`));
+      requireShape('upgrade-steps', report);
+      expect(report.changed.toSorted()).toEqual(HOSTS);
+      return report;
+    };
+    const known = async (): Promise<readonly number[]> =>
+      [...(await site.type(`curl -s ${ENDPOINTS.map((url) => `${url}/version`).join(' ')}`)).matchAll(/"knows":(\d+)/g)].map(
+        ([, level]) => Number(level),
+      );
+    const leader = async (): Promise<Host> => HOSTS[(await status()).members.findIndex(({ role }) => role === 'leader')]!;
+    await healthy();
+    const load = site.start('node', LOAD, ...ENDPOINTS);
+    await load.said(/begun/);
+    await powerCut(await leader());
+
+    load.signal('SIGUSR2');
+    const last = await leader();
+    expect(await site.type('reknit upgrade')).toMatch(new RegExp(`saved \\d+ keys[^]*3\\. ${last}: leader[^]*Next: start`));
+    const refusal = (flags: string): Promise<string> => site.type(`if reknit upgrade ${flags}; then exit 1; fi`);
+    expect(await refusal("--run 'exit 7'")).toMatch(/--run ended with 7 for \w, so no further host is changed/);
+    expect(await refusal('--run true --timeout 5s')).toMatch(/\w is not verified, so no further host is changed/);
+    const { snapshot } = await roll('', 'released', 'reknit');
+    expect((await verifySnapshotFile(snapshot.file)).keys).toBeGreaterThan(10);
+    expect(await known()).toEqual(HOSTS.map(newestLevel));
+    load.signal('SIGUSR2');
+    await roll('--back', 'reknit', 'released');
+    expect(await known()).toEqual([3, 3, 3]);
+
+    load.signal('SIGUSR2');
+    await roll('', 'released', 'reknit');
+    expect(await site.type('reknit upgrade finish')).toMatch(/finished: level/);
+    expect(await refusal('--back')).toMatch(/the upgrade is finished: .*before-upgrade-.*\.db/);
+    load.signal('SIGUSR2');
+    await powerCut(await leader());
+    load.signal('SIGUSR2');
+    await powerCut(...HOSTS);
+
+    load.signal('SIGTERM');
+    const { operations, clean, gapsMs, ...found } = JSON.parse(await load.said(/^(\{.*\})$/m));
+    const phases = ['old leader lost', 'upgrade', 'back', 'upgrade and finish', 'new leader lost', 'all lost'];
+    console.log(`longest gaps between writes: ${phases.map((phase, at) => `${phase} ${gapsMs[at]} ms`).join(', ')}`);
+    expect(operations).toBeGreaterThan(1000);
+    expect(clean, JSON.stringify(found)).toBe(true);
   },
 );

@@ -4,13 +4,14 @@ import process from 'node:process';
 import { isCliError, reasonOf } from './cli-error.js';
 import { EXIT } from './exit-codes.js';
 import { packed } from './packed.js';
+import { ownVersion } from './version.js';
 
 const given = process.argv.slice(2);
 // `node` prints its own help.
 const [command, ...words] = given.join(' ') === 'help node' ? ['node', '--help'] : given;
 
 async function run(): Promise<number> {
-  if (command === 'node') return (await packed('member', () => import('@reknit/host/member'))).runMember(words);
+  if (command === 'node') return (await packed('member', () => import('@reknit/host/member'))).runMember(words, ownVersion());
   const configFile = command === 'agent' ? agentConfigFile(words.filter((word) => word !== '--json')) : undefined;
   if (configFile !== undefined)
     return (await packed('agent', () => import('@reknit/host/agent'))).runAgentCommand(configFile, {

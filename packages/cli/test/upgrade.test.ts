@@ -6,12 +6,14 @@ import { join } from 'node:path';
 import { FIRST_RELEASED_LEVEL } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import { createExistingEtcdClient } from '@reknit/drivers';
+import { openSnapshotFile, verifySnapshotFile } from '@reknit/etcd-snapshot/node';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { nextFormats } from '../../../tests/support/next-formats.js';
 import { CliError } from '../src/cli-error.js';
 import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout.js';
 import { type SupervisedCluster, startCluster } from '../src/embed/start-cluster.js';
 import { runProgram } from '../src/program.js';
+import { saveByRange } from '../src/upgrade/save-data.js';
 
 const next = nextFormats('log');
 const RELEASED = next.released;
@@ -48,7 +50,9 @@ async function announce(name: string, record: object): Promise<void> {
 
 const reknit = (...words: string[]): Promise<number> => runProgram([...words, '--endpoints', cluster.endpoints.join()]);
 
-test('without a word it explains how an upgrade goes, and an unknown word is told what there is', async () => {
+test('without a running cluster it explains how an upgrade goes, and an unknown word is told what there is', async () => {
+  vi.stubEnv('REKNIT_ENDPOINTS', '127.0.0.1:1');
+  onTestFinished(() => void vi.unstubAllEnvs());
   expect(await runProgram(['upgrade'])).toBe(0);
   expect(output).toMatch(/Install the new version on one host after the other[\s\S]*reknit upgrade finish/);
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
@@ -121,4 +125,51 @@ test('agents that keep their records in another etcd are looked up there, and th
   const store = createExistingEtcdClient({ endpoints: cluster.endpoints, prefix: `${layout.token}/` }, []);
   expect(await store.level?.({ timeoutMs: 5000 })).toBe(next.level);
   store.close();
+});
+
+test('finish refuses the flags of the steps, because it cannot be taken back', async () => {
+  const errors = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  expect(await reknit('upgrade', '--back', 'finish')).toBe(2);
+  expect(String(errors.mock.calls[0])).toContain('--back does not go with finish');
+});
+
+test('no host is named while a member is down', async () => {
+  const node = cluster.nodes[2]!;
+  await node.stop();
+  await expect(reknit('upgrade', '--timeout', '1s')).rejects.toMatchObject({
+    message: expect.stringMatching(/^no host may be stopped now: /),
+    exitCode: 1,
+  });
+  await node.start();
+});
+
+test('without the Snapshot call the keys are saved as they were at one revision, with their leases', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'reknit-upgrade-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const client = cluster.client();
+  const { kv, leases } = client;
+  const [kept, ending] = [await leases.grant({ ttl: 600 }), await leases.grant({ ttl: 600 })];
+  await Promise.all(Array.from({ length: 100 }, (_, at) => kv.put({ key: `k${at}`, value: 'v'.repeat(at * 100) })));
+  await kv.txn({ success: [kept, ending].map(({ ID }) => ({ put: { key: `leased ${ID}`, lease: ID } })) });
+  await kv.put({ key: 'k1', value: 'again' });
+  const before = await kv.range({ key: '', prefix: true });
+  const range: typeof kv.range = async (input, options) => {
+    const page = await kv.range(input, options);
+    await kv.put({ key: 'k99', value: 'later' });
+    await leases.revoke(ending.ID).catch(() => undefined);
+    return page;
+  };
+  const file = join(directory, 'saved.db');
+  await saveByRange({ leases, kv: { range } } as typeof client, file);
+
+  expect(await verifySnapshotFile(file)).toMatchObject({ revision: before.header?.revision, keys: before.count });
+  const saved = openSnapshotFile(file);
+  onTestFinished(() => saved.close());
+  const line = ({ key, value, createRevision, version, lease }: (typeof before.kvs)[number], revision: number): string =>
+    [Buffer.from(key), Buffer.from(value), createRevision, revision, version, lease].join();
+  expect(Array.from(saved.versions(), (each) => line(each, each.revision)).sort()).toEqual(
+    before.kvs.map((each) => line(each, each.modRevision)).sort(),
+  );
+  expect(saved.leases).toContainEqual({ id: kept.ID, ttl: 600 });
+  expect(saved.leases).toContainEqual({ id: ending.ID, ttl: 1 });
 });

@@ -1,4 +1,4 @@
-// Declares `reknit member`, `reknit protocol` and `reknit upgrade`. Their code is loaded when they run.
+// Declares `reknit member` and `reknit protocol`. Their code is loaded when they run.
 import type { Command } from 'commander';
 import { PROTOCOLS } from '../cluster/layout.js';
 import { duration, ENDPOINTS, oneOf } from '../flag-values.js';
@@ -93,41 +93,4 @@ export function addProtocol(program: Command, done: Done): void {
       const wanted = oneOf('the protocol', PROTOCOLS)(name);
       done(await (await import('./member.js')).switchProtocol(wanted, options));
     });
-}
-
-const ABOUT_UPGRADES = `
-How to go from one version of Reknit to the next:
-  1. Install the new version on one host after the other, and start its agent and its members again. Both versions work side by side.
-  2. Until the upgrade is finished, the older version can be started again in the same way, with all data.
-  3. reknit upgrade finish   lets the cluster use what is new. From then on older versions are refused.
-
-A cluster whose members all reach each other on the loopback is on one host, and finishes by itself.
-
-Examples:
-  $ reknit upgrade finish
-  $ reknit upgrade finish --json`;
-
-export function addUpgrade(program: Command, done: Done): void {
-  const upgrade = program
-    .command('upgrade')
-    .summary('from one version of Reknit to the next')
-    .description('Explains a rolling upgrade, and finishes it. Without a word it prints this help.')
-    .argument('[word]')
-    .configureHelp({ visibleArguments: () => [] })
-    .addHelpText('after', ABOUT_UPGRADES)
-    .action((word?: string) =>
-      word === undefined
-        ? upgrade.help()
-        : upgrade.error(`there is no "reknit upgrade ${word}"; there is  reknit upgrade finish`),
-    );
-  upgrade
-    .command('finish')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/upgrade.schema.json')
-    .summary('use what is new; there is no way back to the older version')
-    .description(
-      'Raises the level of the formats that the cluster uses to that which all its members and agents speak. Refused while one of them runs an older version or cannot be reached. Exit code 0: finished, now or before; 1: refused; 3: no member answers.',
-    )
-    .addHelpText('after', '\nExamples:\n  $ reknit upgrade finish\n  $ reknit upgrade finish --endpoints 10.0.0.1:2379 --json')
-    .action(async (options) => done(await (await import('./upgrade.js')).finishUpgrade(options)));
 }

@@ -6,8 +6,11 @@ import { readMemberCommand } from './flags/read-settings.js';
 import { memberUsage } from './flags/usage.js';
 import { serveMember } from './serve-member.js';
 
-/** Runs a member until a signal stops it or it cannot go on, and resolves to the exit code. */
-export async function runMember(words: readonly string[]): Promise<number> {
+/**
+ * Runs a member until a signal stops it or it cannot go on, and resolves to the exit code.
+ * @param release the version of the program that contains the member
+ */
+export async function runMember(words: readonly string[], release: string = '0.1.0'): Promise<number> {
   try {
     const command = await readMemberCommand(words, process.env);
     switch (command.kind) {
@@ -15,10 +18,10 @@ export async function runMember(words: readonly string[]): Promise<number> {
         console.log(memberUsage());
         return 0;
       case 'version':
-        console.log(`reknit Version: 0.1.0\netcd Version: ${ETCD_API_VERSION}\nNode Version: ${process.version}`);
+        console.log(`reknit Version: ${release}\netcd Version: ${ETCD_API_VERSION}\nNode Version: ${process.version}`);
         return 0;
       case 'run':
-        return await serveMember(command.settings, [...command.warnings]);
+        return await serveMember(command.settings, [...command.warnings], release);
     }
   } catch (error) {
     if (error instanceof FlagError) return refuse(words, { code: 'usage', msg: error.message }, 2);

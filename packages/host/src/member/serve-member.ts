@@ -36,7 +36,7 @@ import { MemberMetrics } from './metrics/member-metrics.js';
 import { stopMember, withStopSignal } from './shutdown.js';
 
 /** Resolves to the exit code. Rejects with FlagError or StartError if the member cannot start or cannot go on. */
-export async function serveMember(settings: MemberSettings, warnings: FlagWarning[]): Promise<number> {
+export async function serveMember(settings: MemberSettings, warnings: FlagWarning[], release: string): Promise<number> {
   const { dataDirectory } = settings;
   tuneHeap();
   // A member that an agent has launched is not the unit's main process.
@@ -97,7 +97,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
       usersByCertificate: () => settings.auth.usersByCertificate && member.authEnabled,
       http: withFaultSwitches(
         { ...switches, injectors: faults.injectors },
-        httpHandler(member, metrics.scrape, metrics.onHealthCheck),
+        httpHandler(member, metrics.scrape, metrics.onHealthCheck, release),
       ),
       receiveBytesMax: receiveBytesMax(options),
     });

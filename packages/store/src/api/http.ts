@@ -50,11 +50,19 @@ type Metrics = () => Promise<{ readonly contentType: string; readonly text: stri
 
 type GetRoute = (query: string, respond: (response: HttpResponse) => void) => void;
 
-/** @param metrics the Prometheus text, gathered when it is asked for */
-export function httpHandler(member: HttpMember, metrics: Metrics, onCheck: HealthObserver = () => undefined): HttpHandler {
+/**
+ * @param metrics the Prometheus text, gathered when it is asked for
+ * @param release the program's version, which tells two versions of the same level apart
+ */
+export function httpHandler(
+  member: HttpMember,
+  metrics: Metrics,
+  onCheck: HealthObserver = () => undefined,
+  release?: string,
+): HttpHandler {
   const routes = new Map<string, GetRoute>([
     ...healthRoutes(member, onCheck),
-    ['/version', (_query, respond) => respond(json(200, version(member)))],
+    ['/version', (_query, respond) => respond(json(200, version(member, release)))],
     ['/metrics', (_query, respond) => gathered(metrics, respond)],
     ['/reknit/replicas', (_query, respond) => respond(json(200, replicas(member)))],
     ['/reknit/vitals', (_query, respond) => respond(json(200, vitals(member)))],
@@ -75,11 +83,11 @@ export function httpHandler(member: HttpMember, metrics: Metrics, onCheck: Healt
   };
 }
 
-const version = (member: HttpMember): unknown => ({
+const version = (member: HttpMember, release: string | undefined): unknown => ({
   etcdserver: ETCD_API_VERSION,
   etcdcluster: clusterVersion(member),
   storage: ETCD_CLUSTER_VERSION,
-  reknit: { level: levelOf(member.reconfiguration.applied), knows: member.level },
+  reknit: { level: levelOf(member.reconfiguration.applied), knows: member.level, release },
 });
 
 /** As in etcd, the cluster version is decided once all members have reported their level. */

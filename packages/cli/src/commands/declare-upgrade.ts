@@ -1,0 +1,68 @@
+// Declares `reknit upgrade`. Its code is loaded when it runs.
+import type { Command } from 'commander';
+import { duration, ENDPOINTS } from '../flag-values.js';
+
+/** A member with much data may need long to start and to catch up. */
+const TIMEOUT_MAX = 24 * 3_600_000;
+
+const ABOUT_UPGRADES = `
+How to go from one version of Reknit to the next, with the command of the newer one:
+  1. reknit upgrade   saves a snapshot and names the first host.
+  2. Install the new version on one host after the other, and start its agent and its members again. Both versions work side by side.
+     After each host,  reknit upgrade  verifies the cluster and names the next. With --run it does all of this by itself.
+  3. Until the upgrade is finished,  reknit upgrade --back  leads to the older version in the same way, with all data.
+  4. reknit upgrade finish   lets the cluster use what is new. From then on older versions are refused.
+
+A cluster whose members all reach each other on the loopback is on one host, and finishes by itself.
+
+Examples:
+  $ reknit upgrade
+  $ reknit upgrade --run 'ssh $ADDRESS ./install-and-restart'
+  $ reknit upgrade --back --run 'ssh $ADDRESS ./install-old-and-restart'
+  $ reknit upgrade finish
+
+Exit codes: 0 go on, or done; 1 do not go on; 2 wrong usage; 3 no member answers.`;
+
+export function addUpgrade(program: Command, done: (code: number) => void): void {
+  const upgrade = program
+    .command('upgrade')
+    .summary('from one version of Reknit to the next')
+    .description(
+      'Leads through a rolling upgrade, followers first. Before each host it checks that all members serve and hold the same data, and moves the leadership away. Without a running cluster it prints this help.',
+    )
+    .argument('[word]')
+    .option('--run <command>', 'a shell command that restarts one host with the other version; it gets $HOST and $ADDRESS')
+    .option('--back', 'return to the older version')
+    .option('--snapshot <file>', 'where to save the data (default: before-upgrade-TIME.db here)')
+    .option(
+      '--timeout <duration>',
+      'how long to wait for the cluster at each step (default: 2m)',
+      duration('--timeout', TIMEOUT_MAX),
+    )
+    .option('--endpoints <list>', ENDPOINTS)
+    .option('--json', 'as JSON: schemas/upgrade-steps.schema.json')
+    .configureHelp({ visibleArguments: () => [] })
+    .addHelpText('after', ABOUT_UPGRADES)
+    .action(async (word: string | undefined, options) => {
+      if (word !== undefined) return upgrade.error(`there is no "reknit upgrade ${word}"; there is  reknit upgrade finish`);
+      const { hasMembers, rollUpgrade } = await import('../upgrade/roll.js');
+      if (Object.keys(options).length === 0 && !(await hasMembers())) return upgrade.help();
+      done(await rollUpgrade(options));
+    });
+  const finish: Command = upgrade
+    .command('finish')
+    .option('--endpoints <list>', ENDPOINTS)
+    .option('--json', 'as JSON: schemas/upgrade.schema.json')
+    .summary('use what is new; there is no way back to the older version')
+    .description(
+      'Raises the level of the formats that the cluster uses to that which all its members and agents speak. Refused while one of them runs an older version or cannot be reached. Exit code 0: finished, now or before; 1: refused; 3: no member answers.',
+    )
+    .addHelpText('after', '\nExamples:\n  $ reknit upgrade finish\n  $ reknit upgrade finish --endpoints 10.0.0.1:2379 --json')
+    .action(async () => {
+      // Flags that stand before the word belong to the parent command.
+      const { endpoints, json, ...others } = finish.optsWithGlobals();
+      const [other] = Object.keys(others);
+      if (other !== undefined) finish.error(`--${other} does not go with finish, which cannot be taken back`);
+      done(await (await import('./upgrade.js')).finishUpgrade({ endpoints, json }));
+    });
+}

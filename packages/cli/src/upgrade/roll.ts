@@ -1,0 +1,248 @@
+// `reknit upgrade`: leads through a rolling upgrade, or back. Each run derives the next step from what the members and agents run, so
+// it can be interrupted and repeated anywhere. The only record is a key in `_system` with the older version and the snapshot.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+import { newestLevel, utf8Decode } from '@reknit/base';
+import { CliError, isCliError, reasonOf, systemReason } from '../cli-error.js';
+import { connectTo } from '../cluster/connections.js';
+import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
+import { readMembers } from '../cluster/members.js';
+import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
+import { formatCount, plural } from '../output/format.js';
+import { jsonDocument } from '../output/json.js';
+import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { sleep } from '../sleep.js';
+import { ownVersion } from '../version.js';
+import {
+  compareVersions,
+  describeVersion,
+  type Goal,
+  type Host,
+  hostsToChange,
+  isChanged,
+  type ProgramVersion,
+  successorOf,
+} from './order.js';
+import { type SavedData, saveData } from './save-data.js';
+import { CALL_TIMEOUT_MS, requireEqualData, type Survey, survey, type UpgradeAccess } from './survey.js';
+
+export interface UpgradeOptions extends QueryOptions {
+  readonly run?: string;
+  readonly back?: boolean;
+  readonly snapshot?: string;
+  /** A duration in milliseconds. */
+  readonly timeout?: number;
+}
+
+interface UpgradeRecord {
+  readonly from: ProgramVersion;
+  readonly to: ProgramVersion;
+  readonly snapshot: SavedData & { readonly machine: string };
+}
+
+interface Roll extends UpgradeAccess {
+  readonly options: UpgradeOptions;
+  readonly terminal: Terminal;
+}
+
+const RECORD_KEY = 'reknit/upgrade';
+const TIMEOUT_MS = 120_000;
+const PAUSE_MS = { first: 100, max: 1000 };
+
+/** Whether a cluster is known here and one of its members answers. */
+export async function hasMembers(): Promise<boolean> {
+  try {
+    return (await unreachableReason(findCluster(undefined))) === undefined;
+  } catch (error) {
+    if (isCliError(error)) return false;
+    throw error;
+  }
+}
+
+async function unreachableReason(cluster: FoundCluster): Promise<string | undefined> {
+  if (cluster.endpoints.length === 0) return 'this deployment has no members';
+  const client = connectTo(cluster);
+  const members = await readMembers(client, cluster).finally(() => client.close());
+  if (members.some(({ role }) => role !== 'unreachable')) return undefined;
+  return `no member answers at ${cluster.endpoints.join(', ')} (${members[0]?.reason})`;
+}
+
+export async function rollUpgrade(options: UpgradeOptions): Promise<number> {
+  const cluster = findCluster(options.endpoints);
+  const reason = await unreachableReason(cluster);
+  if (reason !== undefined) throw new CliError(reason, 'see  reknit status  and  reknit upgrade --help', EXIT.unreachable);
+  const [client, system] = [connectTo(cluster), connectTo(cluster, { keyspace: '_system' })];
+  try {
+    await roll({ cluster, client, system, options, terminal: options.json === true ? silentTerminal() : createTerminal() });
+    return EXIT.ok;
+  } finally {
+    client.close();
+    system.close();
+  }
+}
+
+async function roll(context: Roll): Promise<void> {
+  const { options, terminal } = context;
+  const own = { knows: newestLevel(), release: ownVersion() };
+  const direction = options.back === true ? 'back' : 'forward';
+  let now = await verified(context, 'no host may be stopped now');
+  refuseNewer(now, own);
+  let record = await readRecord(context, own);
+  if (direction === 'back') refuseFinished(now, own, record);
+  else record = await withSnapshot(context, now, own, record);
+  const goal: Goal = { direction, own, from: record?.from };
+  terminal.line(`  ${terminal.paint.green('✔')} every member serves, and all hold the same data`);
+  showOrder(terminal, now, goal);
+  const changed: string[] = [];
+  for (;;) {
+    const [next] = hostsToChange(now.hosts, goal);
+    if (next === undefined) break;
+    if (changed.includes(next.name))
+      throw new CliError(`${next.name} has returned to its former version`, 'find out what starts that version there');
+    await handOver(context, next, goal);
+    if (options.run === undefined) break;
+    now = await change(context, next, goal, options.run);
+    changed.push(next.name);
+  }
+  const remaining = hostsToChange(now.hosts, goal).map(({ name }) => name);
+  terminal.line(`  ${conclusion(now, goal, remaining[0])}`);
+  if (options.json === true) jsonDocument({ format: 1, direction, snapshot: record?.snapshot ?? null, changed, remaining });
+}
+
+/** Repeats `attempt` until it succeeds or the time of a step is over. */
+async function patiently<T>({ options, terminal }: Roll, failure: string, attempt: () => Promise<T>): Promise<T> {
+  const deadline = performance.now() + (options.timeout ?? TIMEOUT_MS);
+  for (let pauseMs = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
+    try {
+      return await attempt().finally(() => terminal.endProgress());
+    } catch (cause) {
+      const cure = 'mend that (see  reknit status ), and run this command again';
+      if (performance.now() >= deadline) throw new CliError(`${failure}: ${reasonOf(cause)}`, cure, EXIT.failed, { cause });
+      terminal.progress(`  … waiting: ${reasonOf(cause)}`);
+      await sleep(pauseMs);
+    }
+  }
+}
+
+const verified = (context: Roll, failure: string, check: (now: Survey) => void = () => undefined): Promise<Survey> =>
+  patiently(context, failure, async () => {
+    const now = await survey(context);
+    check(now);
+    await requireEqualData(context, now);
+    return now;
+  });
+
+const versionsIn = (hosts: readonly Host[]): readonly ProgramVersion[] =>
+  hosts.flatMap(({ members }) => members.map(({ version }) => version)).toSorted(compareVersions);
+
+function refuseNewer({ hosts }: Survey, own: ProgramVersion): void {
+  const newest = versionsIn(hosts).at(-1) ?? own;
+  if (compareVersions(newest, own) <= 0) return;
+  throw new CliError(
+    `a member runs ${describeVersion(newest)}, and this command is ${describeVersion(own)}`,
+    'use the command of the newer version, also to go back',
+  );
+}
+
+function refuseFinished({ hosts, level }: Survey, own: ProgramVersion, record: UpgradeRecord | undefined): void {
+  const older = versionsIn(hosts).find((version) => compareVersions(version, own) < 0) ?? record?.from;
+  if (level <= (older?.knows ?? own.knows - 1)) return;
+  const snapshot = record === undefined ? 'a backup from before' : `${record.snapshot.file} (on ${record.snapshot.machine})`;
+  throw new CliError(
+    `the upgrade is finished: the cluster uses level ${level}, which older versions cannot read`,
+    `stay with this version; ${snapshot} has the data without any later write`,
+  );
+}
+
+/** Returns undefined unless an upgrade to this version has begun. */
+async function readRecord({ system }: Roll, own: ProgramVersion): Promise<UpgradeRecord | undefined> {
+  const [stored] = (await system.kv.range({ key: RECORD_KEY }, { timeoutMs: CALL_TIMEOUT_MS })).kvs;
+  const record: UpgradeRecord | undefined = stored && JSON.parse(utf8Decode(stored.value));
+  return record !== undefined && compareVersions(record.to, own) === 0 ? record : undefined;
+}
+
+/** Saves the data anew until the first member has been changed, because the record may be that of an upgrade that was taken back. */
+async function withSnapshot(
+  { client, system, options, terminal }: Roll,
+  { hosts }: Survey,
+  own: ProgramVersion,
+  record: UpgradeRecord | undefined,
+): Promise<UpgradeRecord | undefined> {
+  const versions = versionsIn(hosts);
+  const older = versions.filter((version) => compareVersions(version, own) < 0);
+  const [from] = older;
+  if (from === undefined || (record !== undefined && older.length < versions.length)) return record;
+  const file = resolve(options.snapshot ?? `before-upgrade-${new Date().toISOString().replace(/[-:.]/g, '')}.db`);
+  if (existsSync(file)) throw new CliError(`${file} exists`, 'name another file with --snapshot', EXIT.usage);
+  terminal.line(`  … saving the data to ${file}`);
+  const saved = await saveData(client, file).catch((cause: unknown) => {
+    const cure = 'nothing was changed: try again, or name another file with --snapshot';
+    throw new CliError(`cannot save the data to ${file}: ${systemReason(cause)}`, cure, EXIT.failed, { cause });
+  });
+  terminal.line(`  ${terminal.paint.green('✔')} saved ${plural(saved.keys, 'key')} at revision ${formatCount(saved.revision)}`);
+  const begun = { from, to: own, snapshot: { ...saved, machine: hostname() } };
+  await system.kv.put({ key: RECORD_KEY, value: JSON.stringify(begun) }, { timeoutMs: CALL_TIMEOUT_MS });
+  return begun;
+}
+
+function showOrder({ line, paint }: Terminal, { hosts }: Survey, goal: Goal): void {
+  const describe = ({ name, members }: Host): string => {
+    const roles = members.map(
+      (member) => `${member.leads.length > 0 ? 'leader' : 'follower'} ${member.name}, ${describeVersion(member.version)}`,
+    );
+    return `${name}: ${roles.join('; ') || 'an agent without a member'}`;
+  };
+  for (const host of hosts.filter((each) => isChanged(each, goal))) line(`  ${paint.green('✔')} ${describe(host)}`);
+  for (const [at, host] of hostsToChange(hosts, goal).entries()) line(`  ${at + 1}. ${describe(host)}`);
+}
+
+/** A leader of the first release does not hand over when it is stopped, and writes would wait for an election. */
+async function handOver(context: Roll, { name }: Host, goal: Goal): Promise<void> {
+  await patiently(context, `${name} cannot give up its leadership`, async () => {
+    const { hosts } = await survey(context);
+    const host = hosts.find((each) => each.name === name);
+    const successor = host && successorOf(host, hosts, goal);
+    if (host === undefined || successor === undefined) return;
+    for (const { leads, endpoint } of host.members)
+      for (const keyspace of leads) {
+        const { maintenance } = keyspace === 'default' ? context.client : context.system;
+        await maintenance.moveLeader(successor.id, endpoint, { timeoutMs: CALL_TIMEOUT_MS });
+        context.terminal.line(`  ${successor.name} now leads keyspace ${keyspace}`);
+      }
+  });
+}
+
+async function change(context: Roll, host: Host, goal: Goal, command: string): Promise<Survey> {
+  const { terminal } = context;
+  terminal.line(`  … changing ${host.name}`);
+  // The command's output goes to standard error, so that it does not mix with --json.
+  const env = { ...process.env, HOST: host.name, ADDRESS: host.address };
+  const [code, signal] = await once(spawn('/bin/sh', ['-c', command], { env, stdio: ['inherit', 2, 2] }), 'exit');
+  if (code !== 0)
+    throw new CliError(
+      `the command of --run ended with ${code ?? signal} for ${host.name}, so no further host is changed`,
+      `bring ${host.name} back with either version, and run this command again`,
+    );
+  const now = await verified(context, `${host.name} is not verified, so no further host is changed`, ({ hosts }) => {
+    const after = hosts.find(({ name }) => name === host.name);
+    if (after === undefined || (after.agentLevels.length === 0 && host.agentLevels.length > 0))
+      throw new Error('its agent is not back');
+    if (!isChanged(after, goal)) throw new Error(`it does not run the ${goal.direction === 'back' ? 'older' : 'new'} version`);
+  });
+  terminal.line(`  ${terminal.paint.green('✔')} ${host.name} is changed: every member serves, and all hold the same data`);
+  return now;
+}
+
+function conclusion({ level }: Survey, { direction, own }: Goal, next: string | undefined): string {
+  if (next !== undefined)
+    return direction === 'back'
+      ? `Next: start the older version on ${next}, then run  reknit upgrade --back  again.`
+      : `Next: start ${describeVersion(own)} on ${next}, then run  reknit upgrade  again. At the end:  reknit upgrade finish`;
+  if (direction === 'back') return 'Every host runs the older version.';
+  const finish = level < own.knows ? ' Once you do not want to go back:  reknit upgrade finish' : '';
+  return `Every host runs ${describeVersion(own)}.${finish}`;
+}
