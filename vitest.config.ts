@@ -26,6 +26,7 @@ const SWEEPS = [
 /** Each takes 5 s or more. `npm test` leaves them out too, but a plain `vitest` for one package runs them. */
 const SLOW = [
   'bench/test/schedule.test.ts',
+  'packages/backup/test/backup.test.ts',
   'packages/cli/test/{bundle/bundle,client/coordination,init,simulate}.test.ts',
   'packages/consensus/test/{paxos,raft,reconfiguration,zab}/{exhaustive,failover}.test.ts',
   'packages/drivers/test/{conformance,process-driver}.test.ts',

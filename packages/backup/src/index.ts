@@ -1,1 +1,20 @@
+export {
+  type Branch,
+  type Catalogue,
+  type LogEntry,
+  reachOf,
+  readCatalogue,
+  type SnapshotEntry,
+  type VerifiedMark,
+} from './catalogue.js';
 export { BackupError, type BackupFault } from './errors.js';
+export { type BackupKey, readKeyFile } from './format/encryption.js';
+export type { Repository } from './format/framing.js';
+export { type Pruned, type PruneOptions, prune } from './prune.js';
+export { type Materialized, type MaterializeOptions, markVerified, materialize } from './restore/materialize.js';
+export { openStorage, type StorageSettings } from './storage/open-storage.js';
+export type { Storage, StoredFile } from './storage/storage.js';
+export type { BackupClock } from './time.js';
+export { type RunBackupOptions, runBackup } from './write/run-backup.js';
+export type { BackupProblem, BackupStatus } from './write/status.js';
+export { type BackupNowOptions, backupNow, explainCluster } from './write/take-snapshot.js';

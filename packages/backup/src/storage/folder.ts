@@ -1,0 +1,93 @@
+// Storage in a folder. A file is written under another name, synced and renamed, and then its folders are synced.
+import { randomBytes } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { BackupError, codeOf, messageOf } from '../errors.js';
+import type { Chunks, Storage, StoredFile } from './storage.js';
+
+const READ_BYTES = 1024 * 1024;
+/** A large file is synced as it grows, so that one long sync does not delay the log of a member on the same disk. */
+const SYNC_BYTES = 8 * 1024 * 1024;
+
+export function folderStorage(root: string): Storage {
+  return {
+    place: root,
+    list: () => list(root, '').catch((error) => Promise.reject(explain(root, error))),
+    async *read(name, signal) {
+      try {
+        yield* createReadStream(join(root, name), { highWaterMark: READ_BYTES, signal });
+      } catch (error) {
+        throw codeOf(error) === 'ENOENT' ? new BackupError('missing', `${name} is missing.`) : explain(root, error);
+      }
+    },
+    write: (name, chunks, signal) =>
+      write(join(root, name), chunks, signal).catch((error) => Promise.reject(explain(root, error))),
+    async remove(name) {
+      await rm(join(root, name), { force: true }).catch((error) => Promise.reject(explain(root, error)));
+      // This succeeds only for the last file of a branch.
+      if (name.includes('/')) await rmdir(dirname(join(root, name))).catch(() => undefined);
+    },
+  };
+}
+
+/** Backups are one folder deep, so deeper folders are not entered. Files may vanish meanwhile. */
+async function list(root: string, folder: string): Promise<StoredFile[]> {
+  const files: StoredFile[] = [];
+  for (const entry of (await readdir(join(root, folder)).catch(unlessGone)) ?? []) {
+    const name = folder === '' ? entry : `${folder}/${entry}`;
+    const found = await stat(join(root, name)).catch(unlessGone);
+    if (found?.isFile()) files.push({ name, bytes: found.size });
+    else if (found?.isDirectory() && folder === '' && entry !== 'lost+found')
+      for (const file of await list(root, name)) files.push(file);
+  }
+  return files;
+}
+
+function unlessGone(error: unknown): undefined {
+  if (codeOf(error) !== 'ENOENT') throw error;
+}
+
+async function write(path: string, chunks: Chunks, signal: AbortSignal | undefined): Promise<number> {
+  const created = await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  const part = `${path}.${randomBytes(4).toString('hex')}.part`;
+  let bytes = 0;
+  try {
+    const file = await open(part, 'wx', 0o600);
+    try {
+      for await (const chunk of chunks) {
+        signal?.throwIfAborted();
+        await file.writeFile(chunk);
+        if ((bytes % SYNC_BYTES) + chunk.length >= SYNC_BYTES) await file.datasync();
+        bytes += chunk.length;
+      }
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(part, path);
+  } catch (error) {
+    await rm(part, { force: true }).catch(() => undefined);
+    throw error;
+  }
+  const top = dirname(created ?? path);
+  for (let folder = dirname(path); ; folder = dirname(folder)) {
+    await syncFolder(folder);
+    if (folder === top || folder === dirname(folder)) return bytes;
+  }
+}
+
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r');
+  await folder.sync().finally(() => folder.close());
+}
+
+function explain(root: string, error: unknown): unknown {
+  const code = codeOf(error);
+  if (code === undefined || !/^E[A-Z]+$/.test(code)) return error;
+  const fail = (fault: BackupError['fault'], cure: string): BackupError =>
+    new BackupError(fault, `The backup folder ${root} cannot be used: ${messageOf(error)}. ${cure}`, { cause: error });
+  if (code === 'ENOSPC' || code === 'EDQUOT') return fail('storage-full', 'Make room there, or keep backups for a shorter time.');
+  if (['EACCES', 'EPERM', 'EROFS'].includes(code)) return fail('storage-denied', 'Let this user read and write it.');
+  return fail('storage-away', 'Check that it is a folder, and that its disk is mounted and sound.');
+}

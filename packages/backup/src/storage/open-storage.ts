@@ -1,0 +1,84 @@
+// Turns the settings of a user into a storage.
+import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { BackupError, messageOf } from '../errors.js';
+import { type BackupClock, systemClock } from '../time.js';
+import { folderStorage } from './folder.js';
+import type { Storage } from './storage.js';
+
+export interface StorageSettings {
+  /** A folder, or `s3://bucket/prefix`. */
+  readonly to: string;
+  /** The URL of an S3-compatible server. The default is AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon's for the region. */
+  readonly endpoint?: string | undefined;
+  readonly region?: string | undefined;
+  /** A file with lines of `NAME=value`, which is used instead of the environment. */
+  readonly envFile?: string | undefined;
+}
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+const refuse = (message: string): BackupError => new BackupError('bad-setting', message);
+
+/** It does not contact the storage yet. The S3 library is loaded only for an `s3://` place. */
+export async function openStorage(
+  settings: StorageSettings,
+  environment: Environment = process.env,
+  clock: BackupClock = systemClock,
+): Promise<Storage> {
+  const { to, envFile } = settings;
+  if (to !== '' && !/^s3:|^\w+:\/\//i.test(to)) return folderStorage(resolve(to));
+  const [, bucket, path = ''] = /^s3:\/\/([\w][\w.-]*)(?:\/(.*))?$/.exec(to) ?? [];
+  const folders = path.split('/').filter((part) => part !== '');
+  if (bucket === undefined || folders.some((part) => /^\.\.?$/.test(part)))
+    throw refuse('The place of a backup must be a folder or s3://BUCKET/PREFIX. Give the URL of an S3 server as its endpoint.');
+  const env = envFile === undefined ? environment : await readEnvFile(envFile);
+  const region = settings.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || 'us-east-1';
+  if (!/^[\w-]+$/.test(region)) throw refuse(`"${region}" is no region. Give one such as eu-west-1.`);
+  const url = bucketUrl(settings.endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL, bucket, region);
+  const credentials = credentialsIn(env, envFile ?? 'the environment');
+  const { s3Storage } = await import('./s3.js');
+  return s3Storage({ place: to, url, prefix: folders.map((part) => `${part}/`).join(''), region, clock, ...credentials });
+}
+
+function bucketUrl(endpoint: string | undefined, bucket: string, region: string): string {
+  // Amazon's certificate does not cover a host name with more dots.
+  if (!endpoint)
+    return `https://${bucket.includes('.') ? `s3.${region}.amazonaws.com/${bucket}` : `${bucket}.s3.${region}.amazonaws.com`}`;
+  const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol) || url.href !== `${url.origin}/`)
+    throw refuse('The S3 endpoint must be a URL without user or path, such as https://s3.example.com:9000.');
+  return `${url.origin}/${bucket}`;
+}
+
+function credentialsIn(env: Environment, source: string): { accessKeyId: string; secretAccessKey: string } {
+  const accessKeyId = env.AWS_ACCESS_KEY_ID?.trim();
+  const secretAccessKey = env.AWS_SECRET_ACCESS_KEY?.trim();
+  if (!accessKeyId || !secretAccessKey)
+    throw refuse(
+      `S3 needs credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in ${source}; no other place is searched.`,
+    );
+  if (/[^!-~]/.test(accessKeyId + secretAccessKey))
+    throw refuse(`The S3 credentials in ${source} contain a space or an unusual character. Copy them again.`);
+  if (env.AWS_SESSION_TOKEN)
+    throw refuse(
+      `Temporary credentials are not supported. Remove AWS_SESSION_TOKEN from ${source}, and use a lasting access key.`,
+    );
+  return { accessKeyId, secretAccessKey };
+}
+
+/** Errors name only the number of a line, because the line may hold a secret. */
+async function readEnvFile(path: string): Promise<Environment> {
+  const bytes = await readFile(path).catch((error) =>
+    Promise.reject(refuse(`The file with the S3 credentials cannot be read: ${messageOf(error)}. Check its path and owner.`)),
+  );
+  const lines = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8').split(/\r\n?|\n/);
+  const env: Record<string, string> = {};
+  for (const [at, line] of lines.map((text) => text.trim()).entries()) {
+    if (line === '' || line.startsWith('#')) continue;
+    const found = /^(?:export\s+)?(\w+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s"']+))?(?:\s+#.*)?$/.exec(line.replace(/\s+/g, ' '));
+    if (found === null) throw refuse(`Line ${at + 1} of ${path} is not of the form NAME=value. Correct it.`);
+    env[found[1]!] = found[2] ?? found[3] ?? found[4] ?? '';
+  }
+  return env;
+}

@@ -1,0 +1,134 @@
+// The folder, the settings, and S3 servers that misbehave. tests/peers/backup.test.ts uses a real one.
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { openStorage, readKeyFile } from '../src/index.js';
+import { chunksOf, collect } from '../src/storage/storage.js';
+import { systemClock } from '../src/time.js';
+
+const directory = mkdtempSync(join(tmpdir(), 'reknit-storage-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+const credentials = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hidden' };
+const some = (): AsyncIterable<Uint8Array> => chunksOf(Buffer.from('some'));
+
+function fileWith(text: string | Buffer): string {
+  const path = join(mkdtempSync(join(directory, 'file-')), 'file');
+  writeFileSync(path, text);
+  return path;
+}
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test('a file appears in a folder only when it is whole, and only its owner reads it', async () => {
+  const to = join(directory, 'new', 'place');
+  const storage = await openStorage({ to });
+  expect(await storage.list()).toEqual([]);
+  async function* broken(): AsyncIterable<Uint8Array> {
+    yield Buffer.from('half');
+    expect((await storage.list()).map(({ name }) => name)).not.toContain('b/f');
+    throw new Error('the source broke');
+  }
+  await expect(storage.write('b/f', broken())).rejects.toThrow('the source broke');
+  expect(await storage.list()).toEqual([]);
+  await storage.write('b/f', some());
+  expect(await storage.list()).toEqual([{ name: 'b/f', bytes: 4 }]);
+  expect(String(await collect(storage.read('b/f')))).toBe('some');
+  expect(statSync(join(to, 'b/f')).mode & 0o777).toBe(0o600);
+  for (const _ of ['exists', 'is gone']) await storage.remove('b/f');
+  expect(readdirSync(to)).toEqual([]);
+  await expect(collect(storage.read('b/f'))).rejects.toMatchObject({ fault: 'missing' });
+});
+
+test('a file in the place of the folder is a fault of the storage', async () => {
+  const storage = await openStorage({ to: fileWith('') });
+  await expect(storage.list()).rejects.toMatchObject({ fault: 'storage-away' });
+  await expect(storage.write('b/f', some())).rejects.toMatchObject({ fault: 'storage-away' });
+});
+
+test.each([
+  [{ to: '' }, credentials, /folder or s3/],
+  [{ to: 'https://user:hidden@127.0.0.1/bucket' }, credentials, /folder or s3/],
+  [{ to: 's3:/bucket' }, credentials, /folder or s3/],
+  [{ to: 's3://bucket/../other' }, credentials, /folder or s3/],
+  [{ to: 's3://bucket', endpoint: 'http://user:hidden@127.0.0.1' }, credentials, /without user or path/],
+  [{ to: 's3://bucket', region: 'a/b' }, credentials, /is no region/],
+  [{ to: 's3://bucket' }, {}, /no other place is searched/],
+  [{ to: 's3://bucket' }, { ...credentials, AWS_SESSION_TOKEN: 'hidden' }, /Temporary credentials/],
+  [{ to: 's3://bucket', envFile: join(directory, 'absent') }, credentials, /cannot be read/],
+  [{ to: 's3://bucket', envFile: fileWith('# keys\nhidden\n') }, credentials, /Line 2 /],
+])('the settings %j are refused without quoting a secret', async (settings, environment, message) => {
+  const error = await openStorage(settings, environment).catch((thrown) => thrown);
+  expect(error).toMatchObject({ fault: 'bad-setting', message: expect.stringMatching(message) });
+  expect(error.message).not.toContain('hidden');
+});
+
+test('a named file replaces the credentials of the environment, however an editor saved it', async () => {
+  const seen: string[] = [];
+  const endpoint = await serve((request, response) => {
+    seen.push(`${request.url} ${/Credential=(\w+)/.exec(request.headers.authorization!)![1]}`);
+    response.end();
+  });
+  const text = '\ufeff# keys\r\nexport AWS_ACCESS_KEY_ID = "filed" # ours\r\n\r\nAWS_SECRET_ACCESS_KEY=a/b+c=';
+  for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le')])
+    await (await openStorage({ to: 's3://bucket//a/', endpoint, envFile: fileWith(bytes) }, credentials)).write('f', some());
+  expect(seen).toEqual(['/bucket/a/f filed', '/bucket/a/f filed']);
+});
+
+test.each([
+  [403, 'SignatureDoesNotMatch', 'storage-denied'],
+  [507, 'XMinioStorageFull', 'storage-full'],
+  [403, 'QuotaExceeded', 'storage-full'],
+  [503, 'SlowDown', 'storage-away'],
+  [404, 'NoSuchBucket', 'storage-away'],
+  [307, 'TemporaryRedirect', 'storage-away'],
+])('the answer %i %s is the fault %s, and leads nowhere else', async (status, code, fault) => {
+  let strays = 0;
+  const location = await serve((_, response) => void response.end(String(strays++)));
+  const endpoint = await serve(
+    (_, response) => void response.writeHead(status, { location }).end(`<Error><Code>${code}</Code></Error>`),
+  );
+  const storage = await openStorage({ to: 's3://bucket', endpoint }, credentials);
+  await expect(storage.write('f', some())).rejects.toMatchObject({ fault });
+  await expect(storage.list()).rejects.toMatchObject({ fault });
+  expect(strays).toBe(0);
+});
+
+test('a server that falls silent, before or within its answer, is given up', async () => {
+  const endpoint = await serve((request, response) => void (request.method === 'GET' && response.write('half')));
+  const hasty = { ...systemClock, after: (delay: number, callback: () => void) => systemClock.after(delay / 200, callback) };
+  const storage = await openStorage({ to: 's3://bucket', endpoint }, credentials, hasty);
+  const silent = { fault: 'storage-away', message: expect.stringContaining('no answer within') };
+  await expect(storage.write('f', some())).rejects.toMatchObject(silent);
+  await expect(collect(storage.read('f'))).rejects.toMatchObject(silent);
+});
+
+test('an upload in parts that fails behind the status 200 is not taken for stored, and is cancelled', async () => {
+  const methods: string[] = [];
+  const endpoint = await serve((request, response) => {
+    methods.push(request.method!);
+    const begun = '<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>';
+    const body = request.url!.includes('?uploads') ? begun : '<Error><Code>InternalError</Code></Error>';
+    request.resume().on('end', () => response.writeHead(200, { etag: 'e' }).end(request.method === 'POST' ? body : ''));
+  });
+  const storage = await openStorage({ to: 's3://bucket', endpoint }, credentials);
+  await expect(storage.write('f', chunksOf(Buffer.alloc(9 * 2 ** 20)))).rejects.toMatchObject({ fault: 'storage-away' });
+  expect(methods).toEqual(['POST', 'PUT', 'PUT', 'POST', 'DELETE']);
+});
+
+test('a key is the same with any end of line, and a short one is refused', async () => {
+  const text = 'a1'.repeat(32);
+  const key = await readKeyFile(fileWith(text));
+  expect(key.equals(await readKeyFile(fileWith(`\ufeff${text}\r\n`)))).toBe(true);
+  await expect(readKeyFile(fileWith('password\n'))).rejects.toThrow(/has 8 bytes.*openssl rand/);
+  // Random bytes may begin or end with one that stands for white space.
+  await readKeyFile(fileWith(Buffer.concat([Buffer.alloc(31, 0x90), Buffer.from('\n')])));
+});
