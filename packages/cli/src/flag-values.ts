@@ -41,6 +41,23 @@ export const durationFrom =
     );
   };
 
+/** Parses a past time into milliseconds since 1970. It is a date with a time, local unless it has a zone, or a duration before now. */
+export const moment =
+  (flag: string, now: () => number = Date.now): ((text: string) => number) =>
+  (text) => {
+    const [, day, clock] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?(?:Z|[+-]\d\d:\d\d)?)$/.exec(text) ?? [];
+    // Date.parse would take 30 February for a day in March.
+    const exists = day !== undefined && new Date(day).getUTCDate() === Number(day.slice(-2));
+    const ago = /[a-z]/.test(text) ? parseLenientDuration(text.replace(/ ago$/, '')) : undefined;
+    const time = exists ? Date.parse(`${day}T${clock}`) : Math.floor(now() - (ago ?? Number.NaN));
+    if (time >= 0 && time <= now()) return time;
+    throw new CliError(
+      `${flag} is ${JSON.stringify(text)}${time > now() ? ', which is in the future' : ''}`,
+      'use a past time such as 2030-01-31T14:05:00Z, the local "2030-01-31 14:05", or 10m for ten minutes ago',
+      EXIT.usage,
+    );
+  };
+
 /** The options of every command that queries a cluster. */
 export interface QueryOptions {
   readonly endpoints?: string;

@@ -3,6 +3,7 @@
 import { Command, CommanderError, Option } from 'commander';
 import { parseEndpoints } from './cluster/find-cluster.js';
 import { LAYOUT_DEFAULTS, PROTOCOLS } from './cluster/layout.js';
+import { addBackup } from './commands/declare-backup.js';
 import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
 import { addConfig, addRun } from './commands/declare-components.js';
@@ -79,6 +80,7 @@ function createProgram(done: Done): Command {
   addMachines(program, done);
   addCerts(program, done);
   addTrust(program, done);
+  addBackup(program, done);
   addRestore(program, done);
   addPause(program, done);
   addBundle(program, done);

@@ -2,16 +2,17 @@
 import type { Command } from 'commander';
 import { LAYOUT_DEFAULTS, PROTOCOLS } from '../cluster/layout.js';
 import { oneOf, whole } from '../flag-values.js';
+import { addBackupSource } from './declare-backup.js';
 
 export function addRestore(program: Command, done: (code: number) => void): void {
   const { nodes, protocol, clientPort, portStep } = LAYOUT_DEFAULTS;
-  program
+  const restore = program
     .command('restore')
-    .summary('begin a new cluster from a snapshot')
+    .summary('begin a new cluster from a snapshot or a backup')
     .description(
       'Prepares a new cluster from the file of "etcdctl snapshot save", made by Reknit or by etcd 3.4 to 3.6. Afterwards "reknit up" runs it. With --data-dir it prepares one member for "reknit node": restore the same file for each member. Revisions jump past all that were ever issued and the gap counts as compacted, so that every client reads its data anew. Nothing may be running in the directory.',
     )
-    .argument('<file>', 'the snapshot')
+    .argument('[file]', 'the snapshot; for a backup see --from')
     .option('--force', 'move existing data into a folder before-restore-TIME, instead of refusing')
     .option('--skip-hash-check', "accept a missing or wrong hash, as in a copy of etcd's member/snap/db")
     .option(
@@ -41,9 +42,16 @@ export function addRestore(program: Command, done: (code: number) => void): void
 Examples:
   $ reknit restore backup.db && reknit up
   $ reknit restore backup.db --data /srv/five --force
+  $ reknit restore --from /var/backups/reknit --to 10m --prefix orders/ --data /srv/orders
   $ reknit restore backup.db --data-dir /var/lib/reknit --name a --initial-cluster a=https://a:2380,b=https://b:2380,c=https://c:2380
 
 Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the command line is wrong, or the directory is taken`,
-    )
-    .action(async (snapshot, options) => done(await (await import('./restore.js')).restore(snapshot, options)));
+    );
+  const backupOptions = addBackupSource(restore);
+  restore.action(async (snapshot, options) => {
+    if (snapshot === undefined) return done(await (await import('./restore-backup.js')).restoreBackup(options));
+    const misplaced = backupOptions.find((option) => options[option.attributeName()] !== undefined);
+    if (misplaced !== undefined) restore.error(`${misplaced.long} is for a backup, but ${snapshot} is given as a snapshot file`);
+    done(await (await import('./restore.js')).restore(snapshot, options));
+  });
 }

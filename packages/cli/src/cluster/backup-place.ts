@@ -1,0 +1,84 @@
+// Finds the backup that a command addresses, and turns the errors of a backup into those of a command.
+import { resolve } from 'node:path';
+import {
+  BackupError,
+  type BackupFault,
+  explainCluster,
+  type MaterializeOptions,
+  openStorage,
+  type Repository,
+  readKeyFile,
+} from '@reknit/backup';
+import { utf8Encode } from '@reknit/base';
+import { CliError } from '../cli-error.js';
+import { EXIT, type ExitCode } from '../exit-codes.js';
+import { readReknit } from './settings.js';
+
+export interface AccessFlags {
+  readonly s3Endpoint?: string;
+  readonly s3Region?: string;
+  readonly envFile?: string;
+  readonly keyFile?: string;
+}
+
+export interface TargetFlags {
+  readonly to?: number;
+  readonly revision?: number;
+  readonly prefix?: string;
+  readonly branch?: string;
+}
+
+/** What reknit.yaml says about the place. */
+export interface DeclaredPlace {
+  readonly to: string;
+  readonly endpoint?: string;
+  readonly region?: string;
+  readonly envFile?: string;
+  readonly keyFile?: string | undefined;
+  readonly keepMs?: number;
+}
+
+export async function declaredIn(file: string): Promise<DeclaredPlace | undefined> {
+  const read = await readReknit(file);
+  if (read.ok) return read.file.backup;
+  throw new CliError(`${file} cannot be used`, `see  reknit config check ${file}`, EXIT.usage);
+}
+
+/** A flag that names the declared place keeps the rest of the declaration, so that it does not switch the encryption off. */
+export function choosePlace(named: string | undefined, declared: DeclaredPlace | undefined): DeclaredPlace | undefined {
+  if (named === undefined) return declared;
+  return declared !== undefined && [named, resolve(named)].includes(declared.to) ? declared : { to: named };
+}
+
+/** Flags win over the declaration. */
+export async function openRepository(place: DeclaredPlace, flags: AccessFlags): Promise<Repository> {
+  const { s3Endpoint = place.endpoint, s3Region = place.region, envFile = place.envFile, keyFile = place.keyFile } = flags;
+  const storage = await openStorage({ to: place.to, endpoint: s3Endpoint, region: s3Region, envFile });
+  return { storage, key: keyFile === undefined ? undefined : await readKeyFile(keyFile) };
+}
+
+export const targetOf = ({ to, revision, prefix, branch }: TargetFlags): Pick<MaterializeOptions, keyof TargetFlags> => ({
+  to,
+  revision,
+  branch,
+  prefix: prefix === undefined ? undefined : utf8Encode(prefix),
+});
+
+const EXIT_CODES: Partial<Record<BackupFault, ExitCode>> = {
+  'bad-setting': EXIT.usage,
+  'out-of-range': EXIT.usage,
+  'other-cluster': EXIT.usage,
+  'key-missing': EXIT.usage,
+  'cluster-away': EXIT.unreachable,
+};
+
+/** The message of a backup's error already ends with its cure. */
+export async function withBackupErrors<T>(work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (thrown) {
+    const error = explainCluster(thrown);
+    if (!(error instanceof BackupError)) throw thrown;
+    throw Object.assign(new CliError('', '', EXIT_CODES[error.fault], { cause: error }), { message: error.message });
+  }
+}

@@ -1,0 +1,122 @@
+// The declarations of `reknit backup`, and of the flags by which `reknit restore` reads a backup.
+import { type Command, Option } from 'commander';
+import { duration, ENDPOINTS, moment, whole } from '../flag-values.js';
+
+type Done = (code: number) => void;
+
+const KEEP_MS_MAX = 3650 * 24 * 3_600_000;
+const JSON_HELP = 'as JSON: schemas/backup.schema.json';
+
+const ABOUT = `
+The place is --storage, else the backup: of the file given with -f, else that of the running cluster.
+S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from --env-file.
+
+Examples:
+  $ reknit backup now --output snapshot.db
+  $ reknit backup list --storage s3://backups/prod --s3-endpoint https://s3.example.com
+  $ reknit restore --from /var/backups/reknit --to 10m`;
+
+const addAccess = (command: Command): Command =>
+  command
+    .option('--s3-endpoint <url>', "an S3-compatible server (default: AWS_ENDPOINT_URL, else Amazon's)")
+    .option('--s3-region <name>', 'the region of the bucket (default: AWS_REGION, else us-east-1)')
+    .option('--env-file <file>', 'lines of NAME=value with the AWS variables, instead of the environment');
+
+const addKey = (command: Command): Command => command.option('--key-file <file>', 'the key that encrypts the backup');
+
+const addTarget = (command: Command): Command =>
+  command
+    .addOption(
+      new Option('--to <time>', 'go back to a time: 2030-01-31T14:05:00Z, "2030-01-31 14:05" (local), or 10m (ago)')
+        .argParser(moment('--to'))
+        .conflicts('revision'),
+    )
+    .option('--revision <n>', 'go back to a revision', whole('--revision', 1, Number.MAX_SAFE_INTEGER))
+    .option('--prefix <text>', 'only the keys that begin with it')
+    .option('--branch <name>', 'a branch that  reknit backup list  shows (default: the newest that fits)');
+
+/** Returns the options that it added. */
+export function addBackupSource(restore: Command): readonly Option[] {
+  const before = restore.options.length;
+  restore
+    .optionsGroup('From a backup instead of a file:')
+    .option('--from <place>', 'a folder or s3://BUCKET/PREFIX (default: the backup: of the file given with -f)');
+  addAccess(addKey(addTarget(restore))).option(
+    '--scratch <dir>',
+    'where plain data lie meanwhile, twice their size (default: TMPDIR)',
+  );
+  return restore.options.slice(before);
+}
+
+export function addBackup(program: Command, done: Done): void {
+  const backup = program
+    .command('backup')
+    .summary('make, list, prove and prune backups')
+    .description('Works with backups in a folder or in S3. With backup: in reknit.yaml the agent makes them continuously.')
+    .addHelpText('after', ABOUT);
+  const add = (name: string, summary: string, description: string, examples: readonly string[]): Command =>
+    addAccess(
+      backup
+        .command(name)
+        .summary(summary)
+        .description(description)
+        .option('--storage <place>', 'a folder or s3://BUCKET/PREFIX (default: the backup: of reknit.yaml)')
+        .option('-f, --file <file>', 'take the place and the key from this reknit.yaml'),
+    )
+      .option('--endpoints <list>', ENDPOINTS)
+      .option('--json', JSON_HELP)
+      .addHelpText('after', `\nExamples:\n${examples.map((words) => `  $ reknit backup ${name} ${words}`.trimEnd()).join('\n')}`);
+  const addScratch = (command: Command): Command =>
+    command.option('--scratch <dir>', "where plain data lie meanwhile (default: the cluster's directory, else TMPDIR)");
+  const load = (): Promise<typeof import('./backup.js')> => import('./backup.js');
+
+  addScratch(
+    addKey(
+      add('now', 'store one snapshot', 'Takes a snapshot of a running cluster, Reknit or etcd. Exit code 3: no member answers.', [
+        '',
+        '--output snapshot.db',
+      ]),
+    ),
+  )
+    .addOption(
+      new Option('--output <file>', 'write one plain etcd snapshot instead').conflicts([
+        'storage',
+        'file',
+        'keyFile',
+        'newBranch',
+      ]),
+    )
+    .option('--new-branch', 'this cluster succeeds the one whose backup is stored there')
+    .action(async (options) => done(await (await load()).now(options)));
+  add(
+    'list',
+    'what can be restored',
+    'Lists the snapshots, and how far the log after each of them reaches. It reads only names, so it needs no key. Exit code 1: there is no snapshot, or the newest one lacks part of its log.',
+    ['', '--storage /var/backups/reknit --json'],
+  ).action(async (options) => done(await (await load()).list(options)));
+  add(
+    'prune',
+    'remove what is too old',
+    'Removes the files that no restore within the given time needs. The newest backup and the newest verified one always stay.',
+    ['--dry-run', '--storage /var/backups/reknit --keep 7d'],
+  )
+    .option(
+      '--keep <duration>',
+      'how far back a restore must be able to go (default: keep: of reknit.yaml)',
+      duration('--keep', KEEP_MS_MAX),
+    )
+    .option('--dry-run', 'only tell what would be removed')
+    .action(async (options) => done(await (await load()).pruneBackups(options)));
+  addTarget(
+    addKey(
+      add(
+        'extract',
+        'write a plain etcd snapshot of any moment',
+        'Decrypts a backup and replays its log into one file, which  etcdutl snapshot restore  and  reknit restore  accept.',
+        ['snapshot.db', 'orders.db --to 10m --prefix orders/'],
+      ),
+    ),
+  )
+    .argument('<output>', 'the file to write')
+    .action(async (output, options) => done(await (await load()).extract(output, options)));
+}
