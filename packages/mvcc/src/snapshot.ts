@@ -18,6 +18,9 @@ import type { AppliedPosition, SnapshotSource } from './types.js';
 const ITEM_RECORD = 1;
 const ITEM_END = 2;
 const ITEM_LEASE = 3;
+/** A piece ends with the item that fills it. With this much room it is seldom copied into a larger buffer. */
+const ROOM_FOR_LAST_ITEM = 1.25;
+const PIECE_ROOM_MAX = 1024 * 1024;
 
 export class ViewSnapshot implements SnapshotSource {
   readonly position: AppliedPosition;
@@ -44,9 +47,9 @@ export class ViewSnapshot implements SnapshotSource {
 
   next(bytesMax: number): Uint8Array | undefined {
     if (this.#ended || !this.#open) return undefined;
-    const out = new ByteWriter(Math.min(bytesMax, 64 * 1024));
+    const out = new ByteWriter(Math.ceil(Math.min(bytesMax, this.bytes, PIECE_ROOM_MAX) * ROOM_FOR_LAST_ITEM));
     while (!this.#ended && out.length < bytesMax) this.#addNext(out);
-    return out.copy();
+    return out.view();
   }
 
   close(): void {
@@ -83,7 +86,7 @@ export class ViewSnapshot implements SnapshotSource {
 }
 
 export interface SnapshotReader {
-  /** The record is checked and borrowed. */
+  /** The record is checked. It is a view of the piece. */
   record(main: number, sub: number, record: Uint8Array): void;
   /** The row is checked, and the reader may keep it. */
   lease(row: LeaseRow): void;

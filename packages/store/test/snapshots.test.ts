@@ -54,7 +54,7 @@ describe('a snapshot', () => {
     space.end({ branch: '0000000000000001', epoch: 1, index: 9, round: 1 });
     const last = new ByteWriter().u32(1).u32(1).bool(true).bytes(new Uint8Array(0));
     snapshots.onPiece(SENDER, new ByteReader(last.copy()), 0);
-    expect(seen).toEqual(['acknowledged', 'failed']);
+    expect(seen).toEqual(['acknowledged', 'acknowledged', 'failed']);
     expect(space.applied.index).toBe(9);
   });
 });
@@ -66,7 +66,7 @@ const KEYS = 60;
 const ROUND = 4;
 const atOnce = (run: () => void): void => run();
 /** What a receiver may hold in memory. */
-const PIECES_UNDER_WAY = 4;
+const PIECES_UNDER_WAY = 36;
 
 /** Two ends and what travels between them, in order; whoever drops from a queue breaks the link there. */
 class Transfer {
@@ -115,6 +115,17 @@ class Transfer {
     this.#receiver.tick(this.now);
   }
 
+  wait(seconds: number): void {
+    for (let left = seconds; left > 0; left--) {
+      this.pass(1000);
+      this.flow();
+    }
+  }
+
+  get keptFrom(): number {
+    return this.#sender.keptFrom;
+  }
+
   #move(): boolean {
     const [request, piece, acknowledgement] = [this.requests.shift(), this.pieces.shift(), this.acknowledgements.shift()];
     const reader = (bytes: Uint8Array): ByteReader => new ByteReader(bytes);
@@ -149,11 +160,11 @@ class Transfer {
   }
 }
 
-/** Large enough for some fifteen pieces. */
-function largeSpace(): KeySpace {
+/** Four keys fill a piece. */
+function largeSpace(keys = KEYS): KeySpace {
   const space = openKeySpace(memoryPagesHome({ schedule: atOnce }), { branch: BRANCH });
   const value = new Uint8Array(64 * 1024);
-  for (let key = 0; key < KEYS; key++) space.put(createPutRequest({ key: utf8Encode(`key ${key}`), value }));
+  for (let key = 0; key < keys; key++) space.put(createPutRequest({ key: utf8Encode(`key ${key}`), value }));
   space.end({ branch: BRANCH, epoch: 1, index: 7, round: 1 });
   space.flush(() => undefined);
   return space;
@@ -227,19 +238,26 @@ describe('a transfer', () => {
     );
   });
 
-  it('goes no faster than the disk it is written to, and is not given up because that is slow', () => {
+  it('stays a bounded way ahead of the disk, and keeps the sender and its log while each write takes half a minute', () => {
     const writes: (() => void)[] = [];
-    const transfer = new Transfer(source, (run) => void writes.push(run));
+    const transfer = new Transfer(largeSpace(4 * 40), (run) => void writes.push(run));
     transfer.flow();
     expect(transfer.piecesSent).toBe(PIECES_UNDER_WAY);
     while (writes.length > 0) {
-      transfer.pass(6000);
-      expect(writes.length).toBeLessThanOrEqual(PIECES_UNDER_WAY);
+      transfer.wait(30);
+      expect(transfer.keptFrom).toBe(7);
       writes.shift()!();
       transfer.flow();
     }
     expect(transfer.outcomes).toEqual(['installed']);
-    expect(transfer.piecesSent).toBe(pieces);
+    expect(transfer.piecesSent).toBe(42);
+  });
+
+  it('does not keep the log of the sender for a disk that hangs', () => {
+    const transfer = new Transfer(source, () => undefined);
+    transfer.flow();
+    transfer.wait(140);
+    expect(transfer.keptFrom).toBe(Number.POSITIVE_INFINITY);
   });
 
   it('is given up when nothing more arrives', () => {

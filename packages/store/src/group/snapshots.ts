@@ -2,8 +2,8 @@
 // state, a window of them unacknowledged at a time; the receiver loads them into a new generation beside the current one.
 // Nothing of the old state is lost before the new one is verified and durable.
 //
-// A piece is acknowledged once it is written: what is under way stays small where the disk is slower than the network, and the sender knows
-// for how long its log is still needed.
+// A piece is acknowledged when it arrives, unless too many wait for the disk: what is under way stays bounded where the disk is slower
+// than the network. While the disk works, the receiver repeats its acknowledgement, so the sender knows that its log is still needed.
 //
 // A transfer outlives its link: whatever the receiver misses it asks for again, and the sender still holds what is not
 // acknowledged. A sender that no longer knows of the transfer begins another under the same number, at piece 0.
@@ -16,8 +16,12 @@ import { unlessDamaged } from './state-damage.js';
 
 /** A piece is large enough to amortise a frame, and small enough not to delay a heartbeat behind it. */
 const PIECE_BYTES = 256 * 1024;
-/** Four pieces in flight cover the round trip of a local network, and keep a transfer at one megabyte of memory. */
+/** Four pieces in flight cover the round trip of a local network, and keep a transfer at one megabyte on the link. */
 const WINDOW = 4;
+/** This many acknowledged pieces may wait for the disk, so that neither the link nor the disk waits for the other. */
+const UNWRITTEN_MAX = 32;
+/** A disk that completes no write for this long no longer holds the sender's snapshot and log. */
+const DISK_AWAITED_FOR: Millis = 120_000;
 /** A receiver asks again after this time, which is far longer than a piece takes to be read and sent. */
 const ASK_AGAIN_AFTER: Millis = 1000;
 /**
@@ -56,8 +60,13 @@ interface Receiving {
   /** The sender's round in the position's epoch. */
   heard: number;
   expected: number;
-  /** Pieces that are on their way to the disk. */
-  writing: number;
+  /** These count pieces from the first on: those given to the sink, those that it has written, and those acknowledged. */
+  added: number;
+  written: number;
+  acknowledged: number;
+  /** The count of written pieces at the last tick, and since when the disk has been awaited without a change of it. */
+  disk: { readonly written: number; readonly since: Millis };
+  remindedAt: Millis;
   finishing: boolean;
   progressAt: Millis;
   askedAt: Millis;
@@ -124,7 +133,11 @@ export class Snapshots {
       position: undefined,
       heard: 0,
       expected: 0,
-      writing: 0,
+      added: 0,
+      written: 0,
+      acknowledged: 0,
+      disk: { written: 0, since: now },
+      remindedAt: now,
       finishing: false,
       progressAt: now,
       askedAt: now,
@@ -184,17 +197,21 @@ export class Snapshots {
     receiving.expected++;
     receiving.progressAt = now;
     receiving.askedAt = now;
+    receiving.remindedAt = now;
     if (begins && !this.#begin(receiving, reader))
       return this.#giveUp('it is of another history, or older than this state or the offer');
     const last = reader.bool();
     const bytes = reader.bytesView();
     assert(receiving.sink !== undefined, 'the first piece opens the sink');
     if (last) return this.#finish(receiving);
-    receiving.writing++;
-    receiving.sink.add(bytes, () => {
-      receiving.writing--;
-      if (this.#receiving === receiving) this.#callbacks.acknowledge(from, transfer, number);
+    const { sink } = receiving;
+    receiving.added++;
+    sink.add(bytes, () => {
+      if (this.#receiving !== receiving || receiving.sink !== sink) return;
+      receiving.written++;
+      this.#acknowledge(receiving);
     });
+    this.#acknowledge(receiving);
   }
 
   /** Asks again for what may be lost, and gives up what no longer moves. */
@@ -204,8 +221,10 @@ export class Snapshots {
     }
     for (const [peer, { until }] of this.#kept) if (now > until) this.#kept.delete(peer);
     const receiving = this.#receiving;
-    if (receiving === undefined || receiving.finishing) return;
-    if (receiving.writing > 0) {
+    if (receiving === undefined) return;
+    this.#remind(receiving, now);
+    if (receiving.finishing) return;
+    if (receiving.written < receiving.added) {
       // The sender waits for this disk, not the other way round.
       receiving.progressAt = now;
       receiving.askedAt = now;
@@ -222,8 +241,7 @@ export class Snapshots {
 
   close(): void {
     for (const peer of [...this.#sending.keys()]) this.#stopSending(peer);
-    this.#receiving?.sink?.abort();
-    this.#receiving = undefined;
+    this.#stopReceiving();
   }
 
   #pump(sending: Sending): void {
@@ -258,6 +276,23 @@ export class Snapshots {
     this.#keep(sending);
   }
 
+  #acknowledge(receiving: Receiving): void {
+    const count = Math.min(receiving.added, receiving.written + UNWRITTEN_MAX);
+    if (count <= receiving.acknowledged) return;
+    receiving.acknowledged = count;
+    this.#callbacks.acknowledge(receiving.from, receiving.transfer, count - 1);
+  }
+
+  /** A sorted part of a large index may take longer to write than the sender would wait in silence. */
+  #remind(receiving: Receiving, now: Millis): void {
+    const { from, transfer, written, acknowledged } = receiving;
+    const waitsForDisk = receiving.finishing || written < receiving.added;
+    if (!waitsForDisk || written !== receiving.disk.written) receiving.disk = { written, since: now };
+    if (!waitsForDisk || now - receiving.disk.since > DISK_AWAITED_FOR || now - receiving.remindedAt < ASK_AGAIN_AFTER) return;
+    receiving.remindedAt = now;
+    if (acknowledged > 0) this.#callbacks.acknowledge(from, transfer, acknowledged - 1);
+  }
+
   #askAgain(receiving: Receiving, now: Millis): void {
     receiving.askedAt = now;
     this.#callbacks.request(receiving.from, receiving.transfer, receiving.expected);
@@ -265,10 +300,9 @@ export class Snapshots {
 
   /** The sender begins anew. */
   #forget(receiving: Receiving): void {
-    receiving.sink?.abort();
-    receiving.sink = undefined;
-    receiving.position = undefined;
-    receiving.expected = 0;
+    const { sink } = receiving;
+    Object.assign(receiving, { sink: undefined, position: undefined, expected: 0, added: 0, written: 0, acknowledged: 0 });
+    sink?.abort();
   }
 
   #keep({ to, source, progressAt }: Sending): void {
@@ -313,9 +347,14 @@ export class Snapshots {
   }
 
   #giveUp(cause: string): void {
-    this.#receiving?.sink?.abort();
-    this.#receiving = undefined;
+    this.#stopReceiving();
     this.#callbacks.failed(cause);
+  }
+
+  #stopReceiving(): void {
+    const sink = this.#receiving?.sink;
+    this.#receiving = undefined;
+    sink?.abort();
   }
 }
 
