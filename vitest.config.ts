@@ -34,7 +34,7 @@ const SLOW = [
   'packages/failure-detector/test/swim.test.ts',
   'packages/hashring/test/algorithms.test.ts',
   'packages/host/test/agent/{agent,components,fencing-watchdog,gossip/agents,observe/traces,watchdog}.test.ts',
-  'packages/mvcc/test/{damaged-file,defragment,leases-crash,suite/key-counts}.test.ts',
+  'packages/mvcc/test/{damaged-file,defragment,leases-crash,sorted-writes,suite/key-counts}.test.ts',
   'packages/recovery/test/{agent-death,clocks-apart,controller,declarations,dependants,diagnosis-properties}.test.ts',
   'packages/recovery/test/{fleet-restraints,journal,quorum-lost,relocation,start-retries,starts}.test.ts',
   'packages/runtime/test/{node/tls,simulated/crash}.test.ts',

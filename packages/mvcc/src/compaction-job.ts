@@ -2,9 +2,8 @@
 // compact revision that is itself flushed, so that after a crash no reader may ask for a version that is gone.
 //
 // It visits the versions written since the last compaction, oldest first. It removes the version that each one supersedes, and the
-// version itself if it is a tombstone and the newest of its key. Work that a crash interrupted is simply repeated. The order
-// within a batch makes every prefix safe: a superseded record is removed before the index entry that leads to it, and a
-// tombstone's index entry before the record that leads to it.
+// version itself if it is a tombstone and the newest of its key. Work that a crash interrupted is simply repeated. It collects
+// many removals before it writes them, in the order that removals.ts gives.
 import { toBinaryString, unreachable } from '@reknit/base';
 import { copyOf } from './copy.js';
 import { compactedWrite } from './meta.js';
@@ -26,15 +25,15 @@ import {
 import type { PageWrite } from './pages.js';
 import type { ReadView } from './read-view.js';
 import { checkRecord, recordDeleted, recordKeyView } from './record-codec.js';
+import { Removals, type Version } from './removals.js';
 import { extraCost } from './slicing.js';
 import type { Job, OperationCounts } from './types.js';
 
-/** About half a millisecond of work. */
-const RECORDS_PER_STEP = 100;
-/**
- * The writes that may accumulate while a batch is under way. It must exceed one flush, or compaction would fall behind the
- * writers.
- */
+/** About a millisecond of work. */
+const RECORDS_PER_STEP = 250;
+/** This holds the removals of about 400,000 versions. The more are sorted together, the fewer pages are written. */
+const COLLECTED_BYTES_MAX = 32 * 1024 * 1024;
+/** A flush waits for one batch at most. A batch must exceed one flush, or compaction would fall behind the writers. */
 const BATCH_WRITES_MAX = 50_000;
 
 export interface CompactionTarget {
@@ -46,7 +45,7 @@ export interface CompactionTarget {
   readView(): ReadView;
   /** Returns false once an installed snapshot has replaced the pages, which leaves nothing to do. */
   isCurrent(): boolean;
-  write(batch: readonly PageWrite[], done: (error: Error | undefined) => void): void;
+  write(batch: Iterable<PageWrite>, done: (error: Error | undefined) => void): void;
   /** Called when a batch is durable and more will follow. */
   advanced(): void;
   /** Called once, when all removals are durable. */
@@ -56,7 +55,8 @@ export interface CompactionTarget {
 }
 
 type State =
-  | { readonly kind: 'scanning' | 'scanned' }
+  | { readonly kind: 'scanning' }
+  | { readonly kind: 'removing'; readonly scanEnded: boolean }
   | { readonly kind: 'failed'; readonly error: Error }
   | { readonly kind: 'finished' }
   | { readonly kind: 'closed' };
@@ -64,8 +64,8 @@ type State =
 export class CompactionJob implements Job<true> {
   readonly #target: CompactionTarget;
   /** The key at which the scan continues. */
-  #from: Uint8Array;
-  #batch: PageWrite[] = [];
+  readonly #from: Uint8Array;
+  #removals = new Removals();
   #writing = false;
   #state: State = { kind: 'scanning' };
 
@@ -79,11 +79,11 @@ export class CompactionJob implements Job<true> {
     const state = this.#state;
     switch (state.kind) {
       case 'scanning':
-        if (this.#batch.length < BATCH_WRITES_MAX) this.#scanSome(this.#target.readView());
-        this.#writeNext();
+        this.#scanSome(this.#target.readView());
+        if (this.#state.kind === 'removing') this.#writeNext(this.#state.scanEnded);
         return undefined;
-      case 'scanned':
-        this.#writeNext();
+      case 'removing':
+        this.#writeNext(state.scanEnded);
         return undefined;
       case 'failed':
         this.cancel();
@@ -103,34 +103,31 @@ export class CompactionJob implements Job<true> {
   }
 
   #scanSome(readView: ReadView): void {
-    const range = { from: this.#from, to: copyOf(recordKey(this.#target.to + 1, 0)) };
+    const range = { from: copyOf(this.#from), to: copyOf(recordKey(this.#target.to + 1, 0)) };
     const records = readView.view.range(RECORDS, { ...range, verified: true });
     try {
       for (let left = RECORDS_PER_STEP; left > 0; left--) {
         const next = records.next();
-        if (next.done === true) return this.#endScan(readView.salt);
+        if (next.done === true) {
+          this.#state = { kind: 'removing', scanEnded: true };
+          return;
+        }
         left -= extraCost(next.value[1].length);
-        this.#visit(readView, next.value[0], next.value[1], this.#batch);
+        const version = { main: mainOfRecord(next.value[0]), sub: subOfRecord(next.value[0]) };
+        this.#visit(readView, version, next.value[1]);
+        this.#from.set(recordKey(version.main, version.sub + 1));
       }
     } finally {
       records.return?.();
     }
+    if (this.#removals.bytes >= COLLECTED_BYTES_MAX) this.#state = { kind: 'removing', scanEnded: false };
   }
 
-  #endScan(salt: number): void {
-    this.#batch.push(compactedWrite(this.#target.to, salt));
-    this.#state = { kind: 'scanned' };
-  }
-
-  /** The scan goes on while a batch is under way: it may have to wait for a whole flush. */
-  #writeNext(): void {
-    if (this.#writing || this.#batch.length === 0) return;
-    const batch = this.#batch;
-    const last = this.#state.kind === 'scanned';
-    this.#batch = [];
+  #writeNext(scanEnded: boolean): void {
+    if (this.#writing) return;
+    const last = scanEnded && this.#removals.size <= BATCH_WRITES_MAX;
     this.#writing = true;
-    for (const { table } of batch) if (table === RECORDS) this.#target.counts.compactedVersions++;
-    this.#target.write(batch, (error) => {
+    this.#target.write(this.#batch(last ? compactedWrite(this.#target.to, this.#target.readView().salt) : undefined), (error) => {
       this.#writing = false;
       if (this.#state.kind === 'closed') return;
       if (error !== undefined) this.#state = { kind: 'failed', error };
@@ -138,46 +135,50 @@ export class CompactionJob implements Job<true> {
     });
   }
 
+  *#batch(end: PageWrite | undefined): Generator<PageWrite> {
+    for (const write of this.#removals.take(BATCH_WRITES_MAX)) {
+      if (write.table === RECORDS) this.#target.counts.compactedVersions++;
+      yield write;
+    }
+    if (end !== undefined) yield end;
+  }
+
   #written(last: boolean): void {
-    if (last) this.#state = { kind: 'finished' };
+    if (this.#removals.size === 0) {
+      this.#removals = new Removals();
+      this.#state = { kind: last ? 'finished' : 'scanning' };
+    }
     if (last) this.#target.finished();
     else this.#target.advanced();
   }
 
-  #visit(readView: ReadView, at: Uint8Array, record: Uint8Array, batch: PageWrite[]): void {
-    const main = mainOfRecord(at);
-    const sub = subOfRecord(at);
-    this.#from = copyOf(recordKey(main, sub + 1));
+  #visit(readView: ReadView, version: Version, record: Uint8Array): void {
+    const { main, sub } = version;
     checkRecord(main, sub, record, readView.salt);
     const key = toBinaryString(recordKeyView(record));
     const tombstone = recordDeleted(record) && main < this.#target.to;
-    const table = isLong(key) ? LONG : INDEX;
     const older = this.#indexFrom(readView, key, sub > 0 ? main : main - 1, sub > 0 ? sub - 1 : SUB_MAX);
     // A version written exactly at the compact revision stays, because a watch may still start at it.
-    if (older !== undefined && mainOfIndex(older) < this.#target.to) {
-      batch.push(removal(RECORDS, recordKey(mainOfIndex(older), subOfIndex(older)).slice()), removal(table, older));
-    }
-    if (tombstone) this.#removeTombstone(readView, key, main, sub, batch);
+    if (older !== undefined && mainOfIndex(older) < this.#target.to) this.#removals.addSuperseded(version, tableOf(key), older);
+    if (tombstone) this.#removeTombstone(readView, key, version);
   }
 
   /** A superseded tombstone is skipped here. It is removed when the version that supersedes it is visited. */
-  #removeTombstone(readView: ReadView, key: string, main: number, sub: number, batch: PageWrite[]): void {
+  #removeTombstone(readView: ReadView, key: string, version: Version): void {
+    const { main, sub } = version;
     const newest = this.#indexFrom(readView, key, this.#target.to, SUB_MAX);
-    if (newest !== undefined && isVersion(newest, main, sub)) {
-      batch.push(removal(isLong(key) ? LONG : INDEX, newest), removal(RECORDS, recordKey(main, sub).slice()));
-      return;
-    }
+    if (newest !== undefined && isVersion(newest, main, sub)) return this.#removals.addTombstone(version, tableOf(key), newest);
     const own = this.#indexFrom(readView, key, main, sub);
     const halfRemoved = own === undefined || !isVersion(own, main, sub);
-    if (halfRemoved) batch.push(removal(RECORDS, recordKey(main, sub).slice()));
+    if (halfRemoved) this.#removals.addTombstone(version, tableOf(key), undefined);
   }
 
-  /** The place in the index of the newest version at or before (main, sub). */
+  /** The place in the index of the newest version at or before (main, sub). It is borrowed until the next read. */
   #indexFrom(readView: ReadView, key: string, main: number, sub: number): Uint8Array | undefined {
     const from = place(readView, key, main, sub);
     if (from === undefined) return undefined;
-    const entry = readView.view.first(isLong(key) ? LONG : INDEX, { from });
-    return entry !== undefined && isSameKey(entry[0], from) ? copyOf(entry[0]) : undefined;
+    const entry = readView.view.first(tableOf(key), { from });
+    return entry !== undefined && isSameKey(entry[0], from) ? entry[0] : undefined;
   }
 }
 
@@ -190,4 +191,4 @@ function place(readView: ReadView, key: string, main: number, sub: number): Uint
 const isVersion = (place: Uint8Array, main: number, sub: number): boolean =>
   mainOfIndex(place) === main && subOfIndex(place) === sub;
 
-const removal = (table: string, key: Uint8Array): PageWrite => ({ table, key, value: undefined });
+const tableOf = (key: string): string => (isLong(key) ? LONG : INDEX);
