@@ -2,14 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Client } from '@reknit/client';
-import {
-  createNodeDriver,
-  createNodePlatform,
-  type ProcessComponent,
-  provingPlatform,
-  readRemoval,
-  subjectsOf,
-} from '@reknit/drivers';
+import { createNodeDriver, createNodePlatform, provingPlatform, readRemoval, subjectsOf } from '@reknit/drivers';
 import {
   type AgentConnection,
   AgentError,
@@ -60,6 +53,8 @@ export interface ClusterCallbacks {
 export interface OpenSettings extends AgentSettings {
   /** Whether this user's later commands address this cluster by default. The default is true. */
   readonly remember?: boolean;
+  /** What to do if the running agent has other components. The default is to refuse. */
+  readonly onOtherComponents?: 'attach' | 'refuse';
 }
 
 const READY_WITHIN_MS = 60_000;
@@ -154,7 +149,7 @@ export class SupervisedCluster {
       if (isNew) writeLayout(dataDir, layout);
       else if (isPerHost(layout)) updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
-    } else refuseOtherComponents(dataDir, settings.components ?? []);
+    } else checkComponents(dataDir, settings, watcher.onNote);
     const wasRunning = agent !== undefined || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
@@ -476,8 +471,14 @@ const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): 
   readLastKnown(dataDir)?.processes.some((process) => processes.state(process) !== 'gone') === true;
 
 /** A command that declares no components attaches to those that run. */
-function refuseOtherComponents(dataDir: string, components: readonly ProcessComponent[]): void {
+function checkComponents(
+  dataDir: string,
+  { components = [], onOtherComponents }: OpenSettings,
+  tell: (text: string) => void,
+): void {
   if (components.length === 0 || !hasOtherComponents(dataDir, components)) return;
+  if (onOtherComponents === 'attach')
+    return tell('the running agent keeps its components; change them with  reknit apply -f FILE');
   throw new CliError(
     `${dataDir} is at work, and not with these components`,
     'choose another directory for them with --data, or change what runs there with  reknit apply -f FILE',

@@ -52,7 +52,10 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
   if (show.hint !== undefined) tell(show.hint);
   const exposed = exposedSecretWarning(settings.host?.secretFile ?? secretPath(dataDir));
   if (exposed !== undefined) tell(`warning: ${exposed}`);
-  const { cluster, agent, wasRunning } = await SupervisedCluster.open(dataDir, layout, settings, {
+  // After a `scale` or an edit of the file, a service that systemd restarts must still take its agent back.
+  const onOtherComponents = systemd === undefined ? 'refuse' : 'attach';
+  const opening = { ...settings, onOtherComponents } as const;
+  const { cluster, agent, wasRunning } = await SupervisedCluster.open(dataDir, layout, opening, {
     onEvent: say,
     onNote: tell,
     onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
