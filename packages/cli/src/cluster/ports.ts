@@ -103,7 +103,7 @@ function commandOf(pid: string): string {
   const name = words[0]?.split('/').at(-1) ?? '';
   if (name !== 'node') return name === '' ? textOf(`/proc/${pid}/comm`).trim() : name;
   const script = words.slice(1).find((word) => !word.startsWith('-'));
-  return /\/reknit(\.mjs)?$|\/cli\/dist\/main\.js$/.test(script ?? '') ? 'reknit' : name;
+  return /\/reknit(\.mjs)?$|\/(cli\/dist|dist\/package)\/main\.js$/.test(script ?? '') ? 'reknit' : name;
 }
 
 function listed(directory: string): readonly string[] {
