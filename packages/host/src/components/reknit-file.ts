@@ -99,15 +99,15 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
   refuseCycles(declared);
   return {
     components: declared.map(({ component }) => component),
-    ...(data === undefined ? {} : { data }),
-    ...(tls === undefined ? {} : { tls }),
-    ...(fleet === undefined ? {} : { fleet }),
-    ...(metricsPort === undefined ? {} : { metricsPort }),
-    ...(cluster === undefined ? {} : { cluster }),
+    ...withoutUndefined({ data, tls, fleet, metricsPort, cluster, backup }),
     ...(pages.length === 0 ? {} : { pages }),
-    ...(backup === undefined ? {} : { backup }),
   };
 }
+
+type Defined<T> = { readonly [Key in keyof T]?: Exclude<T[Key], undefined> };
+
+const withoutUndefined = <T extends object>(values: T): Defined<T> =>
+  Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as Defined<T>;
 
 function checkBackup(
   fields: Fields,
