@@ -20,6 +20,8 @@ export interface Options {
   /** The number of keys for the suites `loop` and `scale`. */
   readonly keys: number | undefined;
   readonly parts: readonly ScalePart[];
+  /** The size of the data for the suite `snapshot`. */
+  readonly megabytes: number | undefined;
   readonly leases: number;
   readonly directory: string;
   /** Class path of another ZooKeeper than Debian's. */
@@ -54,6 +56,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   lease    processor time of leases kept alive
   loop     pings of members that are kept busy
   scale    what grows with the data: loading, paging, compacting, catching up, large values, leases
+  snapshot  save and restore, and the latency of puts meanwhile
 
   --rounds N          rounds, or kills of each system (default: each suite's own)
   --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), zookeeper, h2load, or none
@@ -67,6 +70,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --rate N            puts per second that make half load (default: measured for each system)
   --keys N            of loop and scale, which also takes N/100 values of 100 KiB and N/20 leases (default 1000000)
   --parts A,B         of scale: ${SCALE_PARTS.join(', ')} (default all)
+  --megabytes N       of keys and values that are saved and restored (default 2000)
   --leases N          that are kept alive (default 10000)
   --zookeeper CP      class path of another ZooKeeper than Debian's
   --data DIR          where members keep their data (default: the directory for temporary files)
@@ -96,6 +100,7 @@ export function readCommand(words: readonly string[]): Command {
       rate: { type: 'string' },
       keys: { type: 'string' },
       parts: { type: 'string' },
+      megabytes: { type: 'string' },
       leases: { type: 'string', default: '10000' },
       data: { type: 'string', default: tmpdir() },
       'cpu-prof': { type: 'string' },
@@ -126,6 +131,7 @@ export function readCommand(words: readonly string[]): Command {
       perSecond: values.rate === undefined ? undefined : count(values.rate),
       keys: values.keys === undefined ? undefined : count(values.keys),
       parts: values.parts?.split(',').map((part) => oneOf(SCALE_PARTS, part)) ?? SCALE_PARTS,
+      megabytes: values.megabytes === undefined ? undefined : count(values.megabytes),
       leases: count(values.leases),
       directory: values.data,
       zooKeeper: values.zookeeper,

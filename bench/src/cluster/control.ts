@@ -1,11 +1,14 @@
 // This client asks members for their state over `node:http2`, where speed does not matter. A refusal is thrown with its code and
 // text.
+import { once } from 'node:events';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import type { MemberControl, MemberStatus } from './member-control.js';
 import { bytesField, bytesIn, countField, decodeFields, type Fields, numberIn } from './protobuf.js';
 
 const DEADLINE_MS = 5000;
 const GRPC_PREFIX_BYTES = 5;
+const GRPC_HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
+const SNAPSHOT_WINDOW_BYTES = 4 * 1024 * 1024;
 const NO_MESSAGE = new Uint8Array(0);
 
 /** One connection to one member. */
@@ -37,6 +40,12 @@ export class Control implements MemberControl {
     await this.call('/etcdserverpb.KV/Put', Buffer.concat([bytesField(1, key), bytesField(2, value)]));
   }
 
+  /** Writes the value under all these keys in one transaction. */
+  async putAll(keys: readonly Uint8Array[], value: Uint8Array): Promise<void> {
+    const puts = keys.map((key) => bytesField(2, bytesField(2, Buffer.concat([bytesField(1, key), bytesField(2, value)]))));
+    await this.#unary('/etcdserverpb.KV/Txn', Buffer.concat(puts));
+  }
+
   /** Reads linearizably, and returns undefined if there is no such key. */
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const pair = bytesIn(await this.#range(key), 2);
@@ -46,6 +55,19 @@ export class Control implements MemberControl {
   /** Returns the store's revision, as a linearizable read sees it. */
   async revision(): Promise<bigint> {
     return numberIn(decodeFields(bytesIn(await this.#range(Uint8Array.of(0)), 1)), 3);
+  }
+
+  /** Reads a whole snapshot and keeps nothing of it. */
+  async discardSnapshot(): Promise<void> {
+    this.#session.settings({ initialWindowSize: SNAPSHOT_WINDOW_BYTES });
+    this.#session.once('connect', () => this.#session.setLocalWindowSize(SNAPSHOT_WINDOW_BYTES));
+    const stream = this.#session.request({ ...GRPC_HEADERS, ':path': '/etcdserverpb.Maintenance/Snapshot' });
+    let status: unknown;
+    stream.on('trailers', (trailers) => {
+      status = trailers['grpc-status'];
+    });
+    await once(stream.resume().end(Buffer.alloc(GRPC_PREFIX_BYTES)), 'close');
+    if (status !== '0') throw new Error(`a snapshot ended with code ${status}`);
   }
 
   async leases(): Promise<number> {
@@ -60,10 +82,8 @@ export class Control implements MemberControl {
   call(path: string, message: Uint8Array, withinMs: number = DEADLINE_MS): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const stream = this.#session.request({
-        ':method': 'POST',
+        ...GRPC_HEADERS,
         ':path': path,
-        'content-type': 'application/grpc',
-        te: 'trailers',
         'grpc-timeout': `${withinMs}m`,
       });
       const chunks: Buffer[] = [];

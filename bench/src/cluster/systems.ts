@@ -32,6 +32,8 @@ export interface System {
   readonly words: (self: MemberPlace, all: readonly MemberPlace[]) => readonly string[];
   /** The command that starts members under an agent, if the system has one. */
   readonly healed?: readonly string[];
+  /** The command that restores a snapshot with etcdutl's flags, if the system has one. */
+  readonly restore?: readonly string[];
   /** Writes the files that a member needs before its first start. */
   readonly prepare: (self: MemberPlace, all: readonly MemberPlace[]) => void;
 }
@@ -64,6 +66,8 @@ export function findSystem(name: SystemName, options: SystemOptions): System | T
     termsAnElection: 'one',
     file: ETCD.file,
     words: (self, all) => memberFlags(self, all, { ...timing, logger: 'zap', 'log-level': 'error' }),
+    // Since etcd 3.6 only etcdutl restores.
+    restore: [isInstalled({ file: 'etcdutl', install: '' }) ? 'etcdutl' : 'etcdctl', 'snapshot', 'restore'],
     prepare: () => {},
   };
 }
@@ -119,6 +123,7 @@ function reknit(name: ReknitName, nodeFlags: readonly string[]): System | Tool {
     file: process.execPath,
     words: (self, all) => [...nodeFlags, REKNIT, 'node', ...memberFlags(self, all, { protocol, 'log-level': 'warn' })],
     healed: [REKNIT, 'up', '--protocol', protocol],
+    restore: [process.execPath, ...nodeFlags, REKNIT, 'restore'],
     prepare: () => {},
   };
 }

@@ -7,6 +7,7 @@ import {
   type LeaseResult,
   type LoopResult,
   type ScaleResult,
+  type SnapshotResult,
   type StartResult,
   type ThroughputResult,
   type WatchResult,
@@ -76,3 +77,11 @@ export const loopFigures = ({ phases, keys }: LoopResult): readonly Figure[] =>
 
 export const scaleFigures = ({ samples }: ScaleResult): readonly Figure[] =>
   valid(samples).flatMap(({ system, figures }) => Object.entries(figures).map(([row, value]) => ({ row, system, value })));
+
+export const snapshotFigures = ({ samples, megabytes }: SnapshotResult): readonly Figure[] =>
+  valid(samples).flatMap(({ system, saveSeconds, restoreSeconds, quiet, duringSnapshot }) => [
+    { row: `save ${megabytes} MB, s`, system, value: saveSeconds },
+    { row: 'restore, s', system, value: restoreSeconds },
+    { row: 'put p99, ms', system, value: quiet.p99 / 1000 },
+    { row: 'put p99 during a save, ms', system, value: duringSnapshot.p99 / 1000 },
+  ]);

@@ -211,6 +211,28 @@ export interface ScaleResult extends Run {
   readonly samples: readonly ScaleSample[];
 }
 
+/** One system, one round: one member is saved and restored. */
+export interface SnapshotSample {
+  readonly system: SystemName;
+  readonly round: number;
+  readonly fileBytes: number;
+  readonly saveSeconds: number;
+  /** The member's processor time during the save. */
+  readonly saveCpuSeconds: number;
+  /** The time until the restored member has accepted a write. */
+  readonly restoreSeconds: number;
+  /** The latency of puts at a constant rate, in microseconds. */
+  readonly quiet: Percentiles;
+  readonly duringSnapshot: Percentiles;
+  readonly fault: string | undefined;
+}
+
+export interface SnapshotResult extends Run {
+  readonly kind: 'snapshot';
+  readonly megabytes: number;
+  readonly samples: readonly SnapshotSample[];
+}
+
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
@@ -225,6 +247,7 @@ export interface Results {
   readonly lease: LeaseResult;
   readonly loop: LoopResult;
   readonly scale: ScaleResult;
+  readonly snapshot: SnapshotResult;
 }
 
 export type Kind = keyof Results;
@@ -241,6 +264,7 @@ export const KINDS: readonly Kind[] = [
   'lease',
   'loop',
   'scale',
+  'snapshot',
 ];
 export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */

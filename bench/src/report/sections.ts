@@ -9,6 +9,7 @@ import {
   outageFigures,
   rateFigures,
   scaleFigures,
+  snapshotFigures,
   startFigures,
   watchFigures,
 } from './figures.js';
@@ -18,6 +19,7 @@ import { renderKill } from './render-kill.js';
 import { renderLease } from './render-lease.js';
 import { renderLoop } from './render-loop.js';
 import { renderScale } from './render-scale.js';
+import { renderSnapshot } from './render-snapshot.js';
 import { renderStart } from './render-start.js';
 import { renderThroughput } from './render-throughput.js';
 import { renderWatch } from './render-watch.js';
@@ -134,6 +136,14 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     unit: 'less is better',
     figures: scaleFigures,
     render: renderScale,
+    isWhole: ({ samples }) => samples.every(({ fault }) => fault === undefined),
+  },
+  snapshot: {
+    title: 'How fast are snapshot and restore?',
+    how: 'One member holds values of 1 kB. A restore counts until the first accepted write.',
+    unit: 'case',
+    figures: snapshotFigures,
+    render: renderSnapshot,
     isWhole: ({ samples }) => samples.every(({ fault }) => fault === undefined),
   },
 };

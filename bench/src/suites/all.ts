@@ -8,6 +8,7 @@ import { measureKills } from './kill.js';
 import { measureLeases } from './lease.js';
 import { measureLoops } from './loop.js';
 import { measureScale } from './scale.js';
+import { measureSnapshots } from './snapshot.js';
 import { measureStarts } from './start.js';
 import { measureThroughput } from './throughput.js';
 import { measureWatches } from './watch.js';
@@ -33,6 +34,8 @@ export interface Suite<K extends Kind> {
 export const QUICK_PEERS: readonly string[] = ['etcd', 'h2load'];
 const KEYS = 1_000_000;
 const QUICK_KEYS = 300_000;
+const MEGABYTES = 2000;
+const QUICK_MEGABYTES = 200;
 
 export const SUITES: { readonly [K in Kind]: Suite<K> } = {
   put: {
@@ -123,6 +126,16 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     measure: async (common, { keys, parts, quick }) => ({
       samples: await measureScale({ ...common, parts, keys: keys ?? (quick ? QUICK_KEYS : KEYS) }),
     }),
+  },
+  snapshot: {
+    peers: ['etcd'],
+    rounds: 1,
+    quickRounds: 1,
+    dialects: 'etcd',
+    measure: async (common, options) => {
+      const megabytes = options.megabytes ?? (options.quick ? QUICK_MEGABYTES : MEGABYTES);
+      return { megabytes, samples: await measureSnapshots({ ...common, megabytes }) };
+    },
   },
 };
 

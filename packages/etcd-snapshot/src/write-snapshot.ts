@@ -8,7 +8,7 @@ import type { Sha256, SnapshotLease, WritableContent } from './types.js';
 type Entry = readonly [key: Uint8Array, value: Uint8Array];
 
 /** The writer offers a pause after this much work, which takes well under a millisecond. */
-const PAUSE_BYTES = 64 * 1024;
+const PAUSE_BYTES = 128 * 1024;
 /** The fixed cost of a version equals that of this many bytes. */
 const VERSION_COST_BYTES = 512;
 

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { expect } from 'vitest';
 import { type Checks, COMPACTED, eventually, FAR, FUTURE, invalid, type Probe, precondition, refused } from '../probe.js';
 
@@ -102,6 +103,25 @@ export function maintenanceChecks({ check, since, wholeCluster, ownServers }: Ch
       const answers = await Promise.all(clients.map((client) => client.call('HashKV', { revision })));
       expect(new Set(answers.map(({ hash }) => hash)).size).toBe(1);
     });
+  });
+
+  wholeCluster.check('a snapshot holds the keys, counts its bytes down, and ends with its SHA-256', async (t) => {
+    await t.put('a', 'x'.repeat(300_000));
+    const stream = t.stream('Snapshot').send({}).halfClose();
+    const blobs: Buffer[] = [];
+    for (let remaining = -1; remaining !== 0; ) {
+      const { blob, remaining_bytes } = await stream.next();
+      if (remaining > 0) expect(remaining_bytes).toBe(remaining - blob.length);
+      remaining = remaining_bytes;
+      blobs.push(Buffer.from(blob, 'latin1'));
+    }
+    const database = Buffer.concat(blobs);
+    expect([database.readUInt32LE(16), database.length % 512, database.includes(t.key('a'))]).toEqual([0xed0cdaed, 0, true]);
+    expect(await stream.next()).toMatchObject({ blob: createHash('sha256').update(database).digest('latin1'), remaining_bytes: 0 });
+    await expect(stream.next()).rejects.toThrow(/^OK/);
+  });
+  wholeCluster.since('3.6').check('a snapshot names its storage version', async (t) => {
+    await eventually(async () => expect((await t.stream('Snapshot').send({}).halfClose().next()).version).toMatch(/^3\.\d+\.0$/));
   });
 
   ownServers.check('only the leader moves the leadership, and only to a member', async (t) => {

@@ -2,7 +2,7 @@
 import { EMPTY_BYTES } from '@reknit/base';
 import { META_PAGES } from './layout.js';
 
-const CHUNK_BYTES = 64 * 1024;
+const CHUNK_BYTES = 128 * 1024;
 
 export class PageOutput {
   readonly pageBytes: number;

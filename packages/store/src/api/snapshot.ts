@@ -16,8 +16,10 @@ import { exportedRecord } from '../restore/group-record-in-file.js';
 import { failWhenEnabled } from './auth/identify.js';
 import { type ApiMember, groupFor } from './context.js';
 
-/** etcd sends blobs of this size. */
-const BLOB_BYTES = 32 * 1024;
+/** etcd sends a quarter of this. Each blob costs a write to the socket. */
+const BLOB_BYTES = 128 * 1024;
+/** A write needs several turns of the event loop. While one is under way, steps keep this distance instead of sharing each turn. */
+const PAUSE_FOR_WRITES: Millis = 1;
 /** An open view keeps the database from reusing pages, so a client that reads nothing for this long is cut off. */
 const STALLED_AFTER: Millis = 60_000;
 /** The snapshot should hold all acknowledged writes, but is needed most when there is no quorum to confirm that. */
@@ -82,7 +84,11 @@ class SnapshotCall {
     else this.#stepSoon();
   }
 
-  readonly #stepSoon = (): void => this.#member.runtime.clock.soon(this.#guardedStep);
+  readonly #stepSoon = (): void => {
+    const { clock } = this.#member.runtime;
+    if (this.#group.waitingWrites > 0) clock.after(PAUSE_FOR_WRITES, this.#guardedStep);
+    else clock.soon(this.#guardedStep);
+  };
 
   readonly #guardedStep = (): void => {
     if (!this.#open) return;

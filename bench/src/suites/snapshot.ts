@@ -1,0 +1,151 @@
+// This suite times `etcdctl snapshot save` and a restore on one member, and measures what running snapshots do to other requests.
+import { execFile } from 'node:child_process';
+import { rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { Cluster } from '../cluster/cluster.js';
+import { Control } from '../cluster/control.js';
+import type { System } from '../cluster/systems.js';
+import { KEY_BYTES, keyAt } from '../load/requests.js';
+import { spawnLoad } from '../load/spawn-load.js';
+import type { UnaryResult } from '../load/unary-load.js';
+import type { SnapshotSample } from '../report/results.js';
+
+export interface SnapshotSettings {
+  readonly systems: readonly System[];
+  readonly rounds: number;
+  /** The size of all keys and values. */
+  readonly megabytes: number;
+  readonly directory: string;
+  readonly report: (line: string) => void;
+}
+
+const PAIR_BYTES = 1000;
+const PUTS_PER_TRANSACTION = 100;
+const WRITERS = 4;
+/** The pause lets the member write out what it was given. */
+const REST_MS = 8000;
+const LOAD = {
+  dialect: 'etcd',
+  kind: 'put',
+  connections: 10,
+  pace: { perSecond: 1000 },
+  requests: 10_000,
+  keys: 10_000,
+} as const;
+/** etcd's default of 2 GiB would refuse the data. */
+const QUOTA = `--quota-backend-bytes=${2 ** 36}`;
+const RESTORE_FLAG = /^--(name|data-dir|initial-cluster|initial-advertise-peer-urls)=/;
+
+const run = (file: string, words: readonly string[]): Promise<unknown> =>
+  promisify(execFile)(file, words, { env: { ...process.env, ETCDCTL_API: '3' } });
+
+export async function measureSnapshots(settings: SnapshotSettings): Promise<readonly SnapshotSample[]> {
+  const samples: SnapshotSample[] = [];
+  for (let round = 1; round <= settings.rounds; round++) {
+    for (const system of settings.systems) {
+      const sample = await measureSystem({ ...system, words: (self, all) => [...system.words(self, all), QUOTA] }, settings);
+      samples.push({ system: system.name, round, ...sample });
+      const times = `save ${sample.saveSeconds.toFixed(1)} s, restore ${sample.restoreSeconds.toFixed(1)} s`;
+      settings.report(`round ${round}  ${system.name.padEnd(10)} ${times}`);
+    }
+  }
+  return samples;
+}
+
+async function measureSystem(
+  system: System,
+  { megabytes, directory }: SnapshotSettings,
+): Promise<Omit<SnapshotSample, 'system' | 'round'>> {
+  const keys = Math.ceil((megabytes * 1e6) / PAIR_BYTES / PUTS_PER_TRANSACTION) * PUTS_PER_TRANSACTION;
+  const [file, place] = [join(directory, 'snapshot.db'), join(directory, system.name)];
+  try {
+    const { refused, ...saved } = await within(await Cluster.start(system, place, 1), (cluster) =>
+      measureSave(cluster, keys, file),
+    );
+    const { complete, ...restored } = await within(await Cluster.prepare(system, place, 1), (cluster) =>
+      measureRestore(cluster, keys, file),
+    );
+    const fault = refused > 0 ? `${refused} puts were refused` : undefined;
+    return { ...saved, ...restored, fault: complete ? fault : 'the restored member lacks keys' };
+  } finally {
+    rmSync(file, { force: true });
+  }
+}
+
+const within = <T>(cluster: Cluster, use: (cluster: Cluster) => Promise<T>): Promise<T> =>
+  use(cluster).finally(() => cluster.stop());
+
+interface Saved extends Pick<SnapshotSample, 'saveSeconds' | 'saveCpuSeconds' | 'fileBytes' | 'quiet' | 'duringSnapshot'> {
+  readonly refused: number;
+}
+
+async function measureSave(cluster: Cluster, keys: number, file: string): Promise<Saved> {
+  const port = cluster.members[0]!.place.clientPort;
+  const save = (): Promise<unknown> =>
+    run('etcdctl', [`--endpoints=127.0.0.1:${port}`, '--dial-timeout=60s', 'snapshot', 'save', file]);
+  const load = (): Promise<UnaryResult> => spawnLoad('unary', { ...LOAD, ports: [port], firstKey: keys });
+  await fill(port, keys);
+  await sleep(REST_MS);
+  const cpuBefore = cluster.resources().cpuSeconds;
+  const saveSeconds = await timed(save);
+  const saved = { saveSeconds, saveCpuSeconds: cluster.resources().cpuSeconds - cpuBefore, fileBytes: statSync(file).size };
+  const quiet = await load();
+  let loading = true;
+  const saveAgainAndAgain = async (): Promise<void> => {
+    while (loading) await discardSnapshot(port);
+  };
+  const loaded = load().finally(() => {
+    loading = false;
+  });
+  const [during] = await Promise.all([loaded, saveAgainAndAgain()]);
+  return { ...saved, quiet: quiet.latency, duringSnapshot: during.latency, refused: quiet.refused + during.refused };
+}
+
+/** A backup goes to another disk. Writing it to the member's would only measure how the two wait for each other's syncs. */
+async function discardSnapshot(port: number): Promise<void> {
+  const control = new Control(port);
+  await control.discardSnapshot().finally(() => control.close());
+}
+
+async function fill(port: number, keys: number): Promise<void> {
+  const control = new Control(port);
+  const value = Uint8Array.from({ length: PAIR_BYTES - KEY_BYTES }, (_, at) => at * 167);
+  let next = 0;
+  const write = async (): Promise<void> => {
+    while (next < keys)
+      await control.putAll(
+        Array.from({ length: PUTS_PER_TRANSACTION }, () => keyAt(next++)),
+        value,
+      );
+  };
+  await Promise.all(Array.from({ length: WRITERS }, write)).finally(() => control.close());
+}
+
+/** The time includes the first start, because etcd builds its index only then. */
+async function measureRestore(
+  cluster: Cluster,
+  keys: number,
+  file: string,
+): Promise<{ restoreSeconds: number; complete: boolean }> {
+  const { system } = cluster;
+  const member = cluster.members[0]!;
+  const [tool, ...words] = system.restore!;
+  const flags = system.words(member.place, [member.place]).filter((word) => RESTORE_FLAG.test(word));
+  const restoreSeconds = await timed(async () => {
+    await run(tool!, [...words, file, ...flags]);
+    cluster.start(member);
+    await cluster.serves(member);
+  });
+  const found = await cluster.with(member, (control) =>
+    Promise.all([0, keys >> 1, keys - 1].map((at) => control.get(keyAt(at)))),
+  );
+  return { restoreSeconds, complete: found.every((value) => value?.length === PAIR_BYTES - KEY_BYTES) };
+}
+
+async function timed(work: () => Promise<unknown>): Promise<number> {
+  const startedAt = performance.now();
+  await work();
+  return (performance.now() - startedAt) / 1000;
+}
