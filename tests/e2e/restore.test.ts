@@ -102,3 +102,27 @@ it('a local cluster runs from a snapshot, and the same snapshot later gives high
   expect(bench.run('restore', file, '--data', 'local', '--force')).toMatchObject({ code: 0, errors: '' });
   expect(await run()).toBeGreaterThan(first + 1000);
 });
+
+/** It is loaded into the command, and ends it before its rename with the number KILL_AT. */
+const KILLER = `import fs from 'node:fs';
+const { renameSync } = fs;
+let calls = 0;
+fs.renameSync = (from, to) => (++calls === Number(process.env.KILL_AT) ? process.kill(process.pid, 'SIGKILL') : renameSync(from, to));`;
+
+it('a member starts with the old or the new data after its restore was killed', async () => {
+  const [port = 0] = await freePorts(2);
+  const flags = [`--data-dir=${bench.path('killed')}`, ...listening(port)];
+  await (await new NodeProcess(flags).ready()).stop();
+  writeFileSync(bench.path('killer.mjs'), KILLER);
+  const keys: number[] = [];
+  // The first kill comes before the commit, and the second while the old data are moved aside.
+  for (const step of [2, 8]) {
+    bench.environment = { NODE_OPTIONS: `--import=${bench.path('killer.mjs')}`, KILL_AT: String(step) };
+    expect(bench.run('restore', file, '--data-dir', 'killed', '--force').code).not.toBe(0);
+    bench.environment = {};
+    const node = await new NodeProcess(flags).ready();
+    keys.push((await read(port)).keys);
+    await node.stop();
+  }
+  expect(keys).toEqual([0, 100]);
+});

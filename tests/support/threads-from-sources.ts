@@ -13,7 +13,7 @@ export const threadsFromSources: Plugin = {
   enforce: 'pre',
   async transform(code, id) {
     const [whole, name] = PROGRAM.exec(code) ?? [];
-    if (whole === undefined || !/\/packages\/(drivers|host)\/src\//.test(id)) return undefined;
+    if (whole === undefined || !/\/packages\/(drivers|etcd-snapshot|host)\/src\//.test(id)) return undefined;
     const file = join(tmpdir(), `reknit-threads-${process.pid}`, `${name}.mjs`);
     await build({
       input: join(dirname(id), `${name}.ts`),

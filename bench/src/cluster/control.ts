@@ -43,7 +43,7 @@ export class Control implements MemberControl {
   /** Writes the value under all these keys in one transaction. */
   async putAll(keys: readonly Uint8Array[], value: Uint8Array): Promise<void> {
     const puts = keys.map((key) => bytesField(2, bytesField(2, Buffer.concat([bytesField(1, key), bytesField(2, value)]))));
-    await this.#unary('/etcdserverpb.KV/Txn', Buffer.concat(puts));
+    await this.call('/etcdserverpb.KV/Txn', Buffer.concat(puts));
   }
 
   /** Reads linearizably, and returns undefined if there is no such key. */

@@ -74,8 +74,13 @@ async function measureSystem(
   }
 }
 
-const within = <T>(cluster: Cluster, use: (cluster: Cluster) => Promise<T>): Promise<T> =>
-  use(cluster).finally(() => cluster.stop());
+async function within<T>(cluster: Cluster, use: (cluster: Cluster) => Promise<T>): Promise<T> {
+  try {
+    return await use(cluster);
+  } finally {
+    await cluster.stop();
+  }
+}
 
 interface Saved extends Pick<SnapshotSample, 'saveSeconds' | 'saveCpuSeconds' | 'fileBytes' | 'quiet' | 'duringSnapshot'> {
   readonly refused: number;

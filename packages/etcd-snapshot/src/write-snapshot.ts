@@ -3,12 +3,14 @@ import { encodeAlarmMember, encodeRole, encodeUser } from '@reknit/etcd-api';
 import type { TreeWriter } from './bbolt/tree-writer.js';
 import { type BoltOptions, type BucketSource, writeBolt } from './bbolt/writer.js';
 import { addVersion, bigEndian, encodeLease, revisionKey, STORAGE_VERSION } from './records.js';
+import { sortInSteps } from './sort-in-steps.js';
 import type { Sha256, SnapshotLease, WritableContent } from './types.js';
 
 type Entry = readonly [key: Uint8Array, value: Uint8Array];
 
 /** The writer offers a pause after this much work, which takes well under a millisecond. */
 const PAUSE_BYTES = 128 * 1024;
+const ENTRIES_PER_PAUSE = 200;
 /** The fixed cost of a version equals that of this many bytes. */
 const VERSION_COST_BYTES = 512;
 
@@ -26,13 +28,12 @@ export function* writeSnapshot(content: WritableContent, sha256: Sha256, options
 
 function bucketsOf(content: WritableContent): BucketSource[] {
   const { auth, alarms } = content;
-  const leases = content.leases.toSorted(byUnsignedId);
   const users = auth.users.map((user): Entry => [user.name, encodeUser(user)]);
   const roles = auth.roles.map((role): Entry => [role.name, encodeRole(role)]);
   const raised = alarms.map((alarm): Entry => [encodeAlarmMember(alarm), EMPTY_BYTES]);
   return [
     { name: 'key', fill: (tree) => addVersions(tree, content) },
-    { name: 'lease', fill: (tree) => addLeases(tree, leases) },
+    leaseBucket(content.leases),
     smallBucket('meta', metaEntries(content.compactRevision)),
     smallBucket('auth', [
       [utf8Encode('authEnabled'), Uint8Array.of(auth.enabled ? 1 : 0)],
@@ -67,8 +68,22 @@ function* addVersions(tree: TreeWriter, content: WritableContent): Generator<voi
   if (content.revision > Math.max(revision, 1)) tree.add(revisionKey(content.revision, 0), EMPTY_BYTES);
 }
 
-function* addLeases(tree: TreeWriter, leases: readonly SnapshotLease[]): Generator<void> {
-  for (const lease of leases) yield tree.add(bigEndian(lease.id), encodeLease(lease));
+function leaseBucket(leases: readonly SnapshotLease[]): BucketSource {
+  let sorted: readonly SnapshotLease[] | undefined;
+  return {
+    name: 'lease',
+    *fill(tree: TreeWriter): Generator<void> {
+      sorted ??= yield* sortInSteps(leases, byUnsignedId);
+      yield* addEntries(tree, sorted, (lease) => [bigEndian(lease.id), encodeLease(lease)]);
+    },
+  };
+}
+
+function* addEntries<T>(tree: TreeWriter, items: readonly T[], entryOf: (item: T) => Entry): Generator<void> {
+  for (const [at, item] of items.entries()) {
+    tree.add(...entryOf(item));
+    if ((at + 1) % ENTRIES_PER_PAUSE === 0) yield;
+  }
 }
 
 function byUnsignedId({ id: left }: SnapshotLease, { id: right }: SnapshotLease): number {
@@ -85,10 +100,5 @@ function metaEntries(compactRevision: number): Entry[] {
 
 function smallBucket(name: string, entries: readonly Entry[]): BucketSource {
   const sorted = entries.toSorted(([left], [right]) => compareBytes(left, right));
-  return {
-    name,
-    *fill(tree: TreeWriter): Generator<void> {
-      for (const [key, value] of sorted) yield tree.add(key, value);
-    },
-  };
+  return { name, fill: (tree) => addEntries(tree, sorted, (entry) => entry) };
 }

@@ -2,7 +2,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { openSnapshotFile, saveSnapshotStream, verifySnapshotFile, writeSnapshotFile } from '../src/node/index.js';
+import {
+  hashSnapshotFile,
+  openSnapshotFile,
+  saveSnapshotStream,
+  verifySnapshotFile,
+  writeSnapshotFile,
+} from '../src/node/index.js';
 import { contentOf, manyPuts, written } from './support.js';
 
 let directory: string;
@@ -21,6 +27,7 @@ test('a written file is private, and verifies', async () => {
   const path = join(directory, 'a.db');
   const saved = await writeSnapshotFile(path, content);
   expect(await verifySnapshotFile(path)).toMatchObject({ ...saved, keys: 3000 });
+  expect(await hashSnapshotFile(path, saved.bytes - 32)).toBe(saved.sha256);
   expect(statSync(path).mode & 0o777).toBe(0o600);
 });
 

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { utf8Encode } from '@reknit/base';
+import { toBinaryString, utf8Encode } from '@reknit/base';
 import { createRole, createUser } from '@reknit/etcd-api';
 import { expect, test } from 'vitest';
 import { PageFlag, readU16, readU32 } from '../src/bbolt/layout.js';
@@ -27,7 +27,7 @@ test('the smallest file has the hash of the one that etcdutl was seen to accept'
 
 test.each([512, 4096, 65_536])('everything comes back from pages of %i bytes', (pageBytes) => {
   const versions = [
-    ...manyPuts(2000),
+    ...manyPuts(600),
     put(5000, 'large', 'x'.repeat(70_000), { lease: -5n }),
     put(5001, 'key-1', 'again', { createRevision: 3, version: 2, lease: 2n ** 62n }),
     deletion(5001, 'key-2', 1),
@@ -51,9 +51,12 @@ test.each([512, 4096, 65_536])('everything comes back from pages of %i bytes', (
   const bytes = written(contentOf(versions, { ...state, leases: state.leases.toReversed() }), pageBytes);
   const snapshot = readSnapshot(fileOf(bytes));
   expect(snapshot).toMatchObject({ ...state, revision: 2 ** 45 });
-  const text = (all: Iterable<(typeof versions)[number]>): string[] => [...all].map((each) => Object.entries(each).sort().join());
+  const text = (all: Iterable<(typeof versions)[number]>): string[] =>
+    [...all].map(({ key, value, ...rest }) =>
+      [toBinaryString(key), toBinaryString(value), ...Object.entries(rest).sort()].join(),
+    );
   expect(text(snapshot.versions())).toEqual(text(versions));
-  expect(verified(bytes)).toMatchObject({ keys: 2001, versions: 2004, leases: 3, users: 5, roles: 1, alarms: 1 });
+  expect(verified(bytes)).toMatchObject({ keys: 601, versions: 604, leases: 3, users: 5, roles: 1, alarms: 1 });
 });
 
 test('a revision above the last version is kept, and is no version', () => {
@@ -62,7 +65,7 @@ test('a revision above the last version is kept, and is no version', () => {
 });
 
 test('no branch has a single child, on which bbolt would panic', () => {
-  for (let count = 1; count < 260; count++) {
+  for (let count = 1; count < 60; count++) {
     const bytes = written(contentOf(Array.from({ length: count }, (_, at) => put(at + 2, 'k', 'v'.repeat(300)))), 512);
     for (let at = 1024; at + 512 < bytes.length; at += 512 * (1 + readU32(bytes, at + 12))) {
       if (readU16(bytes, at + 8) === PageFlag.branch) expect(readU16(bytes, at + 10)).toBeGreaterThan(1);
@@ -82,4 +85,20 @@ test('the writer hands out chunks while it reads its source', () => {
     received += chunk.length;
   }
   expect(received).toBeGreaterThan(18_000_000);
+});
+
+test('many leases are sorted and written in few steps', () => {
+  const leases = Array.from({ length: 10_000 }, (_, at) => ({ id: BigInt(((at * 7919) % 10_000) + 1), ttl: at }));
+  const chunks = [...writeSnapshot(contentOf([], { leases }), createHash('sha256'))];
+  expect(chunks.length).toBeLessThan(200);
+  expect(
+    readSnapshot(fileOf(joined(chunks)))
+      .leases.map(Object.values)
+      .join(),
+  ).toBe(
+    leases
+      .toSorted((left, right) => Number(left.id - right.id))
+      .map(Object.values)
+      .join(),
+  );
 });

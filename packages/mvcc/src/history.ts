@@ -14,7 +14,7 @@ export function historyOf(readView: ReadView, { revision, compactRevision, lease
     revision,
     compactRevision,
     leases: Array.from(leases, ({ id, ttl }) => ({ id, ttl })),
-    versions: () => versionsOf(() => new RecordScan(readView, revision, compactRevision)),
+    versions: () => versionsOf(() => new RecordScan(readView, revision, compactRevision, 'direct')),
     close: () => {
       if (open) readView.release();
       open = false;
@@ -38,9 +38,7 @@ function* versionsOf(openScan: () => RecordScan): Generator<HistoryVersion | und
   }
 }
 
-function versionOf({ main, sub, record: found }: RecordScan): HistoryVersion {
-  // `subarray` on a Buffer creates another Buffer, which takes several times as long.
-  const record = new Uint8Array(found.buffer, found.byteOffset, found.length);
+function versionOf({ main, sub, record }: RecordScan): HistoryVersion {
   const { deleted, create, version, lease } = headOfRecord(main, sub, record);
   const key = recordKeyView(record);
   return { revision: main, sub, deleted, key, value: recordValueView(record), createRevision: create, version, lease };

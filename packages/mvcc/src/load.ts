@@ -33,6 +33,7 @@ import {
   recordValueView,
   writeRecord,
 } from './record-codec.js';
+import { SortedWrites } from './sorted-writes.js';
 import type { AppliedPosition, HistoryState, HistoryVersion } from './types.js';
 
 export interface LoadSource extends HistoryState {
@@ -53,13 +54,10 @@ interface IndexEntry extends Head {
   readonly key: string;
 }
 
-const BATCH_BYTES = 4 * 1024 * 1024;
-const BATCH_WRITES = 8192;
-/** While one batch is written, the next is prepared. */
-const BATCHES_UNDER_WAY = 2;
-/** A longer run touches the pages of the index less often. */
-const RUN_BYTES = 32 * 1024 * 1024;
-const INDEX_ENTRY_BYTES = 128;
+/** A longer run of sorted index entries touches the pages of the index less often. */
+const RUN_BYTES = 64 * 1024 * 1024;
+/** The pass over the index gives the event loop a turn after this many entries. */
+const ENTRIES_PER_BATCH = 8192;
 const SLAB_BYTES = 1024 * 1024;
 
 /** A key whose newest version names a lease that is not among the source's leases is loaded without a lease. */
@@ -70,40 +68,22 @@ export function loadKeySpace(home: PagesHome, source: LoadSource, done: (outcome
     pages.close();
     done(outcome);
   };
-  const failed = (error: unknown): void => end({ ok: false, error });
-  const finished = (): void => end({ ok: true, keys: loader.keys, versions: loader.versions });
-  writeAll(pages, loader.versionBatches(), failed, () => writeAll(pages, loader.lastBatches(pages), failed, finished));
-}
-
-/** Calls one of the two callbacks, once no write is under way. */
-function writeAll(pages: Pages, batches: Generator<PageWrite[]>, failed: (error: unknown) => void, finished: () => void): void {
-  let underWay = 0;
-  let exhausted = false;
-  let failure: unknown;
-  const written = (error: Error | undefined): void => {
-    underWay--;
-    failure ??= error;
-    advance();
+  const batches = loader.batches(pages);
+  const failed = (error: unknown): void => {
+    batches.return();
+    end({ ok: false, error });
   };
-  const advance = (): void => {
+  const writeNext = (error: Error | undefined): void => {
+    if (error !== undefined) return failed(error);
     try {
-      while (failure === undefined && !exhausted && underWay < BATCHES_UNDER_WAY) {
-        const next = batches.next();
-        if (next.done === true) exhausted = true;
-        else {
-          underWay++;
-          pages.write(next.value, written);
-        }
-      }
-    } catch (error) {
-      failure = error;
+      const next = batches.next();
+      if (next.done !== true) return pages.write(next.value, writeNext);
+    } catch (cause) {
+      return failed(cause);
     }
-    if (underWay > 0) return;
-    batches.return(undefined);
-    if (failure === undefined) finished();
-    else failed(failure);
+    end({ ok: true, keys: loader.keys, versions: loader.versions });
   };
-  advance();
+  writeNext(undefined);
 }
 
 class Loader {
@@ -123,34 +103,10 @@ class Loader {
     this.#attached = new Map(source.leases.map(({ id }) => [id, 0]));
   }
 
-  *versionBatches(): Generator<PageWrite[]> {
-    const batch: PageWrite[] = [];
-    const run: IndexEntry[] = [];
-    let batchBytes = 0;
-    let runBytes = 0;
-    for (const { key, value, revision, sub, createRevision, version, lease, deleted } of this.#source.versions()) {
-      assert(revision <= this.#source.revision, 'no version lies above the revision of its history');
-      const entry = { key: toBinaryString(key), main: revision, sub, create: createRevision, version, lease, deleted };
-      this.versions++;
-      batch.push(this.#recordWrite(entry, value));
-      run.push(entry);
-      batchBytes += key.length + value.length;
-      runBytes += key.length + INDEX_ENTRY_BYTES;
-      if (batchBytes >= BATCH_BYTES || batch.length >= BATCH_WRITES) {
-        batchBytes = 0;
-        yield batch.splice(0);
-      }
-      if (runBytes < RUN_BYTES) continue;
-      runBytes = 0;
-      yield* this.#indexBatches(run.splice(0));
-    }
-    yield batch;
-    yield* this.#indexBatches(run);
-  }
-
-  /** All of `versionBatches` must be written before this begins. */
-  *lastBatches(pages: Pages): Generator<PageWrite[]> {
-    const { position, revision, compactRevision, configuration, leases } = this.#source;
+  /** Each batch must be written before the next is asked for. */
+  *batches(pages: Pages): Generator<Iterable<PageWrite>, void> {
+    const { position, revision, compactRevision, configuration } = this.#source;
+    yield this.#versionWrites();
     const view = pages.view();
     try {
       yield* this.#attachKeys(view, INDEX);
@@ -158,20 +114,30 @@ class Loader {
     } finally {
       view.close();
     }
-    for (let at = 0; at < leases.length; at += BATCH_WRITES) {
-      yield leases.slice(at, at + BATCH_WRITES).map(({ id, ttl }) => {
-        const content = { kind: 'lease', granted: position.index, ttl } as const;
-        return leaseRowWrite({ id, ordinal: LEASE_ITSELF, content }, INSTALLED, this.#salt);
-      });
-    }
+    yield this.#leaseWrites();
     const state = { position, revision, compactRevision, keys: this.keys, flush: INSTALLED, configuration };
     yield [stateWrite({ format: formatAt('state', FIRST_LEVEL), ...state }, this.#salt)];
   }
 
-  *#indexBatches(run: IndexEntry[]): Generator<PageWrite[]> {
-    run.sort((left, right) => (left.key < right.key ? -1 : Number(left.key > right.key)));
-    for (let at = 0; at < run.length; at += BATCH_WRITES) {
-      yield run.slice(at, at + BATCH_WRITES).map((entry) => this.#indexWrite(entry));
+  *#versionWrites(): Generator<PageWrite> {
+    let run = new SortedWrites();
+    for (const { key, value, revision, sub, createRevision, version, lease, deleted } of this.#source.versions()) {
+      assert(revision <= this.#source.revision, 'no version lies above the revision of its history');
+      const entry = { key: toBinaryString(key), main: revision, sub, create: createRevision, version, lease, deleted };
+      this.versions++;
+      yield this.#recordWrite(entry, value);
+      run.add(this.#indexWrite(entry));
+      if (run.bytes < RUN_BYTES) continue;
+      yield* run.take();
+      run = new SortedWrites();
+    }
+    yield* run.take();
+  }
+
+  *#leaseWrites(): Generator<PageWrite> {
+    for (const { id, ttl } of this.#source.leases) {
+      const content = { kind: 'lease', granted: this.#source.position.index, ttl } as const;
+      yield leaseRowWrite({ id, ordinal: LEASE_ITSELF, content }, INSTALLED, this.#salt);
     }
   }
 
@@ -187,7 +153,7 @@ class Loader {
         if (!head.deleted) this.keys++;
         if (!head.deleted && head.lease !== 0n) batch.push(...this.#attach(view, head));
       }
-      if (++visited % BATCH_WRITES === 0) yield batch.splice(0);
+      if (++visited % ENTRIES_PER_BATCH === 0) yield batch.splice(0);
     }
     yield batch;
   }
@@ -199,7 +165,7 @@ class Loader {
     const attached = this.#attached.get(head.lease);
     if (attached === undefined) {
       const entry = { ...head, key, lease: 0n };
-      return [this.#recordWrite(entry, recordValueView(record)), this.#indexWrite(entry)];
+      return [owned(this.#recordWrite(entry, recordValueView(record))), owned(this.#indexWrite(entry))];
     }
     this.#attached.set(head.lease, attached + 1);
     return [leaseRowWrite({ id: head.lease, ordinal: attached + 1, content: { kind: 'key', key } }, INSTALLED, this.#salt)];
@@ -214,15 +180,18 @@ class Loader {
     const at = this.#slabUsed;
     this.#slabUsed += length;
     writeRecord(this.#slab, at, entry, entry.key, value, this.#salt);
-    return { table: RECORDS, key: copyOf(recordKey(entry.main, entry.sub)), value: this.#slab.bytes.subarray(at, at + length) };
+    return { table: RECORDS, key: recordKey(entry.main, entry.sub), value: this.#slab.bytes.subarray(at, at + length) };
   }
 
   #indexWrite(entry: IndexEntry): PageWrite {
     const { key, main, sub } = entry;
-    const at = copyOf(isLong(key) ? longIndexKey(this.#longKeys.idFor(key), main, sub) : indexKey(key, main, sub));
+    const at = isLong(key) ? longIndexKey(this.#longKeys.idFor(key), main, sub) : indexKey(key, main, sub);
     return { table: isLong(key) ? LONG : INDEX, key: at, value: encodeIndexValue(at, entry, this.#salt) };
   }
 }
+
+/** The key of a record's or an index entry's write is scratch space, which the next such write reuses. */
+const owned = (write: PageWrite): PageWrite => ({ ...write, key: copyOf(write.key) });
 
 function newSlab(length: number): RecordSpace {
   const bytes = new Uint8Array(length);

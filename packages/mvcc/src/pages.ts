@@ -19,6 +19,11 @@ export interface PageRange {
   readonly reverse?: boolean;
   /** The pages of a forward range are checked however short it is and however busy the store. */
   readonly verified?: boolean;
+  /**
+   * A verified range may be read from the checked pages themselves, which halves the cost of a long scan. It may then also show
+   * a batch that was being written when the view was opened.
+   */
+  readonly direct?: boolean;
 }
 
 /** A consistent view, unmoved by later writes, until it is closed. A read that meets a damaged page throws CorruptRecordError. */

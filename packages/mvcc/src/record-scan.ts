@@ -29,14 +29,17 @@ export class RecordScan {
   #record: Uint8Array = NO_RECORD;
   #cost = 0;
 
-  /** @param revision the last to be visited */
-  constructor(readView: ReadView, revision: number, compactRevision: number) {
+  /**
+   * @param revision the last to be visited
+   * @param reading see `PageRange.direct`. A batch that it shows early adds only later records, and removes only invisible ones.
+   */
+  constructor(readView: ReadView, revision: number, compactRevision: number, reading: 'by-view' | 'direct' = 'by-view') {
     this.#readView = readView;
     this.#revision = revision;
     this.#compactRevision = compactRevision;
     this.#compactedRevision = readCompacted(readView.view, readView.salt);
     const to = recordKey(Math.min(revision, readView.flushedRevision) + 1, 0).slice();
-    this.#pages = readView.view.range(RECORDS, { to, verified: true });
+    this.#pages = readView.view.range(RECORDS, { to, verified: true, direct: reading === 'direct' });
     this.#entries = entriesOf(readView);
   }
 

@@ -117,7 +117,10 @@ export function maintenanceChecks({ check, since, wholeCluster, ownServers }: Ch
     }
     const database = Buffer.concat(blobs);
     expect([database.readUInt32LE(16), database.length % 512, database.includes(t.key('a'))]).toEqual([0xed0cdaed, 0, true]);
-    expect(await stream.next()).toMatchObject({ blob: createHash('sha256').update(database).digest('latin1'), remaining_bytes: 0 });
+    expect(await stream.next()).toMatchObject({
+      blob: createHash('sha256').update(database).digest('latin1'),
+      remaining_bytes: 0,
+    });
     await expect(stream.next()).rejects.toThrow(/^OK/);
   });
   wholeCluster.since('3.6').check('a snapshot names its storage version', async (t) => {

@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto';
-import { closeSync, constants, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
+import { once } from 'node:events';
+import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
 import { SnapshotFileError } from '../errors.js';
 import { readSnapshot } from '../read-snapshot.js';
 import type { ReadableFile, SnapshotFile, SnapshotSummary } from '../types.js';
@@ -16,8 +18,6 @@ export interface VerifyFileOptions extends VerifyOptions {
   readonly signal?: AbortSignal | undefined;
   onProgress?(done: number, total: number): void;
 }
-
-const HASHED_BYTES_PER_READ = 1024 * 1024;
 
 /** It does not verify the hash. Throws SnapshotFileError, and Node's errors for a file that cannot be read. */
 export function openSnapshotFile(path: string): OpenSnapshotFile {
@@ -45,14 +45,17 @@ export async function verifySnapshotFile(path: string, options: VerifyFileOption
   }
 }
 
-/** Returns the SHA-256 of a file's first bytes, in hex. */
+/** Returns the SHA-256 of a file's first bytes, in hex. Another thread computes it, so that the caller can read the file meanwhile. */
 export async function hashSnapshotFile(path: string, databaseBytes: number, signal?: AbortSignal): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of createReadStream(path, { end: databaseBytes - 1, highWaterMark: HASHED_BYTES_PER_READ })) {
-    signal?.throwIfAborted();
-    hash.update(chunk);
+  const thread = new Worker(new URL('hash-thread.js', import.meta.url), {
+    workerData: { path, bytes: databaseBytes },
+    execArgv: [],
+  });
+  try {
+    return (await once(thread, 'message', { signal }))[0];
+  } finally {
+    await thread.terminate();
   }
-  return hash.digest('hex');
 }
 
 function openFile(path: string): ReadableFile & { close(): void } {

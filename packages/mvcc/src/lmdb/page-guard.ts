@@ -20,7 +20,7 @@ import {
   type Tree,
   UNBOUNDED,
 } from './page-layout.js';
-import { PageReader } from './page-reader.js';
+import { type Entry, PageReader } from './page-reader.js';
 
 /** The budget for each table. A check takes some tens of microseconds, so this is about a hundredth of a core. */
 const LOOK_UPS_PER_SECOND = 250;
@@ -83,6 +83,23 @@ export class PageGuard {
     }
   }
 
+  /** Yields the entries of the checked leaves, from `from` on and below `to`. They are borrowed. Throws CorruptRecordError. */
+  *entries({ reader, tables }: Roots, table: string, from: Uint8Array, to: Uint8Array | undefined): Generator<Entry, undefined> {
+    const tree = tables.get(table);
+    if (tree?.root === undefined) return;
+    const leaf = newPage(reader.pageBytes);
+    try {
+      this.#checkSize();
+      for (const count of this.#walk({ reader, tree, from, leaf }, tree.root, 1, UNBOUNDED)) {
+        const end = to === undefined ? countOf(leaf) : search(leaf, 0, to);
+        for (let at = countOf(leaf) - count; at < end; at++) yield reader.entryOf(leaf, nodeAt(leaf, at));
+        if (end < countOf(leaf)) return;
+      }
+    } catch (error) {
+      throw this.#explain(error, table, from);
+    }
+  }
+
   close(): void {
     clearTimeout(this.#refill);
     closeSync(this.#file);
@@ -97,7 +114,7 @@ export class PageGuard {
       return;
     }
     this.#leaf ??= newPage(reader.pageBytes);
-    const leaf = reader.read(tree, number, depth, bounds, this.#leaf);
+    const leaf = reader.read(tree, number, depth, bounds, walk.leaf ?? this.#leaf);
     const first = search(leaf, 0, from);
     if (tree.overflowPages > 0) for (let at = first; at < countOf(leaf); at++) reader.checkPlaceOfValue(leaf, nodeAt(leaf, at));
     if (first < countOf(leaf)) yield countOf(leaf) - first;
@@ -131,4 +148,6 @@ interface Walk {
   readonly reader: PageReader;
   readonly tree: Tree;
   readonly from: Uint8Array;
+  /** A walk that goes on using a leaf after the check needs a buffer of its own. */
+  readonly leaf?: Page;
 }

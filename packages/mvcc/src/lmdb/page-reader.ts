@@ -45,6 +45,8 @@ export interface LongValue {
   readonly count: number;
 }
 
+export type Entry = readonly [key: Uint8Array, value: Uint8Array];
+
 export class PageReader {
   readonly pageBytes: number;
   /** The number of pages that the transaction has allocated. */
@@ -143,6 +145,14 @@ export class PageReader {
     const data = Buffer.alloc(length);
     readSync(this.#file, data, 0, length, long.first * this.pageBytes + HEADER_BYTES);
     return data;
+  }
+
+  /** Returns views of the page, except for a long value. `subarray` on a Buffer would take several times as long. */
+  entryOf(page: Page, node: number): Entry {
+    const { buffer } = page.words;
+    const key = new Uint8Array(buffer, node + NODE_BYTES, page.words[(node >> 1) + 3]);
+    if (page.words[(node >> 1) + 2] === NODE_OVERFLOW) return [key, this.dataOf(page, node)];
+    return [key, new Uint8Array(buffer, node + NODE_BYTES + key.length, dataBytesOf(page.bytes, node))];
   }
 
   /** Index entries are compared with their checksums here, because to a read an entry with a damaged key merely looks absent. */

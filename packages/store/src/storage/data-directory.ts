@@ -270,7 +270,7 @@ function refuseForeign(disk: Disk, path: string): void {
     throw new StartError(
       'data-directory-foreign',
       `the data directory ${path} holds etcd's data, which Reknit cannot open`,
-      'keep it for etcd, choose an empty --data-dir, and copy the keys as docs/from-etcd.md describes',
+      'keep it for etcd, and fill another --data-dir from its snapshot with  reknit restore ; see docs/from-etcd.md',
     );
   }
   throw new StartError(
