@@ -10,6 +10,10 @@ export {
 export { BackupError, type BackupFault } from './errors.js';
 export { type BackupKey, readKeyFile } from './format/encryption.js';
 export type { Repository } from './format/framing.js';
+export type { SwitchRequest } from './move/following.js';
+export { moveCluster } from './move/move.js';
+export type { MoveError } from './move/move-error.js';
+export type { MoveEvent, MoveResult } from './move/types.js';
 export { type Pruned, type PruneOptions, prune } from './prune.js';
 export { type Materialized, type MaterializeOptions, markVerified, materialize } from './restore/materialize.js';
 export { openStorage, type StorageSettings } from './storage/open-storage.js';

@@ -10,6 +10,7 @@ import { addConfig, addRun } from './commands/declare-components.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
 import { addMachines } from './commands/declare-machines.js';
 import { addMember, addProtocol } from './commands/declare-membership.js';
+import { addMove } from './commands/declare-move.js';
 import { addOperations } from './commands/declare-operations.js';
 import { addRestore } from './commands/declare-restore.js';
 import { addRing } from './commands/declare-ring.js';
@@ -82,6 +83,7 @@ function createProgram(done: Done): Command {
   addTrust(program, done);
   addBackup(program, done);
   addRestore(program, done);
+  addMove(program, done);
   addPause(program, done);
   addBundle(program, done);
   addDemo(program, done);

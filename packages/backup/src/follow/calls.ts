@@ -15,7 +15,7 @@ export const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 const CALLS_AT_ONCE = 100;
 
 /** Whether the same call may succeed later or on another member. */
-export const isTransient = (error: unknown): error is EtcdError =>
+export const isTransient = (error: unknown): boolean =>
   error instanceof EtcdError &&
   (error.reason === 'unreachable' ||
     error.reason === 'timeout' ||

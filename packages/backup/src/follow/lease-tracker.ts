@@ -4,7 +4,7 @@ import { callForEach, readGrantedTtl, readLeaseIds } from './calls.js';
 import type { Change, GrantedLease, Revision } from './changes.js';
 
 /** A lease that is gone before it can be asked gets this TTL in seconds. The deletion of its keys follows in the same history. */
-const UNKNOWN_TTL = 60;
+export const UNKNOWN_TTL = 60;
 
 export interface LeaseSurvey {
   readonly granted: readonly GrantedLease[];

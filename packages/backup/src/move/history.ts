@@ -1,0 +1,46 @@
+// Reads a finished part of a cluster's history.
+import type { Client, KeyValue } from '@reknit/client';
+import { readGrantedTtl, readHead } from '../follow/calls.js';
+import type { Revision } from '../follow/changes.js';
+import { follow } from '../follow/follow.js';
+import { ask, blame, type Side } from './move-error.js';
+
+/** The clients by side. It needs only the side that is read. */
+type Having<S extends Side> = Readonly<Record<S, Client>>;
+
+export const headOf = async <S extends Side>(clusters: Having<S>, side: S): Promise<number> =>
+  (await ask(side, () => readHead(clusters[side]))).revision;
+
+/** Yields the revisions after `after` that exist when the first one is asked for. */
+export async function* revisionsAfter<S extends Side>(
+  clusters: Having<S>,
+  side: S,
+  after: number,
+): AsyncGenerator<Revision, void> {
+  const head = await headOf(clusters, side);
+  if (head === after) return;
+  try {
+    for await (const change of follow({ client: clusters[side], after })) {
+      for (const revision of change.kind === 'revisions' ? change.revisions : []) {
+        yield revision;
+        if (revision.revision >= head) return;
+      }
+    }
+  } catch (error) {
+    throw blame(side, error);
+  }
+}
+
+export const readBefore = async <S extends Side>(
+  clusters: Having<S>,
+  side: S,
+  key: Uint8Array,
+  revision: number,
+): Promise<KeyValue | undefined> => (await ask(side, () => clusters[side].kv.range({ key, revision: revision - 1 }))).kvs[0];
+
+/** Whether the source's revision is the end of a lease. Leases go on expiring after all clients have stopped. */
+export async function isEndOfLease(clusters: Having<'source'>, { revision, events }: Revision): Promise<boolean> {
+  if (events.some(({ type }) => type === 'put')) return false;
+  const lease = (await readBefore(clusters, 'source', events[0]!.kv.key, revision))?.lease ?? 0n;
+  return lease !== 0n && (await ask('source', () => readGrantedTtl(clusters.source, lease))) === undefined;
+}

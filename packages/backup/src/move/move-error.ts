@@ -1,0 +1,88 @@
+// The errors of a move, and the repetition of reads that fail for a while.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { printable, utf8Decode } from '@reknit/base';
+import { EtcdError } from '@reknit/client';
+import { isTransient } from '../follow/calls.js';
+import { FollowError } from '../follow/changes.js';
+
+export type MoveFault =
+  | 'unreachable'
+  /** A cluster refuses the credentials or a request. */
+  | 'refused'
+  /** The source has been compacted, or has become another cluster. */
+  | 'source-lost'
+  | 'wrong-target'
+  | 'source-written'
+  | 'bad-directory';
+
+export class MoveError extends Error {
+  override readonly name: string = 'MoveError';
+  readonly fault: MoveFault;
+  readonly problem: string;
+  readonly cure: string;
+
+  constructor(fault: MoveFault, problem: string, cure: string, options?: ErrorOptions) {
+    super(`${problem}; ${cure}`, options);
+    this.fault = fault;
+    this.problem = problem;
+    this.cure = cure;
+  }
+}
+
+/** The target is not where the move believes it to be, or a write has an unknown outcome. Its history tells what has happened. */
+export class Misaligned extends Error {
+  override readonly name: string = 'Misaligned';
+}
+
+export type Side = 'source' | 'target';
+
+export const BEGIN_AGAIN: string = "stop the target, remove its data and the move's directory, and begin again";
+
+export const showKey = (key: Uint8Array): string => JSON.stringify(printable(utf8Decode(key.subarray(0, 200))));
+
+/** Names the side in an error of a client or a follower. Other errors are returned as they are. */
+export function blame(side: Side, cause: unknown): unknown {
+  if (!(cause instanceof EtcdError || cause instanceof FollowError)) return cause;
+  const reason = cause instanceof FollowError ? cause.reason : isTransient(cause) ? 'unreachable' : cause.reason;
+  const lost = side === 'source' ? 'source-lost' : 'wrong-target';
+  const fail = (fault: MoveFault, problem: string, cure: string): MoveError => new MoveError(fault, problem, cure, { cause });
+  switch (reason) {
+    case 'unreachable':
+      return fail(
+        'unreachable',
+        `the ${side} does not answer (${cause.message})`,
+        'check its endpoints and certificates, and run this again',
+      );
+    case 'compacted':
+      return fail(lost, `the ${side} has compacted revisions that the move still needs`, `pause its compaction, ${BEGIN_AGAIN}`);
+    case 'other-cluster':
+    case 'other-branch':
+      return fail(lost, `the ${side} has been replaced (${cause.message})`, BEGIN_AGAIN);
+    default: {
+      const cure = cause.message.includes('space exceeded')
+        ? 'raise its --quota-backend-bytes or free disk space'
+        : /auth|permission|user name/.test(cause.message)
+          ? `give the present password of a user of the ${side} who has the role root`
+          : 'look at its log and its alarms';
+      return fail('refused', `the ${side} refuses (${cause.message})`, `${cure}, and run this again`);
+    }
+  }
+}
+
+/** An election or a restart takes less. */
+export const GIVE_UP_AFTER_MS = 60_000;
+
+export const backOffMs = (attempt: number): number => Math.min(50 * 2 ** attempt, 2000);
+
+/** Repeats calls that do no harm when they are repeated. Throws a MoveError that names the side. */
+export async function ask<Result>(side: Side, calls: (attempt: number) => Promise<Result>): Promise<Result> {
+  const giveUpAt = performance.now() + GIVE_UP_AFTER_MS;
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await calls(attempt);
+    } catch (error) {
+      if (!isTransient(error) || performance.now() > giveUpAt) throw blame(side, error);
+      await sleep(backOffMs(attempt));
+    }
+  }
+}

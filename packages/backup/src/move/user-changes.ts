@@ -1,0 +1,104 @@
+// Plans the calls that give the target the source's users, roles and password hashes.
+import { randomBytes } from 'node:crypto';
+import { equalBytes, toHex, utf8Decode } from '@reknit/base';
+import {
+  encodeAuthRoleAddRequest,
+  encodeAuthRoleDeleteRequest,
+  encodeAuthRoleGrantPermissionRequest,
+  encodeAuthRoleRevokePermissionRequest,
+  encodeAuthUserAddRequest,
+  encodeAuthUserChangePasswordRequest,
+  encodeAuthUserDeleteRequest,
+  encodeAuthUserGrantRoleRequest,
+  encodeAuthUserRevokeRoleRequest,
+  type Permission,
+  type Role,
+  type User,
+} from '@reknit/etcd-api';
+import type { SnapshotAuth } from '@reknit/etcd-snapshot';
+
+export interface AuthCall {
+  readonly method: string;
+  readonly message: Uint8Array;
+}
+
+export interface UserChanges {
+  readonly calls: readonly AuthCall[];
+  /** These may lock the move out of the target, so they come after everything else. */
+  readonly lastCalls: readonly AuthCall[];
+  /** The users whose password the target cannot be given. */
+  readonly passwordsLeft: readonly string[];
+}
+
+export interface TargetUsers {
+  readonly auth: SnapshotAuth;
+  /** etcd 3.4 would ignore a hash, and set the empty password. */
+  readonly takesHashes: boolean;
+  /** The user as whom the move is logged in. */
+  readonly self: string | undefined;
+}
+
+const call = (method: string, message: Uint8Array = new Uint8Array()): AuthCall => ({ method, message });
+
+const byName = <Item extends User | Role>(items: readonly Item[]): Map<string, Item> =>
+  new Map(items.map((item) => [utf8Decode(item.name), item]));
+
+export function planUserChanges(wanted: SnapshotAuth, { auth: present, takesHashes, self }: TargetUsers): UserChanges {
+  const calls = present.enabled && !wanted.enabled ? [call('AuthDisable')] : [];
+  const [lastCalls, passwordsLeft]: [AuthCall[], string[]] = [[], []];
+  const [roles, presentRoles] = [byName(wanted.roles), byName(present.roles)];
+  const [users, presentUsers] = [byName(wanted.users), byName(present.users)];
+  for (const [name, role] of roles) calls.push(...planRole(name, role, presentRoles.get(name)));
+  for (const [name, user] of users) {
+    const old = presentUsers.get(name);
+    const noPassword = user.options?.noPassword === true;
+    // Whether a user has a password is fixed when the user is added.
+    const kept = old !== undefined && (old.options?.noPassword === true) === noPassword ? old : undefined;
+    const hasNewPassword = !noPassword && !(kept && equalBytes(kept.password, user.password));
+    const hash = { name, password: '', hashedPassword: Buffer.from(user.password).toString('base64') };
+    if (hasNewPassword && !takesHashes) passwordsLeft.push(name);
+    if (kept === undefined) {
+      if (old !== undefined) calls.push(call('UserDelete', encodeAuthUserDeleteRequest({ name })));
+      const unknown = { name, password: randomBytes(24).toString('hex'), hashedPassword: '' };
+      calls.push(
+        call('UserAdd', encodeAuthUserAddRequest({ ...(takesHashes || noPassword ? hash : unknown), options: { noPassword } })),
+      );
+    } else if (hasNewPassword && takesHashes) {
+      (name === self ? lastCalls : calls).push(call('UserChangePassword', encodeAuthUserChangePasswordRequest(hash)));
+    }
+    calls.push(...planGrants(name, user.roles, kept?.roles ?? []));
+  }
+  for (const name of presentUsers.keys())
+    if (!users.has(name)) calls.push(call('UserDelete', encodeAuthUserDeleteRequest({ name })));
+  for (const role of presentRoles.keys())
+    if (!roles.has(role)) calls.push(call('RoleDelete', encodeAuthRoleDeleteRequest({ role })));
+  // Users stay off while root has a password that nobody knows.
+  const rootIsUnknown = passwordsLeft.includes('root') && !presentUsers.has('root');
+  if (wanted.enabled && !present.enabled && !rootIsUnknown) lastCalls.push(call('AuthEnable'));
+  return { calls, lastCalls, passwordsLeft };
+}
+
+const planGrants = (name: string, wanted: readonly string[], present: readonly string[]): readonly AuthCall[] => [
+  ...wanted
+    .filter((role) => !present.includes(role))
+    .map((role) => call('UserGrantRole', encodeAuthUserGrantRoleRequest({ user: name, role }))),
+  ...present
+    .filter((role) => !wanted.includes(role))
+    .map((role) => call('UserRevokeRole', encodeAuthUserRevokeRoleRequest({ name, role }))),
+];
+
+function planRole(name: string, wanted: Role, present: Role | undefined): readonly AuthCall[] {
+  const byRange = (role: Role | undefined): Map<string, Permission> =>
+    new Map(role?.keyPermission.map((permission) => [`${toHex(permission.key)}-${toHex(permission.rangeEnd)}`, permission]));
+  const [permissions, old] = [byRange(wanted), byRange(present)];
+  const calls = present === undefined ? [call('RoleAdd', encodeAuthRoleAddRequest({ name }))] : [];
+  for (const [range, perm] of permissions) {
+    if (old.get(range)?.permType === perm.permType) continue;
+    calls.push(call('RoleGrantPermission', encodeAuthRoleGrantPermissionRequest({ name, perm })));
+  }
+  for (const [range, { key, rangeEnd }] of old) {
+    if (permissions.has(range)) continue;
+    calls.push(call('RoleRevokePermission', encodeAuthRoleRevokePermissionRequest({ role: name, key, rangeEnd })));
+  }
+  return calls;
+}

@@ -1,0 +1,104 @@
+// Declares `reknit import` and `reknit export`. What they do is loaded when they run.
+import { type Command, Option } from 'commander';
+import { LAYOUT_DEFAULTS, PROTOCOLS } from '../cluster/layout.js';
+import { duration, durationFrom, ENDPOINTS, oneOf, whole } from '../flag-values.js';
+
+const DAY_MS = 86_400_000;
+
+const help = (command: string, examples: string): string => `
+Steps:
+  1. The command saves the source's snapshot, and says how to start the target from it. Keep clients away from the target.
+  2. It follows the source and shows its lag. It only reads the source. After an interruption, run it again.
+  3. Stop the source's clients, and run  reknit ${command} --switch-over  in the same directory. It checks that nobody writes to
+     the source, compares both sides, and copies changed users and alarms. If it refuses, the move goes on.
+  4. Point the clients at the target, and stop the source.
+
+Keys keep their revisions and versions. The exceptions are reported: a transaction that is too large for the target, and a lease
+that expires at the target while this command does not run. The source must not compact revisions that have not come across.
+
+Examples:
+${examples}
+
+Exit codes: 0 switched over; 1 failed, refused or interrupted; 2 the command line or the directory is wrong; 3 a side does not answer`;
+
+function withAccess(command: Command, prefix: string): Command {
+  const password = new Option(`--${prefix}password <password>`, "the user's password");
+  return command
+    .option(`--${prefix}cacert <file>`, "the authority of the members' certificates")
+    .option(`--${prefix}cert <file>`, "this command's certificate")
+    .option(`--${prefix}key <file>`, 'its private key')
+    .option(`--${prefix}insecure-skip-tls-verify`, 'accept any certificate')
+    .option(`--${prefix}user <name[:password]>`, 'a user with the role root')
+    .addOption(prefix === '' ? password : password.env(`REKNIT_${prefix.slice(0, -1).toUpperCase()}_PASSWORD`));
+}
+
+const withMoveFlags = (command: Command): Command =>
+  command
+    .option('--switch-over', 'end the running move; if none runs, run it and end it once it has caught up')
+    .option(
+      '--quiet-for <duration>',
+      'how long the source must stay unwritten (default: 3s)',
+      durationFrom('--quiet-for', 100, DAY_MS),
+    )
+    .option('--work-dir <dir>', `holds the snapshot and the progress (default: "reknit-${command.name()}")`)
+    .option('--wait <duration>', 'for the target to start (default: 1h)', duration('--wait', DAY_MS))
+    .option('--json', 'one JSON object a line: schemas/move.schema.json');
+
+export function addMove(program: Command, done: (code: number) => void): void {
+  addImport(program, done);
+  addExport(program, done);
+}
+
+function addImport(program: Command, done: (code: number) => void): void {
+  const { nodes, protocol, clientPort, portStep } = LAYOUT_DEFAULTS;
+  const command = withMoveFlags(program.command('import'))
+    .summary('move a running etcd to Reknit')
+    .description(
+      'Moves a running etcd 3.4 to 3.6, or another Reknit, into a new cluster: keys, revisions, leases, users and alarms.',
+    );
+  withAccess(command.optionsGroup('The source:').option('--from <list>', 'its members, URL,…'), 'from-');
+  command
+    .optionsGroup('A local target, as for "reknit restore":')
+    .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
+    .option('-f, --file <file>', 'the cluster from a reknit.yaml')
+    .option('--nodes <n>', `how many nodes (default: ${nodes})`, whole('--nodes', 1, 9))
+    .option('--protocol <name>', `the consensus protocol (default: "${protocol}")`, oneOf('--protocol', PROTOCOLS))
+    .option('--client-port <port>', `client port of the first node (default: ${clientPort})`, whole('--client-port', 1, 65_534))
+    .option('--port-step <n>', `from one node's ports to the next one's (default: ${portStep})`, whole('--port-step', 2, 10_000))
+    .option('--force', 'move existing data aside, instead of refusing');
+  const endpoints = new Option('--endpoints <list>', 'its members, URL,…; they are started later, from the snapshot');
+  const local = ['data', 'file', 'nodes', 'protocol', 'clientPort', 'portStep', 'force'];
+  withAccess(
+    command.optionsGroup("A target on other machines (etcdctl's variables count too):").addOption(endpoints.conflicts(local)),
+    '',
+  )
+    .addHelpText(
+      'after',
+      help(
+        'import',
+        `  $ reknit import --from https://etcd:2379 --from-cacert ca.pem --from-user root     then, beside it:  reknit up
+  $ reknit import --from http://etcd:2379 --endpoints https://a:2379,https://b:2379,https://c:2379 --cacert ca.pem
+  $ reknit import --switch-over`,
+      ),
+    )
+    .action(async (options) => done(await (await import('./move.js')).move('import', options)));
+}
+
+function addExport(program: Command, done: (code: number) => void): void {
+  const command = withMoveFlags(program.command('export'))
+    .summary('move a running cluster to etcd')
+    .description('Moves a running cluster into a new etcd 3.4 to 3.6: keys, revisions, leases, users and alarms.');
+  withAccess(command.optionsGroup("The source (etcdctl's variables count too):").option('--endpoints <list>', ENDPOINTS), '');
+  withAccess(
+    command.optionsGroup('The target:').option('--to <list>', 'its members, URL,…; they are started later, from the snapshot'),
+    'to-',
+  )
+    .addHelpText(
+      'after',
+      help(
+        'export',
+        '  $ reknit export --to https://etcd:2379 --to-cacert ca.pem --to-user root\n  $ reknit export --switch-over',
+      ),
+    )
+    .action(async (options) => done(await (await import('./move.js')).move('export', options)));
+}

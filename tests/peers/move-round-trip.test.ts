@@ -1,0 +1,143 @@
+// A busy etcd with TLS and users moves to a local Reknit, and from there to a new etcd.
+import { readFileSync } from 'node:fs';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Client, type ClientOptions, createClient } from '../../packages/client/src/index.js';
+import { testAuthority } from '../support/certificates.js';
+import { EtcdProcess } from '../support/etcd-process.js';
+import { contentOf, etcdctlFor, startLoad } from '../support/moving.js';
+import { freePortBlock } from '../support/ports.js';
+import { Workbench } from '../support/reknit-command.js';
+
+const ROOT = { user: 'root', password: 'secret' };
+const bench = new Workbench();
+const clients: Client[] = [];
+let first: EtcdProcess;
+let last: EtcdProcess;
+let tls: { ca: string; cert: string; key: string };
+let from: string[];
+let local: string[];
+let reknitEndpoint: string;
+
+function connect(endpoints: string, options: ClientOptions = {}): Client {
+  clients.push(createClient({ endpoints, auth: ROOT, timeoutMs: 60_000, ...options }));
+  return clients.at(-1) as Client;
+}
+
+const tlsFlags = (prefix: string): string[] => [
+  `--${prefix}cacert=${tls.ca}`,
+  `--${prefix}cert=${tls.cert}`,
+  `--${prefix}key=${tls.key}`,
+];
+
+const usersOf = (etcdctl: (command: string) => string): string[] =>
+  ['user list', 'role list', 'user get ada', 'user get new', 'role get readers'].map(etcdctl);
+
+beforeAll(async () => {
+  const authority = await testAuthority(bench.directory);
+  const [server, own] = [await authority.issue('server'), await authority.issue('mover', { purpose: 'client' })];
+  tls = { ca: authority.caFile, cert: own.certFile, key: own.keyFile };
+  [first, last] = [await EtcdProcess.create(bench.path('first'), 'https'), await EtcdProcess.create(bench.path('last'))];
+  const certificates = [`--cert-file=${server.certFile}`, `--key-file=${server.keyFile}`, `--trusted-ca-file=${tls.ca}`];
+  await first.start(...certificates, '--client-cert-auth', '--bcrypt-cost=4');
+  const users = [
+    'user add root:secret',
+    'user add ada:old',
+    'user add gone:x',
+    'role add readers',
+    'user grant-role ada readers',
+  ];
+  [...users, 'role grant-permission readers read old', 'auth enable'].map(
+    etcdctlFor(`--endpoints=${first.endpoint}`, ...tlsFlags('')),
+  );
+  from = ['--from', first.endpoint, ...tlsFlags('from-'), '--from-user=root:secret'];
+  const port = await freePortBlock();
+  local = ['--data', bench.path('c'), '--nodes', '1', '--client-port', String(port)];
+  reknitEndpoint = `127.0.0.1:${port}`;
+});
+
+afterAll(async () => {
+  for (const client of clients) client.close();
+  await Promise.all([first.kill(), last.kill()]);
+  await bench.close();
+});
+
+test('a wrong password, a wrong authority and a missing file are each named', async () => {
+  const stranger = await testAuthority(bench.directory, 'stranger');
+  const [password, authority, file] = await Promise.all(
+    ['--from-user=root:wrong', `--from-cacert=${stranger.caFile}`, '--from-key=absent.pem'].map((flag, at) =>
+      bench.start('import', ...from, ...local, flag, `--work-dir=bad-${at}`).ended(),
+    ),
+  );
+  expect(password).toMatchObject({
+    code: 1,
+    errors: expect.stringMatching(/source refuses .*invalid user ID or password.*role root/),
+  });
+  expect(authority).toMatchObject({ code: 3, errors: expect.stringMatching(/TLS handshake failed.*set --from-cacert to/) });
+  expect(file).toMatchObject({ code: 2, errors: expect.stringMatching(/--from-key: absent.pem/) });
+});
+
+test('under load etcd moves to Reknit with equal keys, versions, leases and users, but not while it is written to', async () => {
+  const source = connect(first.endpoint, { tls });
+  const stopLoad = startLoad(source, 'in');
+  await source.put('before', 'the snapshot');
+  const running = bench.start('import', ...from, ...local);
+  await running.said(/reknit up --data/);
+  bench.start('up', '--data', bench.path('c'));
+  await running.said(/follows the source/);
+  const refused = await bench.start('import', '--switch-over').ended();
+  expect(refused).toMatchObject({ code: 1, errors: expect.stringContaining('the source is still written to (key "in/') });
+  await stopLoad();
+
+  const etcdctl = etcdctlFor(`--endpoints=${first.endpoint}`, ...tlsFlags(''), '--user=root:secret');
+  const changes = [
+    'user delete ada',
+    'user add ada:changed',
+    'user grant-role ada readers',
+    'user add new:fresh',
+    'user delete gone',
+  ];
+  [...changes, 'role revoke-permission readers old', 'role grant-permission readers read before'].map(etcdctl);
+  await source.leases.grant({ ttl: 800 });
+  const before = await contentOf(source);
+  const switched = await bench.start('import', '--switch-over', '--quiet-for=200ms').ended();
+  expect(switched).toMatchObject({ code: 0, output: expect.stringContaining('Every key has the same revisions and version') });
+  expect((await running.ended()).code).toBe(0);
+  expect(await contentOf(source)).toEqual(before);
+  expect(await contentOf(connect(reknitEndpoint))).toEqual(before);
+  expect(usersOf(etcdctlFor(`--endpoints=${reknitEndpoint}`, '--user=root:secret'))).toEqual(usersOf(etcdctl));
+  expect(await connect(reknitEndpoint, { auth: { user: 'ada', password: 'changed' } }).get('before')).toBe('the snapshot');
+
+  await source.put('forgotten', 'client');
+  const again = await bench.start('import', ...from, ...local).ended();
+  expect(again).toMatchObject({ code: 1, errors: expect.stringContaining('written to after the switch-over (key "forgotten")') });
+});
+
+test('under load Reknit moves to etcd with equal keys, versions, leases and users', async () => {
+  const source = connect(reknitEndpoint);
+  const stopLoad = startLoad(source, 'out');
+  const running = bench.start('export', '--to', last.endpoint, '--to-user=root:secret', '--json');
+  last.restore(await running.said(/"file":"([^"]+)"/));
+  await last.start();
+  await running.said(/"event":"lag"/);
+  await stopLoad();
+  const etcdctl = etcdctlFor(`--endpoints=${reknitEndpoint}`, '--user=root:secret');
+  ['user add late:unknown', 'user grant-role new readers'].map(etcdctl);
+  expect((await bench.start('export', '--switch-over', '--quiet-for=200ms').ended()).code).toBe(0);
+
+  const lines = (await running.ended()).output.trim().split('\n');
+  const schema = JSON.parse(readFileSync(new URL('../../packages/cli/schemas/move.schema.json', import.meta.url), 'utf8'));
+  const isValid = new Ajv2020().compile({ ...schema, additionalProperties: false });
+  expect(lines.filter((line) => !isValid(JSON.parse(line)))).toEqual([]);
+  expect(await contentOf(connect(last.endpoint))).toEqual(await contentOf(source));
+  expect(usersOf(etcdctlFor(`--endpoints=${last.endpoint}`, '--user=root:secret'))).toEqual(usersOf(etcdctl));
+  expect(await connect(last.endpoint, { auth: { user: 'ada', password: 'changed' } }).get('before')).toBe('the snapshot');
+
+  // etcd 3.4 takes no hash. It must not end up with the empty password instead.
+  const takesHashes = !(await connect(last.endpoint).maintenance.status()).version.startsWith('3.4.');
+  const warnings = takesHashes ? [] : [expect.stringContaining('user late lacks the new password')];
+  expect(JSON.parse(lines.at(-1) ?? '')).toMatchObject({ event: 'done', renumberedKeys: 0, users: 4, warnings });
+  const logIn = (password: string) => connect(last.endpoint, { auth: { user: 'late', password } }).get('before');
+  await expect(logIn('')).rejects.toThrow(/authentication failed/);
+  await expect(logIn('unknown')).rejects.toThrow(takesHashes ? /permission denied/ : /authentication failed/);
+});
