@@ -10,7 +10,7 @@ export class LeaseLedger {
   readonly #salt: number;
   readonly #changed = new Map<string, LeaseRow>();
   /** The flush that wrote each place's newest row. */
-  readonly #flushOf = new Map<string, number>();
+  readonly #flushOf = new PlaceMap();
   /** Rows that are certainly superseded. Older rows come before the row that marks their removal, so that every prefix is safe. */
   #garbage: Uint8Array[] = [];
 
@@ -35,7 +35,7 @@ export class LeaseLedger {
       if (!newest) this.#garbage.push(row.at);
       else if (row.content.kind !== 'gone') {
         live.push(row);
-        this.#flushOf.set(placeOf(row), row.flush);
+        this.#flushOf.set(row, row.flush);
       }
       place = placeOf(row);
     }
@@ -60,23 +60,46 @@ export class LeaseLedger {
 
   /** A row that was added and removed between two flushes is never written. */
   #isNews(row: LeaseRow): boolean {
-    return row.content.kind !== 'gone' || this.#flushOf.has(placeOf(row));
+    return row.content.kind !== 'gone' || this.#flushOf.get(row) !== undefined;
   }
 
   #supersede(row: LeaseRow, flush: number): void {
-    const place = placeOf(row);
-    const former = this.#flushOf.get(place);
+    const former = this.#flushOf.get(row);
     if (former !== undefined) this.#garbage.push(leaseRowKey(row.id, row.ordinal, former));
     if (row.content.kind !== 'gone') {
-      this.#flushOf.set(place, flush);
+      this.#flushOf.set(row, flush);
       return;
     }
-    this.#flushOf.delete(place);
+    this.#flushOf.delete(row);
     this.#garbage.push(leaseRowKey(row.id, row.ordinal, flush));
   }
 }
 
 const placeOf = ({ id, ordinal }: LeaseRow): string => `${id}/${ordinal}`;
+
+/** A number for each place. The lease itself and its first key are found by the lease's id, which spares a string for each. */
+class PlaceMap {
+  /** These are for the ordinals 0, 1 and all others. */
+  readonly #maps = [0, 1, 2].map(() => new Map<bigint | string, number>());
+
+  get(row: LeaseRow): number | undefined {
+    return this.#mapOf(row).get(nameOf(row));
+  }
+
+  set(row: LeaseRow, value: number): void {
+    this.#mapOf(row).set(nameOf(row), value);
+  }
+
+  delete(row: LeaseRow): void {
+    this.#mapOf(row).delete(nameOf(row));
+  }
+
+  #mapOf({ ordinal }: LeaseRow): Map<bigint | string, number> {
+    return this.#maps[Math.min(ordinal, 2)]!;
+  }
+}
+
+const nameOf = (row: LeaseRow): bigint | string => (row.ordinal < 2 ? row.id : placeOf(row));
 
 function* flushWrites(
   removals: readonly Uint8Array[],

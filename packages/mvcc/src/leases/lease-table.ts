@@ -66,8 +66,8 @@ export class LeaseTable implements Leases {
   }
 
   #attach(key: string, id: bigint): void {
-    const ordinal = this.#held(id).attach(key);
-    this.#ledger.change({ id, ordinal, content: { kind: 'key', key } });
+    const lease = this.#held(id);
+    this.#ledger.change({ id: lease.id, ordinal: lease.attach(key), content: { kind: 'key', key } });
   }
 
   #detach(key: string, id: bigint): void {
@@ -91,8 +91,11 @@ export class HeldLease implements Lease {
   readonly id: bigint;
   readonly granted: number;
   readonly ttl: number;
-  /** Maps each key to the ordinal of its row. An ordinal is not reused while a row with it may still be stored. */
-  readonly #keys = new Map<string, number>();
+  /** Most leases have one key, and a map would double their memory. So one key is kept here, with the ordinal of its row. */
+  #key: string | undefined;
+  #ordinal = LEASE_ITSELF;
+  /** Maps each further key to the ordinal of its row. An ordinal is not reused while a row with it may still be stored. */
+  #others: Map<string, number> | undefined;
   #lastOrdinal = LEASE_ITSELF;
 
   constructor(id: bigint, granted: number, ttl: number) {
@@ -102,12 +105,14 @@ export class HeldLease implements Lease {
   }
 
   get keyCount(): number {
-    return this.#keys.size;
+    return (this.#key === undefined ? 0 : 1) + (this.#others?.size ?? 0);
   }
 
   /** Returns a new, unordered array. */
   attachedKeys(): string[] {
-    return [...this.#keys.keys()];
+    const keys = [...(this.#others?.keys() ?? [])];
+    if (this.#key !== undefined) keys.push(this.#key);
+    return keys;
   }
 
   keys(): readonly Uint8Array[] {
@@ -115,22 +120,32 @@ export class HeldLease implements Lease {
   }
 
   attach(key: string): number {
-    assert(!this.#keys.has(key), 'a key is attached once', () => key);
-    this.#lastOrdinal++;
-    this.#keys.set(key, this.#lastOrdinal);
+    assert(this.#ordinalOf(key) === undefined, 'a key is attached once', () => key);
+    this.restore(key, this.#lastOrdinal + 1);
     return this.#lastOrdinal;
   }
 
   detach(key: string): number {
-    const ordinal = this.#keys.get(key);
+    const ordinal = this.#ordinalOf(key);
     assert(ordinal !== undefined, 'what is detached was attached', () => key);
-    this.#keys.delete(key);
+    if (key === this.#key) this.#key = undefined;
+    else this.#others?.delete(key);
     return ordinal;
   }
 
   restore(key: string, ordinal: number): void {
-    this.#keys.set(key, ordinal);
     this.#lastOrdinal = Math.max(this.#lastOrdinal, ordinal);
+    if (this.#key === undefined) {
+      this.#key = key;
+      this.#ordinal = ordinal;
+      return;
+    }
+    this.#others ??= new Map();
+    this.#others.set(key, ordinal);
+  }
+
+  #ordinalOf(key: string): number | undefined {
+    return key === this.#key ? this.#ordinal : this.#others?.get(key);
   }
 }
 
