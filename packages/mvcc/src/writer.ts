@@ -3,6 +3,7 @@
 import { toBinaryString } from '@reknit/base';
 import { select } from './interval.js';
 import type { KeyCounts } from './key-counts.js';
+import { KeyFilter } from './key-filter.js';
 import { KeyScan } from './key-scan.js';
 import type { Layer } from './layer.js';
 import type { LeaseTable } from './leases/lease-table.js';
@@ -14,6 +15,8 @@ import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, OperationCounts, 
 export class Writer {
   readonly counts: OperationCounts;
   readonly #keyCounts: KeyCounts;
+  /** It sees every creation, because a keyspace has only one writer that writes. */
+  readonly #filter = new KeyFilter();
   readView: ReadView;
   main = 0;
   #layer: Layer;
@@ -112,6 +115,8 @@ export class Writer {
   #count(key: string, change: 1 | -1): void {
     this.#keysAdded += change;
     this.#keyCounts.note(key, this.main, change);
+    if (change === 1) this.#filter.created(key);
+    else this.#filter.deleted();
   }
 
   #add(key: string, value: Uint8Array): void {
@@ -122,7 +127,9 @@ export class Writer {
   }
 
   #live(key: string): Head | undefined {
+    if (this.#filter.excludes(key)) return undefined;
     const head = this.readView.headAt(key, this.main);
+    if (head === undefined) this.#filter.missed(this.readView);
     return head === undefined || head.deleted ? undefined : head;
   }
 
