@@ -95,6 +95,19 @@ describe('Defragment', () => {
     expect(member.failures).toEqual([]);
   });
 
+  it('runs by itself after a compaction has freed most of a large file', () => {
+    const cluster = new TestCluster(1).started();
+    const calls = callsOf(cluster, cluster.leader());
+    const value = new Uint8Array(100_000);
+    for (let at = 0; at < 360; at++) calls.put({ key: bytes('k'), value });
+    cluster.run(8000);
+    calls.compact({ revision: calls.status().value!.header!.revision, physical: true });
+    expect(calls.status().value!.dbSize).toBeGreaterThan(36_000_000);
+    cluster.run(21_000);
+    expect(calls.status().value!.dbSize).toBeLessThan(110_000);
+    expect(calls.range({ key: bytes('k') }).value!.kvs[0]!.value.length).toBe(value.length);
+  }, 60_000);
+
   it('is refused when the disk has no room for the copy', () => {
     const cluster = new TestCluster(1).started();
     const member = cluster.leader();

@@ -7,6 +7,7 @@ import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group/group-set.js';
 import type { MemberOptions } from '../options.js';
 import { AutoCompaction } from './auto-compaction.js';
+import { AutoDefragmentation } from './auto-defragmentation.js';
 import { CorruptionChecks, type CorruptionChecksHost } from './corruption-checks.js';
 import { Defragmenter, type DefragmenterHost } from './defragmenter.js';
 import { HashExchange, type HashExchangeHost } from './hash-exchange.js';
@@ -19,6 +20,8 @@ export class Housekeeping {
   readonly #host: HousekeepingHost;
   readonly #compaction: AutoCompaction | undefined;
   readonly #defragmenter: Defragmenter;
+  /** It is off if defragmenting fails health checks, because the operator must then choose the moment. */
+  readonly #shrinking: AutoDefragmentation | undefined;
   readonly #exchange: HashExchange;
   readonly #checks: CorruptionChecks;
 
@@ -27,6 +30,7 @@ export class Housekeeping {
     this.#host = host;
     this.#compaction = options.autoCompaction && new AutoCompaction(options.autoCompaction, runtime.log, runtime.clock.now());
     this.#defragmenter = new Defragmenter(host);
+    if (options.notServingWhileDefragmenting !== true) this.#shrinking = new AutoDefragmentation(() => runtime.random.next());
     this.#exchange = new HashExchange(host);
     this.#checks = new CorruptionChecks(host, this.#exchange);
   }
@@ -60,6 +64,7 @@ export class Housekeeping {
     if (group === undefined || this.#host.closed()) return;
     this.#compaction?.tick(group, now);
     this.#defragmenter.tick();
+    if (!this.defragmenting && this.#shrinking?.isDue(group.space, now) === true) this.defragment(group, () => undefined);
     this.#checks.tick(group, now);
     this.#exchange.tick(now, speaks(this.#host.level(), 'hash-checks'));
   }
