@@ -55,7 +55,11 @@ function withUsers(options: Partial<MemberOptions> = {}): TestCluster {
 let nonces = 0;
 
 function proofFor(member: TestMember, secret: Uint8Array, target: string): Record<string, string> {
-  const challenge = challengeIn(member.call(RANGE, READ, { metadata: { [PROOF_HEADER]: PROOF_OFFER } }).failure!.message)!;
+  const offer = { [PROOF_HEADER]: PROOF_OFFER };
+  const refusal = target.startsWith('POST')
+    ? String(member.post('/reknit/unsafe-recovery', {}, offer).body)
+    : member.call(RANGE, READ, { metadata: offer }).failure!.message;
+  const challenge = challengeIn(refusal)!;
   const nonce = String(nonces++).padStart(24, '0');
   const code = createHmac('sha256', secret)
     .update(provenText(challenge, nonce, target))
@@ -107,6 +111,53 @@ describe('while users are on', () => {
     expect(orderRecovery(member, DERIVED)).toBe(401);
     const metadata = proofFor(member, DERIVED, `default ${RANGE}`);
     expect(cluster.settle(member.call(RANGE, READ, { metadata })).failure?.message).toMatch(/user name is empty/);
+  });
+});
+
+describe('a member that has not applied `auth enable`', () => {
+  const unproven = (member: TestMember): number => member.post('/reknit/unsafe-recovery', {}).status;
+
+  /** Restarts one member alone and without its state. Returns the answers before that is opened, and while the log is replayed. */
+  function answersAtRestart(cluster: TestCluster, ask: (member: TestMember) => number): { early: number; replaying: number[] } {
+    for (const { machine } of cluster.members) machine.kill();
+    const survivor = cluster.members[0]!;
+    const answers = new Set<number>();
+    const applied = (keyspace: string): void => {
+      if (keyspace === 'default' && !survivor.member.authEnabled) answers.add(ask(survivor));
+    };
+    const ignore = (): void => undefined;
+    survivor.spoilState('default');
+    survivor.start({
+      observer: { started: ignore, installed: ignore, leads: ignore, serves: ignore, stores: ignore, decided: applied, applied },
+    });
+    const early = ask(survivor);
+    cluster.run(1000);
+    return { early, replaying: [...answers] };
+  }
+
+  test('demands the proof while it replays a log with users, and the proof is enough for unsafe recovery', () => {
+    expect(answersAtRestart(withUsers(), unproven)).toEqual({ early: 401, replaying: [401] });
+    expect(answersAtRestart(withUsers(), (member) => orderRecovery(member, SECRET))).toEqual({ early: 400, replaying: [400] });
+  });
+
+  test('demands nothing while it replays a log without users', () => {
+    const cluster = new TestCluster(3).started();
+    for (const key of 'abcdef') cluster.settle(cluster.leader().call(PUT, put(key, '')));
+    cluster.run(1000);
+    expect(answersAtRestart(cluster, unproven).replaying).toEqual([400]);
+  });
+
+  test.each([SECRET, DERIVED])('demands the proof while it knows root and no leader (secret %#)', (secret) => {
+    const cluster = withRoot({ secret });
+    const lonely = cluster.follower();
+    const vitals = lonely.get('/reknit/vitals');
+    cluster.until(() => vitals.response?.status === 200, 'a barrier has shown that users are off');
+    const others = cluster.members.filter((member) => member !== lonely);
+    for (const { machine } of others) machine.kill();
+    cluster.until(() => unproven(lonely) === 401, 'it demands the proof');
+    expect(orderRecovery(lonely, secret)).toBe(400);
+    for (const other of others) other.start();
+    cluster.until(() => unproven(lonely) === 400, 'it knows again that users are off');
   });
 });
 

@@ -24,7 +24,7 @@ import { identityProof } from '../peers/handshake.js';
 import { decodeRecoveryOrder, takeRecoveryOrder } from '../unsafe-recovery/order.js';
 import type { RecoveryMember } from '../unsafe-recovery/report.js';
 import { holdingsOf } from '../unsafe-recovery/report.js';
-import { routeRefusal } from './auth/cluster-proof.js';
+import { barrierBeforeRefusal, routeRefusal } from './auth/cluster-proof.js';
 import type { ApiMember } from './context.js';
 import { type HealthObserver, healthRoutes } from './health-checks.js';
 import { ETCD_API_VERSION, ETCD_CLUSTER_VERSION } from './maintenance.js';
@@ -70,17 +70,24 @@ export function httpHandler(
     ['/reknit/secrets', (_query, respond) => respond(json(200, secretIds(member)))],
     ['/reknit/identity', (query, respond) => respond(identity(member, query))],
   ]);
-  return (request, respond) => {
+  const handle: HttpHandler = (request, respond) => {
     const [path = '', query = ''] = request.path.split('?');
     const isRecovery = path === '/reknit/unsafe-recovery';
     const refusal = path.startsWith('/reknit/') ? routeRefusal(member, request, isRecovery ? 'refused' : 'opens') : undefined;
-    if (refusal !== undefined) return respond(json(401, { error: refusal }));
+    if (refusal !== undefined) {
+      const refuse = (): void => respond(json(401, { error: refusal }));
+      const group = barrierBeforeRefusal(member, request);
+      if (group === undefined) return refuse();
+      const copy = { ...request, body: new Uint8Array(request.body) };
+      return group.read({ ready: () => handle(copy, respond), failed: refuse });
+    }
     if (isRecovery) return respond(unsafeRecovery(member, request));
     const route = routes.get(path);
     if (route === undefined) return respond({ status: 404, headers: TEXT_HEADERS, body: '404 page not found\n' });
     if (request.method === 'GET') return route(query, respond);
     respond({ status: 405, headers: { allow: 'GET', ...TEXT_HEADERS }, body: 'Method Not Allowed\n' });
   };
+  return handle;
 }
 
 const version = (member: HttpMember, release: string | undefined): unknown => ({

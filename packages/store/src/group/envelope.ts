@@ -114,6 +114,9 @@ export function checkEnvelope(payload: Uint8Array): void {
   throw new MalformedBytesError(`an entry of version ${version}, operation ${operation}, ${payload.length} bytes`);
 }
 
+/** The payload need not have been checked. */
+export const operationOf = (payload: Uint8Array): number | undefined => payload[1];
+
 /** @param payload an envelope that has passed `checkEnvelope` */
 export const sequenceOf = (payload: Uint8Array): number => getU32(payload, 6) + getU32(payload, 10) * TWO_32;
 

@@ -6,12 +6,15 @@ import { agentsIn } from '../../cluster/agents.js';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { type ApiMember, KEYSPACE_METADATA } from '../context.js';
+import { type GuardedMember, mayHaveMissedEnabling } from './missed-enabling.js';
 import { ProofChecker, type ProofVerdict } from './proof-checker.js';
 
 const DERIVED_CURE = 'give the members a real one with --secret-file; see  reknit secret rotate --help';
 
 const REFUSALS = {
   absent: 'reknit: while users are on, this needs the proof of the cluster secret, and no user may do it; use the reknit command',
+  unsure:
+    'reknit: this member cannot tell whether users are on until it has caught up with a leader, so this needs the proof of the cluster secret; use the reknit command',
   wrong: "reknit: the proof of the cluster secret does not hold; compare the secret file with the member's --secret-file",
   derived: `reknit: while users are on, a secret that was derived from the cluster token does not open this; ${DERIVED_CURE}`,
 } as const;
@@ -46,13 +49,23 @@ export function systemRefusal(context: CallContext): Failure | undefined {
 }
 
 /** Returns the reason why a request may not use a control route, if any. */
-export function routeRefusal(member: ApiMember, request: HttpHead, derived: 'opens' | 'refused'): string | undefined {
-  if (!member.authEnabled) return undefined;
+export function routeRefusal(member: GuardedMember, request: HttpHead, derived: 'opens' | 'refused'): string | undefined {
+  const { authEnabled } = member;
+  if (!authEnabled && !mayHaveMissedEnabling(member)) return undefined;
   const proof = request.headers[PROOF_HEADER];
-  if (proof === undefined) return REFUSALS.absent;
+  if (proof === undefined) return authEnabled ? REFUSALS.absent : REFUSALS.unsure;
   const verdict = check(member, proof, `${request.method} ${request.path}`);
   if (verdict.kind === 'challenged') return challengeText(verdict.challenge);
-  return verdict.kind === 'proven' || (verdict.kind === 'derived' && derived === 'opens') ? undefined : REFUSALS[verdict.kind];
+  // A mere doubt must not block the recovery of a cluster without users, whose agents may have only a derived secret.
+  const derivedOpens = derived === 'opens' || !authEnabled;
+  return verdict.kind === 'proven' || (verdict.kind === 'derived' && derivedOpens) ? undefined : REFUSALS[verdict.kind];
+}
+
+/** Returns the group whose read barrier would show whether a refused request needs a proof at all. An agent never waits for it. */
+export function barrierBeforeRefusal(member: ApiMember, request: HttpHead): Group | undefined {
+  if (member.authEnabled || member.closed || request.headers[PROOF_HEADER] !== undefined) return undefined;
+  const group = member.group('default');
+  return group?.hasLeader === true && !group.caughtUpOnce ? group : undefined;
 }
 
 /** Answers with the reason why authentication must not be enabled now, if any. */
