@@ -90,7 +90,9 @@ async function withSelfSigned(side: Side, options: MemberTlsOptions): Promise<Tl
   if (side === 'client') return { ...settings, ...pair };
   // No authority signs such peers, so their certificates cannot be checked. They still prove the cluster's secret.
   const { minVersion, maxVersion, cipherSuites, handshakeTimeoutMs, trustedCaFile, clientCertAuth } = settings;
-  if (trustedCaFile !== undefined || clientCertAuth === true)
+  const { crlFile, allowedCommonNames = [], allowedHostnames = [] } = settings;
+  const limitsNames = allowedCommonNames.length + allowedHostnames.length > 0;
+  if (trustedCaFile !== undefined || clientCertAuth === true || crlFile !== undefined || limitsNames)
     options.log.log('warn', "with --peer-auto-tls the peers' certificates are not checked; give --peer-cert-file to check them");
   return { ...pair, minVersion, maxVersion, cipherSuites, handshakeTimeoutMs, skipVerify: true };
 }

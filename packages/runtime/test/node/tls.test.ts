@@ -5,7 +5,7 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import tls from 'node:tls';
-import { afterAll, afterEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { type TestCertificate, testAuthority } from '../../../../tests/support/certificates.js';
 import { freePorts } from '../../../../tests/support/ports.js';
 import { addressOfUrl, type Logger, usesTls } from '../../src/index.js';
@@ -148,6 +148,22 @@ describe('accepting clients', () => {
     expect(log.lines).toEqual([expect.stringContaining('not complete after 300 ms')]);
   });
 
+  it('does not count the time in its own queue against the limit', async () => {
+    const { secure } = createTls(server, { log: recorder(), endpoint: 'client' });
+    const accepted: net.Socket[] = [];
+    const listener = net.createServer((socket) => accepted.push(socket));
+    await once(listener.listen(0, '127.0.0.1'), 'listening');
+    cleanUps.push(() => listener.close(), vi.useRealTimers);
+    const answers = Array.from({ length: 10 }, () => ask((listener.address() as net.AddressInfo).port));
+    await expect.poll(() => accepted.filter((socket) => socket.readableLength > 0).length).toBe(10);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    for (const socket of accepted) secure(socket, (secured) => secured.end('hello'));
+    // All of them have entered the queue after this, and none has had its turn.
+    await new Promise(process.nextTick);
+    vi.advanceTimersByTime(60_000);
+    for (const answer of await Promise.all(answers)) expect(answer).toContain('hello');
+  });
+
   it('keeps to the versions and cipher suites', async () => {
     const suite = 'TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384';
     const { port } = await serve({ ...server, cipherSuites: [suite, 'TLS_RSA_WITH_3DES_EDE_CBC_SHA'] });
@@ -225,6 +241,12 @@ describe('files that change', () => {
       expect(await ask(port, alice)).toMatch(/hello alice/);
     }
   });
+
+  it('refuses nobody because a revoked certificate has the serial number of the root', async () => {
+    const crlFile = join(directory, 'same-serial.pem');
+    writeFileSync(crlFile, await ca.revocationList([{ certFile: ca.caFile, keyFile: '' }], 'pem'));
+    expect(await ask((await serve({ ...mutual, crlFile })).port, alice)).toMatch(/hello alice/);
+  });
 });
 
 describe('settings', () => {
@@ -235,6 +257,7 @@ describe('settings', () => {
     [{ ...server, certFile: server.keyFile }, /holds no certificate/],
     [{ ...server, keyFile: server.certFile }, /holds no complete private key/],
     [{ ...server, keyFile: keyText }, /path is PEM text/],
+    [{ keyFile: keyText }, /has no certificate/],
     [{ ...server, trustedCaFile: join(directory, 'none.pem') }, /cannot read .*none.pem \(ENOENT\)/],
     [{ ...server, crlFile: ca.caFile }, /no complete revocation list/],
     [{ allowedCommonNames: ['a'], allowedHostnames: ['b'] }, /exclude each other/],

@@ -63,11 +63,13 @@ function explain({ code = '', message }: NodeJS.ErrnoException, certificate: Det
   return `is not valid: ${message}`;
 }
 
+/** Returns the certificate and its intermediate authorities. */
 function chainOf(certificate: DetailedPeerCertificate): readonly DetailedPeerCertificate[] {
   const chain = new Set([certificate]);
   // The loop also visits what it adds. A root is its own issuer.
   for (const { issuerCertificate } of chain) if (issuerCertificate !== undefined) chain.add(issuerCertificate);
-  return [...chain];
+  // The root's serial number is not from the range that it gives out, so a revoked certificate may have the same one.
+  return [...chain].filter((link) => link === certificate || link.issuerCertificate !== link);
 }
 
 const serialOf = ({ serialNumber }: DetailedPeerCertificate): bigint =>

@@ -5,7 +5,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Logger } from '../../logger.js';
 import { revokedSerials } from './revocation-list.js';
-import { protocolOptions, TlsError, type TlsSettings } from './settings.js';
+import { printablePath, protocolOptions, TlsError, type TlsSettings } from './settings.js';
 
 /** A value that is made from files. Each `current()` costs one `stat` for each file. */
 export class Reloading<T> {
@@ -125,9 +125,7 @@ function read(file: string): Buffer {
     return readFileSync(file);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // A key that was pasted in place of its path must not reach a log.
-    const name = file.includes('-----BEGIN') ? 'a TLS file whose path is PEM text' : file;
-    throw new TlsError(`cannot read ${name} (${code})`, 'check the path, and that this user may read the file');
+    throw new TlsError(`cannot read ${printablePath(file)} (${code})`, 'check the path, and that this user may read the file');
   }
 }
 

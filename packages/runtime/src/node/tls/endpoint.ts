@@ -9,6 +9,7 @@ import { coversAddress, judgeCertificate, UNVERIFIED, type Verdict } from './cer
 import { loadContext, loadRevoked, opensslReason, Reloading } from './credentials.js';
 import { FailureLog } from './failure-log.js';
 import { HandshakeQueue, type PacedHandshake } from './handshake-queue.js';
+import { HandshakeTimer } from './handshake-timer.js';
 import { checkTlsSettings, type TlsSettings } from './settings.js';
 import { endWith, http1Refusal, readSessionVerdict, refuseHttp2, sessionVerdict } from './verdicts.js';
 
@@ -152,15 +153,15 @@ class TlsEndpoint implements Tls {
     const message = `rejected connection on ${this.#name} endpoint`;
     const reject = firstOnly((reason) => this.#failures.report(message, remoteAddress, reason));
     const limit = this.#settings.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT;
-    const timer = setTimeout(() => {
+    const timer = new HandshakeTimer(limit, () => {
       reject(`the handshake was not complete after ${limit} ms`);
       socket.destroy();
-    }, limit);
+    });
     const succeed: Handshake['succeed'] = (secured, peer) => {
-      clearTimeout(timer);
+      timer.end();
       done(secured, peer);
     };
-    socket.on('error', () => socket.destroy()).once('close', () => clearTimeout(timer));
+    socket.on('error', () => socket.destroy()).once('close', () => timer.end());
     // A connection enters the queue with its first bytes, since only then is there anything to compute.
     socket.once('readable', () => {
       const first: Buffer | null = socket.read();
@@ -179,12 +180,16 @@ class TlsEndpoint implements Tls {
       const paced: PacedHandshake = {
         start: () => {
           if (socket.destroyed) return;
-          // The time limit begins anew, or after a long wait in the queue the work would be spent on a handshake that cannot finish.
-          timer.refresh();
+          timer.run();
           secured = this.#shakeHands({ socket, protocol, reject, succeed }, leave);
         },
-        setReading: (reading) => setReading(secured, reading),
+        setReading: (reading) => {
+          if (reading) timer.run();
+          else timer.hold();
+          setReading(secured, reading);
+        },
       };
+      timer.hold();
       this.#queue.add(paced);
       socket.once('close', leave);
     });

@@ -1,5 +1,5 @@
 // Spreads handshakes over the turns of the event loop. Each costs milliseconds of processor time, so a thousand in one turn would
-// hold up heartbeats for longer than an election time-out. The handshake time limit bounds how long one waits here.
+// hold up heartbeats for longer than an election time-out. The time spent here does not count against the handshake's limit.
 //
 // A handshake has two costly halves. The first runs when it is started here. The second runs when the client's answer is read, and
 // answers may arrive in a burst. So once a turn has finished its share, the other handshakes stop reading until their turn comes.
@@ -44,7 +44,7 @@ export class HandshakeQueue {
     setImmediate(() => this.#turn());
   }
 
-  /** Handshakes that have begun go first, so that their work is not lost to the time limit. */
+  /** Handshakes that have begun go first, because their clients may give up, and the work would be lost. */
   #turn(): void {
     this.#scheduled = false;
     this.#finishedInTurn = 0;

@@ -91,9 +91,15 @@ export function checkTlsSettings(settings: TlsSettings): void {
     );
 }
 
+/** A key that was pasted in place of its path must not reach a log. */
+export const printablePath = (file: string): string => (file.includes('-----BEGIN') ? '<a file whose path is PEM text>' : file);
+
 function checkPair(certFile: string | undefined, keyFile: string | undefined): void {
   if ((certFile === undefined) === (keyFile === undefined)) return;
-  const problem = certFile === undefined ? `the key ${keyFile} has no certificate` : `the certificate ${certFile} has no key`;
+  const problem =
+    certFile === undefined
+      ? `the key ${printablePath(keyFile!)} has no certificate`
+      : `the certificate ${printablePath(certFile)} has no key`;
   throw new TlsError(problem, 'give both files');
 }
 
