@@ -2,9 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
+import { testAuthority } from '../../../../tests/support/certificates.js';
 import { freeLoopbackPorts } from '../../src/embed/free-ports.js';
-import { directoryStorage, type LocalCluster, memoryStorage, startCluster, startMember } from '../../src/index.js';
+import { createClient, directoryStorage, type LocalCluster, memoryStorage, startCluster, startMember } from '../../src/index.js';
 
 const text = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes);
 const disposables: AsyncDisposable[] = [];
@@ -128,6 +129,30 @@ describe('an embedded member', () => {
     rmSync(directory, { recursive: true });
   });
 
+  test('uses TLS for clients and peers, and serves only clients with a certificate', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'reknit-embedded-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const authority = await testAuthority(directory);
+    const { certFile: cert, keyFile: key } = await authority.issue('member');
+    const tls = { ca: authority.caFile, cert, key };
+    const [a, b, ...clientAddresses] = (await freeLoopbackPorts(4)).map((port) => `127.0.0.1:${port}`);
+    const logged: unknown[] = [];
+    const log = { log: (...line: unknown[]) => void logged.push(line) };
+    const shared = { cluster: { a: a!, b: b! }, secret: randomBytes(16), tls, log };
+    const start = async (name: string, at: number) =>
+      opened(await startMember({ ...shared, name, clientAddress: clientAddresses[at]!, storage: memoryStorage() }));
+    const [member] = await Promise.all(['a', 'b'].map(start));
+    await member!.ready;
+    await using client = createClient({ endpoints: member!.endpoint, tls, timeoutMs: 60_000 });
+    await client.kv.put({ key: 'a', value: 'b' });
+    await using anonymous = createClient({ endpoints: member!.endpoint, tls: { ca: tls.ca }, retry: 'none' });
+    await expect(anonymous.kv.range({ key: 'a' })).rejects.toThrow(/certificate/);
+    await expect(fetch(`http://${a}`)).rejects.toThrow();
+    expect(JSON.stringify(logged)).toMatch(/rejected connection on peer endpoint.*expects TLS/);
+    const unreadable = { ...(await single()), tls: { ...tls, key: join(directory, 'none') } };
+    await expect(startMember(unreadable)).rejects.toMatchObject({ code: 'tls' });
+  });
+
   test('is refused beyond loopback unless told otherwise, and under a name that the cluster has not', async () => {
     const options = await single();
     await expect(startMember({ ...options, clientAddress: '0.0.0.0:2379' })).rejects.toMatchObject({ code: 'insecure-address' });
@@ -137,6 +162,7 @@ describe('an embedded member', () => {
   test.each([
     [{ protocol: 'Raft' }, 'protocol must be one of'],
     [{ secret: undefined }, 'secret is missing'],
+    [{ tls: { cert: 'cert.pem', key: 'key.pem' } }, 'tls: ca is missing'],
     [{ storage: './data' }, 'storage must be directoryStorage(path) or memoryStorage()'],
     [{ clientAddress: 2379 }, 'clientAddress must be host:port, not 2379'],
     [{ cluster: { only: 'http://127.0.0.1:2380' } }, 'cluster must be an object that maps'],

@@ -2,9 +2,9 @@
 // `reknit node`. What ends a member process for good (a failed sync, a broken invariant) ends this process too, because nothing in
 // memory can be trusted then.
 import { createHash } from 'node:crypto';
-import { checkOptions, type Millis, type OptionRules, optionRule, ownValue, utf8Encode } from '@reknit/base';
+import { checkOptions, type Millis, type OptionRule, type OptionRules, optionRule, ownValue, utf8Encode } from '@reknit/base';
 import { createFramedServer } from '@reknit/grpc/node';
-import type { Logger, Runtime } from '@reknit/runtime';
+import { addressOfUrl, type Logger, type Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import {
   carryOutRecovery,
@@ -22,6 +22,7 @@ import { BcryptHasher } from '../auth/bcrypt-hasher.js';
 import { receiveBytesMax } from '../member/limits.js';
 import { isLoopback } from '../member/loopback.js';
 import { loadNativeChecksum } from '../native-checksum.js';
+import { type MemberTls, openMemberTls } from '../tls/member-tls.js';
 import { PendingWrites, trackedDisk, trackedHome } from './pending-writes.js';
 import type { MemberStorage } from './storage.js';
 
@@ -48,6 +49,11 @@ export interface EmbeddedMemberOptions {
   readonly electionTimeoutMs?: Millis;
   /** The default is a tenth of the election time-out. */
   readonly heartbeatIntervalMs?: Millis;
+  /**
+   * The paths of PEM files, as `reknit certs init` makes them. Clients and peers then use TLS and must show a certificate of this
+   * authority. Renewed files are used without a restart. All members of the cluster have it from their first start, or none.
+   */
+  readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
   /** Allows addresses beyond loopback, although the member does not use TLS. */
   readonly insecure?: boolean;
   /** By default nothing is logged. */
@@ -56,7 +62,7 @@ export interface EmbeddedMemberOptions {
 
 export interface EmbeddedMember extends AsyncDisposable {
   readonly name: string;
-  /** The address at which clients reach it. */
+  /** The address at which clients reach it. With TLS it begins with `https://`. */
   readonly endpoint: string;
   /** Settles once this member serves clients: it knows a leader. Rejects with StartError where it cannot go on. */
   readonly ready: Promise<void>;
@@ -90,18 +96,24 @@ const RULES: OptionRules<EmbeddedMemberOptions> = {
   protocol: optionRule.oneOf(PROTOCOL_NAMES),
   electionTimeoutMs: optionRule.milliseconds,
   heartbeatIntervalMs: optionRule.milliseconds,
+  tls: optionRule.object,
   insecure: optionRule.boolean,
   log: optionRule.withMethods('an object with a method log(level, message, fields)', ['log']),
 };
 
+const PEM_FILE: OptionRule = { ...optionRule.text, expected: 'the path of a PEM file', required: true, secret: true };
+const TLS_RULES = { ca: PEM_FILE, cert: PEM_FILE, key: PEM_FILE };
+
 /** Resolves when the member listens. Rejects with a TypeError for a wrong option, and otherwise with a StartError. */
 export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promise<EmbeddedMember> {
   checkOptions('startMember', options, RULES);
+  if (options.tls !== undefined) checkOptions('startMember: tls', options.tls, TLS_RULES);
   checkTiming(options);
   checkAddresses(options);
   await loadNativeChecksum();
   const writes = new PendingWrites();
-  const node = createNodeRuntime({ log: options.log ?? SILENT });
+  const tls = await openTls(options);
+  const node = createNodeRuntime({ log: options.log ?? SILENT, tls: tls?.peer });
   const runtime: Runtime = { ...node, disk: trackedDisk(options.storage.disk(node), writes) };
   const { promise: ready, resolve, reject } = deferred();
   const failed = (error: StartError): void => {
@@ -116,7 +128,8 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
   });
   const member = new StoreMember(runtime, settings, { ready: resolve, failed });
   const server = createFramedServer({
-    addresses: [options.clientAddress],
+    addresses: [],
+    listeners: [{ address: options.clientAddress, secure: tls?.client?.secure }],
     services: servicesOf(member),
     http: httpHandler(member, async () => NO_METRICS),
     receiveBytesMax: receiveBytesMax(member.options),
@@ -138,7 +151,7 @@ export async function startEmbeddedMember(options: EmbeddedMemberOptions): Promi
   }
   return {
     name: options.name,
-    endpoint: server.boundAddresses[0]!,
+    endpoint: `${tls === undefined ? '' : 'https://'}${server.boundAddresses[0]}`,
     ready,
     get leads() {
       return !member.closed && member.group('default')?.status.role === 'leader';
@@ -152,11 +165,20 @@ const SILENT: Logger = { log: () => undefined };
 /** The application owns the process, so an embedded member exports no metrics. */
 const NO_METRICS = { contentType: 'text/plain; version=0.0.4; charset=utf-8', text: '' };
 
+/** Rejects with StartError. Peers also prove the secret, so a host with several addresses may dial from any. */
+async function openTls({ tls, clientAddress, storage, log = SILENT }: EmbeddedMemberOptions): Promise<MemberTls | undefined> {
+  if (tls === undefined) return undefined;
+  const settings = { trustedCaFile: tls.ca, certFile: tls.cert, keyFile: tls.key };
+  const side = { settings, auto: false, urls: [`https://${clientAddress}`] };
+  return await openMemberTls({ client: side, peer: side, selfSignedValidityYears: 0, dataDirectory: storage.directory, log });
+}
+
 function memberOptions(options: EmbeddedMemberOptions, writes: PendingWrites): StoreMember['options'] {
   const electionTimeout = options.electionTimeoutMs ?? MEMBER_DEFAULTS.electionTimeout;
+  const scheme = options.tls === undefined ? 'http' : 'https';
   const initialCluster: InitialMember[] = Object.entries(options.cluster).map(([name, address]) => ({
     name,
-    peerUrls: [`http://${address}`],
+    peerUrls: [`${scheme}://${address}`],
   }));
   return {
     ...MEMBER_DEFAULTS,
@@ -166,8 +188,9 @@ function memberOptions(options: EmbeddedMemberOptions, writes: PendingWrites): S
     token: options.token ?? MEMBER_DEFAULTS.token,
     secret: typeof options.secret === 'string' ? utf8Encode(options.secret) : options.secret,
     ...(options.protocol === undefined ? {} : { protocol: options.protocol }),
-    listenPeers: [ownValue(options.cluster, options.name) ?? ''],
-    advertiseClientUrls: [`http://${options.clientAddress}`],
+    listenPeers: [addressOfUrl(`${scheme}://${ownValue(options.cluster, options.name)}`)],
+    advertiseClientUrls: [`${scheme}://${options.clientAddress}`],
+    usersByCertificate: options.tls !== undefined,
     electionTimeout,
     heartbeatInterval: options.heartbeatIntervalMs ?? electionTimeout / 10,
     segmentBytes: SEGMENT_BYTES,
@@ -185,7 +208,7 @@ function checkTiming({
   throw new TypeError(`startMember: electionTimeoutMs (${electionTimeoutMs}) must be finite and above heartbeatIntervalMs`);
 }
 
-function checkAddresses({ name, cluster, clientAddress, insecure = false }: EmbeddedMemberOptions): void {
+function checkAddresses({ name, cluster, clientAddress, tls, insecure = false }: EmbeddedMemberOptions): void {
   const own = ownValue(cluster, name);
   if (own === undefined) {
     throw new StartError(
@@ -195,11 +218,11 @@ function checkAddresses({ name, cluster, clientAddress, insecure = false }: Embe
     );
   }
   const outside = [clientAddress, own].find((address) => !isLoopback(address));
-  if (outside === undefined || insecure) return;
+  if (outside === undefined || insecure || tls !== undefined) return;
   throw new StartError(
     'insecure-address',
     `${outside} listens beyond loopback without TLS: anyone there could read and write`,
-    'use a loopback address, or accept it with insecure: true',
+    'give tls, use a loopback address, or accept it with insecure: true',
   );
 }
 
