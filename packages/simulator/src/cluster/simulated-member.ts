@@ -288,6 +288,7 @@ export class SimulatedMember {
     answer: (response: Uint8Array | Failure) => void,
     reset: () => void,
     timeout?: Millis,
+    token?: string,
   ): (() => void) | undefined {
     const life = this.#life;
     if (life.kind !== 'up') return undefined;
@@ -299,7 +300,7 @@ export class SimulatedMember {
       if (this.#open.delete(reset)) answer(response);
     };
     this.machine.arrive(() => {
-      call = life.server.serve(method, { message: request, keyspace, timeout }, settle);
+      call = life.server.serve(method, { message: request, keyspace, timeout, token }, settle);
     });
     return () => {
       if (this.#open.delete(reset)) this.machine.arrive(() => call?.abandoned());

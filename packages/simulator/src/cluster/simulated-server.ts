@@ -9,6 +9,8 @@ export interface UnaryRequest {
   readonly keyspace: string;
   /** The value of `grpc-timeout`. It counts from when the process reads the request. */
   readonly timeout: Millis | undefined;
+  /** The token of a user who has logged in. */
+  readonly token?: string | undefined;
 }
 
 export class SimulatedServer {
@@ -26,11 +28,15 @@ export class SimulatedServer {
     };
   }
 
-  serve(method: Method, { message, keyspace, timeout }: UnaryRequest, answer: (response: Uint8Array | Failure) => void): Call {
+  serve(
+    method: Method,
+    { message, keyspace, timeout, token }: UnaryRequest,
+    answer: (response: Uint8Array | Failure) => void,
+  ): Call {
     const wire: CallWire = {
       authority: '',
       peer: 'simulated',
-      metadata: (name) => (name === 'reknit-keyspace' ? keyspace : undefined),
+      metadata: (name) => (name === 'reknit-keyspace' ? keyspace : name === 'token' ? token : undefined),
       sendUnary: (first, more = []) => answer(concatBytes([first, ...more])),
       sendMessage: notUnary,
       sendStatus: (failure) => answer(failure ?? notUnary()),
