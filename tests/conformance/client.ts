@@ -117,13 +117,25 @@ export class Stream {
   }
 }
 
+interface ClientTls {
+  readonly ca: Buffer;
+  readonly serverName: string;
+  readonly cert?: Buffer;
+  readonly key?: Buffer;
+}
+
 export class Client {
   readonly #channel: grpc.Client;
 
-  constructor(url: string) {
+  constructor(url: string, tls?: ClientTls) {
     const { protocol, host } = new URL(url);
-    const credentials = protocol === 'https:' ? grpc.credentials.createSsl() : grpc.credentials.createInsecure();
-    this.#channel = new grpc.Client(host, credentials, { 'grpc.max_receive_message_length': -1, 'grpc.enable_http_proxy': 0 });
+    const credentials =
+      protocol === 'https:' ? grpc.credentials.createSsl(tls?.ca, tls?.key, tls?.cert) : grpc.credentials.createInsecure();
+    this.#channel = new grpc.Client(host, credentials, {
+      'grpc.max_receive_message_length': -1,
+      'grpc.enable_http_proxy': 0,
+      ...(tls && { 'grpc.ssl_target_name_override': tls.serverName }),
+    });
   }
 
   call(name: string, request: Message = {}, metadata: Metadata = {}, timeoutMs = PATIENCE_MS): Promise<Message> {

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, test } from 'vitest';
 import { authChecks } from './checks/auth.js';
 import { clusterChecks } from './checks/cluster.js';
 import { compactChecks } from './checks/compact.js';
+import { configuredChecks } from './checks/configured.js';
 import { gatewayChecks } from './checks/gateway.js';
 import { healthChecks } from './checks/health.js';
 import { kvChecks } from './checks/kv.js';
@@ -33,6 +34,7 @@ const SECTIONS = {
   Maintenance: maintenanceChecks,
   Cluster: clusterChecks,
   Outage: outageChecks,
+  Configured: configuredChecks,
 };
 
 interface Target {

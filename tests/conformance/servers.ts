@@ -1,4 +1,4 @@
-// Three members of etcd or of Reknit on loopback. Both get the same flags.
+// Members of etcd or of Reknit on loopback. Both get the same flags.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -15,6 +15,8 @@ export interface Member {
   readonly peerUrl: string;
 }
 
+export type Flags = Readonly<Record<string, string | number>>;
+
 export async function planMember(name: string): Promise<Member> {
   const [clientUrl, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   return { name, clientUrl: clientUrl!, peerUrl: peerUrl! };
@@ -23,7 +25,7 @@ export async function planMember(name: string): Promise<Member> {
 export class Servers {
   readonly members: readonly Member[];
   readonly #command: readonly string[];
-  readonly #directory = mkdtempSync(join(tmpdir(), 'reknit-conformance-'));
+  readonly directory = mkdtempSync(join(tmpdir(), 'reknit-conformance-'));
   readonly #processes = new Map<Member, ChildProcess>();
 
   constructor(command: readonly string[], members: readonly Member[]) {
@@ -31,12 +33,17 @@ export class Servers {
     this.members = members;
   }
 
+  /** Plans a separate cluster of the same program. */
+  another(members: readonly Member[]): Servers {
+    return new Servers(this.#command, members);
+  }
+
   /** Resolves when the member is ready. One that is not among `members` joins them. */
-  async start(member: Member): Promise<void> {
+  async start(member: Member, more: Flags = {}): Promise<void> {
     const isNew = !this.members.includes(member);
     const flags = {
       name: member.name,
-      'data-dir': join(this.#directory, member.name),
+      'data-dir': join(this.directory, member.name),
       'listen-client-urls': member.clientUrl,
       'advertise-client-urls': member.clientUrl,
       'listen-peer-urls': member.peerUrl,
@@ -45,9 +52,10 @@ export class Servers {
       'initial-cluster-state': isNew ? 'existing' : 'new',
       'bcrypt-cost': 4,
       'experimental-watch-progress-notify-interval': '300ms',
+      ...more,
     };
     const [program, ...words] = [...this.#command, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
-    const logFile = join(this.#directory, `${member.name}.log`);
+    const logFile = join(this.directory, `${member.name}.log`);
     const log = openSync(logFile, 'w');
     const child = spawn(program!, words, { stdio: ['ignore', log, log] });
     await once(child, 'spawn');
@@ -67,7 +75,7 @@ export class Servers {
 
   async stop(): Promise<void> {
     await Promise.all([...this.#processes.keys()].map((member) => this.kill(member)));
-    rmSync(this.#directory, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 }
 
