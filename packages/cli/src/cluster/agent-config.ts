@@ -138,6 +138,7 @@ export function specOf(
     'secret-file': host?.secretFile ?? secretPath(root),
     ...(host?.gossip.insecure === true ? { insecure: 'true' } : {}),
     ...(tls === undefined ? {} : tlsFlags(tls)),
+    ...(layout.movedToTls ? { 'move-to-tls': 'true' } : {}),
     ...(isAway || host?.joins === true ? { 'initial-cluster-state': 'existing' } : {}),
     ...(faultSwitches ? { 'fault-switches': 'true' } : {}),
   };

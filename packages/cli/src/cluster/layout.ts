@@ -1,4 +1,4 @@
-// The layout of a local cluster. It is written to DIR/cluster.json once, so that every later `up` runs the same cluster. DIR also
+// The layout of a local cluster. It is kept in DIR/cluster.json, so that every later `up` runs the same cluster. DIR also
 // holds the secret, one data directory and one log per node, and the agent's directory.
 import { randomBytes } from 'node:crypto';
 import {
@@ -57,6 +57,8 @@ export interface Layout {
   readonly dashboardPort: number;
   /** Where the engine keeps its records, `http://host:port,…`. Default: in the cluster's own keyspace `_system`. */
   readonly store?: string;
+  /** The cluster began without TLS and was moved to it. */
+  readonly movedToTls?: true;
 }
 
 export interface LayoutSettings {
@@ -161,6 +163,7 @@ export function updateLayout(dataDir: string, layout: Layout): void {
   try {
     writeFileSync(draft, `${JSON.stringify(layout, null, 2)}\n`, { flush: true });
     renameSync(draft, layoutPath(dataDir));
+    sync(dataDir);
   } catch (error) {
     throw cannotWrite(dataDir, error);
   }

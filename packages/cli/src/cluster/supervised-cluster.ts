@@ -137,9 +137,12 @@ export class SupervisedCluster {
     const dataDir = resolve(directory);
     const settings = { ...given, tls: given.tls ?? rememberedTls(dataDir, layout) };
     const runtime = createNodeRuntime({ log: { log: () => undefined } });
-    const isNew = readLayout(dataDir) === undefined;
+    const stored = readLayout(dataDir);
+    const isNew = stored === undefined;
+    const movesToTls = !isNew && isSecure(layout) && !isSecure(stored);
     const agent = isNew ? undefined : await findAgent(dataDir);
     agent?.close();
+    if (movesToTls && (agent !== undefined || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
     if (agent === undefined) {
       checkCertificate(settings.tls, settings.host);
       const ours = isNew ? new Set<string>() : await livingNodes(dataDir, layout, settings, runtime);
@@ -147,7 +150,7 @@ export class SupervisedCluster {
       const hasNodes = layout.nodes.length > 0;
       await prepareComponents({ dataDir, runtime, components: settings.components, hasNodes, tell: watcher.onNote });
       if (isNew) writeLayout(dataDir, layout);
-      else if (isPerHost(layout)) updateLayout(dataDir, layout);
+      else if (isPerHost(layout) || movesToTls) updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
     } else checkComponents(dataDir, settings, watcher.onNote);
     const wasRunning = agent !== undefined || isAnyLeft(dataDir, runtime);
@@ -384,7 +387,14 @@ export class SupervisedCluster {
   }
 }
 
-/** A cluster that was made with TLS keeps it, so a later `up` needs no file. */
+const stillPlain = (dataDir: string): CliError =>
+  new CliError(
+    `the cluster in ${dataDir} still runs without TLS`,
+    'stop this host with  reknit down , and run this command again',
+    EXIT.usage,
+  );
+
+/** A cluster that has TLS keeps it, so a later `up` needs no file. */
 function rememberedTls(dataDir: string, layout: Layout): OpenSettings['tls'] {
   if (!isSecure(layout)) return undefined;
   const tls = readAgentConfig(dataDir)?.tls;

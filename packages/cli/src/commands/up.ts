@@ -97,15 +97,12 @@ function refuseOtherPlacement(dataDir: string, { perHost }: ClusterSettings, fla
   );
 }
 
-/** The members of an existing cluster have stored each other's peer URLs, so a restart cannot change their scheme. */
+/** The members of an existing cluster have stored each other's peer URLs, and must be told to change them. */
 function secured(dataDir: string, layout: Layout): Layout {
   if (layout.nodes.length === 0 || isSecure(layout)) return layout;
-  if (readLayout(dataDir) === undefined) return { ...layout, nodes: layout.nodes.map((node) => ({ ...node, secure: true })) };
-  throw new CliError(
-    `the cluster in ${dataDir} was made without TLS`,
-    'leave  tls:  out to run it, or make another cluster with --data DIR',
-    EXIT.usage,
-  );
+  const nodes = layout.nodes.map((node) => ({ ...node, secure: true as const }));
+  const stored = readLayout(dataDir);
+  return { ...layout, nodes, ...(stored === undefined || isSecure(stored) ? {} : { movedToTls: true }) };
 }
 
 /** A file is read only when it is named, because it runs commands. */

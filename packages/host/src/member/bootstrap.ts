@@ -3,6 +3,7 @@
 import type { Logger } from '@reknit/runtime';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { type Bootstrap, MEMBER_DEFAULTS, recordedBootstrap } from '@reknit/store';
+import { asBegun } from '../tls/move-to-tls.js';
 import { FlagError } from './flags/flag-values.js';
 import { type FlagWarning, ignoredSetting } from './flags/given-flags.js';
 import { wildcardWarnings } from './flags/network-settings.js';
@@ -26,7 +27,7 @@ export function chooseBootstrap(settings: MemberSettings, log: Logger, warnings:
   return { ...recorded, recorded: true };
 }
 
-function fromFlags({ name, membership }: MemberSettings, warnings: FlagWarning[]): Bootstrap {
+function fromFlags({ name, membership, moveToTls }: MemberSettings, warnings: FlagWarning[]): Bootstrap {
   const { cluster, advertisePeerUrls, token = MEMBER_DEFAULTS.token } = membership.initial;
   const initialCluster = cluster ?? [{ name, peerUrls: advertisePeerUrls ?? membership.listenPeerUrls }];
   const own = initialCluster.find((member) => member.name === name);
@@ -40,5 +41,8 @@ function fromFlags({ name, membership }: MemberSettings, warnings: FlagWarning[]
     );
   }
   warnings.push(...wildcardWarnings(own.peerUrls, '--initial-advertise-peer-urls'));
-  return { initialCluster, token };
+  return {
+    initialCluster: moveToTls && membership.initial.state !== 'existing' ? asBegun(initialCluster) : initialCluster,
+    token,
+  };
 }

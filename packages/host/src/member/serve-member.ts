@@ -19,6 +19,7 @@ import { loadNativeChecksum } from '../native-checksum.js';
 import { finishRestore } from '../restore/replace-directory.js';
 import { takeSystemd } from '../systemd.js';
 import { openMemberTls } from '../tls/member-tls.js';
+import { announceHttps, dialBothWays, hasPlainPeerUrl } from '../tls/move-to-tls.js';
 import { announceReady } from './announce-ready.js';
 import { chooseBootstrap } from './bootstrap.js';
 import { checkDirectory } from './check-directory.js';
@@ -61,7 +62,10 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
 
   let bootId = '';
   const recordExit = (reason: string): void => writeExitRecord(dataDirectory, { bootId, at: runtime.clock.wall(), reason });
-  const plain = createNodeRuntime({ log, tls: tls.peer, onFatal: (reason) => recordExit(`fatal: ${reason}`) });
+  let acceptsPlain = (): boolean => false;
+  const onFatal = (reason: string): void => recordExit(`fatal: ${reason}`);
+  const node = createNodeRuntime({ log, tls: tls.peer, acceptsPlain: () => acceptsPlain(), onFatal });
+  const plain = settings.moveToTls ? { ...node, network: dialBothWays(node.network) } : node;
   const faults = faultyRuntime(plain);
   const runtime = settings.faultSwitches ? faults.runtime : plain;
 
@@ -80,10 +84,12 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     const ready = (): void => {
       if (!isNew && !bootstrap.recorded) record();
       announceReady(log, settings, member.self.id, systemd);
+      if (settings.moveToTls) announceHttps(member);
     };
     const metrics = new MemberMetrics();
     const member = new StoreMember(runtime, { ...options, meters: metrics.meters }, { ready, failed: fail });
     bootId = member.bootId;
+    if (settings.moveToTls) acceptsPlain = () => hasPlainPeerUrl(member);
     // The flags define a new cluster. For one that exists, only a member that has become ready knows that they are right.
     const isNew = member.directory.genesis === undefined;
     const record = (): void => recordBootstrap(runtime, options, member.directory.identity.incarnation);

@@ -15,24 +15,27 @@ import { FailureLog } from './tls/failure-log.js';
 const CONNECT_MS_MAX = 2_000;
 /** A TLS connection begins with these bytes. No first frame does, because they would announce one that is too large. */
 const CLIENT_HELLO = Buffer.from([0x16, 3, 1]);
+const FIRST_BYTES_MS_MAX = 10_000;
 const clock = createNodeClock();
 
 export interface NodeNetworkOptions {
   /** Secures the addresses that begin with `tls:`. */
   readonly tls?: Tls | undefined;
+  /** While it returns true, listeners with TLS also accept sessions in plain text. Afterwards those end at their next input. */
+  readonly acceptsPlain?: (() => boolean) | undefined;
   /** Receives a warning when only one side of a session uses TLS. */
   readonly log?: Logger;
 }
 
 type Accept = (session: Session) => SessionHandlers;
 
-export function createNodeNetwork({ tls, log }: NodeNetworkOptions = {}): Network {
+export function createNodeNetwork({ tls, acceptsPlain = () => false, log }: NodeNetworkOptions = {}): Network {
   const failures = log === undefined ? undefined : new FailureLog(log);
   return {
     listen: (address, accept, ready) => {
       if (!usesTls(address)) return listenPlain(address, failures, accept, ready);
       assert(tls !== undefined, 'listening with TLS needs a certificate', () => address);
-      return listenSecure(address, tls, accept, ready);
+      return listenSecure(address, { tls, acceptsPlain }, accept, ready);
     },
     connect: (address, handlers) => {
       // A cluster without certificates may have registered https URLs for its members, and must keep working.
@@ -64,17 +67,50 @@ function listenPlain(address: string, failures: FailureLog | undefined, accept: 
   return new NodeListener(parseAddress(address), open, ready);
 }
 
-function listenSecure(address: string, tls: Tls, accept: Accept, ready: Ready): Listener {
+/** Tells whether the other side begins with TLS, and leaves its bytes in the socket. */
+function peek(socket: net.Socket, found: (kind: 'tls' | 'plain') => void): void {
+  const end = (): void => void socket.destroy();
+  const timer = clock.after(FIRST_BYTES_MS_MAX, end);
+  let first: Buffer = Buffer.alloc(0);
+  const look = (): void => {
+    // Everything is read, because only then does putting it back wake the next reader.
+    first = Buffer.concat([first, socket.read() ?? Buffer.alloc(0)]);
+    if (first.length < CLIENT_HELLO.length) return;
+    timer.cancel();
+    socket.off('readable', look).unshift(first);
+    found(first.subarray(0, CLIENT_HELLO.length).equals(CLIENT_HELLO) ? 'tls' : 'plain');
+  };
+  socket
+    .on('readable', look)
+    .on('error', end)
+    .once('close', () => timer.cancel());
+}
+
+interface SecureListening {
+  readonly tls: Tls;
+  readonly acceptsPlain: () => boolean;
+}
+
+function listenSecure(address: string, { tls, acceptsPlain }: SecureListening, accept: Accept, ready: Ready): Listener {
   // No session may begin after `close`, so the handshakes that are under way end with the listener.
   const handshaking = new Set<net.Socket>();
   const secure = (socket: net.Socket): void => {
-    handshaking.add(socket.once('close', () => handshaking.delete(socket)));
     tls.acceptSession(socket, (secured) => {
       handshaking.delete(socket);
       openAccepted(secured, accept);
     });
   };
-  const listener = new NodeListener(parseAddress(address), secure, ready);
+  const plain = (socket: net.Socket): void => {
+    handshaking.delete(socket);
+    openAccepted(socket, accept);
+    socket.on('data', () => acceptsPlain() || socket.destroy());
+  };
+  const accepted = (socket: net.Socket): void => {
+    handshaking.add(socket.once('close', () => handshaking.delete(socket)));
+    if (acceptsPlain()) peek(socket, (kind) => (kind === 'tls' ? secure : plain)(socket));
+    else secure(socket);
+  };
+  const listener = new NodeListener(parseAddress(address), accepted, ready);
   return {
     close: () => {
       listener.close();

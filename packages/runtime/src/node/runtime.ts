@@ -14,15 +14,17 @@ export interface NodeRuntimeOptions {
   readonly onFatal?: FatalHook;
   /** Secures the sessions at addresses that begin with `tls:`. */
   readonly tls?: Tls | undefined;
+  /** While it returns true, listeners with TLS also accept sessions in plain text. */
+  readonly acceptsPlain?: (() => boolean) | undefined;
 }
 
 /** Creates the runtime for Linux, with the real clock, files, TCP and /proc. */
-export function createNodeRuntime({ log, onFatal, tls }: NodeRuntimeOptions): Runtime {
+export function createNodeRuntime({ log, onFatal, tls, acceptsPlain }: NodeRuntimeOptions): Runtime {
   return {
     clock: createNodeClock(),
     random: createNodeRandom(),
     disk: createNodeDisk(),
-    network: createNodeNetwork({ tls, log }),
+    network: createNodeNetwork({ tls, acceptsPlain, log }),
     processes: createNodeProcesses(),
     log,
     fatal: (reason, cause) => exitFatally(reason, cause, onFatal),

@@ -46,6 +46,7 @@ export const OWN_FLAGS: Readonly<Record<string, WorkingFlag>> = {
   protocol: choice('the consensus protocol of a new cluster; the same on all its members', PROTOCOL_NAMES),
   'secret-file': text('file with the secret that members and agents share; by default it is derived from the token'),
   insecure: toggle('allow listening beyond loopback without TLS'),
+  'move-to-tls': toggle('for a cluster that began without TLS: change to https, and accept plain peers until all have'),
   json: toggle('print the reason for a failed start as a JSON line, like the log'),
   'fault-switches': toggle('for drills only: let whoever knows the secret inject faults into this member'),
 };

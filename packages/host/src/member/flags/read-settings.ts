@@ -13,7 +13,7 @@ import {
   ignoredSetting,
 } from './given-flags.js';
 import { readNetworkSettings } from './network-settings.js';
-import { readAuthSettings, readTlsSettings } from './security-settings.js';
+import { readAuthSettings, readMoveToTls, readTlsSettings } from './security-settings.js';
 import type { CompactionSettings, LogSettings, MemberSettings } from './settings.js';
 
 const HOUR_MS = 3_600_000;
@@ -83,6 +83,7 @@ export function readSettings(flags: Flags, warnings: FlagWarning[]): MemberSetti
     },
     defragmentation: { stopsServing: gates.has('StopGRPCServiceOnDefrag') },
     log: readLog(flags, warnings),
+    moveToTls: readMoveToTls(flags),
     faultSwitches: flags.boolean('fault-switches'),
     variables: flags.variables,
   };

@@ -62,6 +62,14 @@ export function readTlsSettings(flags: Flags, { listeners, membership }: Network
 }
 
 /** Throws FlagError. */
+export function readMoveToTls(flags: Flags): boolean {
+  if (!flags.boolean('move-to-tls')) return false;
+  const urls = flags.list('listen-peer-urls');
+  if (urls.length > 0 && urls.every((url) => url.startsWith('https:'))) return true;
+  throw new FlagError(`${flags.origin('move-to-tls')} needs https:// in all --listen-peer-urls: change them, or leave it out`);
+}
+
+/** Throws FlagError. */
 export function readAuthSettings(flags: Flags, warnings: FlagWarning[]): AuthSettings {
   const cost = flags.number('bcrypt-cost');
   const { min, max, fallback } = BCRYPT_COST;

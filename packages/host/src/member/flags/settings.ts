@@ -30,6 +30,7 @@ export interface MemberSettings {
   /** `stopsServing` makes gRPC health checks fail during a defragmentation. */
   readonly defragmentation: { readonly stopsServing: boolean };
   readonly log: LogSettings;
+  readonly moveToTls: boolean;
   readonly faultSwitches: boolean;
   /** The names of the `ETCD_*` variables that went into these settings. */
   readonly variables: readonly string[];
