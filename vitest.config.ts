@@ -38,6 +38,7 @@ const SLOW = [
   'packages/recovery/test/{agent-death,clocks-apart,controller,declarations,dependants,diagnosis-properties}.test.ts',
   'packages/recovery/test/{fleet-restraints,journal,quorum-lost,relocation,start-retries,starts}.test.ts',
   'packages/runtime/test/{node/tls,simulated/crash}.test.ts',
+  'packages/simulator/test/cluster/users-and-defragment.test.ts',
   'packages/simulator/test/{browser/browser,checkers/linearizability.property,faults/disks,partial-connectivity}.test.ts',
   'packages/store/test/{busy-links,disk-full,group-turns,healed-cut,health/silent-leader,leases/expiry,lost-write}.test.ts',
   'packages/store/test/{reconfiguration/members,reconfiguration/random,reconfiguration/rules,reconfiguration/withdrawal}.test.ts',
