@@ -128,7 +128,7 @@ export async function runAgent(
     subjects: () => driver.subjects,
     signals: (subject) => driver.signals?.(subject) ?? [],
     observer: engine.status().observer,
-    secure: tls?.endpoint.secureHttp1,
+    secure: tls?.endpoint.secure,
     wanted: metricsAddresses(config),
     environment: process.env,
     warn: (text) => runtime.log.log('warn', text),

@@ -30,8 +30,6 @@ export interface Tls {
    * destroyed. Destroying the socket cancels the handshake.
    */
   readonly secure: (socket: Socket, done: (socket: TLSSocket, peer: TlsPeer) => void) => void;
-  /** Like `secure`, for a listener that does not speak HTTP/2 and so must not offer it. */
-  readonly secureHttp1: Tls['secure'];
   /** Like `secure`, for a session of the `Network`. The socket is handed on paused. */
   acceptSession(socket: Socket, done: (socket: TLSSocket) => void): void;
   /** The counterpart of `acceptSession` for a socket that has connected. The caller sets the time limit. */
@@ -62,8 +60,6 @@ const HTTP: Protocol = {
     socket.alpnProtocol === 'h2' ? refuseHttp2(socket, reason) : endWith(socket, http1Refusal('403 Forbidden', reason)),
   confirm: (_socket, done) => done(''),
 };
-
-const HTTP1: Protocol = { ...HTTP, alpn: ['http/1.1'] };
 
 const SESSION: Protocol = {
   alpn: undefined,
@@ -106,7 +102,6 @@ class TlsEndpoint implements Tls {
   }
 
   readonly secure: Tls['secure'] = (socket, done) => this.#accept(socket, HTTP, done);
-  readonly secureHttp1: Tls['secure'] = (socket, done) => this.#accept(socket, HTTP1, done);
 
   acceptSession(socket: Socket, done: (socket: TLSSocket) => void): void {
     this.#accept(socket, SESSION, done);
