@@ -55,6 +55,7 @@ const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
   // those data.
   'not-admitted': 'wrong-directory',
   'protocol-differs': 'config',
+  'restore-differs': 'config',
   'name-not-in-cluster': 'config',
   'log-damaged': 'rot',
   'lost-write': 'lost-write',
