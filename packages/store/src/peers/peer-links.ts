@@ -78,6 +78,7 @@ export class PeerLinks {
 
   /** @param listening called once: when all addresses are bound, or with the first that cannot be */
   listen(addresses: readonly string[], listening: (error: StartError | undefined) => void): void {
+    if (addresses.length === 0) return listening(undefined);
     let pending = addresses.length;
     let failed = false;
     for (const address of addresses) {
