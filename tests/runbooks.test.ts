@@ -5,6 +5,7 @@ import { createNodeDriver } from '@reknit/drivers';
 import { ACTIONS, CATALOGUE } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { describe, expect, it } from 'vitest';
+import { PROBLEM_KINDS } from '../packages/host/src/agent/backup/problems.js';
 import { renderClass } from '../scripts/runbooks.mjs';
 
 const root = join(import.meta.dirname, '..');
@@ -21,6 +22,10 @@ describe.each(CATALOGUE)('the runbook of $name', (fault) => {
   it('tells a human what to do, how to verify it, and how to drill it', () => {
     for (const part of ['## What you do', '**Verify:**', '**Drill:**']) expect(page).toContain(`\n${part}`);
   });
+});
+
+it('the runbook of the backup has a cure for every kind of problem', () => {
+  for (const kind of PROBLEM_KINDS) expect(read('docs/runbooks/backup.md')).toContain(`\`${kind}\``);
 });
 
 it('the index names for each action of the ladders who can do it', () => {
@@ -43,7 +48,7 @@ it('the index names for each action of the ladders who can do it', () => {
 
 it('there is no runbook of a class that is no more, and the index names all', () => {
   const pages = readdirSync(join(root, 'docs/runbooks')).filter((file) => file !== 'README.md');
-  expect(pages.sort()).toEqual(CATALOGUE.map(({ name }) => `${name}.md`).sort());
+  expect(pages.sort()).toEqual([...CATALOGUE.map(({ name }) => `${name}.md`), 'backup.md'].sort());
   const index = read('docs/runbooks/README.md');
   for (const page of pages) expect(index).toContain(`](${page})`);
 });

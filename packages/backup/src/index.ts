@@ -16,6 +16,7 @@ export type { MoveError } from './move/move-error.js';
 export type { MoveEvent, MoveResult } from './move/types.js';
 export { type Pruned, type PruneOptions, prune } from './prune.js';
 export { type Materialized, type MaterializeOptions, markVerified, materialize } from './restore/materialize.js';
+export { demandRoom, explainLocal } from './scratch-file.js';
 export { openStorage, type StorageSettings } from './storage/open-storage.js';
 export type { Storage, StoredFile } from './storage/storage.js';
 export type { BackupClock } from './time.js';

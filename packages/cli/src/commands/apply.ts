@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { ApplyAnswer, ApplyRequest, Declaration, Rollout } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
+import { checkBackupFiles } from '../cluster/check-backup.js';
 import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from '../cluster/deployment.js';
 import { requireExecutables } from '../cluster/executables.js';
 import { refuseOtherCluster, requireSameFleet } from '../cluster/fixed-settings.js';
@@ -39,7 +40,10 @@ export async function apply({ file, ...options }: ChangeOptions & { readonly fil
   if (components.length + config.nodes.length === 0)
     throw new CliError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down', EXIT.usage);
   const declaration = { components, pages: read.pages ?? [], backup: read.backup };
-  if (read.backup !== undefined && !isDeepStrictEqual(read.backup, config.backup)) await requireBackup(dataDir, declaration);
+  if (read.backup !== undefined && !isDeepStrictEqual(read.backup, config.backup)) {
+    await checkBackupFiles(read.backup);
+    await requireBackup(dataDir, declaration);
+  }
   return await change(dataDir, { declaration, scope: 'everything' }, options);
 }
 

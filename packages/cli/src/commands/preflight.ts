@@ -6,6 +6,7 @@ import { AgentError, agentConfigPath, componentsDirectory, readSecret } from '@r
 import type { ReknitFile } from '@reknit/host/components';
 import { findOwnershipProblem } from '@reknit/host/own-directory';
 import { isCliError } from '../cli-error.js';
+import { backupWarnings, checkBackupFiles } from '../cluster/check-backup.js';
 import { checkCertificate } from '../cluster/check-certificate.js';
 import { journalledInstances } from '../cluster/earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from '../cluster/executables.js';
@@ -35,6 +36,7 @@ export async function preflightProblems(file: ReknitFile, options: Pick<UpOption
     // A new directory gets a new secret, unless it is that of a fleet.
     () => (host !== undefined || readLayout(dataDir) !== undefined) && readSecret(host?.secretFile ?? secretPath(dataDir)),
     () => checkCertificate(file.tls, host),
+    () => file.backup && checkBackupFiles(file.backup),
     ...components.flatMap(programChecks),
     ...(file.pages ?? []).map(
       (page) => () => 'command' in page && refuseMissing('a page command', { command: page.command[0], cwd: '.', env: {} }),
@@ -42,7 +44,12 @@ export async function preflightProblems(file: ReknitFile, options: Pick<UpOption
     ...portChecks(plan),
   ];
   for (const check of checks) await attempt(check);
-  return [...obstacles, ...untrustedFiles(plan), ...portsOfNodesTaken(plan)];
+  return [
+    ...obstacles,
+    ...untrustedFiles(plan),
+    ...portsOfNodesTaken(plan),
+    ...(file.backup ? backupWarnings(file.backup, dataDir) : []),
+  ];
 }
 
 /** The agent and each node refuse a directory of theirs that holds a link, or a file of another user. */

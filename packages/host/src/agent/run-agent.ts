@@ -26,6 +26,7 @@ import {
 } from './agent-files.js';
 import { takeLock } from './agent-lock.js';
 import { openAgentTls } from './agent-tls.js';
+import { startBackup } from './backup/start-backup.js';
 import { watchExpiry } from './certificate-expiry.js';
 import type { AgentStatus } from './control-protocol.js';
 import { startControlServer } from './control-server.js';
@@ -121,10 +122,12 @@ export async function runAgent(
   await engine.start({ afterGroupStop, stoppingFor: stopRequest?.by });
   if (stopRequest === undefined) desired.resume();
   else desired.interrupt();
+  const backup = startBackup(config, { runtime, store: store ?? etcd ?? NO_STORE, engine, specification });
   const { metricsUrl, ...observation } = await startObservation({
     clock: runtime.clock,
     events,
     status: () => engine.status(),
+    backup: backup.report,
     subjects: () => driver.subjects,
     signals: (subject) => driver.signals?.(subject) ?? [],
     observer: engine.status().observer,
@@ -154,7 +157,9 @@ export async function runAgent(
     execute: async (command) => {
       const result = await executeCommand(command, { engine, runtime, desired, specification, stop: () => agent.stop() });
       if (command.kind === 'why' && gossip !== undefined) return withVotes(engine.why(command.subject), gossip, driver.subjects);
-      return command.kind === 'status' ? { ...result, ...found, ...elsewhere, ...othersOf(gossip) } : result;
+      return command.kind === 'status'
+        ? { ...result, ...found, ...elsewhere, ...othersOf(gossip), backup: backup.report() }
+        : result;
     },
   });
   writeAgentFile(config.dataDir, {
@@ -187,7 +192,7 @@ export async function runAgent(
       expiry?.cancel();
       server.close();
       journal.close();
-      void Promise.all([told, observation.end()]).then(() => {
+      void Promise.all([told, observation.end(), backup.end()]).then(() => {
         etcd?.close();
         end();
       });

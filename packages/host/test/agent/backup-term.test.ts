@@ -53,11 +53,12 @@ class Host {
     const second = (): void => {
       const { storing, verifying } = this;
       const point = { revision: 7, time: clock.wall() };
-      if (task.kind === 'verify') exit(verifying ? { kind: 'failed', failure: verifying } : { kind: 'verified', verified: point });
+      if (task.kind === 'verify')
+        exit(verifying ? { kind: 'failed', failure: verifying } : { kind: 'verified', verified: point });
       else if (storing === 'crashes') exit();
       if (isOver || storing === 'hangs' || storing === 'crashes') return;
-      storedAt = storing === undefined ? clock.now() - 200 : storedAt;
-      onMessage({ kind: 'progress', lagMs: storedAt && clock.now() - storedAt, snapshot: { revision: 1, time: 1e13 }, failure: storing });
+      storedAt = storing === undefined ? clock.wall() - 200 : storedAt;
+      onMessage({ kind: 'progress', storedUntil: storedAt, snapshot: { revision: 1, time: 1e13 }, failure: storing });
       clock.after(1000, second);
     };
     clock.after(1000, second);

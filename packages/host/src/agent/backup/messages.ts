@@ -1,5 +1,4 @@
 // What the agent and its backup processes tell each other. The agent sends one job, and the process answers until it ends.
-import type { Millis } from '@reknit/base';
 import type { BackupSettings } from './settings.js';
 
 /** A revision in the backup, and a wall-clock time. */
@@ -31,8 +30,8 @@ export interface Failure {
 }
 
 export interface Progress {
-  /** The age of the oldest write that may be missing from the storage. It is absent until something is known to be stored. */
-  readonly lagMs?: Millis | undefined;
+  /** All that was acknowledged before this wall-clock time is stored. It is absent until that is known. */
+  readonly storedUntil?: number | undefined;
   readonly storedRevision?: number | undefined;
   readonly snapshot?: BackupPoint | undefined;
   readonly failure?: Failure | undefined;

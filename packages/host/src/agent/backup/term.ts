@@ -132,10 +132,11 @@ export class Term {
     });
   }
 
-  #noteProgress({ lagMs, storedRevision, snapshot, failure }: Progress): void {
+  #noteProgress({ storedUntil, storedRevision, snapshot, failure }: Progress): void {
+    const { clock } = this.#options;
     // A process that has only just begun has not refuted the failure of the one before.
-    if (failure !== undefined || lagMs !== undefined) this.#storing.failure = failure;
-    if (lagMs !== undefined) this.#storedUntil = this.#options.clock.now() - lagMs;
+    if (failure !== undefined || storedUntil !== undefined) this.#storing.failure = failure;
+    if (storedUntil !== undefined) this.#storedUntil = clock.now() - Math.max(0, clock.wall() - storedUntil);
     this.storedRevision = storedRevision ?? this.storedRevision;
     this.snapshot = snapshot ?? this.snapshot;
   }

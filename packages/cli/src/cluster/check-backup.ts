@@ -1,0 +1,30 @@
+// Checks the files that `backup:` names on this machine. `reknit up` does not, because a backup must never keep a cluster from starting.
+import { accessSync, constants } from 'node:fs';
+import { sep } from 'node:path';
+import type { BackupSettings } from '@reknit/host/agent';
+import { CliError, reasonOf, systemReason } from '../cli-error.js';
+import { EXIT } from '../exit-codes.js';
+
+/** @throws CliError */
+export async function checkBackupFiles({ keyFile, envFile }: BackupSettings): Promise<void> {
+  try {
+    if (envFile !== undefined) accessSync(envFile, constants.R_OK);
+  } catch (error) {
+    throw new CliError(
+      `backup.envFile ${envFile} cannot be read: ${systemReason(error)}`,
+      'put the credentials there',
+      EXIT.usage,
+    );
+  }
+  if (keyFile === undefined) return;
+  const { readKeyFile } = await import('@reknit/backup');
+  await readKeyFile(keyFile).catch((error: unknown) => {
+    throw new CliError('backup.keyFile cannot be used', reasonOf(error), EXIT.usage);
+  });
+}
+
+/** Warns of what would be lost together with the data. */
+export const backupWarnings = ({ to, keyFile }: BackupSettings, dataDir: string): readonly string[] =>
+  Object.entries({ to, keyFile })
+    .filter(([, path]) => `${path}${sep}`.startsWith(`${dataDir}${sep}`))
+    .map(([field]) => `backup.${field} lies in ${dataDir}, and would be lost with it; choose a place on another disk`);

@@ -1,0 +1,121 @@
+// Proves a backup by restoring it: the newest snapshot and its log become a plain file, the file becomes a member, and what that member
+// serves is compared with the cluster. Only then is the backup marked as verified.
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  BackupError,
+  demandRoom,
+  explainCluster,
+  explainLocal,
+  type Materialized,
+  markVerified,
+  materialize,
+  type Repository,
+} from '@reknit/backup';
+import type { Client } from '@reknit/client';
+import { SnapshotFileError } from '@reknit/etcd-snapshot';
+import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
+import { StartError } from '@reknit/store';
+import { restoreDataDirectory } from '../restore/restore-member.js';
+import { askCluster, type Comparison, compareRestored, type Expected } from './compare.js';
+import { SCRATCH_CLUSTER, withScratchMember } from './scratch-member.js';
+
+export interface VerifyOptions extends Repository {
+  /** A folder below it holds the plain data meanwhile. That takes about three times the size of a plain snapshot. */
+  readonly scratchDirectory: string;
+  /** This much of that disk stays free. The default is 256 MiB, which is four log segments of a member. */
+  readonly reserveBytes?: number | undefined;
+  /** The cluster to compare with. It must answer. Without it the backup is only restored and counted. */
+  readonly live?: Client | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: ((text: string) => void) | undefined;
+}
+
+export interface Verification extends Pick<Materialized, 'branch' | 'revision' | 'snapshot' | 'logFiles'> {
+  readonly keys: number;
+  readonly comparison: Comparison;
+  /** The wall-clock time of the mark. */
+  readonly verifiedAt: number;
+}
+
+/** A member's pages and index take up to this multiple of the plain file. */
+const MEMBER_GROWTH = 2;
+const FOLDER_PREFIX = 'reknit-verify-';
+
+/** Rejects with BackupError or BackupDiffersError, and then marks nothing. */
+export async function verifyBackup(options: VerifyOptions): Promise<Verification> {
+  const { scratchDirectory, storage } = options;
+  let folder: string | undefined;
+  try {
+    await mkdir(scratchDirectory, { recursive: true, mode: 0o700 });
+    await removeAbandoned(scratchDirectory);
+    folder = await mkdtemp(join(scratchDirectory, `${FOLDER_PREFIX}${process.pid}-`));
+    const { made, keys, comparison } = await restoreAndCompare(options, folder);
+    const verifiedAt = Date.now();
+    await markVerified(storage, made, verifiedAt);
+    return {
+      branch: made.branch,
+      revision: made.revision,
+      snapshot: made.snapshot,
+      logFiles: made.logFiles,
+      keys,
+      comparison,
+      verifiedAt,
+    };
+  } catch (error) {
+    throw explained(error, scratchDirectory);
+  } finally {
+    if (folder !== undefined) await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function restoreAndCompare(
+  { storage, key, live, reserveBytes, onProgress, signal = new AbortController().signal }: VerifyOptions,
+  folder: string,
+): Promise<{ made: Materialized; keys: number; comparison: Comparison }> {
+  const [file, dataDirectory] = [join(folder, 'snapshot.db'), join(folder, 'member')];
+  const made = await materialize({ storage, key, file, reserveBytes, signal, onProgress });
+  // An older file has stood in for a damaged one, so the newest backup is not what was restored.
+  if (made.warnings[0] !== undefined) throw made.warnings[0];
+  const snapshot = openSnapshotFile(file);
+  snapshot.close();
+  const identity = { ...made, compactRevision: snapshot.compactRevision };
+  if (live !== undefined) onProgress?.(`asking the cluster about revision ${made.revision}`);
+  const expected: Expected =
+    live === undefined ? { kind: 'none', reason: 'no cluster was asked' } : await askCluster(live, identity, signal);
+  await demandRoom({ scratchDirectory: folder, reserveBytes }, made.bytes * MEMBER_GROWTH);
+  onProgress?.('restoring into a scratch member');
+  const { keys } = (await restoreDataDirectory({ ...SCRATCH_CLUSTER, file, dataDirectory, revisions: 'keep', signal })).summary;
+  await rm(file);
+  onProgress?.('comparing');
+  await withScratchMember(dataDirectory, signal, (scratch) => compareRestored(scratch, { ...identity, keys }, expected, signal));
+  return { made, keys, comparison: expected.kind === 'none' ? expected : { kind: expected.kind } };
+}
+
+function explained(error: unknown, scratchDirectory: string): unknown {
+  if (error instanceof SnapshotFileError)
+    return new BackupError(
+      'damaged',
+      `The backup cannot be restored: ${error.message}. Take a new one with \`reknit backup now\`.`,
+    );
+  if (error instanceof StartError)
+    return new BackupError('bad-setting', `The scratch member in ${scratchDirectory} does not start: ${error.message}.`);
+  return explainLocal(scratchDirectory, explainCluster(error));
+}
+
+/** A verification that was killed has left plain data behind. */
+async function removeAbandoned(scratchDirectory: string): Promise<void> {
+  for (const name of await readdir(scratchDirectory)) {
+    const pid = name.startsWith(FOLDER_PREFIX) ? Number.parseInt(name.slice(FOLDER_PREFIX.length), 10) : 0;
+    // The folder of another user cannot be removed, and is no reason to fail.
+    if (pid > 0 && isGone(pid)) await rm(join(scratchDirectory, name), { recursive: true, force: true }).catch(() => undefined);
+  }
+}
+
+function isGone(pid: number): boolean {
+  try {
+    return !process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ESRCH';
+  }
+}
