@@ -1,6 +1,7 @@
 // The command tree. Each command's code is loaded when it runs, so that `--help` and quick commands stay quick.
 
 import { Command, CommanderError, Option } from 'commander';
+import { CliError } from './cli-error.js';
 import { parseEndpoints } from './cluster/find-cluster.js';
 import { LAYOUT_DEFAULTS, PROTOCOLS } from './cluster/layout.js';
 import { addBackup } from './commands/declare-backup.js';
@@ -16,7 +17,7 @@ import { addRestore } from './commands/declare-restore.js';
 import { addRing } from './commands/declare-ring.js';
 import { addTrust } from './commands/declare-trust.js';
 import { addUpgrade } from './commands/declare-upgrade.js';
-import { DRILL_WORDS, parseSubject } from './drill/subjects.js';
+import { ALL_DISKS_LOST, DRILL_WORDS, parseSubject } from './drill/subjects.js';
 import { EXIT } from './exit-codes.js';
 import { duration, durationFrom, ENDPOINTS, oneOf, whole } from './flag-values.js';
 import { sanitize } from './output/sanitize.js';
@@ -350,8 +351,15 @@ function addDrill(program: Command, done: Done): void {
     .description(
       'Starts three nodes of its own under checked load, makes faults in them, and reports: diagnosed as what, after how long healed, what was lost. At least a fifth of the rounds of "all" are no fault at all: then silence is right. The engine is told nothing. Exit code 0 only if every fault was rightly named and dealt with, and nothing was lost or stale.',
     )
-    .argument('<fault>', `${DRILL_WORDS.join(', ')}; several are joined by commas`)
-    .option('--rounds <n>', 'of each fault, in an order drawn by the seed (default: 5, of all 1)', whole('--rounds', 1, 10_000))
+    .argument(
+      '<fault>',
+      `${DRILL_WORDS.join(', ')}; several are joined by commas. Or ${ALL_DISKS_LOST} alone: it destroys the cluster, restores its backup, and reports the writes and seconds that were lost`,
+    )
+    .option(
+      '--rounds <n>',
+      `of each fault, in an order drawn by the seed (default: 5, of all and ${ALL_DISKS_LOST} 1)`,
+      whole('--rounds', 1, 10_000),
+    )
     .option(
       '--seed <n>',
       'draws the order and the victims (default: a random one, which is printed)',
@@ -366,11 +374,14 @@ function addDrill(program: Command, done: Done): void {
     .option('--json', 'one JSON object a line, the report last: schemas/drill.schema.json')
     .addHelpText(
       'after',
-      '\nExamples:\n  $ reknit drill crash --rounds 3\n  $ reknit drill hang,slow-disk,one-way\n  $ reknit drill all --rounds 5 --seed 7',
+      '\nExamples:\n  $ reknit drill crash --rounds 3\n  $ reknit drill hang,slow-disk,one-way\n  $ reknit drill all --rounds 5 --seed 7\n  $ reknit drill all-disks-lost',
     )
     .action(async (fault, options) => {
+      if (fault === ALL_DISKS_LOST) return done(await (await import('./drill/all-disks-lost/run.js')).runAllDisksLost(options));
       const parsed = parseSubject(fault);
-      if ('unknown' in parsed) return void oneOf('the fault', DRILL_WORDS)(parsed.unknown);
+      if (fault.split(',').includes(ALL_DISKS_LOST))
+        throw new CliError(`${ALL_DISKS_LOST} cannot be joined with other faults`, 'run it alone', EXIT.usage);
+      if ('unknown' in parsed) return void oneOf('the fault', [...DRILL_WORDS, ALL_DISKS_LOST])(parsed.unknown);
       done(await (await import('./drill/run-drill.js')).runDrill(parsed.subject, options));
     });
 }

@@ -35,9 +35,11 @@ const ROUNDS_DEFAULT = 5;
 const SEED_MAX = 2 ** 31;
 const PROGRESS_EVERY_MS = 250;
 
+export const randomSeed = (): number => Math.floor(Math.random() * SEED_MAX);
+
 /** @returns the exit code */
 export async function runDrill(subject: DrillSubject, options: DrillOptions = {}): Promise<number> {
-  const { rounds = subject === 'all' ? 1 : ROUNDS_DEFAULT, seed = Math.floor(Math.random() * SEED_MAX), json = false } = options;
+  const { rounds = subject === 'all' ? 1 : ROUNDS_DEFAULT, seed = randomSeed(), json = false } = options;
   const terminal = json ? silentTerminal() : createTerminal();
   const plan = planRounds(subject, rounds, seed);
   const wanted = plan.length;
@@ -60,7 +62,7 @@ export async function runDrill(subject: DrillSubject, options: DrillOptions = {}
   return full.passed ? EXIT.ok : EXIT.failed;
 }
 
-const INTERRUPTED = 'it was ended from outside';
+export const INTERRUPTED = 'it was ended from outside';
 
 interface Show {
   readonly terminal: Terminal;
@@ -74,7 +76,7 @@ interface Performed {
   readonly cutShort: string | undefined;
 }
 
-async function directoryFor(data: string | undefined, say: (text: string) => void): Promise<string> {
+export async function directoryFor(data: string | undefined, say: (text: string) => void): Promise<string> {
   if (data === undefined) return await mkdtemp(join(tmpdir(), 'reknit-drill-'));
   const { processes } = createNodeRuntime({ log: { log: () => undefined } });
   return await prepareDirectory(resolve(data), processes, say);

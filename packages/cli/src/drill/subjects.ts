@@ -27,6 +27,9 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 /** The argument of `reknit drill`: a list of fault kinds, or 'all', which includes harmless rounds. */
 export type DrillSubject = readonly FaultKind[] | 'all';
 
+/** This drill destroys its cluster and restores it, so it cannot be joined with others. */
+export const ALL_DISKS_LOST = 'all-disks-lost';
+
 export const DRILL_WORDS: readonly string[] = [...FAULT_KINDS, 'all'];
 
 const isKind = (word: string): word is FaultKind => (FAULT_KINDS as readonly string[]).includes(word);

@@ -81,6 +81,10 @@ export class CheckedLoad {
     return this.#carried.history.operations.length;
   }
 
+  get history(): readonly Operation[] {
+    return this.#carried.history.operations;
+  }
+
   start(): void {
     this.#workload.start();
   }
@@ -92,7 +96,13 @@ export class CheckedLoad {
     for (const connection of this.#connections) connection.close();
   }
 
-  /** Call this after `finish`. */
+  /** Stops the clients of a cluster that is gone. No key is read back. */
+  async abandon(): Promise<void> {
+    await new Promise<void>((resolve) => this.#workload.stop(DRAIN_PATIENCE_MS, resolve));
+    for (const connection of this.#connections) connection.close();
+  }
+
+  /** Call this after `finish` or `abandon`. */
   judge(): LoadVerdict {
     const { history, initial } = this.#carried;
     const judgement = judgeHistory(history.operations, this.#final?.reads ?? new Map(), { initial });
