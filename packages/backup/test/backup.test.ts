@@ -2,7 +2,7 @@
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import * as api from '@reknit/etcd-api';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { BackupError, backupNow, markVerified, prune, readCatalogue } from '../src/index.js';
 import { systemClock } from '../src/time.js';
 import { Bench, HOUR } from './support/bench.js';
@@ -120,15 +120,29 @@ test('the log goes on while a snapshot cannot be stored, and a hanging storage i
   const { load, client, storage } = bench;
   const after = (delay: number, callback: () => void) => systemClock.after(delay >= 5000 ? 200 : delay, callback);
   const writer = await bench.begin({ everyMs: 20, clock: { ...systemClock, after } });
-  const hung = new Set<string>();
-  const hang = (name: string): Promise<void> => new Promise(() => hung.add(name));
-  storage.before = (operation, name) => operation === 'write' && name.includes('snapshot') && hang(name);
+  const hung = new Set<() => void>();
+  onTestFinished(() => {
+    for (const release of hung) release();
+  });
+  const hang = (): Promise<void> => new Promise((resolve) => hung.add(resolve));
+  storage.before = (operation, name) => operation === 'write' && name.includes('snapshot') && hang();
   await expect.poll(() => hung.size).toBe(1);
   await writer.stored(await load.run(client, 10));
-  storage.before = (_, name) => hang(name);
+  storage.before = hang;
   await load.run(client, 1);
   await expect.poll(() => writer.status.problem?.message).toMatch(/has not taken a small file/);
   await writer.stop();
+});
+
+test('a prune that failed is tried again before the next snapshot, so that its problem ends', async () => {
+  const bench = await Bench.start();
+  const { storage } = bench;
+  const away = new BackupError('storage-away', 'It is away.');
+  storage.before = (operation) => operation === 'list' && storage.names('snapshot').length > 0 && Promise.reject(away);
+  const writer = await bench.begin();
+  await expect.poll(() => writer.status.problem?.fault).toBe('storage-away');
+  storage.before = () => undefined;
+  await expect.poll(() => writer.status.problem).toBeUndefined();
 });
 
 test('a snapshot is not taken into the reserve of the disk', async () => {

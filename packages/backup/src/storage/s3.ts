@@ -36,9 +36,12 @@ class Operation {
     this.#settings = settings;
     this.#signal = signal;
     const { accessKeyId, secretAccessKey, region, url } = settings;
-    const send: typeof fetch = (input, init) => {
+    const send: typeof fetch = async (input, init) => {
       this.#restartTimer();
-      return fetch(input, { ...init, redirect: 'manual', signal: this.#ended.signal });
+      const response = await fetch(input, { ...init, redirect: 'manual', signal: this.#ended.signal });
+      if (!response.ok || !String(input).endsWith('?uploads=')) return response;
+      // rclone's server names the root of this answer differently, and the library accepts only Amazon's name.
+      return new Response((await response.text()).replace(/(<\/?InitiateMultipartUpload)\b/g, '$1Result'));
     };
     this.client = new S3mini({ accessKeyId, secretAccessKey, region, endpoint: url, fetch: send });
   }

@@ -42,7 +42,8 @@ export class BranchWriter {
   #snapshot: BackupStatus['snapshot'];
   /** Whether a stored snapshot and the stored log lead to the first revision that this writer follows. */
   #hasBase = false;
-  /** These two are monotonic times. */
+  /** These three are monotonic times. */
+  #pruneAt = 0;
   #dueAt = 0;
   #restUntil = 0;
   /** The state of the users in the last snapshot. For an earlier writer's snapshot it is assumed to be that of a new cluster. */
@@ -130,6 +131,10 @@ export class BranchWriter {
         // Pruning also follows a failure, because it may make the room that was lacking.
         await this.#tidy(() => this.#prune());
         if (!isStored) await problems.backOff('snapshot', ended, SNAPSHOT_DELAY_MS_MAX);
+      } else {
+        // A snapshot that failed earlier may since have been stored by another writer.
+        problems.clear('snapshot');
+        if (now >= this.#pruneAt) await this.#tidy(() => this.#prune());
       }
       for (const name of this.#log.takeRemovable()) await this.#tidy(() => storage.remove(name, ended));
       await pause(clock, flushMs, ended);
@@ -181,14 +186,18 @@ export class BranchWriter {
       );
     await pruneCatalogue(catalogue, { storage, keepMs, now: clock.wall(), signal });
     problems.clear('prune');
+    this.#pruneAt = Number.POSITIVE_INFINITY;
   }
 
-  /** A failure to remove files is reported, and the next prune tries again. */
+  /** A failure to remove files is reported, and a prune follows with back-off. */
   async #tidy(work: () => Promise<void>): Promise<void> {
     try {
       if (!this.#ended.signal.aborted) await work();
     } catch (error) {
-      if (!this.#ended.signal.aborted) this.#options.problems.report('prune', error);
+      if (this.#ended.signal.aborted) return;
+      const { problems, clock } = this.#options;
+      problems.report('prune', error);
+      this.#pruneAt = clock.now() + problems.nextDelayMs('prune');
     }
   }
 }

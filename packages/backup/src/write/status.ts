@@ -52,9 +52,14 @@ export class Problems {
     this.#failures.delete(task);
   }
 
-  backOff(task: Task, signal: AbortSignal, delayMsMax: number = DELAY_MS_MAX): Promise<void> {
+  /** Counts a failure, and returns the time to wait after it. */
+  nextDelayMs(task: Task, delayMsMax: number = DELAY_MS_MAX): number {
     const failures = this.#failures.get(task) ?? 0;
     this.#failures.set(task, failures + 1);
-    return pause(this.#clock, Math.min(delayMsMax, FIRST_DELAY_MS * 2 ** failures), signal);
+    return Math.min(delayMsMax, FIRST_DELAY_MS * 2 ** failures);
+  }
+
+  backOff(task: Task, signal: AbortSignal, delayMsMax?: number): Promise<void> {
+    return pause(this.#clock, this.nextDelayMs(task, delayMsMax), signal);
   }
 }

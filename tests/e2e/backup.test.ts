@@ -1,0 +1,170 @@
+// Backups of real members into a folder, and the commands that read them.
+import { randomBytes } from 'node:crypto';
+import { readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { type BackupStatus, openStorage, readCatalogue, runBackup } from '@reknit/backup';
+import { type Client, createClient } from '@reknit/client';
+import * as api from '@reknit/etcd-api';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { keysOfCluster, Load } from '../support/backup-load.js';
+import { testAuthority } from '../support/certificates.js';
+import { requireShape } from '../support/json-shapes.js';
+import { type NodeFlags, RealCluster } from '../support/real-cluster.js';
+import { type Running, Workbench } from '../support/reknit-command.js';
+
+const bench = new Workbench();
+afterAll(() => bench.close());
+writeFileSync(bench.path('key'), randomBytes(32).toString('hex'));
+
+const WRITER = `
+  import { openStorage, readKeyFile, runBackup } from '${new URL('../../packages/backup/dist/index.js', import.meta.url)}';
+  import { createClient } from '${new URL('../../packages/client/dist/index.js', import.meta.url)}';
+  const [to, endpoints] = process.argv.slice(2);
+  await runBackup({
+    storage: await openStorage({ to }), key: await readKeyFile('key'), client: createClient({ endpoints }), scratchDirectory: '.',
+    everyMs: 300, keepMs: 3600000, flushMs: 30, signal: new AbortController().signal,
+    onStatus: ({ storedRevision }) => console.log('stored', storedRevision ?? 'nothing', ''),
+  });`;
+writeFileSync(bench.path('writer.mjs'), WRITER);
+
+const stored = (writer: Running, revision: number): Promise<string> => writer.said(new RegExp(`stored ${revision} `));
+
+async function plan(size: number, flags: NodeFlags = {}): Promise<RealCluster> {
+  const cluster = await RealCluster.plan(size, flags);
+  onTestFinished(() => cluster.stop());
+  return cluster;
+}
+
+function answer(schema: string, ...words: readonly string[]): Record<string, unknown> {
+  const { code, output, errors } = bench.run(...words, '--json');
+  expect({ code, errors }).toEqual({ code: 0, errors: '' });
+  requireShape(schema, JSON.parse(output));
+  return JSON.parse(output);
+}
+
+test.each(['raft', 'paxos', 'zab'])(
+  '%s: after the loss of everything, a revision of a backup under load equals the model',
+  async (protocol) => {
+    const cluster = await plan(3, { protocol });
+    await Promise.all(cluster.nodes.map((node) => cluster.startNode(node)));
+    await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
+    const load = new Load();
+    const write = (endpoints: string): Running => bench.startScript('writer.mjs', protocol, endpoints);
+    const killed = write(cluster.endpoints);
+    await stored(killed, 1);
+    const revision = await load.run(client, 150);
+    const loading = load.run(client, 150);
+    await killed.kill();
+    const next = write(cluster.endpoints);
+    await stored(next, await loading);
+    await next.kill();
+    await cluster.stop();
+
+    const target = revision + 20;
+    const restored = await plan(1, { protocol });
+    const [node] = restored.nodes;
+    const source = ['--from', protocol, '--key-file', 'key', '--revision', String(target), '--scratch', '.'];
+    const report = answer('restore', 'restore', ...source, '--data-dir', node!.dataDirectory, '--name', 'n1');
+    expect(report.backup).toMatchObject({ revision: target, highestRevision: load.revision });
+    await restored.startNode(node!);
+    await using reader = createClient({ endpoints: restored.endpoints, timeoutMs: 120_000 });
+    const keys = await keysOfCluster(reader);
+    expect(keys).toEqual(load.at(target));
+    expect((await reader.leases.timeToLive(keys['leased/28']![4])).grantedTTL).toBe(3628);
+    expect(readdirSync(bench.directory).filter((name) => name.includes('reknit-'))).toEqual([]);
+
+    // The restored cluster goes on in the same place, on a new branch.
+    const after = (await reader.kv.put({ key: 'after', value: '' })).header!.revision;
+    expect(after).toBeGreaterThan(load.revision);
+    const last = write(restored.endpoints);
+    await stored(last, after);
+    await last.kill();
+    const { branches } = await readCatalogue(await openStorage({ to: bench.path(protocol) }));
+    expect(branches.map(({ lastRevision }) => lastRevision)).toEqual([after, load.revision]);
+  },
+);
+
+async function enableUsers(client: Client): Promise<void> {
+  const call = (method: string, message: Uint8Array): Promise<unknown> =>
+    client.call({ path: `/etcdserverpb.Auth/${method}`, effect: 'write' }, message);
+  for (const name of ['root', 'ada'])
+    await call('UserAdd', api.encodeAuthUserAddRequest(api.createAuthUserAddRequest({ name, password: 'word' })));
+  await call(
+    'UserGrantRole',
+    api.encodeAuthUserGrantRoleRequest(api.createAuthUserGrantRoleRequest({ user: 'root', role: 'root' })),
+  );
+  await call('AuthEnable', new Uint8Array());
+}
+
+test('with TLS and users the commands back up, list, go back by time and prefix, prune, and explain bad input', async () => {
+  const authority = await testAuthority(bench.directory);
+  const { certFile, keyFile } = await authority.issue('member');
+  const cluster = await plan(1);
+  const endpoints = `https://${cluster.endpoints}`;
+  await cluster.startNode(cluster.nodes[0]!, { 'listen-client-urls': endpoints, 'cert-file': certFile, 'key-file': keyFile });
+  const access = { endpoints, tls: { ca: authority.caFile }, timeoutMs: 120_000 };
+  await using anybody = createClient(access);
+  await enableUsers(anybody);
+  await using client = createClient({ ...access, auth: { user: 'root', password: 'word' } });
+  const place = ['--storage', 'secure'];
+  bench.environment = { ETCDCTL_CACERT: authority.caFile, ETCDCTL_USER: 'ada:word', REKNIT_ENDPOINTS: endpoints };
+  expect(bench.run('backup', 'now', ...place)).toMatchObject({ code: 1, errors: expect.stringContaining('the role root') });
+  bench.environment.ETCDCTL_USER = 'root:word';
+  expect(answer('backup', 'backup', 'now', '--output', 'plain.db')).toMatchObject({ revision: 1 });
+
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  let status: BackupStatus = {};
+  const storage = await openStorage({ to: bench.path('secure') });
+  const schedule = { everyMs: 3_600_000, keepMs: 3_600_000, flushMs: 30, signal: stop.signal };
+  const running = runBackup({
+    storage,
+    client,
+    scratchDirectory: bench.directory,
+    ...schedule,
+    onStatus: (next) => void (status = next),
+  });
+  await expect.poll(() => status.storedRevision).toBe(1);
+  const load = new Load();
+  const revision = await load.run(client, 30);
+  await expect.poll(() => status.storedRevision).toBe(revision);
+  const to = Date.now();
+  await expect.poll(Date.now).toBeGreaterThan(to + 1);
+  await load.run(client, 30);
+  await expect.poll(() => status.storedRevision).toBe(load.revision);
+  stop.abort();
+  await running;
+
+  const restored = await plan(1);
+  const member = ['--data-dir', restored.nodes[0]!.dataDirectory, '--name', 'n1'];
+  const moment = ['--to', new Date(to).toISOString(), '--prefix', 'orders/'];
+  expect(bench.run('restore', '--from', 'secure', ...moment, ...member).output).toContain(`and 2 users of revision ${revision}`);
+  await restored.startNode(restored.nodes[0]!);
+  await using reader = createClient({
+    endpoints: restored.endpoints,
+    auth: { user: 'root', password: 'word' },
+    timeoutMs: 120_000,
+  });
+  expect(await keysOfCluster(reader)).toEqual(load.at(revision, 'orders/'));
+  expect(bench.run('restore', 'plain.db', '--revision', '1', ...member)).toMatchObject({
+    code: 2,
+    errors: expect.stringContaining('--revision'),
+  });
+
+  const log = (await readCatalogue(storage)).branches[0]!.logs.find(
+    ({ after, revision: last }) => after === revision && last > after,
+  )!;
+  truncateSync(bench.path('secure', log.name), log.bytes - 1);
+  expect(bench.run('backup', 'extract', 'x.db', ...place)).toMatchObject({
+    code: 1,
+    errors: expect.stringMatching(new RegExp(`is truncated.* --revision ${revision}\\.`)),
+  });
+  expect(answer('backup', 'backup', 'extract', 'x.db', ...place, '--revision', String(revision))).toMatchObject({ revision });
+  rmSync(bench.path('secure', log.name));
+  answer('backup', 'backup', 'now', ...place);
+  expect(answer('backup', 'backup', 'list', ...place)).toMatchObject({
+    branches: expect.arrayContaining([expect.objectContaining({ lastRevision: load.revision })]),
+  });
+  await expect
+    .poll(() => answer('backup', 'backup', 'prune', ...place, '--keep', '1s').removed)
+    .toContainEqual(expect.stringContaining('/snapshot-0000000000000001-'));
+});
