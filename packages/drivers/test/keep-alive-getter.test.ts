@@ -39,6 +39,13 @@ describe('a kept line', () => {
     expect(connections).toBe(1);
   });
 
+  it('answers two requests that overlap', async () => {
+    const { port, line } = await newLine();
+    await listen(port, (request, response) => void response.end(request.headers.asker));
+    const answers = await Promise.all(['monitor', 'verification'].map((asker) => line.get(60_000, { asker })));
+    expect(answers).toMatchObject([{ body: 'monitor' }, { body: 'verification' }]);
+  });
+
   it('reads an answer that came while this process stood still, instead of calling the member silent', async () => {
     const { port, line } = await newLine();
     let stallMs = 0;

@@ -27,8 +27,9 @@ export class KeepAliveGetter {
     this.#question = `GET ${this.#url.pathname}${this.#url.search} HTTP/1.1\r\nHost: ${this.#url.host}\r\n`;
   }
 
-  /** Only one request may be in flight at a time. */
+  /** A request that overlaps another gets a connection of its own, because the monitor and a verification probe independently. */
   async get(timeoutMs: Millis, headers: RequestHeaders = {}): Promise<HttpOutcome> {
+    if (this.#kept?.isBusy === true) return httpGet(this.#url.href, timeoutMs, this.#tls, headers);
     const deadline = performance.now() + timeoutMs;
     const kept = this.#kept?.isOpen === true ? this.#kept : undefined;
     this.#kept = kept ?? new Connection(this.#url, this.#tls);
@@ -69,8 +70,12 @@ class Connection {
     return this.#socket.writable;
   }
 
+  get isBusy(): boolean {
+    return this.#settle !== undefined;
+  }
+
   ask(question: string, timeoutMs: Millis): Promise<Answer> {
-    assert(this.#settle === undefined, 'one question at a time', () => question);
+    assert(!this.isBusy, 'one question at a time');
     return new Promise((resolve) => {
       const timer = answerTimeout(timeoutMs, () => this.#end({ kind: this.#connected ? 'silent' : 'no-answer' }));
       this.#settle = (answer) => {
