@@ -63,7 +63,8 @@ export async function status(options: QueryOptions): Promise<number> {
   }));
   const upgrade = combinedUpgrade(configuration?.upgrade, elsewhere?.upgrade);
   const found = healthOf(members, agent);
-  const health: Health = found === 'healthy' && silentPid !== undefined ? 'degraded' : found;
+  const isAmiss = silentPid !== undefined || hasOutsider(layoutIn(cluster), members, agent);
+  const health: Health = found === 'healthy' && isAmiss ? 'degraded' : found;
   const report = { health, silentPid, cluster, members, agent, plan: configuration?.plan, upgrade };
   if (options.json === true) jsonDocument(reportJson(report));
   else show(createTerminal(), report);
@@ -122,6 +123,13 @@ function healthOf(places: readonly MemberView[], agent: AgentStatus | undefined)
   const votes = (those: readonly MemberView[]): number => those.filter((member) => member.votes).length;
   if (votes(followers) * 2 <= votes(members)) return 'unavailable';
   return followers.length === members.length && (agent?.open.length ?? 0) === 0 ? 'healthy' : 'degraded';
+}
+
+/** Whether this host runs a node that the cluster does not list, such as one that has yet to join. */
+export function hasOutsider(layout: Layout | undefined, members: readonly MemberView[], agent: AgentStatus | undefined): boolean {
+  const isHere = (name: string): boolean =>
+    agent?.subjects.some(({ subject, state }) => subject === name && state !== 'elsewhere' && state !== 'retired') === true;
+  return layout?.nodes.some(({ name }) => isHere(name) && !members.some((member) => member.name === name)) === true;
 }
 
 function healthOfComponents(agent: AgentStatus | undefined): Health {
