@@ -7,6 +7,7 @@ import { CliError } from '../cli-error.js';
 import { findAgent } from '../cluster/agent-launcher.js';
 import { DATA_DEFAULT } from '../cluster/deployment.js';
 import { componentsOn, type FleetHost, hostAddressesOf, hostIn } from '../cluster/fleet-host.js';
+import { withJoining } from '../cluster/join-or-found.js';
 import {
   type HostAddress,
   isPerHost,
@@ -41,7 +42,9 @@ export async function up(options: UpOptions): Promise<number> {
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { pages, tls, metricsPort } = read;
   await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
-  const { dataDir, layout, host, components } = planUp(read, rest);
+  const plan = planUp(read, rest);
+  const { dataDir, layout, components } = plan;
+  const host = await withJoining(plan, tls);
   const hint = unreadFileHint(file);
   if (layout.nodes.length + components.length === 0) await requireAgent(dataDir, hint);
   const declared = file === undefined ? {} : { components, backup: read.backup };
