@@ -95,7 +95,7 @@ async function enableUsers(client: Client): Promise<void> {
   await call('AuthEnable', new Uint8Array());
 }
 
-test('with TLS and users the commands back up, list, go back by time and prefix, prune, and explain bad input', async () => {
+test('with TLS and users the commands back up, verify, go back by time and prefix, prune, and explain bad input', async () => {
   const authority = await testAuthority(bench.directory);
   const { certFile, keyFile } = await authority.issue('member');
   const cluster = await plan(1);
@@ -134,6 +134,10 @@ test('with TLS and users the commands back up, list, go back by time and prefix,
   stop.abort();
   await running;
 
+  const verified = answer('backup', 'backup', 'verify', ...place, '--endpoints', endpoints);
+  expect(verified).toMatchObject({ revision: load.revision, keys: Object.keys(load.at(load.revision)).length });
+  expect(verified.comparison).toEqual({ kind: 'history' });
+
   const restored = await plan(1);
   const member = ['--data-dir', restored.nodes[0]!.dataDirectory, '--name', 'n1'];
   const moment = ['--to', new Date(to).toISOString(), '--prefix', 'orders/'];
@@ -164,7 +168,10 @@ test('with TLS and users the commands back up, list, go back by time and prefix,
   expect(answer('backup', 'backup', 'list', ...place)).toMatchObject({
     branches: expect.arrayContaining([expect.objectContaining({ lastRevision: load.revision })]),
   });
-  await expect
-    .poll(() => answer('backup', 'backup', 'prune', ...place, '--keep', '1s').removed)
-    .toContainEqual(expect.stringContaining('/snapshot-0000000000000001-'));
+  const pruned = (): unknown => answer('backup', 'backup', 'prune', ...place, '--keep', '1s').removed;
+  const first = expect.stringContaining('/snapshot-0000000000000001-');
+  // The first snapshot stays until a later one is verified.
+  expect(pruned()).not.toContainEqual(first);
+  expect(bench.run('backup', 'verify', ...place).output).toMatch(/was restored with \d+ keys; they were not compared/);
+  await expect.poll(pruned).toContainEqual(first);
 });

@@ -78,7 +78,9 @@ export async function withBackupErrors<T>(work: () => Promise<T>): Promise<T> {
     return await work();
   } catch (thrown) {
     const error = explainCluster(thrown);
-    if (!(error instanceof BackupError)) throw thrown;
-    throw Object.assign(new CliError('', '', EXIT_CODES[error.fault], { cause: error }), { message: error.message });
+    // The class of a failed comparison is not imported, because it would load the store for every command.
+    if (!(error instanceof BackupError || (error instanceof Error && error.name === 'BackupDiffersError'))) throw thrown;
+    const exitCode = error instanceof BackupError ? EXIT_CODES[error.fault] : undefined;
+    throw Object.assign(new CliError('', '', exitCode, { cause: error }), { message: error.message });
   }
 }

@@ -1,4 +1,5 @@
 // The commands `reknit backup now|list|verify|prune|extract`.
+import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import {
@@ -60,7 +61,7 @@ async function findPlace(options: Options): Promise<DeclaredPlace> {
 }
 
 const scratchOf = ({ scratch }: Options, cluster: FoundCluster | undefined): string =>
-  scratch ?? (cluster?.dataDir === undefined ? tmpdir() : join(cluster.dataDir, 'agent'));
+  scratch ?? (cluster?.dataDir === undefined || !existsSync(cluster.dataDir) ? tmpdir() : join(cluster.dataDir, 'agent'));
 
 /** Runs a command's work, and prints its answer as JSON if that is asked for. */
 async function answer(options: Options, work: (terminal: Terminal) => Promise<object>): Promise<number> {
@@ -170,6 +171,41 @@ function describeBranch(branch: Branch): DescribedBranch {
     logBytes: logs.reduce((sum, { bytes }) => sum + bytes, 0),
   };
 }
+
+/** Returns a client of the cluster that --endpoints names, or else of a running one whose backup this is. */
+async function clusterToCompare(
+  options: Options,
+  cluster: FoundCluster | undefined,
+  place: DeclaredPlace,
+): Promise<Client | undefined> {
+  if (cluster === undefined) return undefined;
+  if (options.endpoints !== undefined) return connectTo(cluster);
+  if (cluster.dataDir === undefined || readAgentConfig(cluster.dataDir)?.backup?.to !== place.to) return undefined;
+  const client = connectTo(cluster);
+  // A backup must also be verifiable after the cluster is lost.
+  return client.cluster.memberList().then(
+    () => client,
+    () => void client.close(),
+  );
+}
+
+export const verify = (options: Options): Promise<number> =>
+  answer(options, async (terminal) => {
+    const { verifyBackup } = await import('@reknit/host/backup');
+    const [place, cluster] = [await findPlace(options), knownCluster(options)];
+    const repository = await openRepository(place, options);
+    const live = await clusterToCompare(options, cluster, place);
+    const { snapshot, comparison, ...verified } = await verifyBackup({
+      ...repository,
+      live,
+      scratchDirectory: scratchOf(options, cluster),
+      onProgress: (text) => terminal.progress(`  ${text}`),
+    }).finally(() => live?.close());
+    const compared =
+      comparison.kind === 'none' ? `they were not compared, because ${comparison.reason}` : "they equal the cluster's";
+    succeed(terminal, `revision ${verified.revision} was restored with ${plural(verified.keys, 'key')}; ${compared}`);
+    return { command: 'verify', place: repository.storage.place, ...verified, snapshot: snapshot.name, comparison };
+  });
 
 export const pruneBackups = (options: Options & { readonly keep?: number; readonly dryRun?: boolean }): Promise<number> =>
   answer(options, async (terminal) => {

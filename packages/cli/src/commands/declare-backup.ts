@@ -94,6 +94,16 @@ export function addBackup(program: Command, done: Done): void {
     'Lists the snapshots, and how far the log after each of them reaches. It reads only names, so it needs no key. Exit code 1: there is no snapshot, or the newest one lacks part of its log.',
     ['', '--storage /var/backups/reknit --json'],
   ).action(async (options) => done(await (await load()).list(options)));
+  addScratch(
+    addKey(
+      add(
+        'verify',
+        'restore the newest backup into a scratch member',
+        'Restores the newest backup into a scratch member, and marks it as verified. It is compared with the cluster that --endpoints names, or with the running one that declares it. Exit code 1: it is incomplete, damaged or different.',
+        ['', '--storage /var/backups/reknit --key-file backup.key'],
+      ),
+    ),
+  ).action(async (options) => done(await (await load()).verify(options)));
   add(
     'prune',
     'remove what is too old',
