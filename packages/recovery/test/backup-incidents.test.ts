@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { BACKUP_KEY, DutyLease, decodeIncident, type HumanPage, nextCommand } from '../src/index.js';
 import { agentStore } from './support/agent-store.js';
 import { stored } from './support/fleet.js';
+import { skills } from './support/skills.js';
 import { type Agent, World } from './support/world.js';
 
 const FULL = { kind: 'storage-full', text: 'the bucket is full: make room' };
@@ -10,7 +11,14 @@ const decided = (): boolean => false;
 
 async function paged(): Promise<{ world: World; agent: Agent; pages: HumanPage[] }> {
   const pages: HumanPage[] = [];
-  const world = new World({ pages: [{ name: 'pager', resolved: true, send: async (page) => void pages.push(page) }] });
+  // As the real drivers do, this one throws when it is asked about a subject that it does not have.
+  const known = (subject: string): void => expect(subject).toMatch(/^n\d$/);
+  const policy = (subject: string): object => {
+    known(subject);
+    return {};
+  };
+  const world = new World({ skills: skills({ actions: [], policy }), pages: [{ name: 'pager', resolved: true, send: async (page) => void pages.push(page) }] });
+  world.logs.get = (subject) => void known(subject);
   return { world, agent: await world.healthy(), pages };
 }
 

@@ -6,6 +6,7 @@ import { BackupError, backupNow, openStorage, type Repository, readCatalogue, re
 import { type Client, createClient } from '@reknit/client';
 import { readSecret } from '../agent/agent-files.js';
 import type { Failure, Job, Message, Task } from '../agent/backup/messages.js';
+import { backupCredentials } from '../agent/backup/secrets.js';
 import { followSecretFile } from '../secret-file.js';
 import { BackupDiffersError } from './compare.js';
 
@@ -23,17 +24,24 @@ interface Work extends Repository {
 const tell = (message: Message): Promise<void> =>
   new Promise((resolve) => (process.connected ? process.send?.(message, undefined, {}, () => resolve()) : resolve()));
 
-function store(work: Work, { everyMs, keepMs }: Job['settings']): Promise<void> {
-  return runBackup({
+/** Credentials are read once, so the process makes way for another when it has a problem and they were changed. */
+async function store(work: Work, settings: Job['settings'], credentials: string): Promise<void> {
+  const outdated = new AbortController();
+  await runBackup({
     ...work,
-    everyMs,
-    keepMs,
+    everyMs: settings.everyMs,
+    keepMs: settings.keepMs,
+    signal: AbortSignal.any([work.signal, outdated.signal]),
     onStatus: ({ storedUntil, storedRevision, snapshot, problem }) => {
       const point = snapshot && { revision: snapshot.revision, time: snapshot.time };
       void tell({ kind: 'progress', storedUntil, storedRevision, snapshot: point, failure: problem });
+      if (problem !== undefined && credentialsOf(settings) !== credentials) outdated.abort(problem);
     },
   });
+  if (outdated.signal.aborted) await tell({ kind: 'failed', failure: outdated.signal.reason });
 }
+
+const credentialsOf = (settings: Job['settings']): string => backupCredentials(settings, {}).join();
 
 async function verify(work: Work, { unlessAfter, snapshotFirst }: Extract<Task, { kind: 'verify' }>): Promise<void> {
   setPriority(Math.max(getPriority(), VERIFYING_NICENESS));
@@ -54,11 +62,12 @@ async function verify(work: Work, { unlessAfter, snapshotFirst }: Extract<Task, 
 
 async function perform(job: Job, signal: AbortSignal): Promise<void> {
   const { task, settings, endpoints, tls, secretFile, scratchDirectory } = job;
+  const credentials = credentialsOf(settings);
   const storage = await openStorage(settings);
   const key = settings.keyFile === undefined ? undefined : await readKeyFile(settings.keyFile);
   const client = createClient({ endpoints, tls, secret: followSecretFile(secretFile, readSecret(secretFile)) });
   const work = { storage, key, client, scratchDirectory, signal };
-  await (task.kind === 'store' ? store(work, settings) : verify(work, task));
+  await (task.kind === 'store' ? store(work, settings, credentials) : verify(work, task));
 }
 
 function failureOf(error: unknown): Failure {

@@ -120,7 +120,8 @@ export class Reporter {
     if (acknowledged !== undefined || this.#paged.has(key)) return;
     if (this.#paged.size >= PAGED_MAX) this.#paged.clear();
     this.#paged.add(key);
-    const lastWords = this.#host.driver.lastWords(subject) ?? lastWordsOf(incident);
+    const { driver, supervisors } = this.#host;
+    const lastWords = (supervisors.has(subject) ? driver.lastWords(subject) : undefined) ?? lastWordsOf(incident);
     this.pager.page({
       key,
       at: this.#host.stamp(),
