@@ -75,7 +75,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   --zookeeper CP      class path of another ZooKeeper than Debian's
   --data DIR          where members keep their data (default: the directory for temporary files)
   --cpu-prof DIR      Reknit's members write a profile there when they end; the figures suffer
-  --quick             fewer rounds and keys, leaders lost when idle only: all suites beside etcd in about a quarter of an hour
+  --quick             fewer rounds and keys, leaders lost when idle only: all suites beside etcd in about half an hour
   --docs              publishes the results in bench/results and writes docs/bench.md; not beside an etcd older than 3.6
 
   npm run bench -- put --rounds 3 --peers etcd
