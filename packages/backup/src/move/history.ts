@@ -1,6 +1,6 @@
 // Reads a finished part of a cluster's history.
-import type { Client, KeyValue } from '@reknit/client';
-import { readGrantedTtl, readHead } from '../follow/calls.js';
+import type { Client, KeyValue, WatchEvent } from '@reknit/client';
+import { callForEach, readGrantedTtl, readHead } from '../follow/calls.js';
 import type { Revision } from '../follow/changes.js';
 import { follow } from '../follow/follow.js';
 import { ask, blame, type Side } from './move-error.js';
@@ -41,6 +41,10 @@ export const readBefore = async <S extends Side>(
 /** Whether the source's revision is the end of a lease. Leases go on expiring after all clients have stopped. */
 export async function isEndOfLease(clusters: Having<'source'>, { revision, events }: Revision): Promise<boolean> {
   if (events.some(({ type }) => type === 'put')) return false;
-  const lease = (await readBefore(clusters, 'source', events[0]!.kv.key, revision))?.lease ?? 0n;
-  return lease !== 0n && (await ask('source', () => readGrantedTtl(clusters.source, lease))) === undefined;
+  const leaseOf = async ({ kv }: WatchEvent): Promise<bigint> =>
+    (await readBefore(clusters, 'source', kv.key, revision))?.lease ?? 0n;
+  const lease = await leaseOf(events[0]!);
+  if (lease === 0n || (await ask('source', () => readGrantedTtl(clusters.source, lease))) !== undefined) return false;
+  // A client's deletion of several keys may begin with one whose lease has ended since.
+  return (await callForEach(events.slice(1), leaseOf)).every((other) => other === lease);
 }

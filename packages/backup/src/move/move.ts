@@ -90,8 +90,15 @@ async function reachTarget(options: MoveOptions, sourceCluster: bigint): Promise
   if (target === undefined) return 'it has not been started';
   try {
     // Linearizable reads wait for a leader, and a dead endpoint among living ones is skipped.
-    await target.client.kv.range({ key: '\0', countOnly: true }, { timeoutMs: 3000 });
+    const { header } = await target.client.kv.range({ key: '\0', countOnly: true }, { timeoutMs: 3000 });
     await refuseSourceAsTarget(target.client, target.endpoints, sourceCluster);
+    // An endpoint that was too slow for its status has passed that check.
+    if (header?.clusterId === sourceCluster)
+      throw new MoveError(
+        'wrong-target',
+        "the target's endpoints lead to the source",
+        'give the target other addresses or ports',
+      );
     return target;
   } catch (error) {
     target.client.close();

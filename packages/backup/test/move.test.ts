@@ -1,0 +1,36 @@
+// Guards of a move that need only one cluster. Whole moves are in tests/peers.
+import { expect, test } from 'vitest';
+import { moveCluster } from '../src/index.js';
+import { headOf, isEndOfLease, revisionsAfter } from '../src/move/history.js';
+import { Bench } from './support/bench.js';
+
+test('the source is refused as the target even if it does not tell its status', async () => {
+  const { cluster, client, scratchDirectory } = await Bench.start();
+  const same = cluster.client();
+  const silent = { ...same, maintenance: { ...same.maintenance, status: () => Promise.reject(new Error('too slow')) } };
+  const moving = moveCluster({
+    source: client,
+    connectTarget: () => ({ client: silent, endpoints: ['the-source'], user: undefined }),
+    startTarget: async () => undefined,
+    directory: scratchDirectory,
+    waitMs: 0,
+    takeSwitchRequest: () => ({ quietMs: 0, refuse: () => undefined }),
+    report: () => undefined,
+    signal: new AbortController().signal,
+  });
+  await expect(moving).rejects.toMatchObject({ fault: 'wrong-target' });
+});
+
+test("a client's deletion is not taken for the end of the lease of its first key", async () => {
+  const { client } = await Bench.start();
+  const clusters = { source: client };
+  const lease = (await client.leases.grant({ ttl: 600 })).ID;
+  for (const key of ['a/leased', 'b/1', 'b/2']) await client.kv.put({ key, value: '', lease });
+  await client.kv.put({ key: 'a/plain', value: '' });
+  const before = await headOf(clusters, 'source');
+  await client.kv.deleteRange({ key: 'a/', prefix: true });
+  await client.leases.revoke(lease);
+  const verdicts: boolean[] = [];
+  for await (const revision of revisionsAfter(clusters, 'source', before)) verdicts.push(await isEndOfLease(clusters, revision));
+  expect(verdicts).toEqual([false, true]);
+});
