@@ -87,6 +87,33 @@ test('a history that was compacted meanwhile begins a new branch, and the old on
   await expect(bench.restore({ revision: old + 1 })).rejects.toMatchObject({ fault: 'out-of-range' });
 });
 
+test('a restore says so when it passes over a newer branch that has lost its snapshot', async () => {
+  const bench = await Bench.start();
+  const { load, client, storage, scratchDirectory } = bench;
+  const old = await backupNow({ storage, client, scratchDirectory });
+  await client.kv.compact(await load.run(client, 10));
+  const writer = await bench.begin();
+  await writer.stored(await load.run(client, 10));
+  await writer.stop();
+  for (const name of storage.names(`${writer.status.branch}/snapshot`)) storage.files.delete(name);
+  const message = expect.stringContaining(`up to revision ${load.revision}`);
+  expect(await bench.restore()).toMatchObject({ revision: old.revision, warnings: [{ fault: 'missing', message }] });
+  for (const choice of [{ to: old.time }, { revision: old.revision }, { branch: old.branch }])
+    expect((await bench.restore(choice)).warnings).toEqual([]);
+  await backupNow({ storage, client, scratchDirectory });
+  expect(await bench.restore()).toMatchObject({ revision: load.revision, warnings: [] });
+});
+
+test('a snapshot without the key is not stored beside an encrypted backup, unless a new branch is asked for', async () => {
+  const { storage, client, scratchDirectory } = await Bench.start();
+  const plain = { storage, client, scratchDirectory };
+  await backupNow({ ...plain, key: createSecretKey(randomBytes(32)) });
+  await expect(backupNow(plain)).rejects.toMatchObject({ fault: 'key-missing' });
+  expect(storage.files.size).toBe(1);
+  await backupNow({ ...plain, newBranch: true });
+  await backupNow(plain);
+});
+
 test('while the storage fails it is reported and retried ever more rarely, the buffer is bounded, and a compaction is survived', async () => {
   const bench = await Bench.start();
   const { load, client, storage } = bench;

@@ -38,7 +38,7 @@ export interface Materialized {
   readonly snapshot: SnapshotEntry;
   readonly logFiles: number;
   readonly bytes: number;
-  /** The files that were unusable, although others could stand in for them. */
+  /** The files that were unusable although others could stand in for them, and newer branches that lack a snapshot. */
   readonly warnings: readonly BackupError[];
 }
 
@@ -52,7 +52,7 @@ export async function materialize(options: MaterializeOptions): Promise<Material
       return {
         ...result,
         highestRevision: Math.max(catalogue.highestRevision, result.revision),
-        warnings: [...warnings, ...result.warnings],
+        warnings: [...passedOver(catalogue, branch, options), ...warnings, ...result.warnings],
       };
     } catch (error) {
       if (!isFileFault(error)) throw error;
@@ -66,6 +66,21 @@ export async function materialize(options: MaterializeOptions): Promise<Material
   const older = catalogue.branches.find((other) => other !== branch && other.snapshots.length > 0);
   const cure = older === undefined ? '' : ` Try another one, such as --branch ${older.name}.`;
   throw new BackupError(warnings[0]!.fault, `${warnings[0]!.message} This branch has no sound snapshot before it.${cure}`);
+}
+
+/** A newer branch without a snapshot cannot be restored, so the result lacks what that branch has logged. */
+function passedOver({ branches }: Catalogue, chosen: Branch, options: MaterializeOptions): BackupError[] {
+  if (options.branch !== undefined || options.revision !== undefined) return [];
+  return branches
+    .slice(0, branches.indexOf(chosen))
+    .filter(({ snapshots, firstTime }) => snapshots.length === 0 && firstTime <= (options.to ?? Infinity))
+    .map(
+      ({ name, lastRevision }) =>
+        new BackupError(
+          'missing',
+          `The newer branch ${name} has no snapshot, so its changes up to revision ${lastRevision} cannot be restored. If the cluster runs, take one with \`reknit backup now\`.`,
+        ),
+    );
 }
 
 function combined(errors: readonly BackupError[], restorableRevision: number): BackupError {

@@ -1,10 +1,10 @@
 // A snapshot goes to a scratch file first. So a slow storage never keeps a member's read view open, a failed upload is repeated
 // without the member, and the revision is known before the name is chosen.
 import { type Client, Code, EtcdError } from '@reknit/client';
-import { fileNameOf, type SnapshotEntry } from '../catalogue.js';
-import { BackupError } from '../errors.js';
+import { fileNameOf, readCatalogue, type SnapshotEntry } from '../catalogue.js';
+import { BackupError, isFileFault } from '../errors.js';
 import { FollowError } from '../follow/changes.js';
-import { type FileHeader, frame, type Repository } from '../format/framing.js';
+import { type FileHeader, frame, type Repository, unframe } from '../format/framing.js';
 import type { ScratchOptions } from '../scratch-file.js';
 import { type SpooledSnapshot, spoolSnapshot } from '../spool-snapshot.js';
 import type { Chunks } from '../storage/storage.js';
@@ -67,6 +67,7 @@ export interface BackupNowOptions extends SourceOptions {
 export async function backupNow(given: BackupNowOptions): Promise<SnapshotEntry> {
   const options = { ...given, clock: given.clock ?? systemClock, signal: given.signal ?? new AbortController().signal };
   try {
+    if (options.key === undefined && options.newBranch !== true) await refuseIfEncrypted(options, options.signal);
     const branch = await chooseBranch(options);
     options.onProgress?.('taking a snapshot');
     const taken = await takeSnapshot(options, options.signal);
@@ -74,6 +75,23 @@ export async function backupNow(given: BackupNowOptions): Promise<SnapshotEntry>
     return await storeSnapshot(options, branch, taken, options.signal).finally(() => taken.file.close());
   } catch (error) {
     throw explainCluster(error);
+  }
+}
+
+/** A key file that was forgotten must not put the plain data beside the encrypted ones. */
+async function refuseIfEncrypted({ storage }: Repository, signal: AbortSignal): Promise<void> {
+  const { branches } = await readCatalogue(storage, signal);
+  const newest = branches.find(({ snapshots }) => snapshots.length > 0)?.snapshots.at(-1);
+  if (newest === undefined) return;
+  try {
+    for await (const _ of unframe({ storage }, newest, signal)) break;
+  } catch (error) {
+    if (!isFileFault(error)) throw error;
+    if (error.fault !== 'key-missing') return;
+    throw new BackupError(
+      'key-missing',
+      `The backup in ${storage.place} is encrypted. Give its key file, or store plain data there with --new-branch.`,
+    );
   }
 }
 
