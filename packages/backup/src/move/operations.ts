@@ -1,6 +1,6 @@
 // Turns the events of one revision into the operations of one transaction, however many they are.
-import { compareBytes, equalBytes, toBinaryString } from '@reknit/base';
-import type { Client, OperationInput, WatchEvent } from '@reknit/client';
+import { compareBytes, toBinaryString } from '@reknit/base';
+import type { Client, KeyValue, OperationInput, WatchEvent } from '@reknit/client';
 import { keyAfter } from './compare.js';
 import { ask } from './move-error.js';
 
@@ -27,31 +27,43 @@ export const repeatsKey = (events: readonly WatchEvent[]): boolean =>
 /** Replaces the deletions of keys that are neighbours at the target by deletions of ranges. No range covers a key that is put. */
 export async function withRanges(target: Client, events: readonly WatchEvent[]): Promise<readonly OperationInput[]> {
   const sorted = events.toSorted((a, b) => compareBytes(a.kv.key, b.kv.key));
-  const rangeEnd = keyAfter(sorted.at(-1)!.kv.key);
+  const scan = new KeyScan(target, keyAfter(sorted.at(-1)!.kv.key));
   const operations: OperationInput[] = [];
-  let page: readonly { readonly key: Uint8Array }[] = [];
-  let next = 0;
   let open: { key: Uint8Array; rangeEnd: Uint8Array } | undefined;
-  let scanned: Uint8Array | undefined;
   for (const event of sorted) {
     const { key } = event.kv;
     if (event.type === 'put') {
       open = undefined;
       operations.push(operationOf(event));
-      continue;
-    }
-    for (; next < page.length && compareBytes(page[next]!.key, key) < 0; next++) open = undefined;
-    if (next === page.length) {
-      const from = open === undefined || scanned === undefined ? key : keyAfter(scanned);
-      page = (await ask('target', () => target.kv.range({ key: from, rangeEnd, keysOnly: true, limit: SCAN_KEYS }))).kvs;
-      for (next = 0; next < page.length && compareBytes(page[next]!.key, key) < 0; next++) open = undefined;
-    }
-    if (next < page.length && equalBytes(page[next]!.key, key)) next++;
-    scanned = key;
-    if (open === undefined) operations.push({ deleteRange: (open = { key, rangeEnd: keyAfter(key) }) });
-    else open.rangeEnd = keyAfter(key);
+    } else if (open !== undefined && !(await scan.hasKeyBetween(open.rangeEnd, key))) open.rangeEnd = keyAfter(key);
+    else operations.push({ deleteRange: (open = { key, rangeEnd: keyAfter(key) }) });
   }
   return operations;
+}
+
+/** Reads the target's keys page by page. It must be asked in ascending order. */
+class KeyScan {
+  readonly #target: Client;
+  readonly #rangeEnd: Uint8Array;
+  #page: readonly KeyValue[] = [];
+  #next = 0;
+
+  constructor(target: Client, rangeEnd: Uint8Array) {
+    this.#target = target;
+    this.#rangeEnd = rangeEnd;
+  }
+
+  /** Whether there is a key from `first` up to, but without, `end`. */
+  async hasKeyBetween(first: Uint8Array, end: Uint8Array): Promise<boolean> {
+    while (this.#next < this.#page.length && compareBytes(this.#page[this.#next]!.key, first) < 0) this.#next++;
+    if (this.#next === this.#page.length) {
+      const range = { key: first, rangeEnd: this.#rangeEnd, keysOnly: true, limit: SCAN_KEYS };
+      this.#page = (await ask('target', () => this.#target.kv.range(range))).kvs;
+      this.#next = 0;
+    }
+    const found = this.#page[this.#next];
+    return found !== undefined && compareBytes(found.key, end) < 0;
+  }
 }
 
 /** Returns the lease at the target whose revocation deletes exactly these keys. */

@@ -56,20 +56,36 @@ async function examine(clusters: Clusters, known: Position): Promise<Findings> {
       pending ??= byKey((await originals.next()).value?.events ?? []);
       const events = byKey(written.events);
       if (isPartOf(events, pending)) {
-        // The deletion of a key that had expired leaves no event.
-        const vanished = [...pending].filter(([key, { type }]) => type === 'delete' && expired.has(key)).map(([key]) => key);
-        for (const key of [...events.keys(), ...vanished]) for (const map of [pending, expired]) map.delete(key);
+        strikeOff(events, pending, expired);
         isBegun = pending.size > 0;
         if (!isBegun) [source, pending] = [source + 1, undefined];
-      } else if (isPartOf(events, expired)) for (const key of events.keys()) expired.delete(key);
-      else
-        for (const kv of await expiredIn(clusters, written))
-          expired.set(toBinaryString(kv.key), { type: 'put', kv, prevKv: undefined });
+      } else await trackExpired(clusters, written, expired);
     }
   } finally {
     await originals.return();
   }
   return { position: { source, target }, expired, rest: isBegun ? pending : undefined };
+}
+
+function strikeOff(written: EventsByKey, pending: EventsByKey, expired: EventsByKey): void {
+  // The deletion of a key that had expired leaves no event.
+  const vanished = [...pending].filter(([key, { type }]) => type === 'delete' && expired.has(key)).map(([key]) => key);
+  for (const key of [...written.keys(), ...vanished]) {
+    pending.delete(key);
+    expired.delete(key);
+  }
+}
+
+/** The revision is not one of the source's, so it must be a repair or an expiry. */
+async function trackExpired(clusters: Clusters, written: Revision, expired: EventsByKey): Promise<void> {
+  const events = byKey(written.events);
+  if (isPartOf(events, expired)) {
+    for (const key of events.keys()) expired.delete(key);
+    return;
+  }
+  for (const kv of await expiredIn(clusters, written)) {
+    expired.set(toBinaryString(kv.key), { type: 'put', kv, prevKv: undefined });
+  }
 }
 
 const byKey = (events: readonly WatchEvent[]): EventsByKey =>

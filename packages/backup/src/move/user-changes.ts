@@ -43,39 +43,47 @@ const call = (method: string, message: Uint8Array = new Uint8Array()): AuthCall 
 const byName = <Item extends User | Role>(items: readonly Item[]): Map<string, Item> =>
   new Map(items.map((item) => [utf8Decode(item.name), item]));
 
-export function planUserChanges(wanted: SnapshotAuth, { auth: present, takesHashes, self }: TargetUsers): UserChanges {
-  const calls = present.enabled && !wanted.enabled ? [call('AuthDisable')] : [];
-  const [lastCalls, passwordsLeft]: [AuthCall[], string[]] = [[], []];
+export function planUserChanges(wanted: SnapshotAuth, target: TargetUsers): UserChanges {
+  const present = target.auth;
   const [roles, presentRoles] = [byName(wanted.roles), byName(present.roles)];
   const [users, presentUsers] = [byName(wanted.users), byName(present.users)];
-  for (const [name, role] of roles) calls.push(...planRole(name, role, presentRoles.get(name)));
-  for (const [name, user] of users) {
-    const old = presentUsers.get(name);
-    const noPassword = user.options?.noPassword === true;
-    // Whether a user has a password is fixed when the user is added.
-    const kept = old !== undefined && (old.options?.noPassword === true) === noPassword ? old : undefined;
-    const hasNewPassword = !noPassword && !(kept && equalBytes(kept.password, user.password));
-    const hash = { name, password: '', hashedPassword: Buffer.from(user.password).toString('base64') };
-    if (hasNewPassword && !takesHashes) passwordsLeft.push(name);
-    if (kept === undefined) {
-      if (old !== undefined) calls.push(call('UserDelete', encodeAuthUserDeleteRequest({ name })));
-      const unknown = { name, password: randomBytes(24).toString('hex'), hashedPassword: '' };
-      calls.push(
-        call('UserAdd', encodeAuthUserAddRequest({ ...(takesHashes || noPassword ? hash : unknown), options: { noPassword } })),
-      );
-    } else if (hasNewPassword && takesHashes) {
-      (name === self ? lastCalls : calls).push(call('UserChangePassword', encodeAuthUserChangePasswordRequest(hash)));
-    }
-    calls.push(...planGrants(name, user.roles, kept?.roles ?? []));
-  }
-  for (const name of presentUsers.keys())
-    if (!users.has(name)) calls.push(call('UserDelete', encodeAuthUserDeleteRequest({ name })));
-  for (const role of presentRoles.keys())
-    if (!roles.has(role)) calls.push(call('RoleDelete', encodeAuthRoleDeleteRequest({ role })));
+  const plans = [...users].map(([name, user]) => planUser(name, user, presentUsers.get(name), target));
+  const calls = [
+    ...(present.enabled && !wanted.enabled ? [call('AuthDisable')] : []),
+    ...[...roles].flatMap(([name, role]) => planRole(name, role, presentRoles.get(name))),
+    ...plans.flatMap((plan) => plan.calls),
+    ...[...presentUsers.keys()].filter((name) => !users.has(name)).map(deleteUser),
+    ...[...presentRoles.keys()].filter((role) => !roles.has(role)).map(deleteRole),
+  ];
+  const lastCalls = plans.flatMap((plan) => plan.lastCalls);
+  const passwordsLeft = plans.flatMap((plan) => plan.passwordsLeft);
   // Users stay off while root has a password that nobody knows.
   const rootIsUnknown = passwordsLeft.includes('root') && !presentUsers.has('root');
   if (wanted.enabled && !present.enabled && !rootIsUnknown) lastCalls.push(call('AuthEnable'));
   return { calls, lastCalls, passwordsLeft };
+}
+
+const deleteUser = (name: string): AuthCall => call('UserDelete', encodeAuthUserDeleteRequest({ name }));
+const deleteRole = (role: string): AuthCall => call('RoleDelete', encodeAuthRoleDeleteRequest({ role }));
+const hasNoPassword = ({ options }: User): boolean => options?.noPassword === true;
+
+function planUser(name: string, user: User, old: User | undefined, { takesHashes, self }: TargetUsers): UserChanges {
+  const noPassword = hasNoPassword(user);
+  // Whether a user has a password is fixed when the user is added.
+  const kept = old !== undefined && hasNoPassword(old) === noPassword ? old : undefined;
+  const hasNewPassword = !noPassword && !(kept && equalBytes(kept.password, user.password));
+  const hash = { name, password: '', hashedPassword: Buffer.from(user.password).toString('base64') };
+  const isLeft = hasNewPassword && !takesHashes;
+  const [calls, lastCalls]: [AuthCall[], AuthCall[]] = [[], []];
+  if (kept === undefined) {
+    if (old !== undefined) calls.push(deleteUser(name));
+    const password = isLeft ? { name, password: randomBytes(24).toString('hex'), hashedPassword: '' } : hash;
+    calls.push(call('UserAdd', encodeAuthUserAddRequest({ ...password, options: { noPassword } })));
+  } else if (hasNewPassword && takesHashes) {
+    (name === self ? lastCalls : calls).push(call('UserChangePassword', encodeAuthUserChangePasswordRequest(hash)));
+  }
+  calls.push(...planGrants(name, user.roles, kept?.roles ?? []));
+  return { calls, lastCalls, passwordsLeft: isLeft ? [name] : [] };
 }
 
 const planGrants = (name: string, wanted: readonly string[], present: readonly string[]): readonly AuthCall[] => [
