@@ -73,17 +73,18 @@ function planUser(name: string, user: User, old: User | undefined, { takesHashes
   const kept = old !== undefined && hasNoPassword(old) === noPassword ? old : undefined;
   const hasNewPassword = !noPassword && !(kept && equalBytes(kept.password, user.password));
   const hash = { name, password: '', hashedPassword: Buffer.from(user.password).toString('base64') };
-  const isLeft = hasNewPassword && !takesHashes;
   const [calls, lastCalls]: [AuthCall[], AuthCall[]] = [[], []];
   if (kept === undefined) {
     if (old !== undefined) calls.push(deleteUser(name));
-    const password = isLeft ? { name, password: randomBytes(24).toString('hex'), hashedPassword: '' } : hash;
-    calls.push(call('UserAdd', encodeAuthUserAddRequest({ ...password, options: { noPassword } })));
-  } else if (hasNewPassword && takesHashes) {
+    // etcd ignores a hash in this call, and would give the user the empty password. So the hash is set afterwards.
+    const password = noPassword ? '' : randomBytes(24).toString('hex');
+    calls.push(call('UserAdd', encodeAuthUserAddRequest({ name, password, hashedPassword: '', options: { noPassword } })));
+  }
+  if (hasNewPassword && takesHashes) {
     (name === self ? lastCalls : calls).push(call('UserChangePassword', encodeAuthUserChangePasswordRequest(hash)));
   }
   calls.push(...planGrants(name, user.roles, kept?.roles ?? []));
-  return { calls, lastCalls, passwordsLeft: isLeft ? [name] : [] };
+  return { calls, lastCalls, passwordsLeft: hasNewPassword && !takesHashes ? [name] : [] };
 }
 
 const planGrants = (name: string, wanted: readonly string[], present: readonly string[]): readonly AuthCall[] => [
