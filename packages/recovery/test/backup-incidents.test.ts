@@ -17,7 +17,10 @@ async function paged(): Promise<{ world: World; agent: Agent; pages: HumanPage[]
     known(subject);
     return {};
   };
-  const world = new World({ skills: skills({ actions: [], policy }), pages: [{ name: 'pager', resolved: true, send: async (page) => void pages.push(page) }] });
+  const world = new World({
+    skills: skills({ actions: [], policy }),
+    pages: [{ name: 'pager', resolved: true, send: async (page) => void pages.push(page) }],
+  });
   world.logs.get = (subject) => void known(subject);
   return { world, agent: await world.healthy(), pages };
 }
