@@ -32,6 +32,7 @@ import { isHashPart } from './housekeeping/hash-exchange.js';
 import { Housekeeping } from './housekeeping/housekeeping.js';
 import { MemberClock, TICK } from './member-clock.js';
 import { DEFAULT_SEGMENT_BYTES, KEYSPACES, type MemberOptions } from './options.js';
+import { CommitNotices } from './peers/commit-notices.js';
 import { PartKind, readAddress } from './peers/frames.js';
 import { peerDirectoryOf } from './peers/peer-directory.js';
 import { PeerLinks, type PeerTraffic } from './peers/peer-links.js';
@@ -68,6 +69,7 @@ export class StoreMember {
   readonly #membership: Membership;
   readonly #groups = new GroupSet();
   readonly #links: PeerLinks;
+  readonly #commitNotices: CommitNotices;
   readonly #monitor: PeerMonitor;
   readonly #clock: MemberClock;
   readonly #coordinator: ClusterCoordinator;
@@ -105,6 +107,7 @@ export class StoreMember {
       onRefused: (peer, reason, detail) => this.#coordinator.onRefused(peer, reason, detail),
     });
     this.#links = links;
+    this.#commitNotices = new CommitNotices(runtime.clock, links);
     this.scrubber = new Scrubber({ ...common, slices: this.slices, links, fail: (error) => this.fail(error) });
     this.wal = directory.opening(() => openLog(runtime, directory, options.segmentBytes, this.#onSynced, this.scrubber));
     const diskSpace = new DiskSpace({
@@ -198,11 +201,13 @@ export class StoreMember {
     // 3. Persist. The disk gets its work before the frames leave, because it takes longest.
     if (batch.length > 0) this.#persist(batch);
     for (const { group, turn } of begun) if (turn.effects.begin !== undefined) this.#persistEpoch(group, turn.effects.begin);
-    this.#links.flush();
+    const lone = begun.length === 1 && begun[0]!.group.decidesLoneWrite(begun[0]!.turn) ? begun[0]!.group : undefined;
+    if (lone === undefined) this.#links.flush();
 
     // 4. Apply and 5. reply, while the disk and the peers work.
     for (const { group, turn } of begun) if (!this.#closed) group.finishTurn(turn);
-    this.#links.flush();
+    if (lone?.waitingWrites === 0 && !this.#closed) this.#commitNotices.defer();
+    else this.#links.flush();
     if (begun.length > 0 && !this.#closed) this.#clock.sleepNoLonger();
     if (!this.#ready) this.#checkReady();
   }
@@ -359,6 +364,7 @@ export class StoreMember {
   close(): void {
     this.#closed = true;
     this.#clock.close();
+    this.#commitNotices.close();
     for (const group of this.#groups) group.close();
     this.reconfiguration.close();
     this.#links.close();

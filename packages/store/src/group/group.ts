@@ -222,6 +222,12 @@ export class Group implements Timed {
 
   // 4. Apply and 5. reply
 
+  /** Tells whether this leader's turn only decides one entry, while one client of this member waits. */
+  decidesLoneWrite({ storing, effects }: BegunTurn): boolean {
+    const isOnlyCommit = storing === undefined && effects.commit.length === 1 && effects.control.length === 0;
+    return isOnlyCommit && this.#status.role === 'leader' && this.#writes.waiting === 1;
+  }
+
   /** The second half of a turn applies the decided entries, which answers their writes, and then releases the reads. */
   finishTurn({ effects }: BegunTurn): void {
     if (effects.prepare !== undefined) this.#onPrepare(effects.prepare);

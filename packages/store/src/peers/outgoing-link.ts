@@ -66,6 +66,8 @@ export class OutgoingLink {
   readonly #handlers: OutgoingHandlers;
   readonly #writer = new ByteWriter(4096);
   #established: Established | undefined;
+  /** The length of the parts that wait for the next part, or for `release`. */
+  #held = 0;
   #lastTick: Millis = 0;
   #lastRefusal = '';
 
@@ -117,8 +119,18 @@ export class OutgoingLink {
     return this.#writer;
   }
 
+  hold(): void {
+    this.#held = this.#writer.length;
+  }
+
+  release(): void {
+    this.#held = 0;
+    this.flush();
+  }
+
   flush(): void {
-    if (this.#writer.length === 0) return;
+    if (this.#writer.length === this.#held) return;
+    this.#held = 0;
     this.sentBytes += this.#writer.length;
     this.#established?.session.send([this.#writer.copy()]);
     this.#established?.session.flush();
@@ -240,6 +252,7 @@ export class OutgoingLink {
     this.#established.session.close();
     this.#established = undefined;
     this.#writer.reset();
+    this.#held = 0;
     this.#handlers.onClose();
   }
 }

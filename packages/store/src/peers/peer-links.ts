@@ -143,6 +143,15 @@ export class PeerLinks {
     for (const peer of this.#peers.values()) peer.outgoing.flush();
   }
 
+  /** Keeps the parts so far from `flush`, until the peer gets another part or `release` is called. */
+  hold(): void {
+    for (const peer of this.#peers.values()) peer.outgoing.hold();
+  }
+
+  release(): void {
+    for (const peer of this.#peers.values()) peer.outgoing.release();
+  }
+
   close(): void {
     for (const listener of this.#listeners) listener.close();
     for (const peer of this.#peers.values()) {

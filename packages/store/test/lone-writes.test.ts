@@ -1,0 +1,22 @@
+import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
+import { expect, it } from 'vitest';
+import { bytes } from './support/etcd-calls.js';
+import { describeOverProtocols } from './support/over-protocols.js';
+import { TestCluster } from './support/test-cluster.js';
+
+const PUT = encodePutRequest(createPutRequest({ key: bytes('a'), value: bytes('1') }));
+const WRITES = 100;
+
+describeOverProtocols('a client that writes in a loop', () => {
+  it('costs two frames for each follower and write, and the followers apply the last write without a heartbeat', () => {
+    const cluster = new TestCluster(3).started();
+    cluster.run(2000);
+    const leader = cluster.leader();
+    const before = cluster.world.traceCounts().frame;
+    for (let write = 0; write < WRITES; write++) cluster.settle(leader.call('/etcdserverpb.KV/Put', PUT));
+    expect((cluster.world.traceCounts().frame - before) / WRITES).toBeLessThan(4.6);
+
+    cluster.run(5);
+    expect(cluster.members.map(({ member }) => member.group('default').space.revision)).toEqual([101, 101, 101]);
+  });
+});
