@@ -104,6 +104,21 @@ test('a restore says so when it passes over a newer branch that has lost its sna
   expect(await bench.restore()).toMatchObject({ revision: load.revision, warnings: [] });
 });
 
+test('a snapshot of a cluster that has lost its data does not enter the branch', async () => {
+  const [bench, emptied] = [await Bench.start(), await Bench.start()];
+  let source = bench.client;
+  const client = new Proxy(bench.client, {
+    get: (target, name) =>
+      name === 'snapshot' ? (options) => source.snapshot(options) : (target[name].bind?.(target) ?? target[name]),
+  });
+  const revision = await bench.load.run(bench.client, 10);
+  const writer = await bench.begin({ client, everyMs: 50 });
+  source = emptied.client;
+  await expect.poll(() => writer.status.problem?.message).toContain(`revision 1, although it had reached ${revision}`);
+  await writer.stop();
+  expect((await readCatalogue(bench.storage)).branches[0].snapshots[0].revision).toBe(revision);
+});
+
 test('a snapshot without the key is not stored beside an encrypted backup, unless a new branch is asked for', async () => {
   const { storage, client, scratchDirectory } = await Bench.start();
   const plain = { storage, client, scratchDirectory };

@@ -148,7 +148,7 @@ export class BranchWriter {
       if (this.#taken === undefined) {
         const usersChanged = this.#usersChanged;
         this.#usersChanged = false;
-        this.#taken = await takeSnapshot(this.#options, this.#ended.signal).catch((error) => {
+        this.#taken = await this.#takeSnapshot().catch((error) => {
           this.#usersChanged ||= usersChanged;
           throw error;
         });
@@ -165,6 +165,19 @@ export class BranchWriter {
     this.#restUntil = clock.now() + REST_FACTOR * (clock.now() - began);
     this.#dueAt = this.#hasBase ? began + everyMs : this.#restUntil;
     return true;
+  }
+
+  /** A cluster that has restarted empty may answer before the follower notices it. Its snapshot must not enter this branch. */
+  async #takeSnapshot(): Promise<TakenSnapshot> {
+    const known = this.#log.storedRevision;
+    const taken = await takeSnapshot(this.#options, this.#ended.signal);
+    const { revision } = taken.content;
+    if (revision >= known) return taken;
+    await taken.file.close();
+    throw new BackupError(
+      'cluster-away',
+      `The cluster sent a snapshot of revision ${revision}, although it had reached ${known}. Check that it has its data and a quorum.`,
+    );
   }
 
   #noteSnapshot({ revision, time }: { readonly revision: number; readonly time: number }): void {

@@ -138,10 +138,11 @@ export const list = (options: Options): Promise<number> =>
       for (const line of renderTable(['SNAPSHOT', 'REVISION', 'SIZE', 'LOG UP TO', 'VERIFIED'], rows, '  ')) terminal.line(line);
     }
     if (strangers.length > 0) terminal.line(`not part of a backup: ${plural(strangers.length, 'file')}, such as ${strangers[0]}`);
-    const newest = described.find(({ snapshots }) => snapshots.length > 0);
+    const newest = described[0]?.snapshots.length === 0 ? undefined : described[0];
     const reach = newest?.snapshots.at(-1)?.reaches;
     const ok = newest !== undefined && reach === newest.lastRevision;
-    if (newest === undefined) terminal.line(`${storage.place} holds no snapshot; make one with  reknit backup now`);
+    if (newest === undefined)
+      terminal.line(`${storage.place} holds no snapshot of the newest data; make one with  reknit backup now`);
     else if (!ok) terminal.line(`the log after revision ${reach} is missing; take a new snapshot with  reknit backup now`);
     return { command: 'list', ok, place: storage.place, branches: described, strangers };
   });
@@ -234,7 +235,7 @@ export const extract = (file: string, options: Options & TargetFlags): Promise<n
     });
     const { branch, revision, time, bytes, highestRevision } = result;
     const warnings = result.warnings.map(({ message }) => message);
-    for (const warning of warnings) terminal.line(`  warning: ${warning} Other files stood in for it.`);
+    for (const warning of warnings) terminal.line(`  warning: ${warning} Older files were used.`);
     succeed(terminal, `revision ${revision} of ${dateTime(time)} is saved as ${file} (${formatBytes(bytes)})`);
     return {
       command: 'extract',

@@ -44,7 +44,7 @@ export async function restoreBackup(options: Options): Promise<number> {
     const warnings = made.warnings.map(({ message }) => message);
     if (options.json === true)
       jsonDocument({ ...reportAsJson(report), backup: { place: place.to, branch, revision, time, highestRevision, warnings } });
-    for (const warning of warnings) terminal.line(`warning: ${warning} Other files stood in for it.`);
+    for (const warning of warnings) terminal.line(`warning: ${warning} Older files were used.`);
     terminal.line(`The backup saw revision ${revision} at ${dateTime(time)}; its highest revision is ${highestRevision}.`);
     for (const line of describeRestore(report)) terminal.line(line);
   });
