@@ -116,7 +116,7 @@ export class Running {
   }
 
   /** Resolves when the output, after `from`, matches. */
-  said(pattern: RegExp, from: number = 0): Promise<string> {
+  said(pattern: RegExp, from: number = 0, withinMs: number = WITHIN_MS): Promise<string> {
     return new Promise((resolve, reject) => {
       const end = (): void => {
         clearTimeout(timer);
@@ -132,7 +132,7 @@ export class Running {
         end();
         reject(new Error(`${why}: it never said ${pattern}\n${this.#output}\n${this.#errors}`));
       };
-      const timer = setTimeout(() => fail(`not within ${WITHIN_MS} ms`), WITHIN_MS);
+      const timer = setTimeout(() => fail(`not within ${withinMs} ms`), withinMs);
       this.#listeners.add(check);
       void this.#exit.then((code) => {
         check();

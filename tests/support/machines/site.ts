@@ -16,6 +16,8 @@ const SYSTEMCTL = fileURLToPath(new URL('systemctl.mjs', import.meta.url));
 const OWN_FOLDERS = ['/etc', '/opt', '/usr/local', '/var/lib'];
 /** The first process of a namespace says that it is ready, collects orphans, and ends when this process closes its input. */
 const HOLD = 'echo; cat; exit';
+/** One script may restart every machine in turn, on a busy computer. */
+const SCRIPT_WITHIN_MS = 400_000;
 
 /** False, with a line that says why, where namespaces cannot be made. */
 export function canHaveMachines(): boolean {
@@ -88,7 +90,7 @@ export class Site {
     const { child, running } = this.#shell;
     const [from, end] = [running.output.length, `end of script ${++this.#scripts}`];
     child.stdin!.write(`{\n${script}\n} </dev/null 2>&1\necho "${end}"\n`);
-    await running.said(new RegExp(end), from);
+    await running.said(new RegExp(end), from, SCRIPT_WITHIN_MS);
     return running.output.slice(from, running.output.lastIndexOf(end));
   }
 

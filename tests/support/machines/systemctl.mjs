@@ -46,7 +46,7 @@ async function start(unit) {
   const child = spawn(program, words, { ...optionsOf(unit, notifies && { NOTIFY_SOCKET: notifications }), detached: true });
   child.unref();
   writeFileSync(`/run/${unit}.pid`, `${child.pid}`);
-  while (notifies && !/--ready|READY=1/.test(read(notifications))) {
+  while (notifies && !given.includes('--no-block') && !/--ready|READY=1/.test(read(notifications))) {
     if (!isAlive(child.pid)) fail(`${unit} ended before it was ready`);
     await sleep(POLL_MS);
   }
@@ -62,7 +62,7 @@ async function stop(unit) {
 }
 
 const given = process.argv.slice(2);
-const [verb, path = ''] = given.filter((word) => word !== '--now');
+const [verb, path = ''] = given.filter((word) => !['--now', '--no-block'].includes(word));
 const unit = basename(path).replace(/(\.service)?$/, '.service');
 const verbs = {
   async enable() {
