@@ -201,15 +201,18 @@ export class StoreMember {
     // 3. Persist. The disk gets its work before the frames leave, because it takes longest.
     if (batch.length > 0) this.#persist(batch);
     for (const { group, turn } of begun) if (turn.effects.begin !== undefined) this.#persistEpoch(group, turn.effects.begin);
+    this.#applyAndReply(begun);
+    if (begun.length > 0 && !this.#closed) this.#clock.sleepNoLonger();
+    if (!this.#ready) this.#checkReady();
+  }
+
+  // 4. Apply and 5. reply, while the disk and the peers work. Only a lone write is answered before the frames leave.
+  #applyAndReply(begun: readonly { readonly group: Group; readonly turn: BegunTurn }[]): void {
     const lone = begun.length === 1 && begun[0]!.group.decidesLoneWrite(begun[0]!.turn) ? begun[0]!.group : undefined;
     if (lone === undefined) this.#links.flush();
-
-    // 4. Apply and 5. reply, while the disk and the peers work.
     for (const { group, turn } of begun) if (!this.#closed) group.finishTurn(turn);
     if (lone?.waitingWrites === 0 && !this.#closed) this.#commitNotices.defer();
     else this.#links.flush();
-    if (begun.length > 0 && !this.#closed) this.#clock.sleepNoLonger();
-    if (!this.#ready) this.#checkReady();
   }
 
   /** The turn after the sync sends the acknowledgements, and applies the entries that this copy has decided. */
