@@ -102,3 +102,8 @@ test('many leases are sorted and written in few steps', () => {
       .join(),
   );
 });
+
+test.each([1000, 2100, 5000])('values of %i bytes waste little of the file', (valueBytes) => {
+  const versions = Array.from({ length: 500 }, (_, at) => put(2 + at, `key-${at}`, 'x'.repeat(valueBytes)));
+  expect(written(contentOf(versions)).length / (versions.length * valueBytes)).toBeLessThan(1.16);
+});

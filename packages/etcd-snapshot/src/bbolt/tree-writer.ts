@@ -18,6 +18,9 @@ interface Level {
 const CHILDREN_MIN = 2;
 /** bbolt keeps a bucket inline up to this share of a page. */
 const INLINE_SHARE = 1 / 4;
+/** Three entries of 1 KiB leave a quarter of a page empty. So a leaf grows into further pages while it would waste more than this. */
+const WASTE_SHARE_MAX = 1 / 16;
+const LEAF_PAGES_MAX = 8;
 
 export class TreeWriter {
   /** The keys and values of the open leaf. The caller of `reserve` writes its value here. */
@@ -48,10 +51,13 @@ export class TreeWriter {
   reserve(key: Uint8Array, valueBytes: number): number {
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, 'a key of bbolt has 1 to 32768 bytes', () => key.length);
     const bytes = key.length + valueBytes;
-    if (this.#keySizes.length > 0 && this.#leafBytes + ELEMENT_BYTES + bytes > this.#output.pageBytes) this.#endLeaf();
-    // Only the first entry of a leaf can exceed a page.
-    if (bytes > this.data.length) this.data = new Uint8Array(bytes);
+    if (this.#endsBefore(ELEMENT_BYTES + bytes)) this.#endLeaf();
     const at = this.#dataBytes;
+    if (at + bytes > this.data.length) {
+      const earlier = this.data.subarray(0, at);
+      this.data = new Uint8Array(at + bytes + this.#output.pageBytes);
+      this.data.set(earlier);
+    }
     this.data.set(key, at);
     this.#keySizes.push(key.length);
     this.#valueSizes.push(valueBytes);
@@ -80,6 +86,14 @@ export class TreeWriter {
 
   get #leafBytes(): number {
     return HEADER_BYTES + this.#keySizes.length * ELEMENT_BYTES + this.#dataBytes;
+  }
+
+  #endsBefore(bytes: number): boolean {
+    const { pageBytes } = this.#output;
+    const pages = Math.ceil(this.#leafBytes / pageBytes);
+    const free = pages * pageBytes - this.#leafBytes;
+    if (this.#keySizes.length === 0 || bytes <= free) return false;
+    return pages >= LEAF_PAGES_MAX || free <= pages * pageBytes * WASTE_SHARE_MAX;
   }
 
   #endLeaf(): void {
