@@ -1,6 +1,6 @@
 // Maintenance.Snapshot streams this member's state as the file that etcd's tools restore. The file shows one revision, whose view
 // of the state stays open until the call ends. The call does one small step in each turn of the event loop, and none while the
-// client's buffer is full.
+// client's buffer is full. While the member serves other requests, the call rests for most of the time.
 import { sha256 } from '@noble/hashes/sha2.js';
 import { EMPTY_BYTES, type Millis } from '@reknit/base';
 import { encodeSnapshotResponse } from '@reknit/etcd-api';
@@ -25,6 +25,11 @@ const STALLED_AFTER: Millis = 60_000;
 /** The snapshot should hold all acknowledged writes, but is needed most when there is no quorum to confirm that. */
 const BARRIER_WITHIN: Millis = 1000;
 const CALLS_MAX = 8;
+/** Beside other requests the call works for this long, and then rests for a multiple of the time that it has worked. */
+const WORK_MAX: Millis = 0.5;
+const REST_FACTOR = 3;
+/** A stall of the process must not cause a rest of three times its length. */
+const REST_MAX: Millis = 20;
 
 const TOO_MANY: Failure = {
   code: Status.resourceExhausted,
@@ -50,6 +55,8 @@ export function snapshotHandler(member: ApiMember): ServerStreamHandler {
   };
 }
 
+const servedBy = ({ space: { counts } }: Group): number => counts.puts + counts.deletes + counts.ranges + counts.txns;
+
 class SnapshotCall {
   readonly #member: ApiMember;
   readonly #group: Group;
@@ -63,12 +70,16 @@ class SnapshotCall {
   /** It runs while the client's buffer is full. */
   #stall: Timer | undefined;
   #open = true;
+  /** The time spent since the last rest, and the number of requests that the group had served then. */
+  #worked: Millis = 0;
+  #served: number;
 
   constructor(member: ApiMember, group: Group, reply: StreamReply, ended: () => void) {
     this.#member = member;
     this.#group = group;
     this.#reply = reply;
     this.#ended = ended;
+    this.#served = servedBy(group);
   }
 
   begin(context: CallContext): void {
@@ -93,6 +104,10 @@ class SnapshotCall {
   readonly #guardedStep = (): void => {
     if (!this.#open) return;
     if (this.#member.closed) return this.#fail(EtcdErrors.stopped);
+    const { clock } = this.#member.runtime;
+    const rest = this.#takeRest();
+    if (rest > 0) return void clock.after(rest, this.#guardedStep);
+    const begun = clock.now();
     unlessDamaged(
       () => this.#step(),
       (damage) => {
@@ -100,7 +115,18 @@ class SnapshotCall {
         this.#fail(EtcdErrors.damagedHere);
       },
     );
+    this.#worked += clock.now() - begun;
   };
+
+  /** Returns 0 unless a rest is due. */
+  #takeRest(): Millis {
+    if (this.#worked < WORK_MAX) return 0;
+    const served = servedBy(this.#group);
+    const rest = served === this.#served ? 0 : Math.min(REST_FACTOR * this.#worked, REST_MAX);
+    this.#served = served;
+    this.#worked = 0;
+    return rest;
+  }
 
   #step(): void {
     if (this.#file === undefined) return this.#openFile();

@@ -39,6 +39,25 @@ test('the stream counts its remaining bytes down, and ends with the hash', () =>
   expect([remaining, hash.digest('hex')]).toEqual([0, sha256]);
 });
 
+test('a snapshot rests while the member serves other requests, and only then', () => {
+  const timeOf = (writing: boolean): number => {
+    const cluster = filled();
+    const { runtime } = cluster.leader().member;
+    const { counts } = cluster.leader().member.group('default').space;
+    // Computing takes no virtual time, so each piece of the file is given a cost.
+    const now = runtime.clock.now.bind(runtime.clock);
+    const call = beginSnapshot(cluster.leader());
+    vi.spyOn(runtime.clock, 'now').mockImplementation(() => now() + 2 * call.answers.length);
+    if (writing) vi.spyOn(counts, 'puts', 'get').mockImplementation(() => call.answers.length);
+    const begun = cluster.world.now;
+    finishSnapshot(cluster, call);
+    return cluster.world.now - begun;
+  };
+  // A piece costs 2 ms, so each rest takes 6 ms.
+  expect(timeOf(false)).toBeLessThan(6);
+  expect(timeOf(true)).toBeGreaterThan(4 * 6);
+});
+
 test('a slow reader gets the state of the beginning, in spite of deletion, compaction and defragmentation', () => {
   const cluster = filled();
   const closed = closedHistories(cluster);
