@@ -12,7 +12,8 @@ import { killQuietly, Workbench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
 import { S3_CREDENTIALS, startS3 } from '../support/s3-server.js';
 
-const POLL = { interval: 200, timeout: 120_000 };
+/** Most polls start a command, which costs half a second of processor time. */
+const POLL = { interval: 1000, timeout: 120_000 };
 
 let bench: Workbench;
 let port: number;
