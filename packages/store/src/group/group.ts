@@ -222,10 +222,14 @@ export class Group implements Timed {
 
   // 4. Apply and 5. reply
 
-  /** Tells whether this leader's turn only decides one entry, while one client of this member waits. */
+  /**
+   * Tells whether this leader's turn only decides one entry, while one client of this member waits. An entry that can change the
+   * members does not count, because applying it may end a link before the peer has heard of it.
+   */
   decidesLoneWrite({ storing, effects }: BegunTurn): boolean {
     const isOnlyCommit = storing === undefined && effects.commit.length === 1 && effects.control.length === 0;
-    return isOnlyCommit && this.#status.role === 'leader' && this.#writes.waiting === 1;
+    const isPlain = isOnlyCommit && this.name === 'default' && effects.commit[0]!.kind === 'normal';
+    return isPlain && this.#status.role === 'leader' && this.#writes.waiting === 1;
   }
 
   /** The second half of a turn applies the decided entries, which answers their writes, and then releases the reads. */

@@ -138,6 +138,7 @@ export class OutgoingLink {
   }
 
   close(): void {
+    if (this.#held > 0) this.release();
     this.#dialer.stop();
     this.#established?.session.close();
     this.#established = undefined;
