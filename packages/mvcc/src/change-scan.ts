@@ -4,7 +4,7 @@
 // A scan must be used within one turn, because it does not retain its read view. The events that it returns stay valid afterwards.
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
-import type { Entry } from './layer.js';
+import type { Layer } from './layer.js';
 import { mainOfRecord, RECORDS, recordKey, subOfRecord } from './page-keys.js';
 import type { ReadView } from './read-view.js';
 import { checkRecord, type Head, headOfRecord, recordKeyView, recordValueView } from './record-codec.js';
@@ -19,10 +19,10 @@ export class ChangeScan implements Changes {
   readonly #compactRevision: number;
   readonly #pages: IterableIterator<readonly [Uint8Array, Uint8Array]> | undefined;
   /** The oldest layer comes last, so that `pop` yields the next one. */
-  readonly #layers: (readonly Entry[])[];
+  readonly #layers: Layer[];
   readonly #from: number;
   #inPages: boolean;
-  #entries: readonly Entry[] = [];
+  #layer: Layer | undefined;
   #at = 0;
   #key = '';
   #head: Head | undefined;
@@ -39,7 +39,7 @@ export class ChangeScan implements Changes {
       const range = { from: recordKey(from, 0).slice(), to: recordKey(readView.flushedRevision + 1, 0).slice(), verified: true };
       this.#pages = readView.view.range(RECORDS, range);
     }
-    this.#layers = readView.layers.map((layer) => layer.entries);
+    this.#layers = [...readView.layers];
   }
 
   get key(): string {
@@ -95,16 +95,16 @@ export class ChangeScan implements Changes {
   }
 
   #nextInLayers(): boolean {
-    while (this.#at === this.#entries.length) {
-      const entries = this.#layers.pop();
-      if (entries === undefined) return false;
-      this.#entries = entries;
-      this.#at = firstFrom(entries, this.#from);
+    while (this.#layer === undefined || this.#at === this.#layer.size) {
+      const layer = this.#layers.pop();
+      if (layer === undefined) return false;
+      this.#layer = layer;
+      this.#at = layer.firstFrom(this.#from);
     }
-    const entry = this.#entries[this.#at++]!;
-    this.#record = entry.recordView();
+    const entry = this.#layer.entry(this.#at++);
+    this.#record = entry.record;
     this.#head = entry;
-    this.#key = entry.key;
+    this.#key = toBinaryString(recordKeyView(entry.record));
     return true;
   }
 
@@ -123,23 +123,4 @@ export class ChangeScan implements Changes {
     if (before === undefined || before.deleted) return event;
     return { type: event.type, kv: event.kv, prevKv: this.#readView.keyValue(this.#key, before, true) };
   }
-}
-
-/** The place of the first entry at or after `main`; entries are in the order of revisions. */
-function firstFrom(entries: readonly Entry[], main: number): number {
-  let low = 0;
-  let high = entries.length;
-  // Usually only the last few entries are new, so the search starts at the end.
-  for (let step = 1; high - step > 0 && step < 64; step *= 2) {
-    if (entries[high - step]!.main < main) {
-      low = high - step;
-      break;
-    }
-  }
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (entries[middle]!.main < main) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -3,12 +3,21 @@
 // records beyond the stored state are leftovers: readers do not see them, and the next flush removes them.
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
-import type { Entry, Layer } from './layer.js';
+import type { Layer } from './layer.js';
 import type { LongKeys } from './long-keys.js';
 import { type StoredState, stateWrite } from './meta.js';
 import { INDEX, indexKey, isLong, LONG, longIndexKey, mainOfRecord, RECORDS, recordKey, subOfRecord } from './page-keys.js';
 import type { PagesView, PageWrite } from './pages.js';
-import { checkRecord, encodeIndexValue, recordKeyView } from './record-codec.js';
+import { checkRecord, encodeIndexValue, type Head, recordKeyView } from './record-codec.js';
+
+const FLUSH_BYTES_MIN = 8 * 1024 * 1024;
+/** Two layers of this size stay below the overlay's limit. */
+const FLUSH_BYTES_MAX = 28 * 1024 * 1024;
+const FLUSH_BYTES_PER_KEY = 32;
+
+/** Each touched page of the index is rewritten whole. So a larger index waits for more versions, which then share its pages. */
+export const flushBytesFor = (keys: number): number =>
+  Math.min(Math.max(keys * FLUSH_BYTES_PER_KEY, FLUSH_BYTES_MIN), FLUSH_BYTES_MAX);
 
 export interface FlushParts {
   readonly leftovers: readonly PageWrite[];
@@ -21,21 +30,22 @@ export interface FlushParts {
 
 export function* flushWrites(parts: FlushParts): Generator<PageWrite> {
   yield* parts.leftovers;
-  for (const entry of parts.layer.entries) {
-    yield { table: RECORDS, key: recordKey(entry.main, entry.sub), value: entry.recordView() };
+  const { layer } = parts;
+  for (let number = 0; number < layer.size; number++) {
+    yield { table: RECORDS, key: recordKey(layer.mainOf(number), layer.subOf(number)), value: layer.recordOf(number) };
   }
-  for (const cursor = parts.layer.cursor(''); cursor.key !== undefined; cursor.advance()) {
-    for (let entry = parts.layer.newest(cursor.key); entry !== undefined; entry = entry.older) {
-      yield indexWrite(entry, parts.longKeys, parts.salt);
+  for (const [key, newest] of layer.keys('')) {
+    for (let number: number | undefined = newest; number !== undefined; number = layer.olderThan(number)) {
+      yield indexWrite(key, layer.entry(number), parts);
     }
   }
   yield* parts.leases;
   yield stateWrite(parts.state, parts.salt);
 }
 
-function indexWrite(entry: Entry, longKeys: LongKeys, salt: number): PageWrite {
-  const key = indexPlace(entry.key, entry.main, entry.sub, longKeys);
-  return { table: isLong(entry.key) ? LONG : INDEX, key, value: encodeIndexValue(key, entry, salt) };
+function indexWrite(key: string, head: Head, { longKeys, salt }: FlushParts): PageWrite {
+  const at = indexPlace(key, head.main, head.sub, longKeys);
+  return { table: isLong(key) ? LONG : INDEX, key: at, value: encodeIndexValue(at, head, salt) };
 }
 
 /** Returns a view of scratch space. */

@@ -9,6 +9,8 @@ import { INDEX, indexCeiling, isLong, keyOfIndex } from './page-keys.js';
 import type { ReadView } from './read-view.js';
 
 const MISSES_BEFORE_START = 1024;
+/** The keys of the layers are added at once, so the start waits while they hold more versions than this. */
+const LAYER_VERSIONS_MAX = 20_000;
 const MISSES_PER_STEP = 64;
 /** About half a millisecond of work. */
 const ENTRIES_PER_STEP = 256;
@@ -61,8 +63,9 @@ export class KeyFilter {
 
   /** A key in a layer may be flushed to a place that the scan has passed, so these are added first. */
   #start(readView: ReadView): void {
+    if (readView.layers.reduce((sum, { size }) => sum + size, 0) > LAYER_VERSIONS_MAX) return;
     this.#phase = { kind: 'scanning', passed: undefined };
-    for (const layer of readView.layers) for (const { key, older } of layer.entries) if (older === undefined) this.#add(key);
+    for (const layer of readView.layers) for (const [key] of layer.keys('')) this.#add(key);
   }
 
   /** Damage elsewhere must not fail this put. The scrubber reports it, and so does a read that meets it. */

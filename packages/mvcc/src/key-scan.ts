@@ -81,27 +81,25 @@ export class KeyScan {
 
 class LayerSource implements KeySource {
   readonly #layer: Layer;
-  readonly #cursor: SortedCursor<true>;
+  readonly #keys: Iterator<readonly [string, number], undefined>;
   readonly #to: string | undefined;
   readonly #revision: number;
+  key: string | undefined;
 
   constructor(layer: Layer, interval: KeyInterval, revision: number) {
     this.#layer = layer;
-    this.#cursor = layer.cursor(interval.from);
+    this.#keys = layer.keys(interval.from);
     this.#to = interval.to;
     this.#revision = revision;
-  }
-
-  get key(): string | undefined {
-    return within(this.#cursor.key, this.#to);
+    this.advance();
   }
 
   head(): Head | undefined {
-    return this.#layer.newestAt(this.#cursor.key!, this.#revision);
+    return this.#layer.newestAt(this.key!, this.#revision);
   }
 
   advance(): void {
-    this.#cursor.advance();
+    this.key = within(this.#keys.next().value?.[0], this.#to);
   }
 
   close(): void {}

@@ -6,7 +6,7 @@ import { assert, crc32c, FIRST_LEVEL, formatAt, utf8Encode } from '@reknit/base'
 import { ChangeScan } from './change-scan.js';
 import { CompactionJob } from './compaction-job.js';
 import { DeletionJob } from './deletion-job.js';
-import { flushWrites, leftoverRemovals } from './flush.js';
+import { flushBytesFor, flushWrites, leftoverRemovals } from './flush.js';
 import { HashJob } from './hash-job.js';
 import { historyOf } from './history.js';
 import { select } from './interval.js';
@@ -56,7 +56,6 @@ import type {
 import { Writer } from './writer.js';
 
 const OVERLAY_BYTES_MAX = 64 * 1024 * 1024;
-const FLUSH_BYTES = 8 * 1024 * 1024;
 const REPLACED = 'a snapshot from another member is replacing the state, which also defragments it';
 /** The usual answer is allocated only once. */
 const PUT_DONE: Outcome<PutResult> = { ok: true, value: { prevKv: undefined } };
@@ -69,7 +68,7 @@ class PagedKeySpace implements KeySpace {
   readonly #home: PagesHome;
   readonly #salt: number;
   readonly #overlayBytesMax: number;
-  readonly #flushBytes: number;
+  readonly #flushBytes: () => number;
   readonly #level: () => number;
   #pages: RewritablePages;
   #install: SnapshotInstall | undefined;
@@ -97,7 +96,7 @@ class PagedKeySpace implements KeySpace {
     this.#home = home;
     this.#salt = crc32c(utf8Encode(options.keyspace ?? ''));
     this.#overlayBytesMax = options.overlayBytesMax ?? OVERLAY_BYTES_MAX;
-    this.#flushBytes = options.flushBytes ?? FLUSH_BYTES;
+    this.#flushBytes = () => options.flushBytes ?? flushBytesFor(this.#keys);
     this.#level = options.level ?? (() => FIRST_LEVEL);
     this.#pages = new RewritablePages(home.openCurrent());
     const view = this.#pages.view();
@@ -141,7 +140,7 @@ class PagedKeySpace implements KeySpace {
 
   get flushDue(): boolean {
     if (this.#frozen !== undefined) return false;
-    return this.#unflushedBytes() >= this.#flushBytes || this.#compactRevision > this.#stored.compactRevision;
+    return this.#unflushedBytes() >= this.#flushBytes() || this.#compactRevision > this.#stored.compactRevision;
   }
 
   get overlayFull(): boolean {
@@ -331,7 +330,7 @@ class PagedKeySpace implements KeySpace {
     };
     // A flush may take its time unless a compaction waits for it or the next flush is already due.
     const routine = this.#compactRevision === this.#stored.compactRevision;
-    pages.write(flushWrites(parts), flushed, () => routine && this.#unflushedBytes() < this.#flushBytes);
+    pages.write(flushWrites(parts), flushed, () => routine && this.#unflushedBytes() < this.#flushBytes());
   }
 
   changesFrom(revision: number): ChangeScan {

@@ -1,67 +1,54 @@
 // Holds recent revisions in memory. Each version is written once, in the format of its durable record, into a slab that never
-// changes afterwards. Reads return views of the slab, and a flush writes it as it is.
+// changes afterwards. Reads return views of the slab, and a flush writes it as it is. A version is an object only while it is read,
+// because objects that live for seconds are what the garbage collector spends its time on.
 //
 // A layer only grows, and each version carries its revision. A reader that keeps to the revision at which it began therefore sees
 // an unchanging state while the layer is being written.
-import { CRC_BYTES, type Head, RECORD_HEADER_BYTES, type RecordSpace, recordBytes, writeRecord } from './record-codec.js';
-import { type SortedCursor, SortedMap } from './sorted-map.js';
+import { PackedKeyMap } from './packed-key-map.js';
+import { type Head, headOfRecord, type RecordSpace, recordBytes, writeRecord } from './record-codec.js';
 
 const SLAB_BYTES_MIN = 16 * 1024;
 const SLAB_BYTES_MAX = 1024 * 1024;
-/** The memory that an entry takes besides its record: the object, its key as a string, and its slots in map, list and index. */
-const ENTRY_OVERHEAD_BYTES = 250;
-/** New keys are sorted in batches, which is faster than one by one. The limit also bounds the sorting that a range may have to do. */
-const UNORDERED_MAX = 256;
+/** A version takes about this much besides its record and a copy of its key, both here and in the pages. */
+const VERSION_OVERHEAD_BYTES = 100;
+
+/** The row of a version says where its record is. `older` is the number of the key's version before it in this layer. */
+const Row = { main: 0, sub: 1, slab: 2, at: 3, length: 4, older: 5 } as const;
+const ROW_NUMBERS = 6;
+const ROWS_AT_FIRST = 64;
+const NONE = -1;
 
 export class Entry implements Head {
-  readonly key: string;
   readonly main: number;
   readonly sub: number;
   readonly create: number;
   readonly version: number;
   readonly lease: bigint;
   readonly deleted: boolean;
-  /** The version before this one, when it is in the same layer. */
-  readonly older: Entry | undefined;
-  #slab: Uint8Array = NO_SLAB;
-  #at = 0;
-  #length = 0;
+  /** These bytes never change. */
+  readonly record: Uint8Array;
 
-  constructor(key: string, head: Head, older: Entry | undefined) {
-    this.key = key;
-    this.main = head.main;
-    this.sub = head.sub;
+  constructor(main: number, sub: number, record: Uint8Array) {
+    const head = headOfRecord(main, sub, record);
+    this.main = main;
+    this.sub = sub;
     this.create = head.create;
     this.version = head.version;
     this.lease = head.lease;
     this.deleted = head.deleted;
-    this.older = older;
-  }
-
-  place(slab: Uint8Array, at: number, length: number): void {
-    this.#slab = slab;
-    this.#at = at;
-    this.#length = length;
-  }
-
-  recordView(): Uint8Array {
-    return this.#slab.subarray(this.#at, this.#at + this.#length);
-  }
-
-  valueView(): Uint8Array {
-    return this.#slab.subarray(this.#at + RECORD_HEADER_BYTES + this.key.length, this.#at + this.#length - CRC_BYTES);
+    this.record = record;
   }
 }
 
 const NO_SLAB = new Uint8Array(0);
 
+/** Versions are numbered from 0, in the order of their revisions. */
 export class Layer {
   readonly #salt: number;
-  readonly #newest = new Map<string, Entry>();
-  readonly #entries: Entry[] = [];
-  readonly #order = new SortedMap<true>();
-  /** Keys that are in `#newest` and not yet in `#order`. */
-  readonly #unordered: string[] = [];
+  readonly #newest = new PackedKeyMap();
+  readonly #slabs: ArrayBufferLike[] = [];
+  #rows = new Float64Array(ROWS_AT_FIRST * ROW_NUMBERS);
+  #size = 0;
   #slab: RecordSpace = { bytes: NO_SLAB, view: new DataView(NO_SLAB.buffer) };
   #slabUsed = 0;
   #bytes = 0;
@@ -74,54 +61,86 @@ export class Layer {
     return this.#bytes;
   }
 
-  /** The entries in revision order. */
-  get entries(): readonly Entry[] {
-    return this.#entries;
+  /** The number of versions. */
+  get size(): number {
+    return this.#size;
   }
 
-  newest(key: string): Entry | undefined {
-    return this.#newest.get(key);
+  mainOf(number: number): number {
+    return this.#rows[number * ROW_NUMBERS + Row.main]!;
+  }
+
+  subOf(number: number): number {
+    return this.#rows[number * ROW_NUMBERS + Row.sub]!;
+  }
+
+  recordOf(number: number): Uint8Array {
+    const rows = this.#rows;
+    const row = number * ROW_NUMBERS;
+    return new Uint8Array(this.#slabs[rows[row + Row.slab]! | 0]!, rows[row + Row.at]! | 0, rows[row + Row.length]! | 0);
+  }
+
+  entry(number: number): Entry {
+    return new Entry(this.mainOf(number), this.subOf(number), this.recordOf(number));
+  }
+
+  /** Returns the version of the same key before this one, if it is in this layer. */
+  olderThan(number: number): number | undefined {
+    const older = this.#rows[number * ROW_NUMBERS + Row.older]! | 0;
+    return older === NONE ? undefined : older;
   }
 
   newestAt(key: string, revision: number): Entry | undefined {
-    let entry = this.#newest.get(key);
-    while (entry !== undefined && entry.main > revision) entry = entry.older;
-    return entry;
+    let number = this.#newest.get(key);
+    while (number !== undefined && this.mainOf(number) > revision) number = this.olderThan(number);
+    return number === undefined ? undefined : this.entry(number);
   }
 
-  cursor(from: string): SortedCursor<true> {
-    this.#arrange();
-    return this.#order.cursor(from);
+  /** Yields the keys at or after `from` in order, each with the number of its newest version. */
+  keys(from: string): Generator<readonly [key: string, newest: number], undefined> {
+    return this.#newest.entries(from);
+  }
+
+  /** Returns the number of the first version at or after this revision, or `size`. */
+  firstFrom(main: number): number {
+    let low = 0;
+    let high = this.#size;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.mainOf(middle) < main) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   add(key: string, head: Head, value: Uint8Array): void {
-    const older = this.#newest.get(key);
-    if (older === undefined && this.#unordered.push(key) === UNORDERED_MAX) this.#arrange();
-    const entry = new Entry(key, head, older);
-    this.#store(entry, value);
-    this.#newest.set(key, entry);
-    this.#entries.push(entry);
-  }
-
-  #arrange(): void {
-    for (const key of this.#unordered.sort()) this.#order.set(key, true);
-    this.#unordered.length = 0;
-  }
-
-  #store(entry: Entry, value: Uint8Array): void {
-    const length = recordBytes(entry.key.length, value.length);
+    const length = recordBytes(key.length, value.length);
     if (length > this.#slab.bytes.length - this.#slabUsed) this.#newSlab(length);
-    const at = this.#slabUsed;
-    writeRecord(this.#slab, at, entry, entry.key, value, this.#salt);
-    entry.place(this.#slab.bytes, at, length);
+    writeRecord(this.#slab, this.#slabUsed, head, key, value, this.#salt);
+    const row = this.#size * ROW_NUMBERS;
+    if (row === this.#rows.length) this.#growRows();
+    const rows = this.#rows;
+    rows[row + Row.main] = head.main;
+    rows[row + Row.sub] = head.sub;
+    rows[row + Row.slab] = this.#slabs.length - 1;
+    rows[row + Row.at] = this.#slabUsed;
+    rows[row + Row.length] = length;
+    rows[row + Row.older] = this.#newest.set(key, this.#size++) ?? NONE;
     this.#slabUsed += length;
-    this.#bytes += length + entry.key.length + ENTRY_OVERHEAD_BYTES;
+    this.#bytes += length + key.length + VERSION_OVERHEAD_BYTES;
+  }
+
+  #growRows(): void {
+    const rows = new Float64Array(2 * this.#rows.length);
+    rows.set(this.#rows);
+    this.#rows = rows;
   }
 
   #newSlab(bytesMin: number): void {
     const doubled = Math.min(Math.max(this.#slab.bytes.length * 2, SLAB_BYTES_MIN), SLAB_BYTES_MAX);
     const bytes = new Uint8Array(Math.max(doubled, bytesMin));
     this.#slab = { bytes, view: new DataView(bytes.buffer) };
+    this.#slabs.push(bytes.buffer);
     this.#slabUsed = 0;
   }
 }

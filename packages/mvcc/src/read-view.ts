@@ -1,7 +1,7 @@
 // A consistent read view of a keyspace: a view of the pages at the flushed revision, and the layers above it. A job that uses it
 // over several turns retains it. The view of the pages is closed when the last user has released it.
 import { assert, fromBinaryString } from '@reknit/base';
-import { copyOf } from './copy.js';
+import { sharedCopyOf } from './copy.js';
 import { CorruptRecordError } from './errors.js';
 import { Entry, type Layer } from './layer.js';
 import type { LongKeys } from './long-keys.js';
@@ -83,14 +83,14 @@ export class ReadView {
     return entry === undefined ? undefined : decodeIndexEntry(key, entry[0], entry[1], this.salt);
   }
 
-  /** Returns a copy, or a view of bytes that never change. */
+  /** The bytes never change, and may share their buffer with others. */
   value(key: string, head: Head): Uint8Array {
-    return head instanceof Entry ? head.valueView() : copyOf(recordValueView(this.record(key, head)));
+    return head instanceof Entry ? recordValueView(head.record) : sharedCopyOf(recordValueView(this.record(key, head)));
   }
 
   /** The whole record, checked; borrowed until the next read. */
   record(key: string, head: Head): Uint8Array {
-    if (head instanceof Entry) return head.recordView();
+    if (head instanceof Entry) return head.record;
     const record = this.view.get(RECORDS, recordKey(head.main, head.sub));
     if (record === undefined) throw missing(head, 'a record that the index names is missing');
     checkRecord(head.main, head.sub, record, this.salt);

@@ -95,8 +95,9 @@ export class RecordScan {
     const entry = next.value;
     this.#main = entry.main;
     this.#sub = entry.sub;
-    this.#record = entry.recordView();
-    return entry.main >= this.#compactRevision || this.#survives(entry.key, entry.deleted) ? 'visible' : 'skipped';
+    this.#record = entry.record;
+    if (entry.main >= this.#compactRevision) return 'visible';
+    return this.#survives(toBinaryString(recordKeyView(entry.record)), entry.deleted) ? 'visible' : 'skipped';
   }
 
   #survives(key: string, deleted: boolean): boolean {
@@ -111,5 +112,5 @@ const NO_RECORD = new Uint8Array(0);
 
 /** Starts with the oldest layer. Entries that are appended meanwhile are yielded too; they lie above every requested revision. */
 function* entriesOf(readView: ReadView): Generator<Entry> {
-  for (const layer of readView.layers.toReversed()) yield* layer.entries;
+  for (const layer of readView.layers.toReversed()) for (let number = 0; number < layer.size; number++) yield layer.entry(number);
 }

@@ -246,8 +246,8 @@ export interface KeySpaceOptions {
   /** Memory for versions that are not flushed yet, beyond which `overlayFull` holds. Default 64 MiB. */
   readonly overlayBytesMax?: number;
   /**
-   * The overlay size at which `flushDue` becomes true. A larger one means fewer, longer flushes and a longer replay. Default 8
-   * MiB.
+   * The overlay size at which `flushDue` becomes true. A larger one means fewer, longer flushes and a longer replay. By default it
+   * grows with the number of keys, from 8 to 28 MiB.
    */
   readonly flushBytes?: number;
   /** Returns the cluster's level, which decides the format of a flush. The default is the first level. */
