@@ -104,7 +104,8 @@ export class CompactionJob implements Job<true> {
 
   #scanSome(readView: ReadView): void {
     const range = { from: copyOf(this.#from), to: copyOf(recordKey(this.#target.to + 1, 0)) };
-    const records = readView.view.range(RECORDS, { ...range, verified: true });
+    // A flush that `direct` may show early adds only later records.
+    const records = readView.view.range(RECORDS, { ...range, verified: true, direct: true });
     try {
       for (let left = RECORDS_PER_STEP; left > 0; left--) {
         const next = records.next();
@@ -177,7 +178,7 @@ export class CompactionJob implements Job<true> {
   #indexFrom(readView: ReadView, key: string, main: number, sub: number): Uint8Array | undefined {
     const from = place(readView, key, main, sub);
     if (from === undefined) return undefined;
-    const entry = readView.view.first(tableOf(key), { from });
+    const entry = readView.view.first(tableOf(key), { from, keysOnly: true });
     return entry !== undefined && isSameKey(entry[0], from) ? entry[0] : undefined;
   }
 }

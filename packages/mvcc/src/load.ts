@@ -2,7 +2,7 @@
 //
 //   1. The records are written in the order in which they come. Their index entries follow in sorted runs.
 //   2. One pass over the index finds the newest version of each key, counts the keys, and attaches them to their leases.
-//   3. The state record comes last.
+//   3. The state record comes last, and then the new generation becomes current.
 //
 // Superseded versions at or below the compact revision are left to the next physical compaction.
 import { assert, crc32c, FIRST_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
@@ -62,7 +62,8 @@ const SLAB_BYTES = 1024 * 1024;
 
 /** A key whose newest version names a lease that is not among the source's leases is loaded without a lease. */
 export function loadKeySpace(home: PagesHome, source: LoadSource, done: (outcome: LoadOutcome) => void): void {
-  const pages = home.openCurrent();
+  home.openCurrent().close();
+  const pages = home.create();
   const loader = new Loader(source);
   const end = (outcome: LoadOutcome): void => {
     pages.close();
@@ -81,7 +82,9 @@ export function loadKeySpace(home: PagesHome, source: LoadSource, done: (outcome
     } catch (cause) {
       return failed(cause);
     }
-    end({ ok: true, keys: loader.keys, versions: loader.versions });
+    home.promote((error) =>
+      error === undefined ? end({ ok: true, keys: loader.keys, versions: loader.versions }) : failed(error),
+    );
   };
   writeNext(undefined);
 }
@@ -146,7 +149,7 @@ class Loader {
     const batch: PageWrite[] = [];
     let newest: Uint8Array | undefined;
     let visited = 0;
-    for (const [at, value] of view.range(table, {})) {
+    for (const [at, value] of view.range(table, { verified: true, direct: true })) {
       if (newest === undefined || !isSameKey(newest, at)) {
         newest = copyOf(at);
         const head = headOfRecord(mainOfIndex(at), subOfIndex(at), value);

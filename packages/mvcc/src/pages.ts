@@ -24,6 +24,8 @@ export interface PageRange {
    * a batch that was being written when the view was opened.
    */
   readonly direct?: boolean;
+  /** `first` may then return an empty value. */
+  readonly keysOnly?: boolean;
 }
 
 /** A consistent view, unmoved by later writes, until it is closed. A read that meets a damaged page throws CorruptRecordError. */
@@ -58,7 +60,10 @@ export interface PagesHome {
   openCurrent(): Pages;
   /** Durably replaces unusable pages with an empty generation. The old pages are kept under a name that is never opened. */
   setAside(): void;
-  /** Creates an empty generation beside the current one, after removing the leftovers of an unfinished one. */
+  /**
+   * Creates an empty generation beside the current one, after removing the leftovers of an unfinished one. If a write to it fails,
+   * more than a prefix may be left, so it must not be promoted then.
+   */
   create(): Pages;
   /** Makes the created generation the current one, atomically and durably, and drops the old. */
   promote(done: (error: Error | undefined) => void): void;

@@ -19,9 +19,12 @@ const KEY_AT = 8;
 
 interface Chunk {
   readonly bytes: Uint8Array;
+  readonly view: DataView;
   /** Where the entries begin, in their order. */
   readonly offsets: Uint16Array;
   taken: number;
+  /** The offset of the next entry. */
+  next: number;
 }
 
 export class SortedWrites {
@@ -84,8 +87,9 @@ export class SortedWrites {
 
   #seal(): void {
     const bytes = this.#open;
-    const offsets = this.#offsets.sort((left, right) => compareEntries(bytes, left, bytes, right));
-    if (offsets.length > 0) this.#chunks.push({ bytes, offsets: new Uint16Array(offsets), taken: 0 });
+    const view = new DataView(bytes.buffer);
+    const offsets = this.#offsets.sort((left, right) => compareEntries(view, left, view, right));
+    if (offsets.length > 0) this.#chunks.push({ bytes, view, offsets: new Uint16Array(offsets), taken: 0, next: offsets[0]! });
     this.#offsets = [];
     this.#used = 0;
   }
@@ -94,7 +98,8 @@ export class SortedWrites {
     const heap = this.#chunks;
     const chunk = heap[0]!;
     const { bytes, offsets } = chunk;
-    const at = offsets[chunk.taken++]!;
+    const at = chunk.next;
+    chunk.next = ++chunk.taken < offsets.length ? offsets[chunk.taken]! : 0;
     const moved = chunk.taken < offsets.length ? chunk : heap.pop()!;
     if (heap.length > 0) siftDown(heap, moved);
     this.#size--;
@@ -104,29 +109,33 @@ export class SortedWrites {
   }
 }
 
-/** Puts `chunk` in the place of the heap's first. */
+/** Puts `chunk` in the place of the heap's first. It mostly belongs near the leaves, so searching from there saves half the comparisons. */
 function siftDown(heap: Chunk[], chunk: Chunk): void {
   let at = 0;
   for (let child = 1; child < heap.length; child = 2 * at + 1) {
     if (child + 1 < heap.length && compareNext(heap[child + 1]!, heap[child]!) < 0) child++;
-    if (compareNext(chunk, heap[child]!) <= 0) break;
     heap[at] = heap[child]!;
     at = child;
+  }
+  for (let parent = (at - 1) >> 1; at > 0 && compareNext(chunk, heap[parent]!) < 0; parent = (at - 1) >> 1) {
+    heap[at] = heap[parent]!;
+    at = parent;
   }
   heap[at] = chunk;
 }
 
 const endOfKey = (bytes: Uint8Array, at: number): number => at + KEY_AT + ((bytes[at]! << 8) | bytes[at + 1]!);
 
-const compareNext = (left: Chunk, right: Chunk): number =>
-  compareEntries(left.bytes, left.offsets[left.taken]!, right.bytes, right.offsets[right.taken]!);
+const compareNext = (left: Chunk, right: Chunk): number => compareEntries(left.view, left.next, right.view, right.next);
 
-function compareEntries(left: Uint8Array, leftAt: number, right: Uint8Array, rightAt: number): number {
-  const leftLength = endOfKey(left, leftAt) - leftAt;
-  const rightLength = endOfKey(right, rightAt) - rightAt;
-  const shorter = Math.min(leftLength, rightLength);
-  for (let at = PHASE_AT; at < shorter; at++) {
-    const difference = left[leftAt + at]! - right[rightAt + at]!;
+function compareEntries(left: DataView, leftAt: number, right: DataView, rightAt: number): number {
+  const leftLength = left.getUint16(leftAt);
+  const rightLength = right.getUint16(rightAt);
+  const end = KEY_AT + Math.min(leftLength, rightLength);
+  let at = PHASE_AT;
+  while (at + 4 <= end && left.getInt32(leftAt + at) === right.getInt32(rightAt + at)) at += 4;
+  for (; at < end; at++) {
+    const difference = left.getUint8(leftAt + at) - right.getUint8(rightAt + at);
     if (difference !== 0) return difference;
   }
   return leftLength - rightLength;

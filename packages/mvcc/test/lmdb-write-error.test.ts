@@ -13,6 +13,7 @@ const PROGRAM = `
   const write = (pages, rows) => new Promise((done) => pages.write(rows, (error) => done(error?.message ?? 'written')));
   const current = home.openCurrent();
   const copy = home.create();
+  if (process.argv[2] === 'promoted') await new Promise((done) => home.promote(done));
   const empty = copy.sizeBytes().inUse;
   const large = write(copy, [row(1, 4e6)]);
   const later = [];
@@ -25,12 +26,21 @@ const PROGRAM = `
   current.close();
 `;
 
-test('a refused write is answered with its cause, nothing is written behind it, and other generations go on', () => {
+const FAILED = expect.stringMatching(/^the pages cannot be written \(.*(too large|Input\/output error).*\); check the disk/);
+
+function writeBeyondLimit(generation: 'staged' | 'promoted') {
   const directory = mkdtempSync(join(tmpdir(), 'reknit-write-error-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const command = [process.execPath, '--input-type=module', '-e', PROGRAM, directory];
+  const command = [process.execPath, '--input-type=module', '-e', PROGRAM, directory, generation];
   const { status, stdout, stderr } = spawnSync('sh', ['-c', 'ulimit -f 2000; exec "$@"', 'sh', ...command], { encoding: 'utf8' });
   expect(status, stderr).toBe(0);
-  const failed = expect.stringMatching(/^the pages cannot be written \(.*(too large|Input\/output error).*\); check the disk/);
-  expect(JSON.parse(stdout)).toEqual({ large: failed, later: [failed], grown: 0, current: 'written' });
+  return JSON.parse(stdout);
+}
+
+test('a refused write is answered with its cause, nothing is written behind it, and other generations go on', () => {
+  expect(writeBeyondLimit('promoted')).toEqual({ large: FAILED, later: [FAILED], grown: 0, current: 'written' });
+});
+
+test('in a staged generation every write behind a refused one fails, although they are handed over together', () => {
+  expect(writeBeyondLimit('staged')).toMatchObject({ large: FAILED, later: [FAILED], current: 'written' });
 });

@@ -46,6 +46,7 @@ class Home implements PagesHome {
   #current = 0;
   /** The highest generation ever opened here: a number is not used twice while its file may still be open. */
   #newest = 0;
+  #created: LmdbPages | undefined;
 
   constructor(options: LmdbPagesHomeOptions) {
     this.#directory = options.directory;
@@ -78,7 +79,9 @@ class Home implements PagesHome {
   create(): Pages {
     this.#removeOthers();
     this.#newest++;
-    return this.#open(this.#newest);
+    this.#created = this.#open(this.#newest);
+    this.#created.staged = true;
+    return this.#created;
   }
 
   promote(done: (error: Error | undefined) => void): void {
@@ -101,6 +104,7 @@ class Home implements PagesHome {
     }
     this.#replaceCurrent();
     this.#current = this.#newest;
+    if (this.#created !== undefined) this.#created.staged = false;
     this.#tryRemoveOthers();
     return undefined;
   }
@@ -144,7 +148,7 @@ class Home implements PagesHome {
     return ` (nothing else was lost? then  echo ${only.slice('pages-'.length)} > ${join(this.#directory, CURRENT)}  names it again)`;
   }
 
-  #open(generation: number): Pages {
+  #open(generation: number): LmdbPages {
     const path = this.#pathOf(generation);
     const damage = existsSync(path) ? findDamage(path, this.#salt) : undefined;
     if (damage !== undefined) throw new DamagedStateError(`${path} is damaged: ${damage}`);

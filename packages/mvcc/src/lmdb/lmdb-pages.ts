@@ -3,14 +3,16 @@
 //
 // A large batch therefore reaches the disk as several transactions, in order: that is the prefix which `Pages.write`
 // allows a crash to leave. lmdb commits a transaction even if the one before it failed, which would leave a hole. So only one is
-// under way at a time, and the slices for the next one are gathered meanwhile.
+// under way at a time, and the slices for the next one are gathered meanwhile. A *staged* generation is dropped whole after a failure,
+// so its slices are handed over at once, and lmdb commits as many together as arrive during one sync.
 //
 // LMDB itself has no checksums; the records above carry theirs.
-import { type Database, open, type RootDatabase } from 'lmdb';
+import { open, type RootDatabase } from 'lmdb';
 import { copyOf } from '../copy.js';
 import { CorruptRecordError } from '../errors.js';
 import { TABLES } from '../page-keys.js';
 import type { Pages, PagesView, PageWrite } from '../pages.js';
+import { type Table, TableWriter } from './lmdb-table.js';
 import { LmdbView, unreadableView } from './lmdb-view.js';
 import { PageGuard, type Roots } from './page-guard.js';
 
@@ -20,11 +22,11 @@ const HASTY: Pace = { writes: 500, bytes: 1024 * 1024, pause: undefined };
 const LEISURELY: Pace = { writes: 125, bytes: 256 * 1024, pause: 10 };
 /** This bounds what waits in memory beyond the batches themselves, and the time for handing one transaction over. */
 const SLICES_GATHERED_MAX = 3;
+/** A staged generation may have this many hand-overs in memory, of mostly one slice each. */
+const STAGED_HAND_OVERS_MAX = 48;
 /** lmdb names the cause of a failed commit in a later callback, and for a few error numbers never. */
 const CAUSE_WITHIN_MS = 1000;
 const READERS_MAX = 1000;
-
-export type Table = Database<Uint8Array, Uint8Array>;
 
 interface Pace {
   readonly writes: number;
@@ -45,16 +47,25 @@ interface Slice {
   readonly ends: QueuedBatch | undefined;
 }
 
+interface HandOver {
+  readonly slices: readonly Slice[];
+  outcome: { readonly error: Error | undefined } | undefined;
+}
+
 export class LmdbPages implements Pages {
+  /** Nothing is read from a staged generation unless all its writes succeed. */
+  staged = false;
   readonly #env: RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables = new Map<string, Table>();
+  readonly #writers = new Map<string, TableWriter>();
   readonly #queue: QueuedBatch[] = [];
   readonly #guard: PageGuard;
   /** Taken from the roots of the last view; undefined after a write. */
   #size: ReturnType<Pages['sizeBytes']> | undefined;
   #pumpDue = false;
   #gathered: Slice[] = [];
-  #committing = false;
+  /** The oldest comes first. */
+  readonly #handOvers: HandOver[] = [];
   #unfinishedBatches = 0;
   #views = 0;
   #failure: Error | undefined;
@@ -74,6 +85,11 @@ export class LmdbPages implements Pages {
       ...encoding,
     });
     for (const name of TABLES) this.#tables.set(name, this.#env.openDB({ name, ...encoding }));
+    const refused = (): void => {
+      this.#failure ??= new Error(`${path} holds a key that was not written to it`);
+    };
+    for (const [name, table] of this.#tables) this.#writers.set(name, new TableWriter(table, refused));
+    this.#env.resetReadTxn();
     this.#guard = new PageGuard(path, salt);
   }
 
@@ -168,39 +184,42 @@ export class LmdbPages implements Pages {
     }
   }
 
-  /** Hands the gathered slices to lmdb as one transaction. */
+  /** Hands the gathered slices to lmdb, which writes them in one transaction. */
   #commit(): void {
-    if (this.#committing || this.#gathered.length === 0) return;
-    const slices = this.#gathered;
+    if (this.#handOvers.length >= (this.staged ? STAGED_HAND_OVERS_MAX : 1) || this.#gathered.length === 0) return;
+    const handOver: HandOver = { slices: this.#gathered, outcome: undefined };
     this.#gathered = [];
-    this.#committing = true;
+    this.#handOvers.push(handOver);
     this.#failure ??= this.#guard.headDamage();
-    if (this.#failure !== undefined) return this.#settled(slices, undefined);
+    if (this.#failure !== undefined) return this.#settled(handOver, undefined);
     // lmdb's batch must not be left by an exception.
     const written = this.#env.batch(() =>
       this.#attempt(() => {
-        for (const { writes } of slices) for (const write of writes) this.#submit(write);
+        // The slices are emptied, so that the writes do not outlive a scavenge while the disk works.
+        for (const { writes } of handOver.slices) for (const write of writes.splice(0)) this.#submit(write);
       }),
     );
     written.then(
-      () => this.#settled(slices, undefined),
-      (error: Error) => explain(error, (explained) => this.#settled(slices, explained)),
+      () => queueMicrotask(() => this.#settled(handOver, undefined)),
+      (error: Error) => explain(error, (explained) => this.#settled(handOver, explained)),
     );
   }
 
-  /** Inside a batch, the promise of a single write is always fulfilled. */
-  #submit(write: PageWrite): void {
-    const table = this.#tables.get(write.table);
-    if (table === undefined) throw new Error(`no table ${write.table}`);
-    if (write.value === undefined) void table.remove(write.key);
-    else void table.put(write.key, write.value);
+  #submit({ table, key, value }: PageWrite): void {
+    const writer = this.#writers.get(table);
+    if (writer === undefined) throw new Error(`no table ${table}`);
+    writer.write(key, value);
   }
 
-  #settled(slices: readonly Slice[], error: Error | undefined): void {
-    this.#committing = false;
+  /** Outcomes are taken in order, so that no batch succeeds while the failure of an earlier one is still being explained. */
+  #settled(handOver: HandOver, error: Error | undefined): void {
+    handOver.outcome = { error };
     this.#size = undefined;
-    this.#failure ??= error;
-    for (const { ends } of slices) if (ends !== undefined) this.#finish(ends, this.#failure);
+    for (let first = this.#handOvers[0]; first?.outcome !== undefined; first = this.#handOvers[0]) {
+      this.#handOvers.shift();
+      this.#failure ??= first.outcome.error;
+      for (const { ends } of first.slices) if (ends !== undefined) this.#finish(ends, this.#failure);
+    }
     this.#commit();
     this.#pumpSoon();
   }

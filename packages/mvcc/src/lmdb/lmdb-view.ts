@@ -1,13 +1,15 @@
-// A view is one LMDB read transaction. Two things keep a read cheap: the object that seeks is made once a table and used
-// again with another start, and a value that `get` finds is handed out as a view of lmdb's own buffer.
-import type { Database, Transaction } from 'lmdb';
+// A view is one LMDB read transaction. Two things keep a read cheap: the cursor that seeks is made once a table and used
+// again, and a value that `get` finds is handed out as a view of lmdb's own buffer.
+import { assert, EMPTY_BYTES } from '@reknit/base';
+import type { Transaction } from 'lmdb';
 import type { PageRange, PagesView } from '../pages.js';
+import { LmdbCursor } from './lmdb-cursor.js';
+import type { Table } from './lmdb-table.js';
 import type { PageGuard, Roots } from './page-guard.js';
 
 /** A range that has given so many entries is a scan: its pages are checked from its start on, whatever the budget says. */
 const SCAN_ENTRIES = 32;
 
-type Table = Database<Uint8Array, Uint8Array>;
 type Entry = readonly [key: Uint8Array, value: Uint8Array];
 
 interface RangeOptions {
@@ -34,19 +36,15 @@ interface Seekable {
   iterate(): Iterator<LmdbEntry>;
 }
 
-interface Seeker {
-  readonly options: RangeOptions;
-  readonly range: Seekable;
-}
-
 export class LmdbView implements PagesView {
   readonly #tables: ReadonlyMap<string, Table>;
   readonly #transaction: Transaction;
   readonly #getOptions: { readonly transaction: Transaction };
-  readonly #seekers = new Map<string, Seeker>();
+  readonly #cursors = new Map<string, LmdbCursor>();
   readonly #closed: () => void;
   readonly #guard: PageGuard;
   readonly #roots: Roots;
+  #open = true;
 
   constructor(tables: ReadonlyMap<string, Table>, transaction: Transaction, guard: PageGuard, roots: Roots, closed: () => void) {
     this.#guard = guard;
@@ -58,22 +56,18 @@ export class LmdbView implements PagesView {
   }
 
   get(name: string, key: Uint8Array): Uint8Array | undefined {
-    const table = this.#table(name) as unknown as FastTable;
     this.#checkLookUp(name, key);
-    const bytes = table.getBinaryFast(key, this.#getOptions);
-    // `subarray` on a Buffer creates another Buffer, which takes several times as long.
-    return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, table.lastSize);
+    return this.#valueOf(name, key);
   }
 
   first(name: string, range: PageRange): Entry | undefined {
     if (range.reverse === true || range.to !== undefined) return firstOf(this.range(name, range));
-    const seeker = this.#seeker(name);
-    seeker.options.start = range.from ?? FIRST_KEY;
-    this.#checkLookUp(name, seeker.options.start);
-    const iterator = seeker.range.iterate();
-    const next = iterator.next();
-    iterator.return?.();
-    return next.done === true ? undefined : [next.value.key, next.value.value];
+    const from = range.from ?? FIRST_KEY;
+    this.#checkLookUp(name, from);
+    const key = this.#cursor(name).seek(from);
+    if (key === undefined) return undefined;
+    // A search can miss a key of a damaged page. The empty value then fails its checksum.
+    return [key, (range.keysOnly === true ? undefined : this.#valueOf(name, key)) ?? EMPTY_BYTES];
   }
 
   range(name: string, range: PageRange): IterableIterator<Entry> {
@@ -85,6 +79,9 @@ export class LmdbView implements PagesView {
   }
 
   close(): void {
+    for (const cursor of this.#cursors.values()) cursor.close();
+    this.#cursors.clear();
+    this.#open = false;
     this.#transaction.done();
     this.#closed();
   }
@@ -93,14 +90,21 @@ export class LmdbView implements PagesView {
     if (this.#guard.affords(name)) this.#guard.leaves(this.#roots, name, key).next();
   }
 
-  #seeker(name: string): Seeker {
-    let seeker = this.#seekers.get(name);
-    if (seeker === undefined) {
-      const options: RangeOptions = { start: undefined, transaction: this.#transaction };
-      seeker = { options, range: seekable(this.#table(name), options) };
-      this.#seekers.set(name, seeker);
+  #valueOf(name: string, key: Uint8Array): Uint8Array | undefined {
+    const table = this.#table(name) as unknown as FastTable;
+    const bytes = table.getBinaryFast(key, this.#getOptions);
+    // `subarray` on a Buffer creates another Buffer, which takes several times as long.
+    return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, table.lastSize);
+  }
+
+  #cursor(name: string): LmdbCursor {
+    let cursor = this.#cursors.get(name);
+    if (cursor === undefined) {
+      assert(this.#open, 'a closed view is not read');
+      cursor = new LmdbCursor(this.#table(name), this.#transaction);
+      this.#cursors.set(name, cursor);
     }
-    return seeker;
+    return cursor;
   }
 
   #table(name: string): Table {
@@ -110,7 +114,6 @@ export class LmdbView implements PagesView {
   }
 }
 
-/** lmdb reads the options again at every `iterate`. */
 const seekable = (table: Table, options: RangeOptions): Seekable =>
   table.getRange(options as Parameters<Table['getRange']>[0]) as unknown as Seekable;
 

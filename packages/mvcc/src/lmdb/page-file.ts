@@ -19,6 +19,7 @@ import {
   UNBOUNDED,
 } from './page-layout.js';
 import { PageReader } from './page-reader.js';
+import type { ReadAhead } from './read-ahead.js';
 
 /**
  * Describes the first damage in a sentence. Returns undefined if the file is sound or empty.
@@ -45,6 +46,7 @@ type Counts = { -readonly [Name in 'branchPages' | 'leafPages' | 'overflowPages'
 
 class PageFile {
   readonly #reader: PageReader;
+  readonly #ahead: ReadAhead;
   readonly #size: number;
   /** There is one buffer for each level of a tree. */
   readonly #buffers: Page[] = [];
@@ -54,6 +56,7 @@ class PageFile {
 
   constructor(reader: PageReader, size: number) {
     this.#reader = reader;
+    this.#ahead = reader.readAhead();
     this.#size = size;
     this.#taken = new Uint8Array(Math.floor(size / reader.pageBytes));
   }
@@ -86,7 +89,7 @@ class PageFile {
   #visit(tree: Tree, found: Counts, number: number, depth: number, bounds: Bounds): void {
     this.#take(number, 1, tree);
     this.#buffers[depth] ??= newPage(this.#reader.pageBytes);
-    const page = this.#reader.read(tree, number, depth, bounds, this.#buffers[depth]);
+    const page = this.#reader.read(tree, number, depth, bounds, this.#buffers[depth], this.#ahead);
     if (depth === tree.depth) return this.#visitLeaf(tree, found, page);
     found.branchPages++;
     for (let at = 0; at < countOf(page); at++)

@@ -21,6 +21,7 @@ import {
   UNBOUNDED,
 } from './page-layout.js';
 import { type Entry, PageReader } from './page-reader.js';
+import type { ReadAhead } from './read-ahead.js';
 
 /** The budget for each table. A check takes some tens of microseconds, so this is about a hundredth of a core. */
 const LOOK_UPS_PER_SECOND = 250;
@@ -90,7 +91,7 @@ export class PageGuard {
     const leaf = newPage(reader.pageBytes);
     try {
       this.#checkSize();
-      for (const count of this.#walk({ reader, tree, from, leaf }, tree.root, 1, UNBOUNDED)) {
+      for (const count of this.#walk({ reader, tree, from, leaf, ahead: reader.readAhead() }, tree.root, 1, UNBOUNDED)) {
         const end = to === undefined ? countOf(leaf) : search(leaf, 0, to);
         for (let at = countOf(leaf) - count; at < end; at++) yield reader.entryOf(leaf, nodeAt(leaf, at));
         if (end < countOf(leaf)) return;
@@ -114,7 +115,7 @@ export class PageGuard {
       return;
     }
     this.#leaf ??= newPage(reader.pageBytes);
-    const leaf = reader.read(tree, number, depth, bounds, walk.leaf ?? this.#leaf);
+    const leaf = reader.read(tree, number, depth, bounds, walk.leaf ?? this.#leaf, walk.ahead);
     const first = search(leaf, 0, from);
     if (tree.overflowPages > 0) for (let at = first; at < countOf(leaf); at++) reader.checkPlaceOfValue(leaf, nodeAt(leaf, at));
     if (first < countOf(leaf)) yield countOf(leaf) - first;
@@ -150,4 +151,5 @@ interface Walk {
   readonly from: Uint8Array;
   /** A walk that goes on using a leaf after the check needs a buffer of its own. */
   readonly leaf?: Page;
+  readonly ahead?: ReadAhead;
 }

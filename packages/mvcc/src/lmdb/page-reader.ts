@@ -29,6 +29,7 @@ import {
   type Tree,
   UNBOUNDED,
 } from './page-layout.js';
+import { ReadAhead } from './read-ahead.js';
 
 const MAGIC = 0xbeefc0de;
 const DATA_VERSION = 2;
@@ -78,6 +79,10 @@ export class PageReader {
     this.main = readTree(newest, 96, 'the list of tables');
   }
 
+  readAhead(): ReadAhead {
+    return new ReadAhead(this.#file);
+  }
+
   /** Returns the tables by name. They are so few that one page holds them. */
   tables(): ReadonlyMap<string, Tree> {
     const tables = new Map<string, Tree>();
@@ -100,10 +105,11 @@ export class PageReader {
    * Reads and checks one page of a tree.
    * @param depth 1 for the root
    * @param page the buffer to read into
+   * @param ahead given by a walk that reads many leaves and uses them at once
    */
-  read(tree: Tree, number: number, depth: number, bounds: Bounds, page: Page = newPage(this.pageBytes)): Page {
+  read(tree: Tree, number: number, depth: number, bounds: Bounds, page: Page = newPage(this.pageBytes), ahead?: ReadAhead): Page {
     if (depth > DEPTH_MAX) throw new PageDamage(`${tree.name} is too deep`);
-    this.#readStart(page.bytes, number, 1);
+    this.#readStart(page.bytes, number, 1, depth === tree.depth ? ahead : undefined);
     const kind = depth === tree.depth ? LEAF : BRANCH;
     const count = countOf(page);
     if (page.words[9] !== kind) throw new PageDamage(`page ${number} is not the kind of page that ${tree.name} has there`);
@@ -171,10 +177,12 @@ export class PageReader {
   }
 
   /** Reads the first bytes of a run of pages. */
-  #readStart(into: Buffer, number: number, count: number): void {
+  #readStart(into: Buffer, number: number, count: number, ahead?: ReadAhead): void {
+    const position = number * this.pageBytes;
     const exists = number >= META_PAGES && number + count <= Math.min(this.pages, Number.MAX_SAFE_INTEGER / this.pageBytes);
-    if (!exists || readSync(this.#file, into, 0, into.length, number * this.pageBytes) < into.length)
-      throw new PageDamage(`page ${number} is in use and is not in the file`);
+    const isRead =
+      exists && (ahead?.read(into, position) ?? readSync(this.#file, into, 0, into.length, position) === into.length);
+    if (!isRead) throw new PageDamage(`page ${number} is in use and is not in the file`);
     // LMDB would treat a page of a later transaction as its own and write to it.
     if (readU64(into, 0) !== number || readU64(into, 8) > this.#transaction)
       throw new PageDamage(`page ${number} is not what was written there`);

@@ -50,6 +50,37 @@ describe.each(backEnds())('pages on $name', ({ newHome }) => {
     pages.close();
   });
 
+  test('a view seeks any number of times, to the first key at or after the given one', async () => {
+    const pages = newHome().openCurrent();
+    const empty = pages.view();
+    const long = 'm'.repeat(1900);
+    await write(pages, [putting('b', '1'), putting(long, 'v'.repeat(100_000)), putting('x', '3')]);
+    const view = pages.view();
+    const seek = (from: string) => view.first('records', { from: bytes(from) })?.map((part) => toBinaryString(part));
+    expect(empty.first('records', {})).toBeUndefined();
+    expect(['x', 'a', 'y', 'b', `${long}\0`].map(seek)).toEqual([['x', '3'], ['b', '1'], undefined, ['b', '1'], ['x', '3']]);
+    expect(seek('c')).toEqual([long, 'v'.repeat(100_000)]);
+    expect(view.first('index', {})).toBeUndefined();
+    empty.close();
+    view.close();
+    pages.close();
+  });
+
+  test('large values are stored wherever their keys belong, also after a restart', async () => {
+    const home = newHome();
+    const large = (key: string, mark: string): PageWrite => putting(key, mark.repeat(1000));
+    const before = home.openCurrent();
+    await write(before, [large('b', '1'), large('d', '1'), large('d', '2'), putting('f', '2'), large('e', '2'), removing('f')]);
+    before.close();
+    const pages = home.openCurrent();
+    await write(pages, [large('a', '3'), large('e', '3'), large('f', '3')]);
+    const view = pages.view();
+    const found = Array.from(view.range('records', {}), ([key, value]) => toBinaryString(key) + toBinaryString(value).at(999));
+    expect(found).toEqual(['a3', 'b1', 'd2', 'e3', 'f3']);
+    view.close();
+    pages.close();
+  });
+
   test('batches are written in order, each in its own order, however large', async () => {
     const pages = newHome().openCurrent();
     function* many(): Generator<PageWrite> {
