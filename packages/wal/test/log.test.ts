@@ -90,6 +90,18 @@ describe('a log', () => {
     }
   });
 
+  it('keeps only the newest of many small entries in memory, and reads the others from the disk', () => {
+    const bench = new Bench();
+    bench.cacheBytes = 1_000_000;
+    const wal = bench.open();
+    const log = wal.createGroup(identityOf(1), { index: 0, round: 0 });
+    const entries = Array.from({ length: 5000 }, (_, at) => entryOf(at + 1, 1, 'x'));
+    for (let at = 0; at < entries.length; at += 20) bench.write(wal, appendOf(1, { entries: entries.slice(at, at + 20) }));
+    expect(log.read(1000, 1000, 0)[0]).toBe(entries[999]);
+    expect(log.read(800, 800, 0)[0]).not.toBe(entries[799]);
+    expect(log.read(800, 800, 0)).toEqual([entries[799]]);
+  });
+
   it('replaces a single entry in place when nothing is truncated', () => {
     const bench = new Bench();
     const wal = bench.open();

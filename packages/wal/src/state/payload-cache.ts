@@ -4,12 +4,16 @@ import type { LogEntry } from '../types.js';
 import type { BatchPlace, CachingGroup } from './batch-location.js';
 import type { GroupState } from './group-state.js';
 
+/** Entries that stay for longer outlive two scavenges, and then cost the garbage collector more than a follower's reads would. */
+const ENTRIES_MAX = 4096;
+
 export class PayloadCache {
   readonly #bytesMax: number;
   /** Batches on disk whose entries are held, in the order of writing, from `#oldest` on. */
   #places: BatchPlace[] = [];
   #oldest = 0;
   #bytes = 0;
+  #entries = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -34,13 +38,15 @@ export class PayloadCache {
     if (place.runs.length === 0) return;
     this.#places.push(place);
     this.#bytes += place.cachedBytes;
-    while (this.#bytes > this.#bytesMax) this.#evictOldest();
+    this.#entries += entriesOf(place);
+    while (this.#bytes > this.#bytesMax || this.#entries - entriesOf(place) > ENTRIES_MAX) this.#evictOldest();
     if (this.#oldest > 64 && this.#oldest * 2 > this.#places.length) this.#compact();
   }
 
   #evictOldest(): void {
     const place = this.#places[this.#oldest++]!;
     this.#bytes -= place.cachedBytes;
+    this.#entries -= entriesOf(place);
     for (const { group, from, to } of place.runs) evict(group, place, from, to);
     place.runs.length = 0;
   }
@@ -50,6 +56,8 @@ export class PayloadCache {
     this.#oldest = 0;
   }
 }
+
+const entriesOf = ({ runs }: BatchPlace): number => runs.reduce((sum, { from, to }) => sum + to - from + 1, 0);
 
 /** Evicts only entries that still belong to this batch, since an index may have been written again. */
 function evict({ table }: CachingGroup, place: BatchPlace, from: number, to: number): void {
