@@ -30,13 +30,16 @@ export class FrameAssembler {
       this.#cut(chunk, 0);
       return;
     }
-    this.#parts.push(chunk);
-    this.#held += chunk.length;
+    // Only the held frame is joined. Its length is known once its header is complete, so this may take two rounds.
+    const taken = Math.min(chunk.length, this.#needed - this.#held);
+    this.#parts.push(chunk.subarray(0, taken));
+    this.#held += taken;
     if (this.#held < this.#needed) return;
     const joined = concatBytes(this.#parts);
     this.#parts = [];
     this.#held = 0;
     this.#cut(joined, this.#prefaceSeen ? 0 : this.#passPreface(joined));
+    if (taken < chunk.length) this.push(chunk.subarray(taken));
   }
 
   #passPreface(bytes: Uint8Array): number {
