@@ -87,8 +87,13 @@ export interface ReadableFile {
   read(position: number, length: number): Uint8Array;
 }
 
-/** One running SHA-256. */
+/** One running SHA-256. Only one that runs in another thread has the optional members. */
 export interface Sha256 {
   update(bytes: Uint8Array): unknown;
+  /** It may be called only while no bytes wait. */
   digest(): Uint8Array;
+  readonly waitingBytes?: number;
+  /** After a failure the waiting bytes stay. */
+  readonly failure?: Error | undefined;
+  close?(): void;
 }

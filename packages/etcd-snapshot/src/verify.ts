@@ -31,6 +31,7 @@ export function* verifySnapshot(
     reported = bytes;
     yield bytes / file.size / 2;
   }
+  while (live.nextPass()) yield* noteAgain(snapshot, live, bytes / file.size / 2);
   for (let at = 0; at < snapshot.databaseBytes; at += STEP_BYTES) {
     sha256.update(file.read(at, Math.min(STEP_BYTES, snapshot.databaseBytes - at)));
     yield (1 + at / file.size) / 2;
@@ -38,6 +39,17 @@ export function* verifySnapshot(
   const hash = toHex(sha256.digest());
   if (options.skipHashCheck !== true) checkHash(snapshot, hash);
   return summaryOf(snapshot, { keys: live.count, versions, bytes: file.size, sha256: hash });
+}
+
+function* noteAgain(snapshot: SnapshotFile, live: LiveKeys, progress: number): Generator<number> {
+  let work = 0;
+  for (const { key, value, deleted } of snapshot.versions()) {
+    live.note(key, deleted ? 'deleted' : 'live');
+    work += key.length + value.length + STEP_BYTES / VERSIONS_PER_STEP;
+    if (work < STEP_BYTES) continue;
+    work = 0;
+    yield progress;
+  }
 }
 
 /** Call it after all versions were read, because its error says that they are readable. Throws SnapshotFileError. */

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
+  createSha256,
   hashSnapshotFile,
   openSnapshotFile,
   saveSnapshotStream,
@@ -29,6 +30,16 @@ test('a written file is private, and verifies', async () => {
   expect(await verifySnapshotFile(path)).toMatchObject({ ...saved, keys: 3000 });
   expect(await hashSnapshotFile(path, saved.bytes - 32)).toBe(saved.sha256);
   expect(statSync(path).mode & 0o777).toBe(0o600);
+});
+
+test('a large snapshot is hashed in another thread, with the same result', async () => {
+  const [here, there] = [createSha256(1000), createSha256(2 ** 30)];
+  for (const hash of [here, there])
+    for (const size of [5, 200_000, 1]) hash.update(new Uint8Array(size + 9).fill(size).subarray(9));
+  expect([here.waitingBytes, there.waitingBytes]).toEqual([undefined, 200_006]);
+  await expect.poll(() => there.waitingBytes).toBe(0);
+  expect([...there.digest()]).toEqual([...here.digest()]);
+  there.close();
 });
 
 test('a stream is stored wherever its pieces end', async () => {

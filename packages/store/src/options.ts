@@ -114,8 +114,8 @@ export interface MemberOptions {
   readonly meters?: MemberMeters;
   /** Returns the CPU time of all threads so far. It distinguishes a blocked event loop from one that waits for a CPU. */
   readonly processorTime?: () => Millis;
-  /** Hashes the snapshots for clients. The default is written in JavaScript, and several times slower than the platform's. */
-  readonly createSha256?: () => Sha256;
+  /** Hashes a snapshot of about this size. The default is written in JavaScript, and several times slower than the platform's. */
+  readonly createSha256?: (bytes: number) => Sha256;
   /** Returns the storage for one keyspace's durable tables; `directory` lies within the data directory. */
   pagesHome(keyspace: KeyspaceName, directory: string): PagesHome;
 }

@@ -1,12 +1,21 @@
-// Hashes the first bytes of a file, and answers with their SHA-256 in hex.
+// Computes a SHA-256. Given a file, it hashes the first bytes and answers once. Otherwise it answers each chunk that it is sent with
+// the hash of all so far.
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
+import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 
 const BYTES_PER_READ = 1024 * 1024;
+const PRIORITY_LOWEST = 19;
 
-const { path, bytes } = workerData as { readonly path: string; readonly bytes: number };
+// The caller's own work takes longer than the hash, so it gets the processor first. Only Linux has a priority for each thread.
+if (process.platform === 'linux') setPriority(Math.min(getPriority() + 5, PRIORITY_LOWEST));
+
+const file = workerData as { readonly path: string; readonly bytes: number } | undefined;
 const hash = createHash('sha256');
-createReadStream(path, { end: bytes - 1, highWaterMark: BYTES_PER_READ })
-  .on('data', (chunk) => hash.update(chunk))
-  .on('end', () => parentPort?.postMessage(hash.digest('hex')));
+if (file === undefined) parentPort?.on('message', (chunk) => parentPort?.postMessage(hash.update(chunk).copy().digest()));
+else {
+  createReadStream(file.path, { end: file.bytes - 1, highWaterMark: BYTES_PER_READ })
+    .on('data', (chunk) => hash.update(chunk))
+    .on('end', () => parentPort?.postMessage(hash.digest()));
+}

@@ -1,7 +1,5 @@
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
-import { Worker } from 'node:worker_threads';
 import { SnapshotFileError } from '../errors.js';
 import { readSnapshot } from '../read-snapshot.js';
 import type { ReadableFile, SnapshotFile, SnapshotSummary } from '../types.js';
@@ -42,19 +40,6 @@ export async function verifySnapshotFile(path: string, options: VerifyFileOption
     }
   } finally {
     file.close();
-  }
-}
-
-/** Returns the SHA-256 of a file's first bytes, in hex. Another thread computes it, so that the caller can read the file meanwhile. */
-export async function hashSnapshotFile(path: string, databaseBytes: number, signal?: AbortSignal): Promise<string> {
-  const thread = new Worker(new URL('hash-thread.js', import.meta.url), {
-    workerData: { path, bytes: databaseBytes },
-    execArgv: [],
-  });
-  try {
-    return (await once(thread, 'message', { signal }))[0];
-  } finally {
-    await thread.terminate();
   }
 }
 

@@ -1,6 +1,6 @@
 // Maps the settings of `reknit node` to the options of the store.
-import { createHash } from 'node:crypto';
 import { derivedSecret } from '@reknit/base';
+import { createSha256 } from '@reknit/etcd-snapshot/node';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { addressOfUrl } from '@reknit/runtime';
 import type { Bootstrap, MemberOptions } from '@reknit/store';
@@ -29,7 +29,7 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     notServingWhileDefragmenting: settings.defragmentation.stopsServing,
     supervised: process.env.REKNIT_LAUNCH !== undefined,
     processorTime,
-    createSha256: () => createHash('sha256'),
+    createSha256,
     pagesHome: (_keyspace, directory) => lmdbPagesHome({ directory }),
   };
 }

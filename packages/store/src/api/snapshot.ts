@@ -4,7 +4,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { EMPTY_BYTES, type Millis } from '@reknit/base';
 import { encodeSnapshotResponse } from '@reknit/etcd-api';
-import { NAME_BYTES_MAX, STORAGE_VERSION, writeSnapshot } from '@reknit/etcd-snapshot';
+import { NAME_BYTES_MAX, type Sha256, STORAGE_VERSION, writeSnapshot } from '@reknit/etcd-snapshot';
 import { type CallContext, type Failure, type ServerStreamHandler, Status, type StreamReply } from '@reknit/grpc';
 import type { History } from '@reknit/mvcc';
 import type { Timer } from '@reknit/runtime';
@@ -25,6 +25,9 @@ const STALLED_AFTER: Millis = 60_000;
 /** The snapshot should hold all acknowledged writes, but is needed most when there is no quorum to confirm that. */
 const BARRIER_WITHIN: Millis = 1000;
 const CALLS_MAX = 8;
+/** The call waits while a hash in another thread is this far behind. */
+const UNHASHED_BYTES_MAX = 4 * 1024 * 1024;
+const PAUSE_FOR_HASH: Millis = 2;
 /** Beside other requests the call works for this long, and then rests for a multiple of the time that it has worked. */
 const WORK_MAX: Millis = 0.5;
 const REST_FACTOR = 3;
@@ -43,6 +46,11 @@ const NAME_TOO_LONG: Failure = {
   code: Status.failedPrecondition,
   message: `reknit: a snapshot cannot hold a user or a role whose name has more than ${NAME_BYTES_MAX} bytes; delete it`,
 };
+
+const notHashed = ({ message }: Error): Failure => ({
+  code: Status.unavailable,
+  message: `reknit: this member cannot hash the snapshot (${message}); try again, or ask another member`,
+});
 
 export function snapshotHandler(member: ApiMember): ServerStreamHandler {
   let calls = 0;
@@ -63,7 +71,7 @@ class SnapshotCall {
   readonly #reply: StreamReply;
   readonly #ended: () => void;
   #unguard: (() => void) | undefined;
-  #file: { readonly history: History; readonly chunks: Generator<Uint8Array, void> } | undefined;
+  #file: { readonly history: History; readonly hash: Sha256; readonly chunks: Generator<Uint8Array, void> } | undefined;
   #unsent: Uint8Array = EMPTY_BYTES;
   /** The bytes of the database that are not sent yet. The hash does not count. */
   #remainingBytes = 0;
@@ -131,6 +139,7 @@ class SnapshotCall {
   #step(): void {
     if (this.#file === undefined) return this.#openFile();
     if (this.#unsent.length === 0) {
+      if (this.#awaitsHash(this.#file.hash)) return;
       const next = this.#file.chunks.next();
       if (next.done === true) {
         this.#release();
@@ -142,16 +151,24 @@ class SnapshotCall {
     else if (this.#open) this.#stall = this.#member.runtime.clock.after(STALLED_AFTER, () => this.#fail(STALLED));
   }
 
+  /** The hash follows the last byte of the database, and must be complete then. */
+  #awaitsHash({ waitingBytes = 0, failure }: Sha256): boolean {
+    if (waitingBytes <= (this.#remainingBytes === 0 ? 0 : UNHASHED_BYTES_MAX)) return false;
+    if (failure === undefined) this.#member.runtime.clock.after(PAUSE_FOR_HASH, this.#guardedStep);
+    else this.#fail(notHashed(failure));
+    return true;
+  }
+
   #openFile(): void {
     const { space } = this.#group;
     const { auth, alarms } = exportedRecord(groupRecordOf(space));
     if ([...auth.users, ...auth.roles].some(({ name }) => name.length > NAME_BYTES_MAX)) return this.#fail(NAME_TOO_LONG);
     const history = space.history();
-    const hash = this.#member.options.createSha256?.() ?? sha256.create();
+    const hash = this.#member.options.createSha256?.(this.#group.size.inUseBytes) ?? sha256.create();
     const measured = (bytes: number): void => {
       this.#remainingBytes = bytes;
     };
-    this.#file = { history, chunks: writeSnapshot({ ...history, auth, alarms }, hash, { measured }) };
+    this.#file = { history, hash, chunks: writeSnapshot({ ...history, auth, alarms }, hash, { measured }) };
     this.#stepSoon();
   }
 
@@ -177,6 +194,7 @@ class SnapshotCall {
     this.#unguard?.();
     this.#file?.chunks.return();
     this.#file?.history.close();
+    this.#file?.hash.close?.();
     this.#ended();
   }
 }

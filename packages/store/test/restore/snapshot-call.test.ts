@@ -39,6 +39,45 @@ test('the stream counts its remaining bytes down, and ends with the hash', () =>
   expect([remaining, hash.digest('hex')]).toEqual([0, sha256]);
 });
 
+/** A hash that does its work only when `catchUp` is called, as one in another thread would. */
+function slowHash(cluster: TestCluster) {
+  const real = createHash('sha256');
+  const waiting: Uint8Array[] = [];
+  const hash = {
+    failure: undefined,
+    get waitingBytes() {
+      return waiting.reduce((sum, chunk) => sum + chunk.length, 0);
+    },
+    update: (chunk: Uint8Array) => waiting.push(chunk),
+    digest: () => real.digest(),
+    close: vi.fn(),
+    catchUp: () => waiting.splice(0).map((chunk) => real.update(chunk)),
+  };
+  Object.assign(cluster.leader().member.options, { createSha256: () => hash });
+  return hash;
+}
+
+test('the stream waits for a hash that is behind', () => {
+  const cluster = filled();
+  const expected = finishSnapshot(cluster, beginSnapshot(cluster.leader())).sha256;
+  const hash = slowHash(cluster);
+  const call = beginSnapshot(cluster.leader());
+  cluster.run(1000);
+  expect([call.ended, hash.waitingBytes > 0]).toEqual([false, true]);
+  cluster.until(() => hash.catchUp() && call.ended, 'the snapshot ends');
+  expect(finishSnapshot(cluster, call).sha256).toBe(expected);
+  expect(hash.close).toHaveBeenCalledOnce();
+});
+
+test('a hash that fails ends the call with its cause', () => {
+  const cluster = filled();
+  const hash = slowHash(cluster);
+  const call = beginSnapshot(cluster.leader());
+  hash.failure = new Error('out of memory');
+  expect(() => finishSnapshot(cluster, call)).toThrow('cannot hash the snapshot (out of memory)');
+  expect(hash.close).toHaveBeenCalledOnce();
+});
+
 test('a snapshot rests while the member serves other requests, and only then', () => {
   const timeOf = (writing: boolean): number => {
     const cluster = filled();
