@@ -3,6 +3,7 @@
 // versions of etcd send them ahead of events.
 import { equalBytes } from '@reknit/base';
 import { type Client, EtcdError, type WatchEvent } from '@reknit/client';
+import { type BackupClock, systemClock } from '../time.js';
 import { FIRST_KEY, isTransient, readAlarms, readAuthStatus, readHead } from './calls.js';
 import { type Change, FollowError, type Revision } from './changes.js';
 import { type LeaseSurvey, LeaseTracker } from './lease-tracker.js';
@@ -18,6 +19,7 @@ export interface FollowOptions {
   /** The leases that need not be announced, such as those of a snapshot. */
   readonly leases?: Iterable<bigint> | undefined;
   readonly signal?: AbortSignal | undefined;
+  readonly clock?: BackupClock | undefined;
   /** The time between two `caught-up` marks. The default is 1000. */
   readonly markIntervalMs?: number | undefined;
   /** How long the cluster may fail to answer. The default is 60,000. */
@@ -44,6 +46,7 @@ export const follow = (options: FollowOptions): AsyncGenerator<Change, void> => 
 class Follower {
   readonly #options: FollowOptions;
   readonly #client: Client;
+  readonly #clock: BackupClock;
   readonly #feed: RevisionFeed;
   readonly #leases: LeaseTracker;
   /** The last `auth` and `alarms` changes, as text. */
@@ -61,6 +64,7 @@ class Follower {
   constructor(options: FollowOptions) {
     this.#options = options;
     this.#client = options.client;
+    this.#clock = options.clock ?? systemClock;
     this.#feed = new RevisionFeed(options.client, () => this.#wake());
     this.#leases = new LeaseTracker(options.client, options.leases ?? []);
     this.#clusterId = options.clusterId;
@@ -89,18 +93,18 @@ class Follower {
   /** Returns nothing only if the signal is aborted. */
   async #nextChanges(): Promise<readonly Change[]> {
     const { signal, giveUpAfterMs = 60_000, markIntervalMs = 1000 } = this.#options;
-    const giveUpAt = performance.now() + markIntervalMs + giveUpAfterMs;
+    const giveUpAt = this.#clock.now() + markIntervalMs + giveUpAfterMs;
     let retryMs = RETRY_MS_MIN;
     while (!signal?.aborted) {
       try {
         const changes = await this.#step();
         if (changes.length > 0) return changes;
       } catch (error) {
-        if (!isTransient(error) || error === this.#feed.failure || performance.now() > giveUpAt) throw error;
+        if (!isTransient(error) || error === this.#feed.failure || this.#clock.now() > giveUpAt) throw error;
         await this.#wait(retryMs);
         retryMs = Math.min(retryMs * 2, RETRY_MS_MAX);
       }
-      if (this.#mark !== undefined && this.#feed.isEmpty && performance.now() > giveUpAt + markIntervalMs) {
+      if (this.#mark !== undefined && this.#feed.isEmpty && this.#clock.now() > giveUpAt + markIntervalMs) {
         throw new FollowError('unreachable', `the watch does not deliver revision ${this.#delivered + 1}`);
       }
     }
@@ -110,10 +114,10 @@ class Follower {
   async #step(): Promise<readonly Change[]> {
     if (this.#mark !== undefined && this.#mark.revision <= this.#delivered) return this.#announce(this.#mark);
     // A probe that fails is not due again at once, so it does not hold back revisions that have arrived.
-    if (this.#feed.isOpen && performance.now() >= this.#nextProbeAt) await this.#probe();
+    if (this.#feed.isOpen && this.#clock.now() >= this.#nextProbeAt) await this.#probe();
     else if (this.#take()) return [await this.#deliver('ask')];
     else if (this.#feed.failure !== undefined) throw this.#feed.failure;
-    else if (this.#feed.isOpen) await this.#wait(this.#nextProbeAt - performance.now());
+    else if (this.#feed.isOpen) await this.#wait(this.#nextProbeAt - this.#clock.now());
     else await this.#connect();
     return [];
   }
@@ -167,12 +171,12 @@ class Follower {
     try {
       if (this.#mark !== undefined) return void (await this.#checkedHead());
       const status = this.#marks % MARKS_PER_STATUS === 0 ? await this.#readStatus() : [];
-      const atMs = Date.now();
+      const atMs = this.#clock.wall();
       const leases = await this.#leases.survey();
       this.#mark = { ...(await this.#checkedHead()), atMs, leases, status };
       this.#marks++;
     } finally {
-      this.#nextProbeAt = performance.now() + (this.#options.markIntervalMs ?? 1000);
+      this.#nextProbeAt = this.#clock.now() + (this.#options.markIntervalMs ?? 1000);
     }
   }
 
@@ -195,9 +199,9 @@ class Follower {
   #wait(ms: number): Promise<void> {
     if (this.#options.signal?.aborted) return Promise.resolve();
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, Math.max(ms, 0));
+      const timer = this.#clock.after(Math.max(ms, 0), resolve);
       this.#wake = () => {
-        clearTimeout(timer);
+        timer.cancel();
         resolve();
       };
     });

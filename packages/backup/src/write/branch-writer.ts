@@ -94,7 +94,7 @@ export class BranchWriter {
     this.#options.signal.addEventListener('abort', end, { signal });
     const { after, leases, cluster } = this.#start;
     const from = { client, after, clusterId: BigInt(`0x${cluster}`), leases: leases.map(({ id }) => id) };
-    for await (const change of follow({ ...from, signal, markIntervalMs: flushMs })) {
+    for await (const change of follow({ ...from, signal, clock, markIntervalMs: flushMs })) {
       this.#log.add(change, clock.wall());
       if (change.kind === 'caught-up') problems.clear('follow');
       if (change.kind === 'auth') this.#usersChanged = authText(change.enabled, change.authRevision) !== this.#storedAuth;
