@@ -57,12 +57,16 @@ export class Control implements MemberControl {
     return numberIn(decodeFields(bytesIn(await this.#range(Uint8Array.of(0)), 1)), 3);
   }
 
-  /** Reads a whole snapshot and keeps nothing of it. */
-  async discardSnapshot(): Promise<void> {
+  /** Reads a snapshot and keeps nothing of it. @param begun called when its first bytes arrive */
+  async discardSnapshot(signal?: AbortSignal, begun?: () => void): Promise<void> {
     this.#session.settings({ initialWindowSize: SNAPSHOT_WINDOW_BYTES });
     this.#session.once('connect', () => this.#session.setLocalWindowSize(SNAPSHOT_WINDOW_BYTES));
-    const stream = this.#session.request({ ...GRPC_HEADERS, ':path': '/etcdserverpb.Maintenance/Snapshot' });
+    const stream = this.#session.request(
+      { ...GRPC_HEADERS, ':path': '/etcdserverpb.Maintenance/Snapshot' },
+      signal === undefined ? {} : { signal },
+    );
     let status: unknown;
+    if (begun !== undefined) stream.once('data', begun);
     stream.on('trailers', (trailers) => {
       status = trailers['grpc-status'];
     });

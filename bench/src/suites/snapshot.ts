@@ -31,7 +31,7 @@ const LOAD = {
   kind: 'put',
   connections: 10,
   pace: { perSecond: 1000 },
-  requests: 10_000,
+  requests: 20_000,
   keys: 10_000,
 } as const;
 /** etcd's default of 2 GiB would refuse the data. */
@@ -96,22 +96,34 @@ async function measureSave(cluster: Cluster, keys: number, file: string): Promis
   const cpuBefore = cluster.resources().cpuSeconds;
   const saveSeconds = await timed(save);
   const saved = { saveSeconds, saveCpuSeconds: cluster.resources().cpuSeconds - cpuBefore, fileBytes: statSync(file).size };
+  // The first load creates the keys, and has the server's code compiled.
+  await load();
   const quiet = await load();
-  let loading = true;
-  const saveAgainAndAgain = async (): Promise<void> => {
-    while (loading) await discardSnapshot(port);
-  };
-  const loaded = load().finally(() => {
-    loading = false;
-  });
-  const [during] = await Promise.all([loaded, saveAgainAndAgain()]);
+  const during = await besideSnapshots(port, load);
   return { ...saved, quiet: quiet.latency, duringSnapshot: during.latency, refused: quiet.refused + during.refused };
 }
 
-/** A backup goes to another disk. Writing it to the member's would only measure how the two wait for each other's syncs. */
-async function discardSnapshot(port: number): Promise<void> {
+/**
+ * The work begins with the first bytes, because sending costs a member more than preparing. The bytes are discarded: a backup goes to
+ * another disk, and writing it to the member's would only measure how the two wait for each other's syncs.
+ */
+async function besideSnapshots<T>(port: number, work: () => Promise<T>): Promise<T> {
   const control = new Control(port);
-  await control.discardSnapshot().finally(() => control.close());
+  const ended = new AbortController();
+  try {
+    return await new Promise<T>((resolve, reject) => {
+      let working = false;
+      const begun = (): void => {
+        if (!working) work().then(resolve, reject);
+        working = true;
+      };
+      const again = (): void => void control.discardSnapshot(ended.signal, begun).then(again, reject);
+      again();
+    });
+  } finally {
+    ended.abort();
+    control.close();
+  }
 }
 
 async function fill(port: number, keys: number): Promise<void> {

@@ -116,7 +116,11 @@ class SystemRound {
     try {
       const leader = await cluster.whole();
       await this.#warmUp(leader);
-      for (const pace of paces) samples.push(await this.#sample(cluster, leader, this.#load(kind, pace)));
+      for (const pace of paces) {
+        // What runs once for each batch has run only a few hundred times so far, and is all the work of a lone request.
+        if ('inFlight' in pace && pace.inFlight === 1) await this.#drive(leader, this.#load(kind, pace));
+        samples.push(await this.#sample(cluster, leader, this.#load(kind, pace)));
+      }
       if (this.#hasTransports) samples.push(await this.#sampleGateway(cluster, leader));
       if (withH2load && this.#round <= GENERATOR_ROUNDS && this.#system.dialect === 'etcd')
         samples.push(...(await this.#compareGenerators(cluster, leader, requests)));
