@@ -33,14 +33,18 @@ import type { Job, OperationCounts } from './types.js';
 const RECORDS_PER_STEP = 250;
 /** This holds the removals of about 400,000 versions. The more are sorted together, the fewer pages are written. */
 const COLLECTED_BYTES_MAX = 32 * 1024 * 1024;
-/** A flush waits for one batch at most. A batch must exceed one flush, or compaction would fall behind the writers. */
-const BATCH_WRITES_MAX = 50_000;
+/**
+ * A flush waits for one batch at most. A batch must remove more versions than a flush adds, or compaction would fall behind the
+ * writers. So it has one write for every so many bytes of a flush.
+ */
+const FLUSH_BYTES_PER_WRITE = 80;
 
 export interface CompactionTarget {
   /** Physical compaction is complete up to here. */
   readonly from: number;
   readonly to: number;
   readonly counts: OperationCounts;
+  readonly flushBytes: number;
   /** Returns the newest read view. Every step asks again, so that no old view prevents the reuse of pages. */
   readView(): ReadView;
   /** Returns false once an installed snapshot has replaced the pages, which leaves nothing to do. */
@@ -65,12 +69,14 @@ export class CompactionJob implements Job<true> {
   readonly #target: CompactionTarget;
   /** The key at which the scan continues. */
   readonly #from: Uint8Array;
+  readonly #batchWritesMax: number;
   #removals = new Removals();
   #writing = false;
   #state: State = { kind: 'scanning' };
 
   constructor(target: CompactionTarget) {
     this.#target = target;
+    this.#batchWritesMax = Math.ceil(target.flushBytes / FLUSH_BYTES_PER_WRITE);
     this.#from = copyOf(recordKey(Math.max(target.from, 0), 0));
   }
 
@@ -126,7 +132,7 @@ export class CompactionJob implements Job<true> {
 
   #writeNext(scanEnded: boolean): void {
     if (this.#writing) return;
-    const last = scanEnded && this.#removals.size <= BATCH_WRITES_MAX;
+    const last = scanEnded && this.#removals.size <= this.#batchWritesMax;
     this.#writing = true;
     this.#target.write(this.#batch(last ? compactedWrite(this.#target.to, this.#target.readView().salt) : undefined), (error) => {
       this.#writing = false;
@@ -137,7 +143,7 @@ export class CompactionJob implements Job<true> {
   }
 
   *#batch(end: PageWrite | undefined): Generator<PageWrite> {
-    for (const write of this.#removals.take(BATCH_WRITES_MAX)) {
+    for (const write of this.#removals.take(this.#batchWritesMax)) {
       if (write.table === RECORDS) this.#target.counts.compactedVersions++;
       yield write;
     }

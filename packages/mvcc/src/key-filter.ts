@@ -9,7 +9,7 @@ import { INDEX, indexCeiling, isLong, keyOfIndex } from './page-keys.js';
 import type { ReadView } from './read-view.js';
 
 const MISSES_BEFORE_START = 1024;
-/** The keys of the layers are added at once, so the start waits while they hold more versions than this. */
+/** Adding the keys of more versions than this at once would block the member. */
 const LAYER_VERSIONS_MAX = 20_000;
 const MISSES_PER_STEP = 64;
 /** About half a millisecond of work. */
@@ -22,6 +22,8 @@ const DELETIONS_BEFORE_RESTART = 100_000;
 
 type Phase =
   | { readonly kind: 'off' | 'complete' }
+  /** The scan begins once the pages hold this revision. */
+  | { readonly kind: 'waiting'; readonly revision: number }
   /** `passed` is the last stored key that was added. */
   | { readonly kind: 'scanning'; readonly passed: string | undefined }
   | { readonly kind: 'damaged' };
@@ -50,20 +52,25 @@ export class KeyFilter {
     const phase = this.#phase;
     this.#misses++;
     if (phase.kind === 'off' && this.#misses >= MISSES_BEFORE_START) this.#start(readView);
+    else if (phase.kind === 'waiting' && readView.flushedRevision >= phase.revision) this.#scanSome(readView, undefined);
     else if (phase.kind === 'scanning' && this.#misses % MISSES_PER_STEP === 0) this.#scanSome(readView, phase.passed);
   }
 
   created(key: string): void {
-    if (this.#phase.kind === 'complete' || this.#phase.kind === 'scanning') this.#add(key);
+    if (this.#phase.kind !== 'off' && this.#phase.kind !== 'damaged') this.#add(key);
   }
 
   deleted(): void {
     if (this.#added > 0 && ++this.#deleted >= Math.max(DELETIONS_BEFORE_RESTART, 0.75 * this.#added)) this.#drop('off');
   }
 
-  /** A key in a layer may be flushed to a place that the scan has passed, so these are added first. */
+  /** A key in a layer may be flushed to a place that the scan has passed, so these are added first, or their flush is awaited. */
   #start(readView: ReadView): void {
-    if (readView.layers.reduce((sum, { size }) => sum + size, 0) > LAYER_VERSIONS_MAX) return;
+    const layers = readView.layers.filter(({ size }) => size > 0);
+    if (layers.reduce((sum, { size }) => sum + size, 0) > LAYER_VERSIONS_MAX) {
+      this.#phase = { kind: 'waiting', revision: layers[0]!.mainOf(layers[0]!.size - 1) };
+      return;
+    }
     this.#phase = { kind: 'scanning', passed: undefined };
     for (const layer of readView.layers) for (const [key] of layer.keys('')) this.#add(key);
   }

@@ -242,6 +242,7 @@ class PagedKeySpace implements KeySpace {
       from,
       to,
       counts: this.counts,
+      flushBytes: flushBytesFor(this.#keys),
       readView: () => this.#readView,
       isCurrent: () => pages === this.#pages,
       write: (batch, done) => pages.write(batch, done),

@@ -63,6 +63,27 @@ test('after a restart, new keys soon need no look-up in the pages', async () => 
   expect(mock.calls.length - lookUps).toBeLessThan(30);
 });
 
+test('beside large layers the filter waits for their flush, and then knows the keys from before and since', async () => {
+  const pages = memoryPagesHome().openCurrent();
+  const space = openKeySpace({ openCurrent: () => pages } as PagesHome, { branch: 'b' });
+  for (let at = 0; at < 21_000; at++) put(space, `old ${at % 1000}`, '');
+  for (let at = 0; at < 100; at++) put(space, `new ${at}`, '');
+  const view = pages.view.bind(pages);
+  let first;
+  vi.spyOn(pages, 'view').mockImplementation(() => {
+    const opened = view();
+    first = vi.spyOn(opened, 'first');
+    return opened;
+  });
+  const flushing = flushAll(space);
+  for (let at = 100; at < 200; at++) put(space, `new ${at}`, '');
+  await flushing;
+  for (let at = 200; at < 20_000; at++) put(space, `new ${at}`, '');
+  expect(first.mock.calls.length).toBeLessThan(8000);
+  const known = [...Array(1000).keys()].flatMap((at) => [`old ${at}`, `new ${at}`]);
+  expect(known.filter((key) => granted(space.put(putOf(key, '', { prevKv: true }))).prevKv === undefined)).toEqual([]);
+});
+
 test('the filter grows without losing a key, and starts again when most keys are gone', () => {
   const empty = { layers: [], view: memoryPagesHome().openCurrent().view() } as unknown as ReadView;
   const filter = new KeyFilter();

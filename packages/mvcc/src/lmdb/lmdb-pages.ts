@@ -208,7 +208,7 @@ export class LmdbPages implements Pages {
   #submit({ table, key, value }: PageWrite): void {
     const writer = this.#writers.get(table);
     if (writer === undefined) throw new Error(`no table ${table}`);
-    writer.write(key, value);
+    writer.write(key, value, this.staged);
   }
 
   /** Outcomes are taken in order, so that no batch succeeds while the failure of an earlier one is still being explained. */

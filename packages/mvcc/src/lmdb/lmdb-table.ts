@@ -1,5 +1,7 @@
 // Hands the writes of one table to lmdb. A large value whose key is above all others is appended, which leaves full pages behind.
 // LMDB's usual split moves one entry to the new page, so pages of a few large records would stay a third empty.
+//
+// LMDB skips an append that damage has put out of order, and commits the rest. So only a staged generation may append.
 import { compareBytes, EMPTY_BYTES } from '@reknit/base';
 import type { Database } from 'lmdb';
 
@@ -31,11 +33,11 @@ export class TableWriter {
   }
 
   /** Call this inside a batch, whose promise reports a failed commit. The key must not change afterwards. */
-  write(key: Uint8Array, value: Uint8Array | undefined): void {
+  write(key: Uint8Array, value: Uint8Array | undefined, mayAppend: boolean): void {
     if (value === undefined) return void this.#table.remove(key);
     const isHighest = compareBytes(key, this.#highest) > 0;
     if (isHighest) this.#highest = key;
-    if (!isHighest || value.length < APPENDED_BYTES_MIN) void this.#table.put(key, value);
+    if (!isHighest || !mayAppend || value.length < APPENDED_BYTES_MIN) void this.#table.put(key, value);
     else (this.#table as unknown as AppendingTable).put(key, value, APPEND).then(this.#appended, reportedByBatch);
   }
 }

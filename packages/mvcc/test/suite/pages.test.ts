@@ -66,13 +66,13 @@ describe.each(backEnds())('pages on $name', ({ newHome }) => {
     pages.close();
   });
 
-  test('large values are stored wherever their keys belong, also after a restart', async () => {
+  test('large values are stored wherever their keys belong, before and after a promotion', async () => {
     const home = newHome();
     const large = (key: string, mark: string): PageWrite => putting(key, mark.repeat(1000));
-    const before = home.openCurrent();
-    await write(before, [large('b', '1'), large('d', '1'), large('d', '2'), putting('f', '2'), large('e', '2'), removing('f')]);
-    before.close();
-    const pages = home.openCurrent();
+    home.openCurrent().close();
+    const pages = home.create();
+    await write(pages, [large('b', '1'), large('d', '1'), large('d', '2'), putting('f', '2'), large('e', '2'), removing('f')]);
+    await new Promise((done) => home.promote(done));
     await write(pages, [large('a', '3'), large('e', '3'), large('f', '3')]);
     const view = pages.view();
     const found = Array.from(view.range('records', {}), ([key, value]) => toBinaryString(key) + toBinaryString(value).at(999));
