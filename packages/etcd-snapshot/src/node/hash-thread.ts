@@ -2,14 +2,9 @@
 // the hash of all so far.
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 
 const BYTES_PER_READ = 1024 * 1024;
-const PRIORITY_LOWEST = 19;
-
-// The caller's own work takes longer than the hash, so it gets the processor first. Only Linux has a priority for each thread.
-if (process.platform === 'linux') setPriority(Math.min(getPriority() + 5, PRIORITY_LOWEST));
 
 const file = workerData as { readonly path: string; readonly bytes: number } | undefined;
 const hash = createHash('sha256');
