@@ -1,7 +1,7 @@
 // A put of a new key skips its look-up by a filter. It must never take a live key for a new one.
 import { type KeySpace, memoryPagesHome, openKeySpace, type PagesHome } from '@reknit/mvcc';
 import fc from 'fast-check';
-import { expect, test, vi } from 'vitest';
+import { expect, type MockInstance, test, vi } from 'vitest';
 import { KeyFilter } from '../src/key-filter.js';
 import type { ReadView } from '../src/read-view.js';
 import { deleteOf, flush, granted, positionAt, put, putOf } from './support/requests.js';
@@ -69,7 +69,7 @@ test('beside large layers the filter waits for their flush, and then knows the k
   for (let at = 0; at < 21_000; at++) put(space, `old ${at % 1000}`, '');
   for (let at = 0; at < 100; at++) put(space, `new ${at}`, '');
   const view = pages.view.bind(pages);
-  let first;
+  let first!: MockInstance;
   vi.spyOn(pages, 'view').mockImplementation(() => {
     const opened = view();
     first = vi.spyOn(opened, 'first');
