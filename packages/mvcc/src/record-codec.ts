@@ -9,8 +9,8 @@ import { INDEX, isLong, LONG, mainOfIndex, RECORDS, recordKey, subOfIndex } from
 
 const DELETED = 1;
 const HEAD_BYTES = 25;
-export const RECORD_HEADER_BYTES: number = HEAD_BYTES + 4;
-export const CRC_BYTES = 4;
+const RECORD_HEADER_BYTES: number = HEAD_BYTES + 4;
+const CRC_BYTES = 4;
 const INDEX_VALUE_BYTES = HEAD_BYTES + CRC_BYTES;
 const TWO_32 = 0x1_0000_0000;
 
