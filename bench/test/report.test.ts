@@ -226,7 +226,7 @@ test('starts: one row for each number of members and system', () => {
 test('the page names the versions, and every machine and commit that a result is from', () => {
   const page = renderPage([throughput, { ...kill, machine: { ...kill.machine, commit: 'def' } }]);
   const machine = 'Test, 2 cores, ext4 /dev/x, Node.js v20';
-  expect(page).toContain(`reknit 0.1.0 and etcd 3.4.23 on ${machine}, at commit abc; and on ${machine}, at commit def.`);
+  expect(page).toContain(`reknit 0.1.0 and etcd 3.4.23 on ${machine}, at commits abc, def.`);
   expect(page).toContain('## How long do writes stop when the leader is killed?');
 });
 

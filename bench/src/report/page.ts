@@ -23,7 +23,7 @@ export function describeRun({ machine, systems, startedAt }: Result): string {
 
 export function renderPage(results: readonly Result[]): string {
   const sections = results.map((result) => renderSection(result.kind, result));
-  const origins = unique(results.map(originOf));
+  const origins = unique(results.map(machineOf)).map((machine) => originOf(machine, results));
   const versions = unique(results.flatMap(({ systems }) => systems.map(({ name, version }) => `${name} ${version}`)));
   return `# Benchmarks
 
@@ -38,8 +38,13 @@ ${sections.join('\n')}`;
 
 const unique = (texts: readonly string[]): readonly string[] => [...new Set(texts)];
 
-const originOf = ({ machine: { processor, cores, disk, node, commit } }: Result): string =>
-  `${processor}, ${cores} cores, ${disk}, Node.js ${node}, at commit ${commit}`;
+const machineOf = ({ machine: { processor, cores, disk, node } }: Result): string =>
+  `${processor}, ${cores} cores, ${disk}, Node.js ${node}`;
+
+function originOf(machine: string, results: readonly Result[]): string {
+  const commits = unique(results.filter((result) => machineOf(result) === machine).map((result) => result.machine.commit));
+  return `${machine}, at ${commits.length === 1 ? 'commit' : 'commits'} ${commits.join(', ')}`;
+}
 
 function renderSection<K extends Kind>(kind: K, result: Results[K]): string {
   const { title, how, unit, figures: figuresOf } = SECTIONS[kind];
