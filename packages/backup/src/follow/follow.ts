@@ -65,7 +65,7 @@ class Follower {
     this.#options = options;
     this.#client = options.client;
     this.#clock = options.clock ?? systemClock;
-    this.#feed = new RevisionFeed(options.client, () => this.#wake());
+    this.#feed = new RevisionFeed(options.client, this.#clock, () => this.#wake());
     this.#leases = new LeaseTracker(options.client, options.leases ?? []);
     this.#clusterId = options.clusterId;
     // An empty store is at revision 1.

@@ -1,6 +1,7 @@
 // A watch on all keys with a bounded queue. The client would resume a watch on whatever answers after a broken connection, so the feed
 // closes it instead, and its owner opens it again after checking that the cluster is still the same.
 import type { Client, EtcdError, Subscription, WatchBatch } from '@reknit/client';
+import type { BackupClock } from '../time.js';
 import type { Revision } from './changes.js';
 
 /** Above this the server is made to wait. A single message may be larger, because a revision is never split. */
@@ -12,13 +13,15 @@ export class RevisionFeed {
   /** The error that has ended the watch for good. */
   failure: EtcdError | undefined;
   readonly #client: Client;
+  readonly #clock: BackupClock;
   readonly #onChange: () => void;
   #open: { readonly subscription: Subscription; readonly stopListening: () => void } | undefined;
   #queue: Revision[] = [];
   #queuedBytes = 0;
 
-  constructor(client: Client, onChange: () => void) {
+  constructor(client: Client, clock: BackupClock, onChange: () => void) {
     this.#client = client;
+    this.#clock = clock;
     this.#onChange = onChange;
   }
 
@@ -65,7 +68,7 @@ export class RevisionFeed {
   }
 
   #add({ revision, events }: WatchBatch): void {
-    this.#queue.push({ revision, events, seenAtMs: Date.now() });
+    this.#queue.push({ revision, events, seenAtMs: this.#clock.wall() });
     for (const { kv } of events) this.#queuedBytes += EVENT_BYTES + kv.key.length + kv.value.length;
     if (this.#queuedBytes > QUEUED_BYTES_MAX) this.#open?.subscription.pause();
     this.#onChange();
