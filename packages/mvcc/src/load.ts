@@ -62,6 +62,7 @@ const SLAB_BYTES = 1024 * 1024;
 
 /** A key whose newest version names a lease that is not among the source's leases is loaded without a lease. */
 export function loadKeySpace(home: PagesHome, source: LoadSource, done: (outcome: LoadOutcome) => void): void {
+  // A home must be opened before it can create a generation, and only a created one is written at full speed.
   home.openCurrent().close();
   const pages = home.create();
   const loader = new Loader(source);

@@ -200,6 +200,7 @@ export class LmdbPages implements Pages {
       }),
     );
     written.then(
+      // The extra microtask lets a skipped append be noted first.
       () => queueMicrotask(() => this.#settled(handOver, undefined)),
       (error: Error) => explain(error, (explained) => this.#settled(handOver, explained)),
     );

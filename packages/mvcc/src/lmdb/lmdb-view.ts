@@ -1,5 +1,5 @@
-// A view is one LMDB read transaction. Two things keep a read cheap: the cursor that seeks is made once a table and used
-// again, and a value that `get` finds is handed out as a view of lmdb's own buffer.
+// A view is one LMDB read transaction. Two things keep a read cheap: each table has one cursor for all its seeks,
+// and a value that `get` finds is handed out as a view of lmdb's own buffer.
 import { assert, EMPTY_BYTES } from '@reknit/base';
 import type { Transaction } from 'lmdb';
 import type { PageRange, PagesView } from '../pages.js';
