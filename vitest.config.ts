@@ -72,15 +72,17 @@ class SweepsFirst extends BaseSequencer {
   }
 }
 
-/** Searches go to their end, and draw new values. */
+const SEEDED: Options = { setupFiles: ['tests/support/fixed-seed.ts'] };
+
+/** Searches go to their end. */
 const FULL: Options = { maxWorkers: '100%', env: { REKNIT_TESTS: 'long' }, sequence: { sequencer: SweepsFirst } };
 
 /** The gate runs the pure tests with the lowest priority, so they may get a small share of a processor for minutes. */
 const STARVED_TIMEOUT_MS = 1_800_000;
 
 const unitTestsWithout = (exclude: string[]): Options => ({
+  ...SEEDED,
   maxWorkers: '100%',
-  setupFiles: ['tests/support/fixed-seed.ts'],
   projects: [
     { extends: true, test: { name: 'pure', include: PURE, exclude, isolate: false } },
     { extends: true, test: { name: 'other', include: UNIT, exclude: [...PURE, ...exclude], sequence: { groupOrder: 1 } } },
@@ -92,8 +94,15 @@ const suites: Readonly<Record<string, () => Options>> = {
   unit: () => unitTestsWithout([...SWEEPS, ...SLOW]),
   long: () => ({ ...FULL, include: [...SWEEPS, ...SLOW, ...searching()] }),
   // These two are `unit` and `long` together, each file once: the gate runs them at different times.
-  pure: () => ({ ...FULL, include: PURE, isolate: false, testTimeout: STARVED_TIMEOUT_MS, hookTimeout: STARVED_TIMEOUT_MS }),
-  other: () => ({ ...FULL, include: UNIT, exclude: PURE }),
+  pure: () => ({
+    ...FULL,
+    ...SEEDED,
+    include: PURE,
+    isolate: false,
+    testTimeout: STARVED_TIMEOUT_MS,
+    hookTimeout: STARVED_TIMEOUT_MS,
+  }),
+  other: () => ({ ...FULL, ...SEEDED, include: UNIT, exclude: PURE }),
   docs: () => ({ include: ['tests/docs/**/*.test.ts'], maxConcurrency: 2 }),
   smoke: () => ({ include: [SMOKE], fileParallelism: false }),
   e2e: () => ({ include: ['tests/e2e/**/*.test.ts'], exclude: [SMOKE], fileParallelism: false }),

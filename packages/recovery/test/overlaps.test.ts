@@ -123,3 +123,20 @@ describe('a stop of everything', () => {
     await stopAll(after(2500, 'restart', 'n2'));
   });
 });
+
+describe('a singleton that a new agent adopts while its host is cut off', () => {
+  const adopted = (...events: Event[]): Promise<Outcome> =>
+    played({ kind: 'fleet', slowMs: 1, policies: [{}], events: [after(0, 'cut-off'), after(5000, agentDies(0)), ...events] });
+
+  it('is ended by the fencing watchdog before the other host starts it', async () => {
+    const { log } = await adopted(after(12_000, 'sigcont'));
+    const changes = log.filter((line) => / (driver|watchdog): /.test(line)).map((line) => line.replace(/^\d+ /, ''));
+    expect(changes).toEqual(['a driver: n1 start', 'a watchdog: n1 fence', 'b driver: n1 start']);
+  });
+
+  it('is paged if it hangs in the kernel, and its successor is left alone', async () => {
+    const { log } = await adopted(after(0, fault('unkillable')), after(9500, 'sigstop'));
+    expect(log.filter((line) => line.includes(': page '))).toEqual([expect.stringMatching(/^\d+ a .*stuck in the kernel/)]);
+    expect(log.filter((line) => line.includes('b driver'))).toHaveLength(1);
+  });
+});

@@ -1,6 +1,6 @@
 // A machine on which anything may go wrong at any moment, and whose driver notes each change that its agent should not have made.
 // The processes and the store are those of the small world.
-import type { ProcessIdentity, Runtime } from '@reknit/runtime';
+import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import type { StepTrace } from '../../src/engine/options.js';
 import {
   type ActOutcome,
@@ -55,6 +55,7 @@ export class FaultyHost {
   /** What its driver was asked to do, for example `n1 start` and `n1 after-stop`. */
   readonly changes: string[] = [];
   readonly #site: Site;
+  #deadline: Timer | undefined;
 
   constructor(site: Site, name: string) {
     this.#site = site;
@@ -66,6 +67,20 @@ export class FaultyHost {
   restartAgent(conditions: StartConditions = {}): void {
     this.agent.alive = false;
     this.agent = new FaultyAgent(this.#site, this, conditions);
+  }
+
+  /** The fencing watchdog belongs to the host, so its deadline outlives the agent that set it. */
+  fenceAt(subjects: readonly string[], until: number): void {
+    const { world, faults, log } = this.#site;
+    this.#deadline?.cancel();
+    this.#deadline = world.clock.after(Math.max(0, until - world.clock.now()), () => {
+      for (const process of [...world.processes.values()]) {
+        if (process.host !== this.name || !subjects.includes(process.subject)) continue;
+        log.push(`${world.clock.now()} ${this.name} watchdog: ${process.subject} fence`);
+        if (faults.get(process.subject)?.has('unkillable')) process.unkillable = true;
+        else world.end(process.identity.pid, { signal: 'SIGKILL' });
+      }
+    });
   }
 }
 
@@ -107,6 +122,10 @@ export class FaultyAgent {
       observer: `agent of ${host.name}`,
       killSwitch: { path: '/kill-switch', read: () => (host.hasKillSwitch ? 'present' : 'absent') },
       ...(site.isFleet ? { host: host.name } : {}),
+      fencingWatchdog: {
+        hold: (subjects, until) => this.alive && host.fenceAt(subjects, until),
+        release: () => this.alive && host.fenceAt([], 0),
+      },
       settings: SETTINGS,
       onStep: (trace) => this.alive && this.#noteStep(trace),
     });

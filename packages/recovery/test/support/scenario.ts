@@ -319,7 +319,8 @@ class Run {
   #isSettled(agent: FaultyAgent, status: SubjectStatus, stage: 'restraints' | 'faults'): boolean {
     const { subject, state, incident, escalated, until, heldBy = [] } = status;
     const faults = this.site.faults.get(subject) ?? new Set();
-    const process = this.#world.living(subject);
+    // A host that was cut off may still have a process of its own, which says nothing about this one.
+    const process = [...this.#world.processes.values()].find((each) => each.subject === subject && each.host === agent.name);
     if (state === 'elsewhere') return incident === undefined && this.hosts.some((host) => host.agent.engine.runsHere(subject));
     if (state === 'finished' || state === 'retired')
       return incident === undefined && (state === 'finished' || faults.has('retired'));
