@@ -51,8 +51,11 @@ export interface SnapshotContent extends SnapshotState {
 
 /** What the writer needs. Every `SnapshotContent` is one. */
 export interface WritableContent extends SnapshotState {
-  /** A source that has worked long without finding a version yields undefined, and the writer then pauses. */
-  versions(): Iterable<Version | undefined>;
+  /**
+   * A source that has worked long without finding a version yields undefined, and the writer then pauses.
+   * @param wanted with 'sizes' only the lengths of keys and values are used
+   */
+  versions(wanted?: 'content' | 'sizes'): Iterable<Version | undefined>;
 }
 
 export interface SnapshotFile extends SnapshotContent {

@@ -51,7 +51,7 @@ function* addVersions(tree: TreeWriter, content: WritableContent): Generator<voi
   let revision = 0;
   let sub = 0;
   let work = 0;
-  for (const version of content.versions()) {
+  for (const version of content.versions(tree.measuring ? 'sizes' : 'content')) {
     if (version !== undefined) {
       assert(version.revision > revision || (version.revision === revision && version.sub > sub), 'versions come in order');
       revision = version.revision;

@@ -27,11 +27,24 @@ export const SUB_MAX = 0xffff_ffff;
 const scratch = new Uint8Array(2 * SHORT_KEY_BYTES_MAX + TERMINATOR_BYTES + REVISION_BYTES);
 const recordScratch = new Uint8Array(REVISION_BYTES);
 
-export const isLong = (key: string): boolean => key.length > SHORT_KEY_BYTES_MAX;
+export const isLong = (key: string | Uint8Array): boolean => key.length > SHORT_KEY_BYTES_MAX;
 
 /** Returns the index key for a version of a short key. It is a view of scratch space, valid until the next call. */
 export function indexKey(key: string, main: number, sub: number): Uint8Array {
   const at = writeTerminated(key);
+  writeInverted(scratch, at, main, sub);
+  return scratch.subarray(0, at + REVISION_BYTES);
+}
+
+/** Like `indexKey`, for a key that is not a string yet. */
+export function indexKeyOfBytes(key: Uint8Array, main: number, sub: number): Uint8Array {
+  let at = 0;
+  for (const byte of key) {
+    scratch[at++] = byte;
+    if (byte === 0) scratch[at++] = 0xff;
+  }
+  scratch[at++] = 0;
+  scratch[at++] = 0;
   writeInverted(scratch, at, main, sub);
   return scratch.subarray(0, at + REVISION_BYTES);
 }

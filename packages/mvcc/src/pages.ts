@@ -54,6 +54,23 @@ export interface Pages {
   close(): void;
 }
 
+/**
+ * Fills a new generation with rows whose keys are distinct. Keys and values are borrowed. A table takes either appends or inserts.
+ * After a failure further rows are dropped, and `drain` and `finish` report it.
+ */
+export interface PagesBuilder {
+  /** The key must be above all that were appended to the table. */
+  append(table: TableName, key: Uint8Array, value: Uint8Array): void;
+  /** Takes keys in any order. The value must have 1 to 255 bytes. */
+  insert(table: TableName, key: Uint8Array, value: Uint8Array): void;
+  /** Calls `done` later, once the rows so far take little memory. Calls are answered in their order. */
+  drain(done: (error: Error | undefined) => void): void;
+  /** @param done gets the durable generation, which is then like one from `create` */
+  finish(done: (built: Pages | Error) => void): void;
+  /** Gives the generation up, unless `finish` has passed it on. */
+  abort(): void;
+}
+
 /** Holds the generations of pages. Exactly one is current. */
 export interface PagesHome {
   /** Throws DamagedStateError if the pages are known to be unsafe to read. */
@@ -65,6 +82,8 @@ export interface PagesHome {
    * more than a prefix may be left, so it must not be promoted then.
    */
   create(): Pages;
+  /** Like `create`, for a caller that knows all rows. A home has this method if it can write them faster than by batches. */
+  build?(): PagesBuilder;
   /** Makes the created generation the current one, atomically and durably, and drops the old. */
   promote(done: (error: Error | undefined) => void): void;
   /** Frees the space of a created generation that will not be promoted. Without this method, the next `create` does. */

@@ -34,12 +34,20 @@ export interface RecordSpace {
 }
 
 /** Writes a whole record at `at`, where there is room for `recordBytes`. */
-export function writeRecord(out: RecordSpace, at: number, head: Head, key: string, value: Uint8Array, salt: number): void {
+export function writeRecord(
+  out: RecordSpace,
+  at: number,
+  head: Head,
+  key: string | Uint8Array,
+  value: Uint8Array,
+  salt: number,
+): void {
   const { bytes, view } = out;
   writeHead(view, at, head);
   view.setUint32(at + HEAD_BYTES, key.length, true);
   const keyAt = at + RECORD_HEADER_BYTES;
-  for (let from = 0; from < key.length; from++) bytes[keyAt + from] = key.charCodeAt(from);
+  if (typeof key !== 'string') bytes.set(key, keyAt);
+  else for (let from = 0; from < key.length; from++) bytes[keyAt + from] = key.charCodeAt(from);
   bytes.set(value, keyAt + key.length);
   const end = keyAt + key.length + value.length;
   view.setUint32(end, crc32cOf(bytes, at, end, crc32c(recordKey(head.main, head.sub), salt)), true);
@@ -64,6 +72,10 @@ export const recordKeyView = (record: Uint8Array): Uint8Array =>
   record.subarray(RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + readU32(record, HEAD_BYTES));
 export const recordValueView = (record: Uint8Array): Uint8Array =>
   record.subarray(RECORD_HEADER_BYTES + readU32(record, HEAD_BYTES), record.length - CRC_BYTES);
+
+export const recordKeyBytes = (record: Uint8Array): number => readU32(record, HEAD_BYTES);
+/** It is negative only for a damaged record. */
+export const recordValueBytes = (record: Uint8Array): number => record.length - recordBytes(recordKeyBytes(record), 0);
 
 /** @param key a binary string */
 export function isRecordOf(key: string, record: Uint8Array): boolean {
@@ -99,6 +111,17 @@ export function encodeIndexValue(at: Uint8Array, head: Head, salt: number): Uint
   writeHead(view, from, head);
   view.setUint32(checksumAt, crc32cOf(bytes, from, checksumAt, crc32c(at, salt)), true);
   return new Uint8Array(bytes.buffer, from, INDEX_VALUE_BYTES);
+}
+
+const indexScratch = newIndexSlab();
+const indexScratchValue = indexScratch.bytes.subarray(0, INDEX_VALUE_BYTES);
+
+/** Like `encodeIndexValue`, from a checked record. The result is valid until the next call. */
+export function indexValueOfRecord(at: Uint8Array, record: Uint8Array, salt: number): Uint8Array {
+  const { bytes, view } = indexScratch;
+  for (let from = 0; from < HEAD_BYTES; from++) bytes[from] = record[from]!;
+  view.setUint32(HEAD_BYTES, crc32cOf(bytes, 0, HEAD_BYTES, crc32c(at, salt)), true);
+  return indexScratchValue;
 }
 
 function newIndexSlab(): RecordSpace {

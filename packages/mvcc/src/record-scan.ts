@@ -9,13 +9,16 @@ import type { Entry } from './layer.js';
 import { readCompacted } from './meta.js';
 import { mainOfRecord, RECORDS, recordKey, subOfRecord } from './page-keys.js';
 import type { ReadView } from './read-view.js';
-import { checkRecord, recordDeleted, recordKeyView } from './record-codec.js';
+import { checkRecord, recordDeleted, recordKeyView, recordValueBytes } from './record-codec.js';
 import { extraCost } from './slicing.js';
 
 /** Finding a key's newest version takes as long as reading this many records. */
 const LOOK_UP_COST = 10;
 
+type Reading = 'by-view' | 'direct' | 'unchecked';
+
 export class RecordScan {
+  readonly #checksAll: boolean;
   readonly #readView: ReadView;
   readonly #revision: number;
   readonly #compactRevision: number;
@@ -32,14 +35,16 @@ export class RecordScan {
   /**
    * @param revision the last to be visited
    * @param reading see `PageRange.direct`. A batch that it shows early adds only later records, and removes only invisible ones.
+   * 'unchecked' is 'direct' without the checksums of records whose content the scan does not need.
    */
-  constructor(readView: ReadView, revision: number, compactRevision: number, reading: 'by-view' | 'direct' = 'by-view') {
+  constructor(readView: ReadView, revision: number, compactRevision: number, reading: Reading = 'by-view') {
+    this.#checksAll = reading !== 'unchecked';
     this.#readView = readView;
     this.#revision = revision;
     this.#compactRevision = compactRevision;
     this.#compactedRevision = readCompacted(readView.view, readView.salt);
     const to = recordKey(Math.min(revision, readView.flushedRevision) + 1, 0).slice();
-    this.#pages = readView.view.range(RECORDS, { to, verified: true, direct: reading === 'direct' });
+    this.#pages = readView.view.range(RECORDS, { to, verified: true, direct: reading !== 'by-view' });
     this.#entries = entriesOf(readView);
   }
 
@@ -51,7 +56,7 @@ export class RecordScan {
     return this.#sub;
   }
 
-  /** The whole record, checked; borrowed until the next step. */
+  /** The whole record, borrowed until the next step. */
   get record(): Uint8Array {
     return this.#record;
   }
@@ -82,9 +87,11 @@ export class RecordScan {
     const [at, record] = next.value;
     this.#main = mainOfRecord(at);
     this.#sub = subOfRecord(at);
-    checkRecord(this.#main, this.#sub, record, this.#readView.salt);
+    const isVisible = this.#main >= this.#compactRevision || this.#compactedRevision >= this.#compactRevision;
+    if (this.#checksAll || !isVisible || recordValueBytes(record) < 0)
+      checkRecord(this.#main, this.#sub, record, this.#readView.salt);
     this.#record = record;
-    if (this.#main >= this.#compactRevision || this.#compactedRevision >= this.#compactRevision) return 'visible';
+    if (isVisible) return 'visible';
     this.#record = copyOf(record);
     return this.#survives(toBinaryString(recordKeyView(record)), recordDeleted(record)) ? 'visible' : 'skipped';
   }

@@ -362,7 +362,8 @@ export interface History extends HistoryState {
   /**
    * Yields the same versions at every call, in the order of revisions, and undefined where a long search offers a pause. Each
    * iterator must be finished or returned before `close`. It throws CorruptRecordError.
+   * @param wanted with 'sizes' the walk is faster, but keys and values have only their lengths, and damage may show only in a later walk
    */
-  versions(): Iterable<HistoryVersion | undefined>;
+  versions(wanted?: 'content' | 'sizes'): Iterable<HistoryVersion | undefined>;
   close(): void;
 }

@@ -26,12 +26,29 @@ const PROGRAM = `
   current.close();
 `;
 
+const BUILDING = `
+  import { readdirSync } from 'node:fs';
+  import { lmdbPagesHome } from '${new URL('../dist/lmdb/index.js', import.meta.url)}';
+  const home = lmdbPagesHome({ directory: process.argv[1] });
+  home.openCurrent().close();
+  const builder = home.build();
+  let drained;
+  for (let row = 0; drained === undefined; ) {
+    for (const end = row + 1000; row < end; row++)
+      builder[process.argv[2]]('leases', Buffer.from(String(row).padStart(20)), new Uint8Array(200));
+    drained = await new Promise((done) => builder.drain(done));
+  }
+  const finished = await new Promise((done) => builder.finish(done));
+  const files = readdirSync(process.argv[1]).filter((name) => name.startsWith('pages-2'));
+  console.log(JSON.stringify({ drained: drained.message, finished: finished.message, files }));
+`;
+
 const FAILED = expect.stringMatching(/^the pages cannot be written \(.*(too large|Input\/output error).*\); check the disk/);
 
-function writeBeyondLimit(generation: 'staged' | 'promoted') {
+function writeBeyondLimit(how: string, program = PROGRAM) {
   const directory = mkdtempSync(join(tmpdir(), 'reknit-write-error-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const command = [process.execPath, '--input-type=module', '-e', PROGRAM, directory, generation];
+  const command = [process.execPath, '--input-type=module', '-e', program, directory, how];
   const { status, stdout, stderr } = spawnSync('sh', ['-c', 'ulimit -f 2000; exec "$@"', 'sh', ...command], { encoding: 'utf8' });
   expect(status, stderr).toBe(0);
   return JSON.parse(stdout);
@@ -43,4 +60,8 @@ test('a refused write is answered with its cause, nothing is written behind it, 
 
 test('in a staged generation every write behind a refused one fails, although they are handed over together', () => {
   expect(writeBeyondLimit('staged')).toMatchObject({ large: FAILED, later: [FAILED], current: 'written' });
+});
+
+test.each(['append', 'insert'])('a builder reports the cause of a refused %s, and gives its space back', (method) => {
+  expect(writeBeyondLimit(method, BUILDING)).toEqual({ drained: FAILED, finished: FAILED, files: [] });
 });

@@ -1,5 +1,16 @@
 // A history that is taken from one keyspace and loaded into another.
-import { type KeySpace, type LoadOutcome, type LoadSource, loadKeySpace, openKeySpace, type PagesHome } from '@reknit/mvcc';
+import {
+  CorruptRecordError,
+  type HistoryVersion,
+  type KeySpace,
+  type LoadOutcome,
+  type LoadSource,
+  loadKeySpace,
+  memoryPagesHome,
+  openKeySpace,
+  type Pages,
+  type PagesHome,
+} from '@reknit/mvcc';
 import { describe, expect, test } from 'vitest';
 import { backEnds } from './suite/back-ends.js';
 import {
@@ -85,6 +96,50 @@ describe.each(backEnds())('over $name', ({ newHome }) => {
     space.close();
   });
 
+  test.each([
+    ['overwritten', (space: KeySpace) => space.put(putOf('key 1', 'again'))],
+    ['deleted', (space: KeySpace) => space.deleteRange(deleteOf('key 1'))],
+  ])('a compaction after a load has work only from where the first key was %s', async (_, change) => {
+    const source = openKeySpace(newHome(), OPTIONS);
+    for (let at = 0; at < 5; at++) source.put(putOf(`key ${at}`, 'v'));
+    const untouched = source.revision;
+    change(source);
+    source.put(putOf('last', 'v'));
+    source.end(positionAt(1));
+    const history = source.history();
+    const versions = () => history.versions() as Iterable<HistoryVersion>;
+    const home = newHome();
+    await load(home, { ...history, versions, position: source.applied, configuration: source.configuration });
+    history.close();
+    const loaded = openKeySpace(home, OPTIONS);
+    const finishedAtOnce = [untouched, untouched + 1].map((revision) => loaded.compact(revision).ok && loaded.compactionFinished);
+    expect(finishedAtOnce).toEqual([true, false]);
+    for (const space of [source, loaded]) {
+      space.compact(space.revision);
+      await compactPhysically(space);
+    }
+    expect([loaded.counts.compactedVersions, await observed(loaded)]).toEqual([
+      source.counts.compactedVersions,
+      await observed(source),
+    ]);
+    for (const space of [source, loaded]) space.close();
+  });
+
+  test('a walk for sizes gives the same numbers and lengths as one for content', async () => {
+    const space = openKeySpace(newHome(), OPTIONS);
+    for (let entry = 1; entry <= 30; entry++) {
+      applyNext(space);
+      if (entry === 25) await flush(space);
+    }
+    space.compact(space.revision - 300);
+    const history = space.history();
+    const walk = (wanted: 'sizes' | 'content') =>
+      Array.from(history.versions(wanted), (each) => each && { ...each, key: each.key.length, value: each.value.length });
+    expect(walk('sizes')).toEqual(walk('content'));
+    history.close();
+    space.close();
+  });
+
   test('an error of the source ends the load, and leaves no state', async () => {
     const error = new Error('unreadable');
     function* versions() {
@@ -99,4 +154,32 @@ describe.each(backEnds())('over $name', ({ newHome }) => {
     expect(space.flushed.index).toBe(0);
     space.close();
   });
+});
+
+test('a record that is read wrongly only in the walk for sizes fails the walk for content', async () => {
+  const home = memoryPagesHome();
+  let flipped = 1;
+  const misreading = (pages: Pages): Pages => ({
+    write: (batch, done) => pages.write(batch, done),
+    sizeBytes: () => pages.sizeBytes(),
+    close: () => pages.close(),
+    view: () => {
+      const view = pages.view();
+      const range = view.range.bind(view);
+      view.range = (table, options) =>
+        Array.from(
+          range(table, options),
+          ([key, value]) => [key.slice(), value.map((byte, at) => (at === 9 ? byte ^ flipped : byte))] as const,
+        ).values();
+      return view;
+    },
+  });
+  const space = openKeySpace({ openCurrent: () => misreading(home.openCurrent()) } as PagesHome, OPTIONS);
+  space.put(putOf('key', 'value'));
+  await flush(space);
+  const history = space.history();
+  expect([...history.versions('sizes')]).toMatchObject([{ version: 0 }]);
+  flipped = 0;
+  expect(() => [...history.versions()]).toThrow(CorruptRecordError);
+  expect([...space.history().versions()]).toMatchObject([{ version: 1 }]);
 });

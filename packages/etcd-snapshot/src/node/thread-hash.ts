@@ -7,6 +7,7 @@ import type { Sha256 } from '../types.js';
 
 /** Starting a thread takes about as long as hashing half of this. */
 const THREAD_BYTES_MIN = 32 * 1024 * 1024;
+const BLOCK_BYTES = 128 * 1024;
 
 const startThread = (workerData?: unknown): Worker =>
   new Worker(new URL('hash-thread.js', import.meta.url), { workerData, execArgv: [] });
@@ -34,23 +35,33 @@ class ThreadHash implements Sha256 {
   waitingBytes = 0;
   failure: Error | undefined;
   readonly #thread = startThread();
-  readonly #waiting: number[] = [];
+  /** The chunks that the thread has yet to hash, and the blocks that it has finished with. */
+  readonly #waiting: Uint8Array[] = [];
+  readonly #free: SharedArrayBuffer[] = [];
   #digest: Uint8Array = createHash('sha256').digest();
 
   constructor() {
     this.#thread.on('message', (digest: Uint8Array) => {
       this.#digest = digest;
-      this.waitingBytes -= this.#waiting.shift()!;
+      const { length, buffer } = this.#waiting.shift()!;
+      this.waitingBytes -= length;
+      this.#free.push(buffer as SharedArrayBuffer);
     });
     this.#thread.on('error', (error: Error) => {
       this.failure = error;
     });
   }
 
+  /** A message would copy the bytes twice, into new memory each time. */
   update(bytes: Uint8Array): void {
-    this.#waiting.push(bytes.length);
-    this.waitingBytes += bytes.length;
-    this.#thread.postMessage(bytes);
+    for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
+      const part = bytes.subarray(at, at + BLOCK_BYTES);
+      const shared = new Uint8Array(this.#free.pop() ?? new SharedArrayBuffer(BLOCK_BYTES), 0, part.length);
+      shared.set(part);
+      this.#waiting.push(shared);
+      this.waitingBytes += shared.length;
+      this.#thread.postMessage(shared);
+    }
   }
 
   digest(): Uint8Array {

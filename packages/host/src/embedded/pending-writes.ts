@@ -1,6 +1,6 @@
 // Counts the writes that are under way. When a process ends, the kernel finishes its writes before anybody can open the files again.
 // A member that stops inside a living process must wait for its own, or its successor would read a disk that still changes.
-import type { Pages, PagesHome } from '@reknit/mvcc';
+import type { Pages, PagesBuilder, PagesHome } from '@reknit/mvcc';
 import type { Disk, DiskFile } from '@reknit/runtime';
 
 export class PendingWrites {
@@ -55,8 +55,18 @@ export const trackedHome = (home: PagesHome, writes: PendingWrites): PagesHome =
   openCurrent: () => trackedPages(home.openCurrent(), writes),
   setAside: () => home.setAside(),
   create: () => trackedPages(home.create(), writes),
+  ...(home.build === undefined ? {} : { build: () => trackedBuilder(home.build!(), writes) }),
   promote: (done) => home.promote(writes.begin(done)),
   discard: () => home.discard?.(),
+});
+
+/** Until it finishes, a builder writes only to files that nobody else opens. */
+const trackedBuilder = (builder: PagesBuilder, writes: PendingWrites): PagesBuilder => ({
+  append: (table, key, value) => builder.append(table, key, value),
+  insert: (table, key, value) => builder.insert(table, key, value),
+  drain: (done) => builder.drain(writes.begin(done)),
+  finish: (done) => builder.finish(writes.begin((built) => done(built instanceof Error ? built : trackedPages(built, writes)))),
+  abort: () => builder.abort(),
 });
 
 const trackedPages = (pages: Pages, writes: PendingWrites): Pages => ({

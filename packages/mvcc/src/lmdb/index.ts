@@ -17,7 +17,8 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { crc32c, utf8Encode } from '@reknit/base';
 import { AccessError, DamagedStateError, FormatError } from '../errors.js';
-import type { Pages, PagesHome } from '../pages.js';
+import type { Pages, PagesBuilder, PagesHome } from '../pages.js';
+import { FileBuilder } from './build/file-builder.js';
 import { LmdbPages } from './lmdb-pages.js';
 import { findDamage } from './page-file.js';
 
@@ -47,6 +48,7 @@ class Home implements PagesHome {
   /** The highest generation ever opened here: a number is not used twice while its file may still be open. */
   #newest = 0;
   #created: LmdbPages | undefined;
+  #builder: PagesBuilder | undefined;
 
   constructor(options: LmdbPagesHomeOptions) {
     this.#directory = options.directory;
@@ -78,10 +80,14 @@ class Home implements PagesHome {
 
   create(): Pages {
     this.#removeOthers();
-    this.#newest++;
-    this.#created = this.#open(this.#newest);
-    this.#created.staged = true;
-    return this.#created;
+    return this.#stage(++this.#newest);
+  }
+
+  build(): PagesBuilder {
+    this.#removeOthers();
+    const generation = ++this.#newest;
+    this.#builder = new FileBuilder(this.#pathOf(generation), () => this.#stage(generation));
+    return this.#builder;
   }
 
   promote(done: (error: Error | undefined) => void): void {
@@ -126,6 +132,9 @@ class Home implements PagesHome {
     if (found.length > 0 && !found.includes(`pages-${current}`)) throw this.#lost(current, found);
     this.#current = current ?? this.#begin();
     this.#newest = Math.max(this.#newest, this.#current);
+    const path = this.#pathOf(this.#current);
+    const damage = existsSync(path) ? findDamage(path, this.#salt) : undefined;
+    if (damage !== undefined) throw new DamagedStateError(`${path} is damaged: ${damage}`);
     const pages = this.#open(this.#current);
     this.#removeOthers();
     return pages;
@@ -148,11 +157,14 @@ class Home implements PagesHome {
     return ` (nothing else was lost? then  echo ${only.slice('pages-'.length)} > ${join(this.#directory, CURRENT)}  names it again)`;
   }
 
+  #stage(generation: number): Pages {
+    this.#created = this.#open(generation);
+    this.#created.staged = true;
+    return this.#created;
+  }
+
   #open(generation: number): LmdbPages {
-    const path = this.#pathOf(generation);
-    const damage = existsSync(path) ? findDamage(path, this.#salt) : undefined;
-    if (damage !== undefined) throw new DamagedStateError(`${path} is damaged: ${damage}`);
-    const pages = new LmdbPages(path, this.#mapBytesMax, this.#salt);
+    const pages = new LmdbPages(this.#pathOf(generation), this.#mapBytesMax, this.#salt);
     this.#syncDirectory();
     return pages;
   }
@@ -191,6 +203,9 @@ class Home implements PagesHome {
   }
 
   #removeOthers(): void {
+    // A builder that went on would open an empty file in the place of its own.
+    this.#builder?.abort();
+    this.#builder = undefined;
     for (const name of readdirSync(this.#directory)) {
       const generation = GENERATION_FILE.exec(name)?.[1];
       if (generation === undefined) continue;

@@ -245,10 +245,11 @@ const noted = (): void => {};
 function explain(error: Error & { readonly commitError?: Promise<never> }, done: (error: Error) => void): void {
   const late = new Promise<Error>((resolve) => setTimeout(resolve, CAUSE_WITHIN_MS, error));
   const cause = error.commitError?.catch((cause: Error) => cause) ?? error;
-  void Promise.race([cause, late]).then((cause) =>
-    done(new Error(`the pages cannot be written (${cause.message}); check the disk and its free space`, { cause })),
-  );
+  void Promise.race([cause, late]).then((cause) => done(writeError(cause)));
 }
+
+export const writeError = (cause: Error): Error =>
+  new Error(`the pages cannot be written (${cause.message}); check the disk and its free space`, { cause });
 
 function sizeOf({ reader, tables }: Roots): ReturnType<Pages['sizeBytes']> {
   let used = 0;

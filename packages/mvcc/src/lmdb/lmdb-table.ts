@@ -35,9 +35,10 @@ export class TableWriter {
   /** Call this inside a batch, whose promise reports a failed commit. The key must not change afterwards. */
   write(key: Uint8Array, value: Uint8Array | undefined, mayAppend: boolean): void {
     if (value === undefined) return void this.#table.remove(key);
-    const isHighest = compareBytes(key, this.#highest) > 0;
+    // A generation that may not append never may again.
+    const isHighest = mayAppend && compareBytes(key, this.#highest) > 0;
     if (isHighest) this.#highest = key;
-    if (!isHighest || !mayAppend || value.length < APPENDED_BYTES_MIN) void this.#table.put(key, value);
+    if (!isHighest || value.length < APPENDED_BYTES_MIN) void this.#table.put(key, value);
     else (this.#table as unknown as AppendingTable).put(key, value, APPEND).then(this.#appended, reportedByBatch);
   }
 }

@@ -7,21 +7,9 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { CorruptRecordError } from '../errors.js';
 import { META } from '../page-keys.js';
-import {
-  type Bounds,
-  boundsOfChild,
-  childAt,
-  countOf,
-  newPage,
-  nodeAt,
-  type Page,
-  PageDamage,
-  search,
-  type Tree,
-  UNBOUNDED,
-} from './page-layout.js';
+import { DirectEntries, LeafWalk } from './leaf-walk.js';
+import { newPage, type Page, PageDamage, type Tree } from './page-layout.js';
 import { type Entry, PageReader } from './page-reader.js';
-import type { ReadAhead } from './read-ahead.js';
 
 /** The budget for each table. A check takes some tens of microseconds, so this is about a hundredth of a core. */
 const LOOK_UPS_PER_SECOND = 250;
@@ -78,47 +66,30 @@ export class PageGuard {
     try {
       this.#checkSize();
       const tree = tables.get(table);
-      if (tree?.root !== undefined) yield* this.#walk({ reader, tree, from }, tree.root, 1, UNBOUNDED);
+      if (tree === undefined) return;
+      this.#leaf ??= newPage(reader.pageBytes);
+      const walk = new LeafWalk(reader, tree, from, this.#leaf);
+      for (let entries = walk.next(); entries > 0; entries = walk.next()) yield entries;
     } catch (error) {
       throw this.#explain(error, table, from);
     }
   }
 
-  /** Yields the entries of the checked leaves, from `from` on and below `to`. They are borrowed. Throws CorruptRecordError. */
-  *entries({ reader, tables }: Roots, table: string, from: Uint8Array, to: Uint8Array | undefined): Generator<Entry, undefined> {
+  /** Gives the entries of the checked leaves, from `from` on and below `to`. They are borrowed. Throws CorruptRecordError. */
+  entries({ reader, tables }: Roots, table: string, from: Uint8Array, to: Uint8Array | undefined): IterableIterator<Entry> {
+    const explain = (error: unknown): Error => this.#explain(error, table, from);
     const tree = tables.get(table);
-    if (tree?.root === undefined) return;
-    const leaf = newPage(reader.pageBytes);
     try {
       this.#checkSize();
-      for (const count of this.#walk({ reader, tree, from, leaf, ahead: reader.readAhead() }, tree.root, 1, UNBOUNDED)) {
-        const end = to === undefined ? countOf(leaf) : search(leaf, 0, to);
-        for (let at = countOf(leaf) - count; at < end; at++) yield reader.entryOf(leaf, nodeAt(leaf, at));
-        if (end < countOf(leaf)) return;
-      }
+      return tree === undefined ? [].values() : new DirectEntries(reader, tree, from, to, explain);
     } catch (error) {
-      throw this.#explain(error, table, from);
+      throw explain(error);
     }
   }
 
   close(): void {
     clearTimeout(this.#refill);
     closeSync(this.#file);
-  }
-
-  *#walk(walk: Walk, number: number, depth: number, bounds: Bounds): Generator<number, undefined> {
-    const { reader, tree, from } = walk;
-    if (depth !== tree.depth) {
-      const page = reader.read(tree, number, depth, bounds);
-      for (let at = search(page, 1, from) - 1; at < countOf(page); at++)
-        yield* this.#walk(walk, childAt(page, at), depth + 1, boundsOfChild(page, at, bounds));
-      return;
-    }
-    this.#leaf ??= newPage(reader.pageBytes);
-    const leaf = reader.read(tree, number, depth, bounds, walk.leaf ?? this.#leaf, walk.ahead);
-    const first = search(leaf, 0, from);
-    if (tree.overflowPages > 0) for (let at = first; at < countOf(leaf); at++) reader.checkPlaceOfValue(leaf, nodeAt(leaf, at));
-    if (first < countOf(leaf)) yield countOf(leaf) - first;
   }
 
   #ofHead<T>(take: (reader: PageReader) => T): T | CorruptRecordError {
@@ -143,13 +114,4 @@ export class PageGuard {
     this.#damaged = true;
     return new CorruptRecordError(table, key, `${this.#path} is damaged (${error.message}), found`);
   }
-}
-
-interface Walk {
-  readonly reader: PageReader;
-  readonly tree: Tree;
-  readonly from: Uint8Array;
-  /** A walk that goes on using a leaf after the check needs a buffer of its own. */
-  readonly leaf?: Page;
-  readonly ahead?: ReadAhead;
 }

@@ -3,6 +3,8 @@
 
 export class PageDamage extends Error {}
 
+export const MAGIC = 0xbeefc0de;
+export const DATA_VERSION = 2;
 export const HEADER_BYTES = 24;
 export const NODE_BYTES = 8;
 /** The start of a page's table of node offsets, in words. */
@@ -20,10 +22,12 @@ export const META = 8;
 export const NODE_OVERFLOW = 1;
 export const NODE_TREE = 2;
 /** A node with a large value holds a reference instead: page, transaction and number of pages. */
-const OVERFLOW_PLACE_BYTES = 24;
+export const OVERFLOW_PLACE_BYTES = 24;
 export const TREE_BYTES = 48;
 
 export const INTEGER_KEYS = 8;
+/** The environment's flags are stored with those of the free list. This one says that the environment is a single file. */
+export const NO_SUBDIRECTORY = 0x4000;
 
 /** The root record of a tree, as stored in a meta page or in the node of a named table. */
 export interface Tree {
@@ -38,10 +42,12 @@ export interface Tree {
   readonly root: number | undefined;
 }
 
-/** Two views of the same bytes. Nodes begin at even offsets, so most of a page is read as words. */
+/** Views of the same bytes. Nodes begin at even offsets, so most of a page is read as words. */
 export interface Page {
   readonly bytes: Buffer;
   readonly words: Uint16Array;
+  /** Asking a view for its buffer is a call into the engine. */
+  readonly memory: ArrayBuffer;
 }
 
 /** A key within a page. The page must not change while the pages below it are read. */
@@ -136,13 +142,13 @@ export function readTree(page: Buffer, at: number, name: string): Tree {
   };
 }
 
-const NO_PAGE = 0xffff_ffff_ffff_ffffn;
+export const NO_PAGE = 0xffff_ffff_ffff_ffffn;
 
 export const dataBytesOf = (page: Buffer, node: number): number => page.readUInt32LE(node);
 
 export function newPage(length: number): Page {
   const memory = new ArrayBuffer(length);
-  return { bytes: Buffer.from(memory), words: new Uint16Array(memory) };
+  return { bytes: Buffer.from(memory), words: new Uint16Array(memory), memory };
 }
 
 function keyAt({ bytes, words }: Page, at: number): Key {

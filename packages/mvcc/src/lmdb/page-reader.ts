@@ -7,13 +7,16 @@ import {
   type Bounds,
   BRANCH,
   countOf,
+  DATA_VERSION,
   dataBytesOf,
   HEADER_BYTES,
   INTEGER_KEYS,
   isFilled,
   LEAF,
+  MAGIC,
   META,
   META_PAGES,
+  NO_SUBDIRECTORY,
   NODE_BYTES,
   NODE_OVERFLOW,
   NODE_TREE,
@@ -31,15 +34,11 @@ import {
 } from './page-layout.js';
 import { ReadAhead } from './read-ahead.js';
 
-const MAGIC = 0xbeefc0de;
-const DATA_VERSION = 2;
 const PAGE_BYTES_MIN = 4096;
 const PAGE_BYTES_MAX = 65_536;
 const META_BYTES = 160;
 /** LMDB's cursor cannot read a deeper tree. */
 const DEPTH_MAX = 32;
-/** The environment's flags are stored with those of the free list. This one says that the environment is a single file. */
-const NO_SUBDIRECTORY = 0x4000;
 
 export interface LongValue {
   readonly first: number;
@@ -155,7 +154,7 @@ export class PageReader {
 
   /** Returns views of the page, except for a long value. `subarray` on a Buffer would take several times as long. */
   entryOf(page: Page, node: number): Entry {
-    const { buffer } = page.words;
+    const buffer = page.memory;
     const key = new Uint8Array(buffer, node + NODE_BYTES, page.words[(node >> 1) + 3]);
     if (page.words[(node >> 1) + 2] === NODE_OVERFLOW) return [key, this.dataOf(page, node)];
     return [key, new Uint8Array(buffer, node + NODE_BYTES + key.length, dataBytesOf(page.bytes, node))];

@@ -1,0 +1,143 @@
+// Builds a generation by writing LMDB's file from front to back, without LMDB. Every page is written once and is full, and no row
+// is searched for. Inserted rows are sorted first. The meta pages come last, so an unfinished file is no LMDB file.
+import { fdatasync, openSync, rmSync, write } from 'node:fs';
+import { promisify } from 'node:util';
+import { TABLES } from '../../page-keys.js';
+import type { Pages, PagesBuilder, TableName } from '../../pages.js';
+import { writeError } from '../lmdb-pages.js';
+import { endFile, HEAD_BYTES } from './file-head.js';
+import { FileOutput } from './file-output.js';
+import { RowSorter } from './row-sorter.js';
+import { TreeWriter } from './tree-writer.js';
+
+/** So many rows are merged in about two milliseconds. */
+const ROWS_PER_SLICE = 4096;
+
+type Done = (error: Error | undefined) => void;
+
+export class FileBuilder implements PagesBuilder {
+  readonly #path: string;
+  readonly #open: () => Pages;
+  readonly #output: FileOutput;
+  readonly #trees: ReadonlyMap<TableName, TreeWriter>;
+  readonly #sorters = new Map<TableName, RowSorter>();
+  /** Settles when all calls of `drain` so far are answered. */
+  #drained: Promise<unknown> = Promise.resolve();
+  #failure: Error | undefined;
+  #state: 'adding' | 'finishing' | 'ended' = 'adding';
+
+  /** @param open opens the finished file */
+  constructor(path: string, open: () => Pages) {
+    this.#path = path;
+    this.#open = open;
+    this.#output = new FileOutput(openSync(path, 'wx', 0o600), 'durable');
+    this.#output.add(new Uint8Array(HEAD_BYTES));
+    this.#trees = new Map(TABLES.map((table) => [table, new TreeWriter(this.#output)]));
+  }
+
+  append(table: TableName, key: Uint8Array, value: Uint8Array): void {
+    try {
+      if (this.#failure === undefined) this.#treeOf(table).add(key, value);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  insert(table: TableName, key: Uint8Array, value: Uint8Array): void {
+    try {
+      if (this.#failure === undefined) (this.#sorters.get(table) ?? this.#newSorter(table)).add(key, value);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  drain(done: Done): void {
+    const outputs = [this.#output, ...this.#sorters.values()];
+    const drained = outputs.map((output) => this.#step((answer) => output.drain(answer)));
+    this.#drained = Promise.all([this.#drained, ...drained]);
+    void this.#drained.then(() => outsidePromise(() => done(this.#failure)));
+  }
+
+  finish(done: (built: Pages | Error) => void): void {
+    if (this.#state === 'adding') this.#state = 'finishing';
+    void this.#writeRest()
+      .catch((error: unknown) => this.#fail(error))
+      .then(() => outsidePromise(() => done(this.#end())));
+  }
+
+  abort(): void {
+    if (this.#state === 'ended') return;
+    this.#failure ??= new Error('the new generation was given up');
+    // The meta pages may be on their way, so `finish` closes the files.
+    if (this.#state === 'adding') this.#end();
+  }
+
+  #treeOf(table: TableName): TreeWriter {
+    const tree = this.#trees.get(table);
+    if (tree === undefined) throw new Error(`no table ${table}`);
+    return tree;
+  }
+
+  #newSorter(table: TableName): RowSorter {
+    this.#treeOf(table);
+    const sorter = new RowSorter(`${this.#path}-${table}`);
+    this.#sorters.set(table, sorter);
+    return sorter;
+  }
+
+  async #writeRest(): Promise<void> {
+    await this.#drained;
+    for (const [table, sorter] of this.#sorters) await this.#merge(sorter, this.#treeOf(table));
+    if (this.#failure !== undefined) return;
+    const head = endFile(this.#output, new Map(Array.from(this.#trees, ([table, tree]) => [table, tree.finish()])));
+    await this.#step((answer) => this.#output.flush(answer));
+    if (this.#failure !== undefined) return;
+    const { bytesWritten } = await promisify(write)(this.#output.file, head, 0, head.length, 0);
+    if (bytesWritten < head.length) throw new Error('the disk took only a part of the meta pages');
+    await promisify(fdatasync)(this.#output.file);
+  }
+
+  async #merge(sorter: RowSorter, tree: TreeWriter): Promise<void> {
+    const add = (key: Uint8Array, value: Uint8Array): void => tree.add(key, value);
+    if (this.#failure === undefined) await this.#step((answer) => sorter.seal(answer));
+    while (this.#failure === undefined && sorter.take(ROWS_PER_SLICE, add))
+      await this.#step((answer) => this.#output.drain(answer));
+  }
+
+  /** Never rejects: an error becomes the failure. */
+  async #step(run: (answer: Done) => void): Promise<void> {
+    const error = await new Promise(run);
+    if (error !== undefined) this.#fail(error);
+  }
+
+  #fail(error: unknown): void {
+    const cause = error instanceof Error ? error : new Error(String(error));
+    this.#failure ??= 'code' in cause ? writeError(cause) : cause;
+  }
+
+  /** A failed file is removed while it is open, so that its space is freed off the event loop. */
+  #end(): Pages | Error {
+    const wasEnded = this.#state === 'ended';
+    this.#state = 'ended';
+    try {
+      if (this.#failure === undefined) return this.#open();
+    } catch (error) {
+      this.#fail(error);
+    } finally {
+      if (this.#failure !== undefined && !wasEnded) tryRemove(this.#path);
+      for (const output of [this.#output, ...this.#sorters.values()]) output.close();
+    }
+    return this.#failure!;
+  }
+}
+
+/** An exception of a caller's callback is an uncaught exception, as it is with every other callback. */
+const outsidePromise = (callback: () => void): void => process.nextTick(callback);
+
+function tryRemove(path: string): void {
+  try {
+    rmSync(path, { force: true });
+  } catch {
+    // The home removes it with the next generation.
+  }
+}

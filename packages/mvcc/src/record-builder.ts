@@ -1,0 +1,30 @@
+// Gives a builder the records of a new generation, in the order of their revisions, and makes the index from them.
+import { toBinaryString } from '@reknit/base';
+import { LongKeys } from './long-keys.js';
+import { INDEX, indexKeyOfBytes, isLong, LONG, longIndexKey, RECORDS, recordKey } from './page-keys.js';
+import type { PagesBuilder } from './pages.js';
+import { indexValueOfRecord, recordKeyView } from './record-codec.js';
+
+export class RecordBuilder {
+  readonly longKeys: LongKeys = new LongKeys();
+  readonly #builder: PagesBuilder;
+  readonly #salt: number;
+
+  constructor(builder: PagesBuilder, salt: number) {
+    this.#builder = builder;
+    this.#salt = salt;
+  }
+
+  /** The record is borrowed. */
+  add(main: number, sub: number, record: Uint8Array): void {
+    const key = recordKeyView(record);
+    const at = this.placeOf(key, main, sub);
+    this.#builder.insert(isLong(key) ? LONG : INDEX, at, indexValueOfRecord(at, record, this.#salt));
+    this.#builder.append(RECORDS, recordKey(main, sub), record);
+  }
+
+  /** Returns the key of a version's index entry, in scratch space. */
+  placeOf(key: Uint8Array, main: number, sub: number): Uint8Array {
+    return isLong(key) ? longIndexKey(this.longKeys.idFor(toBinaryString(key)), main, sub) : indexKeyOfBytes(key, main, sub);
+  }
+}
