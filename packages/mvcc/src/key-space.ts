@@ -453,7 +453,7 @@ class PagedKeySpace implements KeySpace {
   }
 
   #adopt(installed: Installed): void {
-    assert(!this.#closed, 'a snapshot is installed into an open keyspace');
+    if (this.#closed) return installed.pages.close();
     const old = this.#pages;
     this.#midEntry = false;
     this.#pages = new RewritablePages(installed.pages);

@@ -66,7 +66,7 @@ export function loadKeySpace(home: PagesHome, source: LoadSource, done: (outcome
     }
     builder.finish((built) => (built instanceof Error ? failed(built) : complete(home, built, loader, done)));
   };
-  addNext(undefined);
+  builder.drain(addNext);
 }
 
 function complete(home: PagesHome, pages: Pages, loader: Loader, done: (outcome: LoadOutcome) => void): void {

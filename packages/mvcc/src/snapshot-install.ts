@@ -57,11 +57,11 @@ export class SnapshotInstall implements SnapshotSink {
     try {
       this.#decoder.add(piece);
     } catch (error) {
-      this.#failure = error instanceof Error ? error : new SnapshotError(String(error));
+      this.#fail(error instanceof Error ? error : new SnapshotError(String(error)));
       return written();
     }
     this.#builder.drain((error) => {
-      this.#failure ??= error;
+      if (error !== undefined) this.#fail(error);
       written();
     });
   }
@@ -71,22 +71,24 @@ export class SnapshotInstall implements SnapshotSink {
     const { salt } = this.#options;
     const state = this.#decoder.state;
     const failure = this.#failure ?? this.#mismatch(state);
-    if (state === undefined || failure !== undefined) return this.#builder.drain(() => this.#fail(failure, done));
+    if (state === undefined || failure !== undefined) return done(this.#fail(failure));
     this.#append(compactedWrite(state.compactRevision, salt));
     this.#append(stateWrite(state, salt));
-    this.#builder.finish((built) => (built instanceof Error ? this.#fail(built, done) : this.#promote(built, state, done)));
+    this.#builder.finish((built) => (built instanceof Error ? done(this.#fail(built)) : this.#promote(built, state, done)));
   }
 
+  /** A generation that is being promoted becomes current all the same. */
   abort(): void {
-    if (this.#ended) return;
-    this.#ended = true;
-    this.#fail(undefined, () => undefined);
+    if (this.#ended) this.#builder.abort();
+    else this.#fail(new SnapshotError('the snapshot was given up'));
   }
 
-  #fail(error: Error | undefined, done: Done): void {
+  /** Frees the space at once, because the disk may be full. Returns the first failure. */
+  #fail(error: Error | undefined): Error | undefined {
+    this.#failure ??= error;
     this.#underWay = false;
     this.#builder.abort();
-    done(error);
+    return this.#failure;
   }
 
   #promote(pages: Pages, state: StoredState, done: Done): void {

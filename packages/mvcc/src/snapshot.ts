@@ -39,7 +39,7 @@ export class ViewSnapshot implements SnapshotSource {
   constructor(readView: ReadView, state: StoredState, bytes: number) {
     this.position = state.position;
     this.bytes = bytes;
-    this.#scan = new RecordScan(readView, state.revision, state.compactRevision);
+    this.#scan = new RecordScan(readView, state.revision, state.compactRevision, 'direct');
     this.#readView = readView.retain();
     this.#leases = liveLeaseRows(readView.view, state.flush, readView.salt);
     this.#state = state;

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compareBytes, toHex } from '@reknit/base';
-import type { Pages, PagesBuilder, PageWrite } from '@reknit/mvcc';
+import { openKeySpace, type Pages, type PagesBuilder, type PageWrite } from '@reknit/mvcc';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
@@ -126,6 +126,16 @@ test.each(['append', 'insert'] as const)(
     expect(files()).toEqual(['CURRENT', 'pages-1']);
   },
 );
+
+test('an installation gives its space back at its first failure, and not only at its end', () => {
+  const { home, files } = newHome();
+  const space = openKeySpace(home, { branch: 'b' });
+  const sink = space.beginInstall(space.applied);
+  expect(files()).toContain('pages-2');
+  sink.add(Uint8Array.of(9));
+  expect(files()).toEqual(['CURRENT', 'pages-1']);
+  space.close();
+});
 
 test.each(['before', 'while'])(
   'a build that another generation overtakes %s it finishes fails, and answers all',

@@ -35,7 +35,7 @@ export class TableWriter {
   /** Call this inside a batch, whose promise reports a failed commit. The key must not change afterwards. */
   write(key: Uint8Array, value: Uint8Array | undefined, mayAppend: boolean): void {
     if (value === undefined) return void this.#table.remove(key);
-    // A generation that may not append never may again.
+    // Appending ends for good with the promotion, so the highest key is not needed afterwards.
     const isHighest = mayAppend && compareBytes(key, this.#highest) > 0;
     if (isHighest) this.#highest = key;
     if (!isHighest || value.length < APPENDED_BYTES_MIN) void this.#table.put(key, value);

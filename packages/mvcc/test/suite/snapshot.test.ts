@@ -127,6 +127,22 @@ describe.each(backEnds())('snapshots on $name', ({ newHome }) => {
     space.close();
   });
 
+  test.each(['aborted', 'not aborted'])('a keyspace may be closed while an installation finishes and is %s', async (how) => {
+    const source = await filled(newHome());
+    const home = newHome();
+    const space = openKeySpace(home, { branch: 'b' });
+    const sink = space.beginInstall(positionAt(604));
+    for (const piece of pieces(source.snapshot(), 1000)) sink.add(piece);
+    const finished = new Promise((done) => sink.finish(done));
+    if (how === 'aborted') sink.abort();
+    space.close();
+    expect(await finished).toEqual(how === 'aborted' ? expect.any(Error) : undefined);
+    const reopened = openKeySpace(home, { branch: 'b' });
+    expect(reopened.flushed.index).toBe(how === 'aborted' ? 0 : 604);
+    source.close();
+    reopened.close();
+  });
+
   test('jobs that began before an installation end with what they began on', async () => {
     const source = await filled(newHome());
     const space = await filled(newHome());

@@ -283,7 +283,7 @@ export class Snapshots {
     this.#callbacks.acknowledge(receiving.from, receiving.transfer, count - 1);
   }
 
-  /** A sorted part of a large index may take longer to write than the sender would wait in silence. */
+  /** A large index may take longer to sort and write than the sender would wait in silence. */
   #remind(receiving: Receiving, now: Millis): void {
     const { from, transfer, written, acknowledged } = receiving;
     const waitsForDisk = receiving.finishing || written < receiving.added;

@@ -1,4 +1,4 @@
-// Builds a generation by writing LMDB's file from front to back, without LMDB. Every page is written once and is full, and no row
+// Builds a generation by writing LMDB's file from front to back, without LMDB. Each page is filled and then written once, and no row
 // is searched for. Inserted rows are sorted first. The meta pages come last, so an unfinished file is no LMDB file.
 import { fdatasync, openSync, rmSync, write } from 'node:fs';
 import { promisify } from 'node:util';
@@ -10,7 +10,7 @@ import { FileOutput } from './file-output.js';
 import { RowSorter } from './row-sorter.js';
 import { TreeWriter } from './tree-writer.js';
 
-/** So many rows are merged in about two milliseconds. */
+/** Merging this many rows takes about two milliseconds. */
 const ROWS_PER_SLICE = 4096;
 
 type Done = (error: Error | undefined) => void;
@@ -22,7 +22,7 @@ export class FileBuilder implements PagesBuilder {
   readonly #trees: ReadonlyMap<TableName, TreeWriter>;
   readonly #sorters = new Map<TableName, RowSorter>();
   /** Settles when all calls of `drain` so far are answered. */
-  #drained: Promise<unknown> = Promise.resolve();
+  #drained: Promise<void> = Promise.resolve();
   #failure: Error | undefined;
   #state: 'adding' | 'finishing' | 'ended' = 'adding';
 
@@ -54,7 +54,7 @@ export class FileBuilder implements PagesBuilder {
   drain(done: Done): void {
     const outputs = [this.#output, ...this.#sorters.values()];
     const drained = outputs.map((output) => this.#step((answer) => output.drain(answer)));
-    this.#drained = Promise.all([this.#drained, ...drained]);
+    this.#drained = Promise.all([this.#drained, ...drained]).then(() => undefined);
     void this.#drained.then(() => outsidePromise(() => done(this.#failure)));
   }
 
@@ -102,6 +102,7 @@ export class FileBuilder implements PagesBuilder {
     if (this.#failure === undefined) await this.#step((answer) => sorter.seal(answer));
     while (this.#failure === undefined && sorter.take(ROWS_PER_SLICE, add))
       await this.#step((answer) => this.#output.drain(answer));
+    sorter.close();
   }
 
   /** Never rejects: an error becomes the failure. */

@@ -7,11 +7,13 @@ import { FileOutput } from './file-output.js';
 
 /** A run is sorted within the processor's cache, in a few milliseconds. It is a power of two, and at most 2^21. */
 const RUN_BYTES = 1024 * 1024;
-/** The runs share this while they are merged. Beyond 8 GiB of rows each has its minimum, which is a 256th of it. */
+/** The runs share this while they are merged. Beyond 8 GiB of rows it grows, by the smallest window for each run. */
 const MERGE_BYTES = 32 * 1024 * 1024;
 const WINDOW_BYTES_MAX = 64 * 1024;
 /** The longest row fits into this. */
 const WINDOW_BYTES_MIN = 4096;
+/** A read may have to wait for the disk, so one call makes only this many. */
+const READS_MAX = 4;
 const RANKED_ROWS_MIN = 8;
 const KEY_AT = 3;
 const VALUE_BYTES_MAX = 255;
@@ -38,9 +40,11 @@ export class RowSorter {
   #offsets: number[] = [];
   #used = 0;
   /** The runs that have rows left, as a heap by their next row. */
-  #heap: Run[] | undefined;
+  readonly #heap: Run[] = [];
+  #opened = 0;
+  #readsLeft = 0;
 
-  /** @param path a name for the scratch file, which has none afterwards, so that no crash leaves it behind */
+  /** @param path where the scratch file is made. It is unlinked at once, so that no crash leaves it behind */
   constructor(path: string, runBytes: number = RUN_BYTES) {
     this.#output = new FileOutput(openSync(path, 'w+', 0o600), 'scratch');
     rmSync(path);
@@ -71,11 +75,12 @@ export class RowSorter {
     this.#output.flush(done);
   }
 
-  /** Passes on the next rows, which are borrowed. Returns false once there are no more. */
+  /** Passes on at most `count` rows, which are borrowed. Returns false once there are no more. */
   take(count: number, onRow: (key: Uint8Array, value: Uint8Array) => void): boolean {
-    this.#heap ??= this.#openRuns();
+    this.#readsLeft = READS_MAX;
+    if (this.#opened < this.#ends.length) return this.#openRuns();
     const heap = this.#heap;
-    for (let left = count; left > 0 && heap.length > 0; left--) {
+    for (let left = count; left > 0 && heap.length > 0 && this.#readsLeft > 0; left--) {
       const run = heap[0]!;
       const valueAt = run.at + KEY_AT + run.view.getUint16(run.at);
       const end = endOfRow(run.view, run.at);
@@ -105,13 +110,23 @@ export class RowSorter {
     this.#used = 0;
   }
 
-  #openRuns(): Run[] {
-    const length = Math.max(WINDOW_BYTES_MIN, Math.min(WINDOW_BYTES_MAX, Math.floor(MERGE_BYTES / this.#ends.length)));
-    const runs = this.#ends.map((to, at): Run => {
+  #openRuns(): true {
+    const ends = this.#ends;
+    const length = Math.max(WINDOW_BYTES_MIN, Math.min(WINDOW_BYTES_MAX, Math.floor(MERGE_BYTES / ends.length)));
+    for (; this.#opened < ends.length && this.#readsLeft > 0; this.#opened++) {
       const bytes = new Uint8Array(length);
-      return { bytes, view: new DataView(bytes.buffer), at: 0, end: 0, from: this.#ends[at - 1] ?? 0, to };
-    });
-    return runs.filter((run) => this.#holdRow(run)).sort(compareNext);
+      const run = {
+        bytes,
+        view: new DataView(bytes.buffer),
+        at: 0,
+        end: 0,
+        from: ends[this.#opened - 1] ?? 0,
+        to: ends[this.#opened]!,
+      };
+      if (this.#holdRow(run)) this.#heap.push(run);
+    }
+    if (this.#opened === ends.length) this.#heap.sort(compareNext);
+    return true;
   }
 
   /** Reads on if the next row is not whole in the window. Returns false at the end of the run. */
@@ -120,6 +135,7 @@ export class RowSorter {
     if (run.from === run.to) return false;
     const kept = run.end - run.at;
     const length = Math.min(run.bytes.length - kept, run.to - run.from);
+    this.#readsLeft--;
     run.bytes.copyWithin(0, run.at, run.end);
     if (readSync(this.#output.file, run.bytes, kept, length, run.from) < length) throw new Error('a scratch file was cut short');
     run.at = 0;
