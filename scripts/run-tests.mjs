@@ -41,8 +41,11 @@ function summaryOf(path, module, blamed) {
     seconds: Math.round((module?.diagnostic().duration ?? 0) / 100) / 10,
     passedTests: count('passed'),
     failedTests: count('failed'),
+    firstFailure: tests.filter((test) => test.result().state === 'failed').map(describeFailure)[0],
   };
 }
+
+const describeFailure = (test) => `${test.fullName}: ${test.result().errors[0]?.message.split('\n')[0]}`.slice(0, 400);
 
 async function vitest(suite, words) {
   const recorder = new Recorder();
@@ -53,12 +56,12 @@ async function vitest(suite, words) {
 }
 
 /** @returns the file's results in its second run */
-async function repeat(suite, words, { path }) {
+async function repeat(suite, words, { path, firstFailure }) {
   console.log(`== once more, alone: ${path}`);
   const { passed, files } = await vitest(suite, [...words, '--no-file-parallelism', join(process.cwd(), path)]);
   const again = files.find((file) => file.path === path);
   if (again === undefined) throw new Error(`vitest did not find ${path} again`);
-  return { ...again, outcome: passed ? 'flaky' : 'failed' };
+  return { ...again, firstFailure, outcome: passed ? 'flaky' : 'failed' };
 }
 
 async function runAndRepeat(suite, words) {

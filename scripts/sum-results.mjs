@@ -10,6 +10,9 @@ const names = existsSync(folder) ? readdirSync(folder).filter((name) => name.end
 const files = names.flatMap((name) => JSON.parse(readFileSync(join(folder, name), 'utf8')).files);
 const sum = (count) => files.map(count).reduce((total, value) => total + value, 0);
 
+// Whoever sees only the end of a long output must still learn what went wrong.
+for (const { path, firstFailure } of files)
+  if (firstFailure !== undefined) console.log(`first failure in ${path}: ${firstFailure}`);
 for (const outcome of ['failed', 'flaky'])
   for (const { path } of files.filter((file) => file.outcome === outcome)) console.log(`${outcome}: ${path}`);
 

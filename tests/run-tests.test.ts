@@ -62,6 +62,7 @@ describe('a suite in CI', () => {
     expect(sum(0)).toEqual({
       status: 0,
       lines: [
+        'first failure in flaky-test.test.mjs: passes when it is repeated: once',
         'flaky: flaky-process.test.mjs',
         'flaky: flaky-rejection.test.mjs',
         'flaky: flaky-test.test.mjs',
@@ -72,7 +73,10 @@ describe('a suite in CI', () => {
 
   it('fails when a file fails twice, or has no test that could run', () => {
     expect(suite('ing.test').status).toBe(1);
-    expect(sum(1)).toEqual({ status: 1, lines: ['failed: failing.test.mjs', '3 passed, 1 failed'] });
+    expect(sum(1)).toEqual({
+      status: 1,
+      lines: ['first failure in failing.test.mjs: fails: always', 'failed: failing.test.mjs', '3 passed, 1 failed'],
+    });
     expect(suite('broken').status).toBe(1);
     expect(sum(1)).toEqual({ status: 1, lines: ['failed: broken.test.mjs', '0 passed, 1 failed'] });
   });
