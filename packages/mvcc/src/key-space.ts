@@ -254,8 +254,8 @@ class PagedKeySpace implements KeySpace {
     return started;
   }
 
-  scrubJob(): Job<ScrubResult> {
-    return new ScrubJob(() => (this.#closed ? undefined : { readView: this.#readView, stored: this.#stored }));
+  scrubJob(pace?: 'in-slices' | 'at-once'): Job<ScrubResult> {
+    return new ScrubJob(() => (this.#closed ? undefined : { readView: this.#readView, stored: this.#stored }), pace);
   }
 
   get leases(): Leases {

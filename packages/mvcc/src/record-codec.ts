@@ -124,6 +124,8 @@ export function indexValueOfRecord(at: Uint8Array, record: Uint8Array, salt: num
   return indexScratchValue;
 }
 
+export const indexChecksumOf = (value: Uint8Array): number => readU32(value, HEAD_BYTES);
+
 function newIndexSlab(): RecordSpace {
   const bytes = new Uint8Array(INDEX_SLAB_BYTES);
   return { bytes, view: new DataView(bytes.buffer) };

@@ -5,6 +5,7 @@
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
 import { CorruptRecordError } from './errors.js';
+import { indexMatchesRecords } from './index-match.js';
 import { decodeRow } from './leases/lease-rows.js';
 import { readCompacted, readState, type StoredState } from './meta.js';
 import {
@@ -49,8 +50,10 @@ export class ScrubJob implements Job<ScrubResult> {
   readonly #damaged: CorruptRecordError[] = [];
 
   /** @param target returns the newest target, or undefined once the key space is closed */
-  constructor(target: () => ScrubTarget | undefined) {
+  constructor(target: () => ScrubTarget | undefined, pace: 'in-slices' | 'at-once' = 'in-slices') {
     this.#target = target;
+    const readView = pace === 'at-once' ? target()?.readView : undefined;
+    if (readView !== undefined && indexMatchesRecords(readView)) this.#tables = [LEASES, META];
   }
 
   step(): ScrubResult | undefined {

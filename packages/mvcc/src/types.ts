@@ -292,8 +292,11 @@ export interface KeySpace {
   compactionJob(): Job<true> | undefined;
   /** Whether all compacted data has been removed. Removal begins once a compaction is flushed. */
   readonly compactionFinished: boolean;
-  /** Checks what is stored, row by row, and that no row is missing. */
-  scrubJob(): Job<ScrubResult>;
+  /**
+   * Checks what is stored, row by row, and that no row is missing.
+   * @param pace 'at-once' is several times as fast, but does nearly all the work in this call, and not in the job's steps
+   */
+  scrubJob(pace?: 'in-slices' | 'at-once'): Job<ScrubResult>;
   readonly leases: Leases;
   /** The key space has no clock. The caller detects expiry and calls `revokeLease`. */
   grantLease(grant: LeaseGrant): Outcome<undefined>;

@@ -23,6 +23,7 @@ export function crashingHome(): CrashingHome {
     create: () => home.create(),
     promote: (done) => home.promote(done),
     crash: (survivors?: (writes: readonly PageWrite[]) => number) => home.crash(survivors),
+    damage: (how, table, choose) => home.damage(how, table, choose),
     settleOne,
     settle: () => {
       while (settleOne());

@@ -76,7 +76,7 @@ function openOrRenew(
 
 /** Only a start can rebuild a state, so all of it is checked now. It is no larger than the log, which was just read. */
 function scrubbed(space: KeySpace): KeySpace {
-  const job = space.scrubJob();
+  const job = space.scrubJob('at-once');
   let result = job.step();
   while (result === undefined) result = job.step();
   const [damage] = result.damaged;
