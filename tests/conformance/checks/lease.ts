@@ -22,6 +22,8 @@ export function leaseChecks({ check, ownServers }: Checks): void {
   });
   check('each keep-alive gets one answer, with the time 0 for an unknown lease', async (t) => {
     const ID = await t.lease(90);
+    // An older etcd's leader answers from what it has applied, which can be behind this member for a moment.
+    await eventually(async () => expect((await t.call('LeaseTimeToLive', { ID })).grantedTTL).toBe(90));
     const stream = t.stream('LeaseKeepAlive').send({ ID }).send({ ID: FAR }).send({ ID });
     expect([await stream.next(), await stream.next(), await stream.next()]).toMatchObject([
       { ID, TTL: 90 },
