@@ -82,10 +82,11 @@ export class Cluster {
     return cluster;
   }
 
-  start(member: MemberProcess): void {
+  /** @param more flags beyond the system's own */
+  start(member: MemberProcess, more: readonly string[] = []): void {
     const { name } = member.place;
     const log = openSync(join(this.#directory, `${name}.log`), 'a');
-    const words = this.system.words(member.place, this.#places);
+    const words = [...this.system.words(member.place, this.#places), ...more];
     const child = spawn(this.system.file, words, { stdio: ['ignore', log, log], cwd: this.#directory });
     closeSync(log);
     children.add(child);
@@ -125,12 +126,16 @@ export class Cluster {
     for (;;) {
       const leader = await this.#agreedLeader();
       if (leader !== undefined) return leader;
-      const dead = this.members.find(({ child }) => child === undefined || child.exitCode !== null);
-      if (dead !== undefined)
-        throw new Error(`${this.system.name}: member ${dead.place.name} ended by itself: ${this.#lastWords(dead)}`);
+      this.expectAllRunning();
       if (performance.now() > deadline) throw new Error(`${this.system.name} is not whole after ${READY_WITHIN_MS} ms`);
       await sleep(POLL_MS);
     }
+  }
+
+  expectAllRunning(): void {
+    const dead = this.members.find(({ child }) => child === undefined || child.exitCode !== null);
+    if (dead !== undefined)
+      throw new Error(`${this.system.name}: member ${dead.place.name} ended by itself: ${this.lastWords(dead)}`);
   }
 
   /** Resolves when a write through this very member was accepted. */
@@ -164,7 +169,7 @@ export class Cluster {
     };
   }
 
-  #lastWords({ place }: MemberProcess): string {
+  lastWords({ place }: MemberProcess): string {
     return readFileSync(join(this.#directory, `${place.name}.log`), 'utf8')
       .trimEnd()
       .split('\n')

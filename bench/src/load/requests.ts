@@ -53,8 +53,10 @@ export function keyAt(index: number): Uint8Array {
   return key;
 }
 
+const FILLER = Uint8Array.from({ length: VALUE_BYTES }, (_, at) => (at * 167 + (at >> 3) * 59) & 0xff);
+
 export function valueAt(index: number): Uint8Array {
-  const value = Uint8Array.from({ length: VALUE_BYTES }, (_, at) => (at * 167 + (at >> 3) * 59) & 0xff);
+  const value = FILLER.slice();
   writeKey(value, 0, index);
   return value;
 }

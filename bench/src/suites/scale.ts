@@ -1,8 +1,9 @@
 // This suite measures what grows with the data: loading, counting, paging, catching up, compacting, large values and many leases.
 // Every figure is a cost, so less is better. All sizes follow from the number of keys.
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from '../cluster/cluster.js';
+import { Cluster, type MemberProcess } from '../cluster/cluster.js';
 import { anonymousMegabytes } from '../cluster/proc.js';
 import { bytesField, numberField } from '../cluster/protobuf.js';
 import type { System } from '../cluster/systems.js';
@@ -36,11 +37,14 @@ const QUOTA = `--quota-backend-bytes=${64 * 1024 ** 3}`;
 const SETTLE_MS = 8000;
 /** After this many puts, both systems have dropped the log that a stopped member needs. */
 const PUTS_BEHIND = 20_000;
-const CATCH_UP_WITHIN_MS = 1_800_000;
+/** A member has this long to catch up, and more for much data. */
+const CATCH_UP_WITHIN_MS = 20_000;
+const CATCH_UP_MS_PER_KEY = 0.15;
 const LARGE_VALUE_BYTES = 100 * 1024;
 const KEYS_PER_LARGE_VALUE = 100;
 const KEYS_PER_LEASE = 20;
 const COUNTS = 10;
+const CLUSTER = '/etcdserverpb.Cluster';
 const SHRINK_WITHIN_MS = 30_000;
 
 const PARTS: Readonly<Record<ScalePart, (trial: Trial) => Promise<void>>> = {
@@ -145,7 +149,8 @@ async function shrink({ cluster, calls, keys, note }: Trial): Promise<void> {
 }
 
 /** Stops a follower, writes, and measures from its start until it has applied everything. */
-async function catchUp({ cluster, calls, note }: Trial, values: 'small' | 'large', keys: number): Promise<void> {
+async function catchUp(trial: Trial, values: 'small' | 'large', keys: number): Promise<void> {
+  const { cluster, calls } = trial;
   const leader = await cluster.whole();
   const follower = cluster.members.find((member) => member !== leader)!;
   calls.close();
@@ -155,18 +160,54 @@ async function catchUp({ cluster, calls, note }: Trial, values: 'small' | 'large
   const job = { ...puts, ports: [leader.place.clientPort], connections: 4, pace: { inFlight: 100 } };
   expectStored(PUTS_BEHIND - (await spawnLoad('unary', job)).refused, PUTS_BEHIND, 'accepted puts');
   await sleep(SETTLE_MS);
-  const { applied } = await cluster.status(leader);
+  await timeStart(trial, `catch up by snapshot, ${values} values`, follower, keys + PUTS_BEHIND);
+}
+
+/** Replaces a follower by an empty member at the same address, in the way that etcd asks for. */
+async function refill(trial: Trial, keys: number): Promise<void> {
+  const { cluster, calls } = trial;
+  const leader = await cluster.whole();
+  const follower = cluster.members.find((member) => member !== leader)!;
+  const { memberId } = await cluster.status(follower);
+  // etcd refuses changes until its members have been connected for five seconds.
+  await sleep(SETTLE_MS);
+  calls.close();
+  cluster.kill(follower);
+  await cluster.ended(follower);
+  rmSync(follower.place.directory, { recursive: true });
+  await calls.call(leader, `${CLUSTER}/MemberRemove`, numberField(1, memberId));
+  await calls.call(leader, `${CLUSTER}/MemberAdd`, bytesField(1, Buffer.from(`http://127.0.0.1:${follower.place.peerPort}`)));
+  // The new member may ask either of the others for its id, so both must know of it.
+  for (const member of cluster.members) if (member !== follower) await cluster.serves(member);
+  await timeStart(trial, 'fill an emptied member, large values', follower, keys, ['--initial-cluster-state=existing']);
+}
+
+async function timeStart(
+  { cluster, calls, note, keys: size }: Trial,
+  row: string,
+  follower: MemberProcess,
+  keys: number,
+  flags: readonly string[] = [],
+): Promise<void> {
+  const other = cluster.members.find((member) => member !== follower)!;
+  const { applied } = await cluster.status(other);
   const begun = performance.now();
-  cluster.start(follower);
+  cluster.start(follower, flags);
   const { seconds, cpu } = await costOf(cluster, async () => {
     while (((await cluster.status(follower).catch(() => undefined))?.applied ?? 0n) < applied) {
-      if (performance.now() - begun > CATCH_UP_WITHIN_MS) throw new Error('a member did not catch up');
+      if (performance.now() - begun > CATCH_UP_WITHIN_MS + CATCH_UP_MS_PER_KEY * size)
+        throw new Error(`a member did not catch up: ${cluster.lastWords(follower)}`);
+      cluster.expectAllRunning();
+      // A new member of etcd reports its snapshot as applied only after a further write.
+      await cluster.serves(other);
       await sleep(100);
     }
   });
-  await calls.expectCount(follower, keys + PUTS_BEHIND, 'count-only');
-  note(`catch up by snapshot, ${values} values: s`, seconds);
-  note(`catch up by snapshot, ${values} values: CPU s`, cpu);
+  // Reknit's new member is a learner until it has caught up.
+  await cluster.serves(follower);
+  await calls.expectCount(follower, keys, 'count-only');
+  note(`${row}: s`, seconds);
+  note(`${row}: CPU s`, cpu);
 }
 
 async function large(trial: Trial): Promise<void> {
@@ -178,6 +219,7 @@ async function large(trial: Trial): Promise<void> {
   const { cpu } = await costOf(cluster, () => calls.repeat(count, 16, put).then(() => sleep(SETTLE_MS)));
   note(`put ${whole(count)} values of 100 KiB: CPU s/GiB`, (cpu * 2 ** 30) / (count * LARGE_VALUE_BYTES));
   await catchUp(trial, 'large', count);
+  await refill(trial, count + PUTS_BEHIND);
   for (const member of cluster.members) {
     const stored = await cluster.with(member, (control) => control.get(keyAt(count - 1)));
     if (stored === undefined || Buffer.compare(stored, value) !== 0) throw new Error('a large value did not read back');
