@@ -10,9 +10,9 @@
 import { open, type RootDatabase } from 'lmdb';
 import { copyOf } from '../copy.js';
 import { CorruptRecordError } from '../errors.js';
-import { TABLES } from '../page-keys.js';
+import { RECORDS, TABLES } from '../page-keys.js';
 import type { Pages, PagesView, PageWrite } from '../pages.js';
-import { type Table, TableWriter } from './lmdb-table.js';
+import { isWorthAppending, type Table, TableWriter } from './lmdb-table.js';
 import { LmdbView, unreadableView } from './lmdb-view.js';
 import { PageGuard, type Roots } from './page-guard.js';
 
@@ -45,6 +45,8 @@ interface Slice {
   readonly writes: PageWrite[];
   /** The batch that ends with this slice, if any. */
   readonly ends: QueuedBatch | undefined;
+  /** It follows appended records, and must not share their transaction; see lmdb-table.ts. */
+  readonly followsAppends: boolean;
 }
 
 interface HandOver {
@@ -63,7 +65,9 @@ export class LmdbPages implements Pages {
   /** Taken from the roots of the last view; undefined after a write. */
   #size: ReturnType<Pages['sizeBytes']> | undefined;
   #pumpDue = false;
-  #gathered: Slice[] = [];
+  readonly #gathered: Slice[] = [];
+  /** Records that may be appended were gathered, and nothing else since. */
+  #appending = false;
   /** The oldest comes first. */
   readonly #handOvers: HandOver[] = [];
   #unfinishedBatches = 0;
@@ -158,8 +162,22 @@ export class LmdbPages implements Pages {
       ended = this.#take(batch.writes, writes);
     });
     if (ended) this.#queue.shift();
-    this.#gathered.push({ writes, ends: ended ? batch : undefined });
+    this.#gather(writes, ended ? batch : undefined);
     this.#commit();
+  }
+
+  /** Splits the slice where appended records end. */
+  #gather(writes: readonly PageWrite[], ends: QueuedBatch | undefined): void {
+    let [from, followsAppends] = [0, false];
+    for (let at = 0; at < writes.length && !this.staged; at++) {
+      const { table, value } = writes[at]!;
+      if (table === RECORDS && value !== undefined) this.#appending ||= isWorthAppending(value);
+      else if (this.#appending) {
+        if (at > from) this.#gathered.push({ writes: writes.slice(from, at), ends: undefined, followsAppends });
+        [from, followsAppends, this.#appending] = [at, true, false];
+      }
+    }
+    this.#gathered.push({ writes: writes.slice(from), ends, followsAppends });
   }
 
   /** Returns true at the end of the batch. */
@@ -187,8 +205,8 @@ export class LmdbPages implements Pages {
   /** Hands the gathered slices to lmdb, which writes them in one transaction. */
   #commit(): void {
     if (this.#handOvers.length >= (this.staged ? STAGED_HAND_OVERS_MAX : 1) || this.#gathered.length === 0) return;
-    const handOver: HandOver = { slices: this.#gathered, outcome: undefined };
-    this.#gathered = [];
+    const next = this.#gathered.findIndex(({ followsAppends }, at) => at > 0 && followsAppends);
+    const handOver: HandOver = { slices: this.#gathered.splice(0, next < 0 ? this.#gathered.length : next), outcome: undefined };
     this.#handOvers.push(handOver);
     this.#failure ??= this.#guard.headDamage();
     if (this.#failure !== undefined) return this.#settled(handOver, undefined);
@@ -209,7 +227,7 @@ export class LmdbPages implements Pages {
   #submit({ table, key, value }: PageWrite): void {
     const writer = this.#writers.get(table);
     if (writer === undefined) throw new Error(`no table ${table}`);
-    writer.write(key, value, this.staged);
+    writer.write(key, value, this.staged || table === RECORDS);
   }
 
   /** Outcomes are taken in order, so that no batch succeeds while the failure of an earlier one is still being explained. */

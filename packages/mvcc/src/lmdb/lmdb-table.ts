@@ -1,7 +1,8 @@
 // Hands the writes of one table to lmdb. A large value whose key is above all others is appended, which leaves full pages behind.
 // LMDB's usual split moves one entry to the new page, so pages of a few large records would stay a third empty.
 //
-// LMDB skips an append that damage has put out of order, and commits the rest. So only a staged generation may append.
+// LMDB skips an append that damage has put out of order, and commits the rest. What depends on an append must therefore wait
+// for its outcome, unless the generation is staged.
 import { compareBytes, EMPTY_BYTES } from '@reknit/base';
 import type { Database } from 'lmdb';
 
@@ -15,6 +16,9 @@ interface AppendingTable {
 const APPEND = { append: true } as const;
 /** Each append costs a promise of its own, which smaller values do not repay. */
 const APPENDED_BYTES_MIN = 512;
+
+export const isWorthAppending = (value: Uint8Array | undefined): boolean =>
+  value !== undefined && value.length >= APPENDED_BYTES_MIN;
 
 export class TableWriter {
   readonly #table: Table;
@@ -35,10 +39,10 @@ export class TableWriter {
   /** Call this inside a batch, whose promise reports a failed commit. The key must not change afterwards. */
   write(key: Uint8Array, value: Uint8Array | undefined, mayAppend: boolean): void {
     if (value === undefined) return void this.#table.remove(key);
-    // Appending ends for good with the promotion, so the highest key is not needed afterwards.
+    // A table that may not append now never will.
     const isHighest = mayAppend && compareBytes(key, this.#highest) > 0;
     if (isHighest) this.#highest = key;
-    if (!isHighest || value.length < APPENDED_BYTES_MIN) void this.#table.put(key, value);
+    if (!isHighest || !isWorthAppending(value)) void this.#table.put(key, value);
     else (this.#table as unknown as AppendingTable).put(key, value, APPEND).then(this.#appended, reportedByBatch);
   }
 }

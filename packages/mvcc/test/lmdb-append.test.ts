@@ -1,0 +1,41 @@
+// Records come in the order of their keys, so LMDB is told to append them.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Pages, PageWrite } from '@reknit/mvcc';
+import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
+import { expect, onTestFinished, test } from 'vitest';
+
+function newDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'reknit-append-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+const row = (table: string, number: number): PageWrite => ({
+  table,
+  key: Uint8Array.of(number >> 8, number),
+  value: new Uint8Array(1000),
+});
+const written = (pages: Pages, batch: PageWrite[]): Promise<Error | undefined> => new Promise((done) => pages.write(batch, done));
+
+test('records of a kilobyte fill their pages', async () => {
+  const pages = lmdbPagesHome({ directory: newDirectory() }).openCurrent();
+  const records = Array.from({ length: 2000 }, (_, at) => row('records', at + 1));
+  expect(await written(pages, [...records, row('meta', 1)])).toBeUndefined();
+  expect(pages.sizeBytes().inUse).toBeLessThan(2000 * 1100);
+  pages.close();
+});
+
+test.each([1, 499, 500, 1200])('what follows %i records is not written if LMDB has skipped them', async (count) => {
+  const directory = newDirectory();
+  const [pages, stranger] = [lmdbPagesHome({ directory }).openCurrent(), lmdbPagesHome({ directory }).openCurrent()];
+  // To the first writer this looks like a key that the disk has changed.
+  await written(stranger, [row('records', 60_000)]);
+  const records = Array.from({ length: count }, (_, at) => row('records', at + 1));
+  expect((await written(pages, [...records, row('meta', 1)]))?.message).toMatch(/holds a key that was not written to it/);
+  const view = pages.view();
+  expect([...view.range('meta', {})]).toEqual([]);
+  view.close();
+  for (const each of [pages, stranger]) each.close();
+});
