@@ -1,4 +1,4 @@
-// Proves in two sequential scans that all records and index entries are whole and belong to each other. The checksum of an index
+// Checks in two sequential scans that all records and index entries are whole and belong to each other. The checksum of an index
 // entry covers its place and its content, and can also be computed from its record. So both tables must give the same sum.
 import { toBinaryString } from '@reknit/base';
 import { CorruptRecordError } from './errors.js';
@@ -23,7 +23,7 @@ export function indexMatchesRecords(readView: ReadView): boolean {
   }
 }
 
-/** Every row counts, even one whose checksum is 0. */
+/** Each row also adds 2^32, so that one whose checksum is 0 counts too. */
 const withEntry = (sum: number, value: Uint8Array): number => (sum + 2 ** 32 + indexChecksumOf(value)) % MODULUS;
 
 function sumOfRecords({ view, salt, longKeys, flushedRevision }: ReadView): number {

@@ -45,6 +45,7 @@ export interface Pages {
    * Writes a batch, off the event loop where the platform can. It is durable once `done` is called without an error. Batches are
    * written in the order of the calls. A batch is consumed lazily over several turns, and a crash before `done` may leave a
    * *prefix* of it, but nothing else. The caller must order it so that every prefix is safe (the meta record comes last).
+   * Damaged pages may also leave gaps among the last consecutive puts to `records`; the batch then fails, and ends with those.
    * @param mayTakeTime is asked repeatedly. While it returns true, the batch is written in small pieces with pauses, which leaves
    * the event loop and the disk to others.
    */

@@ -2,6 +2,7 @@
 // keep pages from being used again. It also proves that no version is missing: each is stored twice, as a record and as an index entry,
 // in different pages and in a different order, and each of the two must find the other.
 // Versions that are stored after the first step are left to the next scrub, or steady writes would keep this one from ending.
+// A scrub *at once* first tries index-match.ts, and looks at records and index one by one only if that fails.
 import { toBinaryString } from '@reknit/base';
 import { copyOf } from './copy.js';
 import { CorruptRecordError } from './errors.js';

@@ -83,7 +83,7 @@ export class SnapshotInstall implements SnapshotSink {
     else this.#fail(new SnapshotError('the snapshot was given up'));
   }
 
-  /** Frees the space at once, because the disk may be full. Returns the first failure. */
+  /** Gives the generation up without waiting for the last piece, because the disk may be full. Returns the first failure. */
   #fail(error: Error | undefined): Error | undefined {
     this.#failure ??= error;
     this.#underWay = false;
@@ -95,7 +95,10 @@ export class SnapshotInstall implements SnapshotSink {
     this.#options.home.promote((error) => {
       this.#underWay = false;
       if (error === undefined) this.#options.adopt({ pages, state, longKeys: this.#records.longKeys });
-      else pages.close();
+      else {
+        pages.close();
+        this.#options.home.discard?.();
+      }
       done(error);
     });
   }

@@ -215,7 +215,10 @@ export interface SnapshotSource {
 export interface SnapshotSink {
   /** @param written called once the piece no longer takes memory: it is on disk, or the install has failed, which `finish` reports */
   add(piece: Uint8Array, written?: () => void): void;
-  /** Verifies the hash and makes the new generation the current one, atomically and durably; the old one is dropped. */
+  /**
+   * Verifies the hash and makes the new generation the current one, atomically and durably; the old one is dropped.
+   * @param done called at once if the install has failed already
+   */
   finish(done: (error: Error | undefined) => void): void;
   abort(): void;
 }
@@ -294,7 +297,7 @@ export interface KeySpace {
   readonly compactionFinished: boolean;
   /**
    * Checks what is stored, row by row, and that no row is missing.
-   * @param pace 'at-once' is several times as fast, but does nearly all the work in this call, and not in the job's steps
+   * @param pace 'at-once' is several times as fast, but does nearly all the work in this call, which `checked` does not count
    */
   scrubJob(pace?: 'in-slices' | 'at-once'): Job<ScrubResult>;
   readonly leases: Leases;

@@ -1,5 +1,5 @@
 // Files that the builder writes without LMDB. LMDB must read them and go on writing to them, and no check may find fault with them.
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compareBytes, toHex } from '@reknit/base';
@@ -135,6 +135,19 @@ test('an installation gives its space back at its first failure, and not only at
   sink.add(Uint8Array.of(9));
   expect(files()).toEqual(['CURRENT', 'pages-1']);
   space.close();
+});
+
+test('an installation that cannot become current gives its space back', async () => {
+  const source = openKeySpace(newHome().home, { branch: 'b' });
+  const snapshot = source.snapshot();
+  const { home, directory, files } = newHome();
+  const space = openKeySpace(home, { branch: 'b' });
+  mkdirSync(join(directory, 'CURRENT.next'));
+  const sink = space.beginInstall(snapshot.position);
+  sink.add(snapshot.next(1000)!);
+  expect(await new Promise((done) => sink.finish(done))).toMatchObject({ code: 'EISDIR' });
+  expect(files()).toEqual(['CURRENT', 'CURRENT.next', 'pages-1']);
+  for (const each of [snapshot, source, space]) each.close();
 });
 
 test.each(['before', 'while'])(

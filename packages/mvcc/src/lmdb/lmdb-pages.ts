@@ -202,7 +202,7 @@ export class LmdbPages implements Pages {
     }
   }
 
-  /** Hands the gathered slices to lmdb, which writes them in one transaction. */
+  /** Hands lmdb the gathered slices that may share one transaction. */
   #commit(): void {
     if (this.#handOvers.length >= (this.staged ? STAGED_HAND_OVERS_MAX : 1) || this.#gathered.length === 0) return;
     const next = this.#gathered.findIndex(({ followsAppends }, at) => at > 0 && followsAppends);

@@ -1,5 +1,5 @@
 // Hands the writes of one table to lmdb. A large value whose key is above all others is appended, which leaves full pages behind.
-// LMDB's usual split moves one entry to the new page, so pages of a few large records would stay a third empty.
+// LMDB's usual split moves one entry to the new page, so pages of a few large records would stay up to half empty.
 //
 // LMDB skips an append that damage has put out of order, and commits the rest. What depends on an append must therefore wait
 // for its outcome, unless the generation is staged.
