@@ -15,6 +15,14 @@ import { Envelope } from './envelope.js';
 /** A long entry gets this many slices in one turn, which take a few milliseconds. */
 const SLICES_PER_TURN = 3;
 
+/**
+ * Entries pile up while applying waits for a flush. One call takes those that have just been added, and this much of the backlog.
+ * All of it at once would silence the member for seconds, and overfill the overlay.
+ */
+const BACKLOG_BYTES_PER_TURN = 512 * 1024;
+/** More than this is decided at once only when the log is replayed, so the rest counts as backlog. */
+const ADDED_BYTES_MAX = 2 * 1024 * 1024;
+
 const NO_CALLER = refused(AuthErrors.userEmpty);
 
 export interface ApplierCallbacks {
@@ -48,6 +56,8 @@ export class Applier {
   #unfinished: UnfinishedEntry | undefined;
   /** This copy of the state's flag saves a look-up for each entry. */
   #authEnabled: boolean;
+  #addedBytes = 0;
+  #cutShort = false;
 
   constructor(space: KeySpace, epoch: number, log: Logger, callbacks: ApplierCallbacks) {
     this.#space = space;
@@ -62,16 +72,31 @@ export class Applier {
     return this.#unfinished !== undefined;
   }
 
-  add(entry: Entry): void {
-    this.#waiting.push(entry);
+  /** The last call of `applyThrough` has left work for the next turn. */
+  get hasMore(): boolean {
+    return this.#cutShort || this.midEntry;
+  }
+
+  /** Adds the entries that were decided in this turn. */
+  add(entries: readonly Entry[]): void {
+    this.#addedBytes = 0;
+    for (const entry of entries) {
+      this.#waiting.push(entry);
+      this.#addedBytes += entry.payload.length;
+    }
   }
 
   /** Stops at the end of an epoch. Returns undefined if no entry was applied completely. */
   applyThrough(index: number): AppliedThrough | undefined {
     const { epoch } = this.#at;
     let count = 0;
+    let bytesLeft = Math.min(this.#addedBytes, ADDED_BYTES_MAX) + BACKLOG_BYTES_PER_TURN;
+    this.#cutShort = false;
     for (const entry of this.#waiting) {
-      if (entry.index > index || !this.#apply(entry)) break;
+      if (entry.index > index) break;
+      this.#cutShort = bytesLeft <= 0;
+      if (this.#cutShort || !this.#apply(entry)) break;
+      bytesLeft -= entry.payload.length;
       count++;
       if (entry.kind === 'stop-sign') break;
     }

@@ -78,10 +78,8 @@ export class StateMachine {
 
   /** Applies these entries, and any left from earlier turns, as far as possible. After damage it halts for good. */
   apply(decided: readonly Entry[]): 'running' | 'halted' {
-    for (const entry of decided) {
-      this.#applier.add(entry);
-      this.#host.options.observer?.decided(this.#options.name, entry);
-    }
+    this.#applier.add(decided);
+    for (const entry of decided) this.#host.options.observer?.decided(this.#options.name, entry);
     const { clock } = this.#host.runtime;
     const began = decided.length > 0 ? clock.now() : undefined;
     if (!this.#halted) unlessDamaged(this.#applyDecided, this.#halt);
@@ -124,7 +122,7 @@ export class StateMachine {
       replica.step({ kind: 'applied', index });
       applied = applied.last.kind === 'stop-sign' ? this.#applier.applyThrough(through) : undefined;
     }
-    if (this.#applier.midEntry) this.#host.wake();
+    if (this.#applier.hasMore) this.#host.wake();
     if (advanced) this.maintenance.tick(this.#host.runtime.clock.now());
   };
 

@@ -138,7 +138,7 @@ function catchUp({ space, log, first }: OpenKeyspace, logger: Logger, done: () =
     if (read.length === 0 && log.damaged.includes(from)) throw new UnreadableLogError(from as Index);
     const end = read.findIndex(isOver);
     const entries = end < 0 ? read : read.slice(0, end);
-    for (const entry of entries) applier.add(entry as unknown as Entry);
+    applier.add(entries as unknown as readonly Entry[]);
     applyAll(applier, space, branch);
     return end >= 0 || entries.length === 0 || stage.stage.epoch > epoch ? undefined : 'more';
   };
