@@ -10,6 +10,9 @@ import { INDEX, indexKey, isLong, LONG, longIndexKey, mainOfRecord, RECORDS, rec
 import type { PagesView, PageWrite } from './pages.js';
 import { checkRecord, encodeIndexValue, type Head, recordKeyView } from './record-codec.js';
 
+export const OVERLAY_BYTES_MAX: number = 64 * 1024 * 1024;
+/** Above this share of the overlay's limit a flush hurries. A leisurely one would take longer than a request may wait. */
+export const LEISURELY_SHARE = 0.75;
 const FLUSH_BYTES_MIN = 8 * 1024 * 1024;
 /** Two layers of this size stay below the overlay's limit. */
 const FLUSH_BYTES_MAX = 28 * 1024 * 1024;

@@ -6,7 +6,7 @@ import { assert, crc32c, FIRST_LEVEL, formatAt, utf8Encode } from '@reknit/base'
 import { ChangeScan } from './change-scan.js';
 import { CompactionJob } from './compaction-job.js';
 import { DeletionJob } from './deletion-job.js';
-import { flushBytesFor, flushWrites, leftoverRemovals } from './flush.js';
+import { flushBytesFor, flushWrites, LEISURELY_SHARE, leftoverRemovals, OVERLAY_BYTES_MAX } from './flush.js';
 import { HashJob } from './hash-job.js';
 import { historyOf } from './history.js';
 import { select } from './interval.js';
@@ -55,7 +55,6 @@ import type {
 } from './types.js';
 import { Writer } from './writer.js';
 
-const OVERLAY_BYTES_MAX = 64 * 1024 * 1024;
 const REPLACED = 'a snapshot from another member is replacing the state, which also defragments it';
 /** The usual answer is allocated only once. */
 const PUT_DONE: Outcome<PutResult> = { ok: true, value: { prevKv: undefined } };
@@ -329,9 +328,10 @@ class PagedKeySpace implements KeySpace {
       if (error === undefined && pages === this.#pages && !this.#closed) this.#flushed(state);
       done(error);
     };
-    // A flush may take its time unless a compaction waits for it or the next flush is already due.
+    // A flush may take its time unless a compaction waits for it, the next flush is due, or writes may soon have to wait for it.
     const routine = this.#compactRevision === this.#stored.compactRevision;
-    pages.write(flushWrites(parts), flushed, () => routine && this.#unflushedBytes() < this.#flushBytes());
+    const hasRoom = (): boolean => this.#overlayBytes() < this.#overlayBytesMax * LEISURELY_SHARE;
+    pages.write(flushWrites(parts), flushed, () => routine && hasRoom() && this.#unflushedBytes() < this.#flushBytes());
   }
 
   changesFrom(revision: number): ChangeScan {
