@@ -69,7 +69,8 @@ test('renew changes only the certificates, and extends the authority before it e
   const renewed = await certs('renew', '--hosts', 'a,b');
   expect(renewed.written).toEqual([join(dir, 'member/cert.pem'), join(dir, 'clients/client/cert.pem')]);
   expect(renewed.certificates[2]).toMatchObject({ daysLeft: 364, hosts: expect.arrayContaining(['a', 'b', 'localhost']) });
-  vi.setSystemTime(Date.now() + 9 * 365 * 86_400_000);
+  // A certificate ends on a whole second. A clock that stood still on one would leave it a full day more.
+  vi.setSystemTime(new Date(Date.now() + 9 * 365 * 86_400_000).setMilliseconds(500));
   expect((await certs('show')).code).toBe(1);
   await certs('renew');
   expect(await certs('show')).toMatchObject({
