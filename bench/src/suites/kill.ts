@@ -33,6 +33,8 @@ const CALIBRATION_REQUESTS = 40_000;
 /** The pause before each kill is random, so that kills fall anywhere between two heartbeats. */
 const SETTLE_MS_MIN = 500;
 const SETTLE_MS_SPREAD = 500;
+/** Every system's leader hangs at least this long. A much shorter stop would look like a shortage of CPU, which members learn to expect. */
+const HANG_MS_MIN = 1000;
 const PROBING_BEFORE_KILL_MS = 200;
 /** These keys are far from those of the background load. */
 const PROBE_KEYS = 0x4000_0000;
@@ -150,8 +152,10 @@ class Block {
     const acceptedAt = await prober.firstAcceptedSince(performance.now(), ANSWER_WITHIN_MS);
     this.#nextProbe = prober.nextKey;
     prober.stop();
-    if (this.#settings.kind === 'hang') cluster.resume(leader);
-    else {
+    if (this.#settings.kind === 'hang') {
+      await sleep(Math.max(0, struckAt + HANG_MS_MIN - performance.now()));
+      cluster.resume(leader);
+    } else {
       await cluster.ended(leader);
       cluster.start(leader);
     }

@@ -5,6 +5,7 @@
 // - If all of several subjects fall silent at once, the observer suspects itself for a while.
 // The next sign of life withdraws a suspicion.
 import { assert, type Millis } from '@reknit/base';
+import { FadingMax } from './fading-max.js';
 import { deviationsAt } from './normal-tail.js';
 import { OwnClock } from './own-clock.js';
 import { PhiAccrual } from './phi-accrual.js';
@@ -48,6 +49,8 @@ const SAMPLES_MAX = 200;
 const SELF_DOUBT_INTERVALS = 20;
 /** However late the observer itself was, everybody's acceptable pause grows by this share of it at most. */
 const LENIENCE_MAX_PAUSES = 0.5;
+/** The lenience fades from that limit, so that one long stall does not slow the observer down for many seconds. */
+const LENIENCE_HALF_LIFE: Millis = 1000;
 /** However late a subject says it was, its own acceptable pause grows by this many times as much at most. */
 const ADMITTED_MAX_PAUSES = 2;
 
@@ -57,6 +60,7 @@ const PHI_ON_TIME = Math.log10(2);
 export class FailureDetector<Subject> {
   readonly #options: Required<DetectorOptions>;
   readonly #clock: OwnClock;
+  readonly #lenience = new FadingMax(LENIENCE_HALF_LIFE);
   /** A subject is suspected this many deviations beyond the expected silence. */
   readonly #deviations: number;
   readonly #watched = new Map<Subject, Watched>();
@@ -111,7 +115,8 @@ export class FailureDetector<Subject> {
 
   /** Returns the subjects that have become suspected. Call it every `checkEvery`, or at the time given to `expect`. */
   check(now: Millis): readonly Change<Subject>[] {
-    this.#clock.tick(now);
+    const ownLateness = this.#clock.tick(now);
+    if (ownLateness > 0) this.#lenience.add(Math.min(LENIENCE_MAX_PAUSES * this.#options.acceptablePause, ownLateness), now);
     const late: [Subject, Watched][] = [];
     for (const [subject, watched] of this.#watched) if (this.#isLate(watched, now)) late.push([subject, watched]);
     if (this.#doubtsItself(late.length, now)) return [];
@@ -186,7 +191,7 @@ export class FailureDetector<Subject> {
 
   #phiOf({ accrual, ownLateness }: Watched, now: Millis): number {
     const { acceptablePause } = this.#options;
-    const own = Math.min(LENIENCE_MAX_PAUSES * acceptablePause, this.#clock.recentLateness(now));
+    const own = this.#lenience.value(now);
     const admitted = Math.min(ADMITTED_MAX_PAUSES * acceptablePause, ownLateness);
     return accrual.phi(this.#clock.own(now), own + admitted);
   }

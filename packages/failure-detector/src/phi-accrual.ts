@@ -21,14 +21,17 @@ export interface PhiOptions {
 
 /** A sign of life sooner than this share of the interval after the one before adds nothing about heartbeats. */
 const SAMPLE_SHARE_MIN = 0.5;
+/** Outages are frequent if they are at most this many of the longest samples apart. */
+const FREQUENT_WITHIN_SAMPLES = 6;
 /** The first samples, around the promised interval, until there are real ones: Akka's choice. */
 const FIRST_SPREAD = 0.25;
 
 export class PhiAccrual {
   readonly #options: PhiOptions;
   readonly #window: ArrivalWindow;
-  /** Samples are capped, so that one outage does not delay the detection of the next. */
+  /** A longer gap is an outage, which must not delay the detection of the next. Frequent ones are a rhythm, and count as this much. */
   readonly #sampleMax: Millis;
+  #outageEndedAt: Millis = Number.NEGATIVE_INFINITY;
   #heardAt: Millis;
 
   /** @param now the time in ms on any monotonic clock, which all calls must share. The silence counts from here. */
@@ -46,7 +49,11 @@ export class PhiAccrual {
   heard(now: Millis): void {
     const gap = now - this.#heardAt;
     this.#heardAt = Math.max(this.#heardAt, now);
-    if (gap >= this.#options.interval * SAMPLE_SHARE_MIN) this.#window.add(Math.min(gap, this.#sampleMax));
+    if (gap < this.#options.interval * SAMPLE_SHARE_MIN) return;
+    const isOutage = gap > this.#sampleMax;
+    const isSoonAfterOne = now - gap - this.#outageEndedAt <= FREQUENT_WITHIN_SAMPLES * this.#sampleMax;
+    if (!isOutage || isSoonAfterOne) this.#window.add(Math.min(gap, this.#sampleMax));
+    if (isOutage) this.#outageEndedAt = now;
   }
 
   /** @param lenience ms added to the acceptable pause */

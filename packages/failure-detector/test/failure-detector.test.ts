@@ -113,6 +113,16 @@ test('an observer that was slow of late has more patience, within limits, and lo
   expect(patient.takeChanges()).toEqual(['c suspected']);
 });
 
+test('a long stall of the observer makes it no more patient than a short one', () => {
+  const scene = new Scene();
+  scene.run(1000, ['a', 'b', 'c']);
+  scene.now += 60_000;
+  scene.check();
+  scene.run(3000, ['a', 'b', 'c']);
+  scene.run(DETECTED_WITHIN + TICK, ['a', 'b']);
+  expect(scene.takeChanges()).toEqual(['c suspected']);
+});
+
 test('a subject that admits to have been late gets as much more patience, within limits', () => {
   const scene = new Scene();
   scene.run(5000, ['a', 'b', 'c']);

@@ -55,3 +55,14 @@ test('an outage of an hour teaches no patience with the next one', () => {
   const { accrual, at } = heardAfter([...Array(100).fill(100), 3_600_000, ...Array(10).fill(100)], options);
   expect(accrual.phi(at + 1000)).toBeGreaterThan(8);
 });
+
+test('single outages leave the rhythm as it was, and frequent ones are learned', () => {
+  const steady = Array(20).fill(100);
+  const phiAfter = (gaps: readonly number[]): number => {
+    const { accrual, at } = heardAfter(gaps, { ...OPTIONS, deviationMin: 10 });
+    return accrual.phi(at + 170);
+  };
+  expect(phiAfter([...steady, 5000, ...steady, 5000])).toBe(phiAfter([...steady, ...steady]));
+  expect(phiAfter([...steady, ...steady])).toBeGreaterThan(8);
+  expect(phiAfter([...steady, 5000, 100, 100, 5000, 100, 5000, 5000])).toBeLessThan(2);
+});

@@ -55,11 +55,13 @@ export interface Vitals {
 const PULSES_PER_HEARTBEAT = 2;
 const PULSE_INTERVAL_MIN: Millis = 20;
 /**
- * With the default heartbeat of 100 ms, a steady leader is suspected about 290 ms after its last frame. See
+ * With the default heartbeat of 100 ms, a steady leader is suspected about 230 ms after its last frame. See
  * docs/concepts/phi-accrual.md.
  */
 const PAUSE_HEARTBEATS = 1.25;
-const DEVIATION_MIN_HEARTBEATS = 0.2;
+const DEVIATION_MIN_HEARTBEATS = 0.1;
+/** The acceptable pause already covers a peer that is this late. Beyond it, its lateness counts twice. */
+const USUAL_LATENESS_HEARTBEATS = 0.5;
 /** A stall of this length is almost noticed by the peers. */
 const STALL_HEARTBEATS = 1.5;
 /** A leader waits this long for its disk, too. Something that is stuck for so long will not recover soon. */
@@ -150,7 +152,7 @@ export class PeerMonitor {
 
   onPulse(peer: NodeId, reader: ByteReader, now: Millis): void {
     const lostShare = reader.u32() / SHARE_UNIT;
-    this.#detector.admitted(peer, reader.u32());
+    this.#detector.admitted(peer, 2 * Math.max(0, reader.u32() - USUAL_LATENESS_HEARTBEATS * this.#options.heartbeatInterval));
     // An older version sends fewer fields, and a newer one may send more.
     const hasRoom = reader.remaining === 0 || reader.bool();
     const level = reader.remaining === 0 ? FIRST_LEVEL : reader.u32();
