@@ -14,8 +14,8 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/wal/src/commit/group-commit.ts',
-        find: 'this.#segment.file.writeAndSync(offset, [encodeBatchHeader(header, body), body], (error) => this.#written(batch, error));',
-        replace: `const first = encodeBatchHeader(header, body);
+        find: 'this.#segment.file.writeAndSync(offset, chunks, (error) => this.#written(batch, error));',
+        replace: `const first = chunks[0]!;
     this.#segment.file.write(offset, first);
     this.#segment.file.write(offset + first.length, body);
     this.#options.clock.soon(() => this.#written(batch, undefined));`,

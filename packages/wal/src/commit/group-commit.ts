@@ -61,6 +61,8 @@ export class GroupCommit {
   /** It is true while callbacks run, so that their appends are collected before the next write. */
   #dispatching = false;
   readonly #echo = new BodyBuffer();
+  /** One header is enough, because one batch is written at a time. */
+  readonly #header = new BodyBuffer();
   readonly #spare: BodyBuffer[] = [];
   syncs: number = 0;
 
@@ -178,7 +180,8 @@ export class GroupCommit {
     this.#writing = batch;
     batch.place.settle(this.#segment);
     this.#writingSince = this.#options.clock.now();
-    this.#segment.file.writeAndSync(offset, [encodeBatchHeader(header, body), body], (error) => this.#written(batch, error));
+    const chunks = [encodeBatchHeader(header, body, this.#header), body];
+    this.#segment.file.writeAndSync(offset, chunks, (error) => this.#written(batch, error));
   }
 
   #written(batch: PendingBatch, error: DiskError | undefined): void {

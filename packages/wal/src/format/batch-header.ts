@@ -3,7 +3,8 @@
 // missing (zeroes where something else was written) or to be wrong. Sectors after the first continue the table of
 // checksums, each with a checksum of its own at its end. The first sector of the header and the last of the body end in
 // a byte that is not zero, which tells a write that was cut short within a sector from a sector that changed later.
-import { crc32c, crc32cOf } from '@reknit/base';
+import { crc32cOf } from '@reknit/base';
+import { BodyBuffer } from './body-buffer.js';
 import { BATCH_FIXED_BYTES, END_MARK, getU64, isZero, putU64, roundUpToSector, SECTOR_BYTES, viewOf } from './layout.js';
 
 const MAGIC = 0x31424b52; // "RKB1"
@@ -35,10 +36,15 @@ export const bodyStart = (bodyBytes: number): number => headerSectors(bodyBytes)
 /** Bytes that a batch occupies, padding included. */
 export const batchBytes = (bodyBytes: number): number => bodyStart(bodyBytes) + paddedBytes(bodyBytes);
 
-/** @param body padded, with its end mark */
-export function encodeBatchHeader(header: BatchHeader, body: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(bodyStart(header.bodyBytes));
-  const view = viewOf(bytes);
+/**
+ * @param body padded, with its end mark
+ * @param into its content is replaced, and the result is a view of it
+ */
+export function encodeBatchHeader(header: BatchHeader, body: Uint8Array, into: BodyBuffer = new BodyBuffer()): Uint8Array {
+  into.reset();
+  into.reserve(bodyStart(header.bodyBytes));
+  const bytes = into.written().fill(0);
+  const { view } = into;
   for (let sector = 0; sector * SECTOR_BYTES < body.length; sector++) {
     view.setUint32(checksumAt(sector), sectorChecksum(body, sector), true);
   }
@@ -132,6 +138,6 @@ function sealHeaderSector(bytes: Uint8Array, view: DataView, at: number): void {
 
 /** The checksum covers the sector except for the four bytes that hold it. */
 function headerChecksum(sector: Uint8Array, first: boolean): number {
-  if (!first) return crc32c(sector.subarray(0, SECTOR_BYTES - 4));
-  return crc32c(sector.subarray(BATCH_FIXED_BYTES), crc32c(sector.subarray(0, CHECKSUM_AT)));
+  if (!first) return crc32cOf(sector, 0, SECTOR_BYTES - 4);
+  return crc32cOf(sector, BATCH_FIXED_BYTES, sector.length, crc32cOf(sector, 0, CHECKSUM_AT));
 }

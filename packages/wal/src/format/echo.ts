@@ -42,14 +42,14 @@ function writeEntryHeaders(
   to.raw(body.subarray(identityAt, from)).u32(from);
   let at = to.reserve(count * headerBytes);
   for (let left = count; left > 0; left--) {
-    copyHeader(to.bytes, at, body, from, headerBytes);
+    copyHeader(to.view, at, view, from, headerBytes);
     at += headerBytes;
     from += headerBytes + view.getUint32(from + 4, true);
   }
   endRecord(to, record);
 }
 
-/** For so few bytes a loop is cheaper than a view and a call of `set`. */
-function copyHeader(to: Uint8Array, at: number, source: Uint8Array, from: number, bytes: number): void {
-  for (let byte = 0; byte < bytes; byte++) to[at + byte] = source[from + byte]!;
+/** For so few words a loop is cheaper than a view and a call of `set`. */
+function copyHeader(to: DataView, at: number, source: DataView, from: number, bytes: number): void {
+  for (let byte = 0; byte < bytes; byte += 4) to.setInt32(at + byte, source.getInt32(from + byte, true), true);
 }

@@ -9,13 +9,11 @@
 import { assert, crc32c, crc32cOf } from '@reknit/base';
 import type { LogEntry } from '../types.js';
 import type { BodyBuffer } from './body-buffer.js';
-import { ENTRY_HEADER_BYTES, ENTRY_KINDS, getU64, putU64, SLOT_HEADER_BYTES, viewOf } from './layout.js';
+import { ENTRY_HEADER_BYTES, ENTRY_KINDS, getU64, putU64, SLOT_HEADER_BYTES } from './layout.js';
 
 const CHECKSUM_AT = 24;
 const BALLOT_AT = 28;
 const BALLOT_CHECKSUM_AT = 36;
-const scratch = new Uint8Array(CHECKSUM_AT);
-const scratchView = viewOf(scratch);
 
 /** Stands for the ballot of an entry that is no slot. */
 export const NO_BALLOT: number = 0;
@@ -40,16 +38,16 @@ export function writeSlot(body: BodyBuffer, entry: LogEntry, ballot: number): nu
 
 /** @returns the checksum of the content */
 function writeContent(body: BodyBuffer, at: number, payloadAt: number, entry: LogEntry): number {
-  assert(Number.isSafeInteger(entry.index), 'an index is a safe integer', () => entry.index);
-  assert(Number.isSafeInteger(entry.round), 'a round is a safe integer', () => entry.round);
+  assert(Number.isSafeInteger(entry.index), 'an index is a safe integer');
+  assert(Number.isSafeInteger(entry.round), 'a round is a safe integer');
   const { payload } = entry;
-  scratch[0] = ENTRY_KINDS.indexOf(entry.kind);
-  scratchView.setUint32(4, payload.length, true);
-  putU64(scratchView, 8, entry.index);
-  putU64(scratchView, 16, entry.round);
-  const checksum = crc32c(payload, crc32c(scratch));
-  body.bytes.set(scratch, at);
-  body.view.setUint32(at + CHECKSUM_AT, checksum, true);
+  const { view } = body;
+  view.setUint32(at, ENTRY_KINDS.indexOf(entry.kind) & 0xff, true);
+  view.setUint32(at + 4, payload.length, true);
+  putU64(view, at + 8, entry.index);
+  putU64(view, at + 16, entry.round);
+  const checksum = crc32c(payload, crc32cOf(body.bytes, at, at + CHECKSUM_AT));
+  view.setUint32(at + CHECKSUM_AT, checksum, true);
   body.bytes.set(payload, payloadAt);
   return checksum;
 }
@@ -92,7 +90,7 @@ export function readEntry(bytes: Uint8Array, view: DataView, at: number, form: E
   if (identity === undefined || payloadAt + identity.payloadBytes > bytes.length) return undefined;
   const { index, round, ballot, kind } = identity;
   const payload = bytes.subarray(payloadAt, payloadAt + identity.payloadBytes);
-  if (crc32c(payload, crc32c(bytes.subarray(at, at + CHECKSUM_AT))) !== identity.checksum) return undefined;
+  if (crc32c(payload, crc32cOf(bytes, at, at + CHECKSUM_AT)) !== identity.checksum) return undefined;
   if (form === 'entry') return { index, round, kind, payload };
   if (ballotChecksum(bytes, at, identity.checksum) !== view.getUint32(at + BALLOT_CHECKSUM_AT, true)) return undefined;
   return { index, round, ballot, kind, payload };

@@ -156,18 +156,24 @@ function checked(ballot: number): number {
 }
 
 const BRANCH = /^[0-9a-f]{16}$/;
+/** Nearly all records have the same branch and vote, so their bytes are kept. */
+let lastBranch = { text: '0'.repeat(16), high: 0, low: 0 };
+let lastVote = { text: '', bytes: utf8Encode('') };
 
 function writeIdentity(body: BodyBuffer, identity: LogIdentity): void {
-  const { branch } = identity;
-  assert(BRANCH.test(branch), 'a branch is 16 hex digits', () => branch);
-  body.u64(identity.group);
-  body.u32(Number.parseInt(branch.slice(0, 8), 16)).u32(Number.parseInt(branch.slice(8), 16));
-  body.u64(identity.epoch);
+  if (identity.branch !== lastBranch.text) lastBranch = numbersOf(identity.branch);
+  body.u64(identity.group).u32(lastBranch.high).u32(lastBranch.low).u64(identity.epoch);
+}
+
+function numbersOf(text: string): typeof lastBranch {
+  assert(BRANCH.test(text), 'a branch is 16 hex digits', () => text);
+  return { text, high: Number.parseInt(text.slice(0, 8), 16), low: Number.parseInt(text.slice(8), 16) };
 }
 
 function writeHardStateFields(body: BodyBuffer, hardState: LogHardState): void {
   body.u64(hardState.round).u64(hardState.history).u64(hardState.commit);
   body.u8(hardState.vote === undefined ? 0 : 1);
-  const vote = utf8Encode(hardState.vote ?? '');
-  body.u32(vote.length).raw(vote);
+  const text = hardState.vote ?? '';
+  if (text !== lastVote.text) lastVote = { text, bytes: utf8Encode(text) };
+  body.u32(lastVote.bytes.length).raw(lastVote.bytes);
 }
