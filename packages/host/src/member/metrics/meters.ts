@@ -2,14 +2,14 @@
 // where etcd has the same metric.
 import type { Millis } from '@reknit/base';
 import type { MemberMeters } from '@reknit/store';
-import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from 'prom-client';
+import { Counter, exponentialBuckets, Gauge, type Registry } from 'prom-client';
 import { idLabel } from './collectors.js';
+import { histogram, type Meter } from './histogram.js';
 
 const DISK_BUCKETS = exponentialBuckets(0.001, 2, 14);
 const SNAPSHOT_BUCKETS = exponentialBuckets(0.01, 2, 17);
 const ROUND_TRIP_BUCKETS = exponentialBuckets(0.0001, 2, 16);
 const LOOP_BUCKETS = exponentialBuckets(0.001, 2, 13);
-const MS_PER_SECOND = 1000;
 /** This is the default of etcd's --warning-apply-duration. */
 const SLOW_APPLY: Millis = 100;
 
@@ -18,21 +18,18 @@ export type HealthMeter = (type: 'health' | 'livez' | 'readyz', name: string, pa
 /** `missesHeartbeat` tells whether a tick that is so late has made this member, as a leader, skip a heartbeat. */
 export function createMeters(registry: Registry, missesHeartbeat: (late: Millis) => boolean): Required<MemberMeters> {
   const registers = [registry];
-  const meter = (name: string, help: string, buckets: number[]): ((took: Millis) => void) => {
-    const histogram = new Histogram({ name, help, buckets, registers });
-    return (took) => histogram.observe(took / MS_PER_SECOND);
-  };
+  const meter = (name: string, help: string, buckets: readonly number[]): Meter => histogram(registry, name, help, buckets)({});
   const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
   const loopDelay = meter('reknit_event_loop_delay_seconds', 'How late the ticks of the event loop come.', LOOP_BUCKETS);
   const lateHeartbeats = counter('etcd_server_heartbeat_send_failures_total', 'Stalls of the leader longer than a heartbeat.');
   const slowApplies = counter('etcd_server_slow_apply_total', `Batches that took more than ${SLOW_APPLY} ms to apply.`);
-  const roundTrips = new Histogram({
-    name: 'etcd_network_peer_round_trip_time_seconds',
-    help: 'The time to a peer and back.',
-    labelNames: ['To'],
-    buckets: ROUND_TRIP_BUCKETS,
-    registers,
-  });
+  const roundTrip = histogram(
+    registry,
+    'etcd_network_peer_round_trip_time_seconds',
+    'The time to a peer and back.',
+    ROUND_TRIP_BUCKETS,
+  );
+  const roundTrips = new Map<string, Meter>();
   return {
     loopDelay: (late) => {
       loopDelay(late);
@@ -49,7 +46,10 @@ export function createMeters(registry: Registry, missesHeartbeat: (late: Millis)
       "Fetching and saving a peer's state.",
       DISK_BUCKETS,
     ),
-    peerRoundTrip: (peer, took) => roundTrips.observe({ To: idLabel(peer) }, took / MS_PER_SECOND),
+    peerRoundTrip: (peer, took) => {
+      if (!roundTrips.has(peer)) roundTrips.set(peer, roundTrip({ To: idLabel(peer) }));
+      roundTrips.get(peer)?.(took);
+    },
   };
 }
 

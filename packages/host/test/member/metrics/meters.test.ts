@@ -40,3 +40,19 @@ test('/health is counted, and the other checks show their last result', async ()
   expect(text).toContain('etcd_server_health_failures 1\n');
   expect(text).toContain('etcd_server_healthcheck{type="readyz",name="linearizable_read"} 0');
 });
+
+test('each peer has its own histogram of round trips', async () => {
+  const registry = new Registry();
+  const meters = createMeters(registry, () => false);
+  for (const took of [0.05, 1, 99_000]) meters.peerRoundTrip('00ab', took);
+  meters.peerRoundTrip('00cd', 1);
+  const text = await registry.metrics();
+  expect(text).toContain('# TYPE etcd_network_peer_round_trip_time_seconds histogram');
+  for (const line of [
+    'bucket{le="0.0001",To="ab"} 1',
+    'bucket{le="0.0016",To="ab"} 2',
+    'bucket{le="+Inf",To="ab"} 3',
+    'count{To="cd"} 1',
+  ])
+    expect(text).toContain(`etcd_network_peer_round_trip_time_seconds_${line}\n`);
+});
