@@ -28,6 +28,7 @@ export {
   SECRET_ID_BYTES,
   SECRET_ID_TEXT,
 } from './cluster-secret.js';
+export { copyOf, sharedCopyOf } from './copy.js';
 export { crc32c, crc32cOf, useNativeCrc32c } from './crc32c.js';
 export { formatDuration, parseDuration, parseLenientDuration } from './duration.js';
 export {
@@ -47,4 +48,5 @@ export {
 export { ownValue } from './own-value.js';
 export { escapedJson, printable, printableJson } from './printable.js';
 export { createRedactor, LEFT_OUT, type Redactor } from './redact.js';
+export { RisingIdMap } from './rising-id-map.js';
 export { sharedLookup } from './shared-lookup.js';

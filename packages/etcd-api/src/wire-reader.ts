@@ -14,6 +14,8 @@ const halves = new DataView(new ArrayBuffer(8));
 export class WireReader {
   readonly #bytes: Uint8Array;
   readonly #base: number;
+  /** Asking a view for its buffer is a call into the engine, so it is done once. */
+  #buffer: ArrayBufferLike | undefined;
   /** Where the message that is being read ends. */
   end: number;
   at = 0;
@@ -80,7 +82,8 @@ export class WireReader {
     const length = this.u32();
     if (length === 0) return EMPTY_BYTES;
     const at = this.#take(length);
-    return new Uint8Array(this.#bytes.buffer, this.#base + at, length);
+    this.#buffer ??= this.#bytes.buffer;
+    return new Uint8Array(this.#buffer, this.#base + at, length);
   }
 
   string(): string {

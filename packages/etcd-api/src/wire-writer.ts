@@ -23,6 +23,7 @@ const halves = new DataView(new ArrayBuffer(8));
 
 export class WireWriter {
   #slab: Uint8Array = new Uint8Array(SLAB_BYTES);
+  #buffer: ArrayBufferLike = this.#slab.buffer;
   /** Exclusive end of the current message; what lies behind belongs to earlier ones. */
   #limit: number = SLAB_BYTES;
   #at: number = SLAB_BYTES;
@@ -41,7 +42,7 @@ export class WireWriter {
   finish(): Uint8Array {
     const length = this.#limit - this.#at;
     if (length === 0) return EMPTY_BYTES;
-    const message = new Uint8Array(this.#slab.buffer, this.#at, length);
+    const message = new Uint8Array(this.#buffer, this.#at, length);
     if (this.#slab.length > SLAB_BYTES) this.#useSlab(new Uint8Array(SLAB_BYTES));
     else this.#limit = this.#at;
     return message;
@@ -157,6 +158,7 @@ export class WireWriter {
 
   #useSlab(slab: Uint8Array): void {
     this.#slab = slab;
+    this.#buffer = slab.buffer;
     this.#limit = slab.length;
     this.#at = slab.length;
   }

@@ -4,7 +4,7 @@
 //
 // Receive windows are large and refilled at half. Services take every message at once, so nothing is gained by checking that the
 // client keeps to the windows. The limit on messages bounds memory instead.
-import { concatBytes } from '@reknit/base';
+import { concatBytes, RisingIdMap } from '@reknit/base';
 import type { RequestHead } from '../request-head.js';
 import type { Backlog } from './backlog.js';
 import { type Frame, FrameAssembler } from './frame-assembler.js';
@@ -68,7 +68,7 @@ export class FramedConnection {
   readonly backlog: Backlog;
   readonly scheduler: SendScheduler = new SendScheduler();
   readonly #host: ConnectionHost;
-  readonly #streams: Map<number, FramedStream> = new Map();
+  readonly #streams: RisingIdMap<FramedStream> = new RisingIdMap();
   readonly #assembler: FrameAssembler = new FrameAssembler((frame) => this.#frame(frame));
   readonly #decoder: HeaderDecoder<RequestHead>;
   #flushPlanned = false;
@@ -360,7 +360,7 @@ export class FramedConnection {
     }
     this.#lastAccepted = id;
     const stream = new FramedStream(this, id, head);
-    this.#streams.set(id, stream);
+    this.#streams.add(id, stream);
     stream.requestEnded = ends;
     stream.receiver = this.#host.open(stream);
     if (ends) stream.receiver.receivedEnd();

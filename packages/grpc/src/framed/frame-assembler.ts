@@ -51,6 +51,7 @@ export class FrameAssembler {
   }
 
   #cut(bytes: Uint8Array, start: number): void {
+    const { buffer, byteOffset } = bytes;
     let at = start;
     while (bytes.length - at >= FRAME_HEADER_BYTES) {
       const length = lengthAt(bytes, at);
@@ -61,7 +62,7 @@ export class FrameAssembler {
       frame.type = bytes[at + 3]!;
       frame.flags = bytes[at + 4]!;
       frame.stream = ((bytes[at + 5]! & 0x7f) << 24) | (bytes[at + 6]! << 16) | (bytes[at + 7]! << 8) | bytes[at + 8]!;
-      frame.payload = new Uint8Array(bytes.buffer, bytes.byteOffset + begin, length);
+      frame.payload = new Uint8Array(buffer, byteOffset + begin, length);
       this.#onFrame(frame);
       at = end;
     }

@@ -53,6 +53,7 @@ export class SendScheduler {
   }
 
   leave(stream: ScheduledStream): void {
+    if (this.#ready.size + this.#blocked.size + this.#awaitingDrain.size === 0) return;
     this.#ready.delete(stream);
     this.#blocked.delete(stream);
     this.#awaitingDrain.delete(stream);

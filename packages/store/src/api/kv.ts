@@ -82,10 +82,7 @@ export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
       if (request === undefined) return;
       const failure = checkTxn(request, transactionOperationsMax) ?? sizeRefusal(group, bytes);
       if (failure !== undefined) return reply.fail(failure);
-      if (isReadOnly(request))
-        new ReadCall(group, reply, () => serving(member, reply, () => readTxn(member, group, request, context, reply))).begin(
-          isSerializable(request),
-        );
+      if (isReadOnly(request)) new ReadCall(member, group, request, context, reply, readTxn).begin(isSerializable(request));
       else writeFor(member, group, context, Operation.txn, bytes, new TxnCall(member, group, context, reply));
     },
     Compact: write(
@@ -104,26 +101,30 @@ function range(member: ApiMember, bytes: Uint8Array, context: CallContext, reply
   if (request === undefined) return;
   const failure = (request.serializable ? undefined : learnersRefusal(member)) ?? checkRange(request);
   if (failure !== undefined) return reply.fail(failure);
-  const serve = (): void => serveRange(member, group, request, context, reply);
-  new ReadCall(group, reply, () => serving(member, reply, serve)).begin(request.serializable);
+  new ReadCall(member, group, request, context, reply, serveRange).begin(request.serializable);
 }
 
 /** One key is served at once, a range in slices. */
 function serveRange(member: ApiMember, group: Group, request: RangeRequest, context: CallContext, reply: UnaryReply): void {
   if (!context.open) return;
-  const denied = denial(member, group, context, (access, caller) => access.checkKeys(caller, 'read', request));
+  const denied = group.auth.access.enabled ? rangeDenial(member, group, request, context) : undefined;
   if (denied !== undefined) return reply.fail(denied);
-  if (request.rangeEnd.length > 0) {
-    const begin = () => new RangeAnswerJob((sink) => group.space.rangeJob(request, sink), headerOf(member, group));
-    const serve = (answer: GrowingAnswer): void => servingInSlices(member, answer, context, reply);
-    const answer = new GrowingAnswer(member.slices.budget, begin, serve);
-    // A cancelled call gives up its queue slot.
-    context.onCancel(() => answer.cancel());
-    return serve(answer);
-  }
+  if (request.rangeEnd.length > 0) return serveInSlices(member, group, request, context, reply);
   const outcome = group.space.range(request);
   if (outcome.ok) reply.ok(encodeRangeResponse(rangeResponse(headerOf(member, group), outcome.value)));
   else reply.fail(mvccFailure(outcome.error));
+}
+
+const rangeDenial = (member: ApiMember, group: Group, request: RangeRequest, context: CallContext): Failure | undefined =>
+  denial(member, group, context, (access, caller) => access.checkKeys(caller, 'read', request));
+
+function serveInSlices(member: ApiMember, group: Group, request: RangeRequest, context: CallContext, reply: UnaryReply): void {
+  const begin = () => new RangeAnswerJob((sink) => group.space.rangeJob(request, sink), headerOf(member, group));
+  const serve = (answer: GrowingAnswer): void => servingInSlices(member, answer, context, reply);
+  const answer = new GrowingAnswer(member.slices.budget, begin, serve);
+  // A cancelled call gives up its queue slot.
+  context.onCancel(() => answer.cancel());
+  serve(answer);
 }
 
 /** A read-only transaction needs no log entry, so it is evaluated on the local state. */
@@ -232,24 +233,33 @@ class CompactCall extends WriteCall {
   }
 }
 
-class ReadCall implements ReadWaiter {
-  readonly #group: Group;
-  readonly #reply: UnaryReply;
-  readonly #serve: () => void;
+type Serve<Request> = (member: ApiMember, group: Group, request: Request, context: CallContext, reply: UnaryReply) => void;
 
-  constructor(group: Group, reply: UnaryReply, serve: () => void) {
+/** Waits for a read barrier, unless the read is serializable. */
+class ReadCall<Request> implements ReadWaiter {
+  readonly #member: ApiMember;
+  readonly #group: Group;
+  readonly #request: Request;
+  readonly #context: CallContext;
+  readonly #reply: UnaryReply;
+  readonly #serve: Serve<Request>;
+
+  constructor(member: ApiMember, group: Group, request: Request, context: CallContext, reply: UnaryReply, serve: Serve<Request>) {
+    this.#member = member;
     this.#group = group;
+    this.#request = request;
+    this.#context = context;
     this.#reply = reply;
     this.#serve = serve;
   }
 
   begin(serializable: boolean): void {
-    if (serializable) this.#serve();
+    if (serializable) this.ready();
     else this.#group.read(this);
   }
 
   ready(): void {
-    this.#serve();
+    serving(this.#member, this.#reply, () => this.#serve(this.#member, this.#group, this.#request, this.#context, this.#reply));
   }
 
   failed(failure: Failure): void {

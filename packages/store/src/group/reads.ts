@@ -2,7 +2,7 @@
 // nothing but time, so reads are tried again until their deadline; a read is served once the state machine has reached the
 // barrier's index.
 
-import type { Millis } from '@reknit/base';
+import { type Millis, RisingIdMap } from '@reknit/base';
 import type { Index, ReadOutcome, Schedulable } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
@@ -26,6 +26,7 @@ interface PendingRead {
 }
 
 interface Barrier {
+  readonly token: number;
   reads: PendingRead[];
   readonly askedAt: Millis;
 }
@@ -41,7 +42,7 @@ export class Reads implements Schedulable {
   /** `slow` counts the barriers that went unanswered for too long, and `failed` the reads that timed out. */
   readonly counts: { slow: number; failed: number } = { slow: 0, failed: 0 };
   readonly #ask: (token: number) => void;
-  readonly #barriers = new Map<number, Barrier>();
+  readonly #barriers = new RisingIdMap<Barrier>();
   #waiting: PendingRead[] = [];
   #confirmed: Confirmed[] = [];
   #nextToken = 1;
@@ -69,7 +70,7 @@ export class Reads implements Schedulable {
   dispatch(now: Millis, hasLeader: boolean): void {
     if (this.#waiting.length === 0 || !hasLeader) return;
     const token = this.#nextToken++;
-    this.#barriers.set(token, { reads: this.#waiting, askedAt: now });
+    this.#barriers.add(token, { token, reads: this.#waiting, askedAt: now });
     this.#waiting = [];
     this.#ask(token);
   }
@@ -96,11 +97,11 @@ export class Reads implements Schedulable {
   }
 
   expire(now: Millis): void {
-    for (const [token, barrier] of this.#barriers) {
+    for (const barrier of this.#barriers.values()) {
       barrier.reads = this.#dropExpired(barrier.reads, now);
       if (barrier.reads.length > 0 && now - barrier.askedAt < RETRY_AFTER) continue;
       if (now - barrier.askedAt >= RETRY_AFTER) this.counts.slow++;
-      this.#barriers.delete(token);
+      this.#barriers.delete(barrier.token);
       this.#waiting = this.#waiting.concat(barrier.reads);
     }
     this.#waiting = this.#dropExpired(this.#waiting, now);

@@ -4,7 +4,7 @@
 // to the leader its outcome is open: it is answered by the entry that carries its sequence, or as unknown when what carried
 // it is lost. It is never sent twice, unless the leader said that it did not propose it.
 
-import type { Millis } from '@reknit/base';
+import { type Millis, RisingIdMap } from '@reknit/base';
 import type { NodeId, Proposed, Schedulable } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import type { Refused } from '../auth/apply-auth.js';
@@ -66,7 +66,7 @@ export class Writes implements Schedulable {
   readonly #origin: number;
   readonly #sealer: EnvelopeSealer;
   readonly #callbacks: WriteCallbacks;
-  readonly #pending = new Map<number, PendingWrite>();
+  readonly #pending = new RisingIdMap<PendingWrite>();
   #queue: PendingWrite[] = [];
   #foreign: ForeignBatch[] = [];
   /** The presumed leader refused these. They wait for the next tick, so that they do not bounce back and forth. */
@@ -107,7 +107,7 @@ export class Writes implements Schedulable {
     const payload = this.#sealer.seal(operation, sequence, request);
     const write: PendingWrite = { sequence, payload, waiter, deadline, sentTo: undefined, sentIn: 0 };
     this.#waitingBytes += payload.length + WRITE_OVERHEAD_BYTES;
-    this.#pending.set(sequence, write);
+    this.#pending.add(sequence, write);
     this.#queue.push(write);
   }
 
@@ -155,7 +155,7 @@ export class Writes implements Schedulable {
 
   /** Tells whether a client waits for this entry's result. If none does, the result need not be read. */
   awaits(origin: number, sequence: number): boolean {
-    return origin === this.#origin && this.#pending.has(sequence);
+    return origin === this.#origin && this.#pending.get(sequence) !== undefined;
   }
 
   /** The leader certainly did not propose these: they may go again. */
@@ -222,7 +222,7 @@ export class Writes implements Schedulable {
     return bytes;
   };
 
-  readonly #isPending = (write: PendingWrite): boolean => this.#pending.has(write.sequence);
+  readonly #isPending = (write: PendingWrite): boolean => this.#pending.get(write.sequence) !== undefined;
 
   #markSent(writes: readonly PendingWrite[], to: NodeId): void {
     const epoch = this.#callbacks.epoch();
