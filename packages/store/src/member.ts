@@ -217,17 +217,14 @@ export class StoreMember {
 
   /** The turn after the sync sends the acknowledgements, and applies the entries that this copy has decided. */
   #persist(batch: readonly { readonly group: Group; readonly storing: Storing }[]): void {
-    this.wal.append(
-      batch.flatMap(({ storing }) => storing.appends),
-      () => {
-        this.#clock.advance();
-        for (const { group, storing } of batch) {
-          group.onStored(storing);
-          this.#needTurn.add(group.id);
-        }
-        this.#turn();
-      },
-    );
+    this.wal.append(batch.length === 1 ? batch[0]!.storing.appends : batch.flatMap(({ storing }) => storing.appends), () => {
+      this.#clock.advance();
+      for (const { group, storing } of batch) {
+        group.onStored(storing);
+        this.#needTurn.add(group.id);
+      }
+      this.#turn();
+    });
   }
 
   /** Records the beginning of an epoch, after everything that was handed to the log before. */

@@ -51,7 +51,7 @@ export class GroupSender {
     if (writer === undefined) return false;
     const lengthAt = beginPart(writer, kind);
     const identity = this.#identity();
-    writeAddress(writer, epoch === undefined ? identity : { ...identity, epoch });
+    writeAddress(writer, epoch === undefined || epoch === identity.epoch ? identity : { ...identity, epoch });
     write(writer);
     endPart(writer, lengthAt);
     return true;

@@ -4,9 +4,10 @@
 // A session whose receipts stay away may hang in TCP's retransmission back-off, so the peer is dialled anew beside it. Whichever
 // answers first wins: a receipt keeps the old session and nothing is lost; a proven challenge ends it. Frames never travel on two
 // sessions at once, and none is sent again.
-import { ByteWriter, type Millis } from '@reknit/base';
+import type { ByteWriter, Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { Dialer, type Runtime, type Session, type SessionHandlers, type Timer } from '@reknit/runtime';
+import { FrameWriter } from './frame-writer.js';
 import { PEER_PROTOCOL_VERSION } from './frames.js';
 import {
   decodeHandshake,
@@ -64,7 +65,7 @@ export class OutgoingLink {
   readonly #runtime: Runtime;
   readonly #directory: PeerDirectory;
   readonly #handlers: OutgoingHandlers;
-  readonly #writer = new ByteWriter(4096);
+  readonly #writer = new FrameWriter(4096);
   #established: Established | undefined;
   /** The length of the parts that wait for the next part, or for `release`. */
   #held = 0;
@@ -132,9 +133,9 @@ export class OutgoingLink {
     if (this.#writer.length === this.#held) return;
     this.#held = 0;
     this.sentBytes += this.#writer.length;
-    this.#established?.session.send([this.#writer.copy()]);
+    const frame = this.#writer.take();
+    this.#established?.session.send(frame);
     this.#established?.session.flush();
-    this.#writer.reset();
   }
 
   close(): void {

@@ -102,7 +102,9 @@ export class PeerLinks {
   }
 
   get upPeers(): Iterable<NodeId> {
-    return [...this.#peers].filter(([, peer]) => peer.up).map(([id]) => id);
+    const ids: NodeId[] = [];
+    for (const { up, outgoing } of this.#peers.values()) if (up) ids.push(outgoing.peer);
+    return ids;
   }
 
   get traffic(): PeerTraffic[] {
