@@ -1,5 +1,5 @@
 // Builds a generation by ordinary batches, in a home that has no faster way. Inserted rows are collected and written sorted.
-import { copyOf } from './copy.js';
+import { copyOf } from '@reknit/base';
 import type { Pages, PagesBuilder, PagesHome, PageWrite, TableName } from './pages.js';
 import { SortedWrites } from './sorted-writes.js';
 

@@ -2,8 +2,7 @@
 // the compact revision; above it every revision is present.
 //
 // A scan must be used within one turn, because it does not retain its read view. The events that it returns stay valid afterwards.
-import { toBinaryString } from '@reknit/base';
-import { copyOf } from './copy.js';
+import { copyOf, toBinaryString } from '@reknit/base';
 import type { Layer } from './layer.js';
 import { mainOfRecord, RECORDS, recordKey, subOfRecord } from './page-keys.js';
 import type { ReadView } from './read-view.js';

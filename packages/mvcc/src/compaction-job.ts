@@ -4,8 +4,7 @@
 // It visits the versions written since the last compaction, oldest first. It removes the version that each one supersedes, and the
 // version itself if it is a tombstone and the newest of its key. Work that a crash interrupted is simply repeated. It collects
 // many removals before it writes them, in the order that removals.ts gives.
-import { toBinaryString, unreachable } from '@reknit/base';
-import { copyOf } from './copy.js';
+import { copyOf, toBinaryString, unreachable } from '@reknit/base';
 import { compactedWrite } from './meta.js';
 import {
   INDEX,

@@ -1,6 +1,5 @@
 // The storage errors of a keyspace. Damage leads to one of these errors and never to a wrong answer.
-import { toHex } from '@reknit/base';
-import { copyOf } from './copy.js';
+import { copyOf, toHex } from '@reknit/base';
 
 const KEY_BYTES_SHOWN = 64;
 

@@ -35,7 +35,7 @@ function sumOfRecords({ view, salt, longKeys, flushedRevision }: ReadView): numb
     const key = recordKeyView(record);
     const place = isLong(key)
       ? longIndexKey(longKeys.idOf(toBinaryString(key)) ?? 0, main, sub)
-      : indexKeyOfBytes(key, main, sub);
+      : indexKeyOfBytes(key, 0, key.length, main, sub);
     sum = withEntry(sum, indexValueOfRecord(place, record, salt));
   }
   return sum;

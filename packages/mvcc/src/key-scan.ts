@@ -1,5 +1,5 @@
 // All live keys of a range at one revision, in order, merged from the layers, the pages' index and the long keys.
-import { copyOf } from './copy.js';
+import { copyOf } from '@reknit/base';
 import type { Layer } from './layer.js';
 import { INDEX, indexCeiling, indexFloor, indexKey, isSameKey, keyOfIndex, mainOfIndex, SUB_MAX } from './page-keys.js';
 import type { PagesView } from './pages.js';

@@ -5,7 +5,7 @@
 // A layer only grows, and each version carries its revision. A reader that keeps to the revision at which it began therefore sees
 // an unchanging state while the layer is being written.
 import { PackedKeyMap } from './packed-key-map.js';
-import { type Head, headOfRecord, type RecordSpace, recordBytes, writeRecord } from './record-codec.js';
+import { type Head, headOfRecord, RECORD_HEADER_BYTES, type RecordSpace, recordBytes, writeRecord } from './record-codec.js';
 
 const SLAB_BYTES_MIN = 16 * 1024;
 const SLAB_BYTES_MAX = 1024 * 1024;
@@ -41,12 +41,14 @@ export class Entry implements Head {
 }
 
 const NO_SLAB = new Uint8Array(0);
+/** The compiler would drop a read whose result goes nowhere. */
+const prefetched = new Uint8Array(1);
 
 /** Versions are numbered from 0, in the order of their revisions. */
 export class Layer {
   readonly #salt: number;
   readonly #newest = new PackedKeyMap();
-  readonly #slabs: ArrayBufferLike[] = [];
+  readonly #slabs: { readonly bytes: Uint8Array; readonly buffer: ArrayBufferLike }[] = [];
   #rows = new Float64Array(ROWS_AT_FIRST * ROW_NUMBERS);
   #size = 0;
   #slab: RecordSpace = { bytes: NO_SLAB, view: new DataView(NO_SLAB.buffer) };
@@ -77,7 +79,7 @@ export class Layer {
   recordOf(number: number): Uint8Array {
     const rows = this.#rows;
     const row = number * ROW_NUMBERS;
-    return new Uint8Array(this.#slabs[rows[row + Row.slab]! | 0]!, rows[row + Row.at]! | 0, rows[row + Row.length]! | 0);
+    return new Uint8Array(this.#slabs[rows[row + Row.slab]! | 0]!.buffer, rows[row + Row.at]! | 0, rows[row + Row.length]! | 0);
   }
 
   entry(number: number): Entry {
@@ -99,6 +101,14 @@ export class Layer {
   /** Yields the keys at or after `from` in order, each with the number of its newest version. */
   keys(from: string): Generator<readonly [key: string, newest: number], undefined> {
     return this.#newest.entries(from);
+  }
+
+  /** Yields the numbers of the keys' newest versions in the order of the keys, a few at a time. The layer must not grow meanwhile. */
+  *newestInOrder(): Generator<readonly number[], undefined> {
+    for (const numbers of this.#newest.valuesInOrder()) {
+      this.#prefetch(numbers);
+      yield numbers;
+    }
   }
 
   /** Returns the number of the first version at or after this revision, or `size`. */
@@ -130,6 +140,17 @@ export class Layer {
     this.#bytes += length + key.length + VERSION_OVERHEAD_BYTES;
   }
 
+  /** These records lie far apart. In a short loop the processor fetches many at once, where their users would wait for each. */
+  #prefetch(numbers: readonly number[]): void {
+    const rows = this.#rows;
+    for (const number of numbers) {
+      const row = number * ROW_NUMBERS;
+      const { bytes } = this.#slabs[rows[row + Row.slab]! | 0]!;
+      const at = rows[row + Row.at]! | 0;
+      prefetched[0] = bytes[at]! ^ bytes[at + RECORD_HEADER_BYTES]!;
+    }
+  }
+
   #growRows(): void {
     const rows = new Float64Array(2 * this.#rows.length);
     rows.set(this.#rows);
@@ -140,7 +161,7 @@ export class Layer {
     const doubled = Math.min(Math.max(this.#slab.bytes.length * 2, SLAB_BYTES_MIN), SLAB_BYTES_MAX);
     const bytes = new Uint8Array(Math.max(doubled, bytesMin));
     this.#slab = { bytes, view: new DataView(bytes.buffer) };
-    this.#slabs.push(bytes.buffer);
+    this.#slabs.push({ bytes, buffer: bytes.buffer });
     this.#slabUsed = 0;
   }
 }

@@ -6,9 +6,8 @@
 //
 // Superseded versions at or below the compact revision are left to the next physical compaction. The pass notes where the first of
 // them was superseded, so that the compaction need not look at what is older.
-import { assert, crc32c, FIRST_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
+import { assert, copyOf, crc32c, FIRST_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
 import { builderOf } from './batch-builder.js';
-import { copyOf } from './copy.js';
 import { INSTALLED, LEASE_ITSELF, leaseRowWrite } from './leases/lease-rows.js';
 import { compactedWrite, stateWrite } from './meta.js';
 import { INDEX, isLong, isSameKey, LONG, mainOfIndex, RECORDS, recordKey, subOfIndex } from './page-keys.js';

@@ -1,7 +1,16 @@
 // The metadata beside the tables. One checksummed record, the last write of every flush, holds the applied position, the revisions
 // and the counters. A second record holds the progress of the physical compaction.
-import { ByteReader, ByteWriter, crc32c, EMPTY_BYTES, FIRST_LEVEL, formatAt, newestFormat, utf8Encode } from '@reknit/base';
-import { copyOf } from './copy.js';
+import {
+  ByteReader,
+  ByteWriter,
+  copyOf,
+  crc32c,
+  EMPTY_BYTES,
+  FIRST_LEVEL,
+  formatAt,
+  newestFormat,
+  utf8Encode,
+} from '@reknit/base';
 import { CorruptRecordError, FormatError } from './errors.js';
 import { META } from './page-keys.js';
 import type { PagesView, PageWrite } from './pages.js';

@@ -1,89 +1,70 @@
-// An ordered map from binary strings to small numbers that only grows. It keeps its keys in one buffer and their order in chunks of
-// offsets, so the garbage collector has nothing to do for a key, and a comparison takes four bytes at a time.
+// An ordered map from binary strings to small numbers that only grows. It keeps its keys in one buffer, so the garbage collector has
+// nothing to do for a key. A hash table finds them. They are put in order only when that is needed, and many at a time.
 //
-//   item  key length u32, value u32, key padded with zeroes to whole words
+// The hash is no secret, so a key gets only a few tries in the table. One that finds no place there is found by its order.
 import { toBinaryString } from '@reknit/base';
+import { ItemOrder, isSameItem, itemBytes, KEY_AT, VALUE_AT } from './item-order.js';
 
-const VALUE_AT = 4;
-const KEY_AT = 8;
 const BYTES_AT_FIRST = 1024;
-/** An insertion moves at most this many offsets. */
-const CHUNK_ITEMS_MAX = 128;
+const SLOTS_AT_FIRST = 64;
+/** Growing a larger table would block the member. Only one entry that deletes very many keys fills it. */
+const SLOTS_MAX = 2 ** 20;
+const TRIES_MAX = 24;
+const NONE = -1;
 
 export class PackedKeyMap {
   #bytes = new Uint8Array(BYTES_AT_FIRST);
   #view = new DataView(this.#bytes.buffer);
   /** Where the next item begins. A key that is searched for is written there too. */
   #end = 0;
-  /** No chunk is empty. */
-  readonly #chunks: number[][] = [];
-  /** The first item of each chunk. */
-  readonly #firsts: number[] = [];
-  /** Where the last search ended: at its key, or at the place where that key belongs. */
-  #chunk = 0;
-  #at = 0;
+  #size = 0;
+  /** Each slot holds a hash and its item plus one, or two zeroes. At most half of them are used. */
+  #slots = new Int32Array(2 * SLOTS_AT_FIRST);
+  /** The hashes and items, in pairs, that have found no slot. They try again when the table grows. */
+  #homeless: number[] = [];
+  readonly #order = new ItemOrder(() => this.#view);
 
   get(key: string): number | undefined {
-    const item = this.#end === 0 ? undefined : this.#search(key);
-    return item === undefined ? undefined : this.#view.getUint32(item + VALUE_AT);
+    const item = this.#size === 0 ? NONE : this.#find(this.#writeAtEnd(key));
+    return item === NONE ? undefined : this.#view.getUint32(item + VALUE_AT);
   }
 
   /** Returns the value that the key had before. */
   set(key: string, value: number): number | undefined {
-    const item = this.#search(key);
-    const before = item === undefined ? undefined : this.#view.getUint32(item + VALUE_AT);
-    this.#view.setUint32((item ?? this.#insertSearched(key.length)) + VALUE_AT, value);
+    const hash = this.#writeAtEnd(key);
+    const item = this.#find(hash);
+    const before = item === NONE ? undefined : this.#view.getUint32(item + VALUE_AT);
+    this.#view.setUint32((item === NONE ? this.#addSearched(hash, key.length) : item) + VALUE_AT, value);
     return before;
   }
 
   /** Yields the keys at or after `from` in order. A key that is added meanwhile is yielded if it comes after the last one. */
   *entries(from: string): Generator<readonly [key: string, value: number], undefined> {
-    this.#search(from);
-    let chunk = this.#chunk;
-    let at = this.#at;
-    for (;;) {
-      if (at === this.#chunks[chunk]?.length) {
-        chunk++;
-        at = 0;
-      }
-      const item = this.#chunks[chunk]?.[at++];
-      if (item === undefined) return;
+    this.#writeAtEnd(from);
+    for (const item of this.#order.from(this.#order.placeOf(this.#end))) {
       const key = toBinaryString(new Uint8Array(this.#bytes.buffer, item + KEY_AT, this.#view.getUint32(item)));
-      const end = this.#end;
       yield [key, this.#view.getUint32(item + VALUE_AT)];
-      if (end === this.#end) continue;
-      this.#search(key);
-      chunk = this.#chunk;
-      at = this.#at + 1;
     }
   }
 
-  /** Returns the key's item, if it has one. */
-  #search(key: string): number | undefined {
-    this.#writeAtEnd(key);
-    this.#chunk = Math.max(0, this.#countUpToSearched(this.#firsts) - 1);
-    const items = this.#chunks[this.#chunk] ?? [];
-    const count = this.#countUpToSearched(items);
-    const found = count > 0 && compareItems(this.#view, items[count - 1]!, this.#end) === 0;
-    this.#at = found ? count - 1 : count;
-    return found ? items[count - 1] : undefined;
+  /** Yields all values in the order of their keys, a few at a time. Nothing may be added meanwhile. */
+  *valuesInOrder(): Generator<readonly number[], undefined> {
+    for (const items of this.#order.chunks()) yield items.map((item) => this.#view.getUint32(item + VALUE_AT));
   }
 
-  /** Counts the sorted items that are not above the searched key. */
-  #countUpToSearched(items: readonly number[]): number {
-    const view = this.#view;
-    const searched = this.#end;
-    let low = 0;
-    let high = items.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareItems(view, items[middle]!, searched) <= 0) low = middle + 1;
-      else high = middle;
+  /** Returns the item of the searched key. */
+  #find(hash: number): number {
+    const slots = this.#slots;
+    for (let tries = 0; tries < TRIES_MAX; tries++) {
+      const slot = ((hash + tries) << 1) & (slots.length - 1);
+      const item = slots[slot + 1]! - 1;
+      if (item === NONE || (slots[slot] === hash && isSameItem(this.#view, item, this.#end))) return item;
     }
-    return low;
+    return this.#order.find(this.#end) ?? NONE;
   }
 
-  #writeAtEnd(key: string): void {
+  /** Returns the key's hash, which is FNV-1a with its high bits folded into the low ones. */
+  #writeAtEnd(key: string): number {
     const end = this.#end + itemBytes(key.length);
     if (end > this.#bytes.length) {
       const larger = new Uint8Array(Math.max(end, 2 * this.#bytes.length));
@@ -95,38 +76,46 @@ export class PackedKeyMap {
     const keyAt = this.#end + KEY_AT;
     this.#view.setUint32(end - 4, 0);
     this.#view.setUint32(this.#end, key.length);
-    for (let at = 0; at < key.length; at++) bytes[keyAt + at] = key.charCodeAt(at);
+    let hash = 0x811c_9dc5 | 0;
+    for (let at = 0; at < key.length; at++) {
+      const byte = key.charCodeAt(at);
+      bytes[keyAt + at] = byte;
+      hash = Math.imul(hash ^ byte, 0x0100_0193);
+    }
+    return hash ^ (hash >>> 15);
   }
 
-  #insertSearched(keyBytes: number): number {
+  #addSearched(hash: number, keyBytes: number): number {
     const item = this.#end;
     this.#end += itemBytes(keyBytes);
-    const chunk = this.#chunk;
-    this.#chunks[chunk] ??= [];
-    const items = this.#chunks[chunk];
-    let at = items.push(item) - 1;
-    for (; at > this.#at; at--) items[at] = items[at - 1]!;
-    items[at] = item;
-    this.#firsts[chunk] = items[0]!;
-    if (items.length <= CHUNK_ITEMS_MAX) return item;
-    const right = items.splice(CHUNK_ITEMS_MAX / 2);
-    this.#chunks.splice(chunk + 1, 0, right);
-    this.#firsts.splice(chunk + 1, 0, right[0]!);
+    this.#size++;
+    if (4 * this.#size > this.#slots.length && this.#mayGrow) this.#growTable();
+    this.#enter(hash, item);
+    this.#order.add(item);
     return item;
   }
-}
 
-const itemBytes = (keyBytes: number): number => KEY_AT + ((keyBytes + 3) & ~3);
-
-/** If the padded words of the shorter key all match, it is a prefix of the other. */
-function compareItems(view: DataView, left: number, right: number): number {
-  const leftLength = view.getInt32(left);
-  const rightLength = view.getInt32(right);
-  const end = KEY_AT + (leftLength < rightLength ? leftLength : rightLength);
-  for (let at = KEY_AT; at < end; at += 4) {
-    const leftWord = view.getUint32(left + at);
-    const rightWord = view.getUint32(right + at);
-    if (leftWord !== rightWord) return leftWord < rightWord ? -1 : 1;
+  get #mayGrow(): boolean {
+    return this.#slots.length < 2 * SLOTS_MAX;
   }
-  return leftLength - rightLength;
+
+  #growTable(): void {
+    const [old, homeless] = [this.#slots, this.#homeless];
+    this.#slots = new Int32Array(2 * old.length);
+    this.#homeless = [];
+    for (let slot = 0; slot < old.length; slot += 2) if (old[slot + 1] !== 0) this.#enter(old[slot]!, old[slot + 1]! - 1);
+    for (let at = 0; at < homeless.length; at += 2) this.#enter(homeless[at]!, homeless[at + 1]!);
+  }
+
+  #enter(hash: number, item: number): void {
+    const slots = this.#slots;
+    for (let tries = 0; tries < TRIES_MAX; tries++) {
+      const slot = ((hash + tries) << 1) & (slots.length - 1);
+      if (slots[slot + 1] !== 0) continue;
+      slots[slot] = hash;
+      slots[slot + 1] = item + 1;
+      return;
+    }
+    if (this.#mayGrow) this.#homeless.push(hash, item);
+  }
 }

@@ -8,6 +8,7 @@
 //
 // Escaping writes 00 as 00 FF, so that a key sorts before all that it is a prefix of and the order of bytes is kept.
 import { assert, toBinaryString } from '@reknit/base';
+import { ScratchBytes } from './scratch-bytes.js';
 
 export const INDEX = 'index';
 export const LONG = 'long';
@@ -24,35 +25,38 @@ const TERMINATOR_BYTES = 2;
 const TWO_32 = 0x1_0000_0000;
 export const SUB_MAX = 0xffff_ffff;
 
-const scratch = new Uint8Array(2 * SHORT_KEY_BYTES_MAX + TERMINATOR_BYTES + REVISION_BYTES);
+const places = new ScratchBytes(2 * SHORT_KEY_BYTES_MAX + TERMINATOR_BYTES + REVISION_BYTES);
+const scratch = places.bytes;
 const recordScratch = new Uint8Array(REVISION_BYTES);
 
-export const isLong = (key: string | Uint8Array): boolean => key.length > SHORT_KEY_BYTES_MAX;
+export const isLongLength = (keyBytes: number): boolean => keyBytes > SHORT_KEY_BYTES_MAX;
+export const isLong = (key: string | Uint8Array): boolean => isLongLength(key.length);
 
 /** Returns the index key for a version of a short key. It is a view of scratch space, valid until the next call. */
 export function indexKey(key: string, main: number, sub: number): Uint8Array {
   const at = writeTerminated(key);
   writeInverted(scratch, at, main, sub);
-  return scratch.subarray(0, at + REVISION_BYTES);
+  return places.first(at + REVISION_BYTES);
 }
 
-/** Like `indexKey`, for a key that is not a string yet. */
-export function indexKeyOfBytes(key: Uint8Array, main: number, sub: number): Uint8Array {
+/** Like `indexKey`, for the key that these bytes hold from `from` up to `to`. */
+export function indexKeyOfBytes(bytes: Uint8Array, from: number, to: number, main: number, sub: number): Uint8Array {
   let at = 0;
-  for (const byte of key) {
+  for (let next = from; next < to; next++) {
+    const byte = bytes[next]!;
     scratch[at++] = byte;
     if (byte === 0) scratch[at++] = 0xff;
   }
   scratch[at++] = 0;
   scratch[at++] = 0;
   writeInverted(scratch, at, main, sub);
-  return scratch.subarray(0, at + REVISION_BYTES);
+  return places.first(at + REVISION_BYTES);
 }
 
 export function longIndexKey(id: number, main: number, sub: number): Uint8Array {
   writeBigEndian(scratch, 0, id);
   writeInverted(scratch, ID_BYTES, main, sub);
-  return scratch.subarray(0, ID_BYTES + REVISION_BYTES);
+  return places.first(ID_BYTES + REVISION_BYTES);
 }
 
 /** Returns new bytes that sort before every version of `key` and, for a long key, after all short keys below it. */

@@ -24,7 +24,7 @@ export interface PageRange {
    * a batch that was being written when the view was opened.
    */
   readonly direct?: boolean;
-  /** `first` may then return an empty value. */
+  /** Values may then be empty. */
   readonly keysOnly?: boolean;
 }
 

@@ -1,7 +1,6 @@
 // A consistent read view of a keyspace: a view of the pages at the flushed revision, and the layers above it. A job that uses it
 // over several turns retains it. The view of the pages is closed when the last user has released it.
-import { assert, fromBinaryString } from '@reknit/base';
-import { sharedCopyOf } from './copy.js';
+import { assert, fromBinaryString, sharedCopyOf } from '@reknit/base';
 import { CorruptRecordError } from './errors.js';
 import { Entry, type Layer } from './layer.js';
 import type { LongKeys } from './long-keys.js';

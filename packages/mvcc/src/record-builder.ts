@@ -25,6 +25,8 @@ export class RecordBuilder {
 
   /** Returns the key of a version's index entry, in scratch space. */
   placeOf(key: Uint8Array, main: number, sub: number): Uint8Array {
-    return isLong(key) ? longIndexKey(this.longKeys.idFor(toBinaryString(key)), main, sub) : indexKeyOfBytes(key, main, sub);
+    return isLong(key)
+      ? longIndexKey(this.longKeys.idFor(toBinaryString(key)), main, sub)
+      : indexKeyOfBytes(key, 0, key.length, main, sub);
   }
 }

@@ -9,7 +9,7 @@ import { INDEX, isLong, LONG, mainOfIndex, RECORDS, recordKey, subOfIndex } from
 
 const DELETED = 1;
 const HEAD_BYTES = 25;
-const RECORD_HEADER_BYTES: number = HEAD_BYTES + 4;
+export const RECORD_HEADER_BYTES: number = HEAD_BYTES + 4;
 const CRC_BYTES = 4;
 const INDEX_VALUE_BYTES = HEAD_BYTES + CRC_BYTES;
 const TWO_32 = 0x1_0000_0000;
@@ -90,45 +90,45 @@ export const recordDeleted = (record: Uint8Array): boolean => (record[0]! & DELE
 const recordChecksum = (main: number, sub: number, record: Uint8Array, seed: number): number =>
   crc32cOf(record, 0, record.length - CRC_BYTES, crc32c(recordKey(main, sub), seed));
 
-/** Index values share slabs: a buffer of its own, and LMDB's look-up of its address, cost more than the value. */
+/** Index values share slabs: a buffer of its own costs more than the value. */
 const INDEX_SLAB_BYTES = 256 * INDEX_VALUE_BYTES;
-let indexSlab: RecordSpace = newIndexSlab();
+let indexSlab = newIndexSlab();
 let indexSlabUsed = 0;
 
 /**
- * The returned bytes never change again.
+ * Makes the value of a record's index entry. The returned bytes never change again.
  * @param at the entry's whole key
  */
-export function encodeIndexValue(at: Uint8Array, head: Head, salt: number): Uint8Array {
+export function encodeIndexValue(at: Uint8Array, record: Uint8Array, salt: number): Uint8Array {
   if (indexSlabUsed === INDEX_SLAB_BYTES) {
     indexSlab = newIndexSlab();
     indexSlabUsed = 0;
   }
-  const { bytes, view } = indexSlab;
   const from = indexSlabUsed;
-  const checksumAt = from + HEAD_BYTES;
   indexSlabUsed += INDEX_VALUE_BYTES;
-  writeHead(view, from, head);
-  view.setUint32(checksumAt, crc32cOf(bytes, from, checksumAt, crc32c(at, salt)), true);
-  return new Uint8Array(bytes.buffer, from, INDEX_VALUE_BYTES);
+  writeIndexValue(indexSlab, from, at, record, salt);
+  return new Uint8Array(indexSlab.buffer, from, INDEX_VALUE_BYTES);
 }
 
 const indexScratch = newIndexSlab();
 const indexScratchValue = indexScratch.bytes.subarray(0, INDEX_VALUE_BYTES);
 
-/** Like `encodeIndexValue`, from a checked record. The result is valid until the next call. */
+/** Like `encodeIndexValue`, but the result is valid only until the next call. */
 export function indexValueOfRecord(at: Uint8Array, record: Uint8Array, salt: number): Uint8Array {
-  const { bytes, view } = indexScratch;
-  for (let from = 0; from < HEAD_BYTES; from++) bytes[from] = record[from]!;
-  view.setUint32(HEAD_BYTES, crc32cOf(bytes, 0, HEAD_BYTES, crc32c(at, salt)), true);
+  writeIndexValue(indexScratch, 0, at, record, salt);
   return indexScratchValue;
+}
+
+function writeIndexValue({ bytes, view }: RecordSpace, from: number, at: Uint8Array, record: Uint8Array, salt: number): void {
+  for (let next = 0; next < HEAD_BYTES; next++) bytes[from + next] = record[next]!;
+  view.setUint32(from + HEAD_BYTES, crc32cOf(record, 0, HEAD_BYTES, crc32c(at, salt)), true);
 }
 
 export const indexChecksumOf = (value: Uint8Array): number => readU32(value, HEAD_BYTES);
 
-function newIndexSlab(): RecordSpace {
-  const bytes = new Uint8Array(INDEX_SLAB_BYTES);
-  return { bytes, view: new DataView(bytes.buffer) };
+function newIndexSlab(): RecordSpace & { readonly buffer: ArrayBuffer } {
+  const buffer = new ArrayBuffer(INDEX_SLAB_BYTES);
+  return { buffer, bytes: new Uint8Array(buffer), view: new DataView(buffer) };
 }
 
 export function decodeIndexEntry(key: string, at: Uint8Array, value: Uint8Array, salt: number): Head {

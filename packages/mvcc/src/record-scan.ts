@@ -3,8 +3,7 @@
 // removed so far makes no difference.
 //
 // A tombstone written exactly at the compact revision stays (as in etcd since 3.5.19): a watch may still start there.
-import { toBinaryString } from '@reknit/base';
-import { copyOf } from './copy.js';
+import { copyOf, toBinaryString } from '@reknit/base';
 import type { Entry } from './layer.js';
 import { readCompacted } from './meta.js';
 import { mainOfRecord, RECORDS, recordKey, subOfRecord } from './page-keys.js';

@@ -7,8 +7,7 @@
 //   3. Promote  The new generation becomes current atomically, and the waiting batches go to it.
 //
 // A crash at any point therefore leaves a current generation that holds every batch that was reported as durable.
-import { assert, compareBytes } from '@reknit/base';
-import { copyOf } from './copy.js';
+import { assert, compareBytes, copyOf } from '@reknit/base';
 import { TABLES } from './page-keys.js';
 import type { Pages, PagesHome, PagesView, PageWrite } from './pages.js';
 

@@ -3,8 +3,7 @@
 // in different pages and in a different order, and each of the two must find the other.
 // Versions that are stored after the first step are left to the next scrub, or steady writes would keep this one from ending.
 // A scrub *at once* first tries index-match.ts, and looks at records and index one by one only if that fails.
-import { toBinaryString } from '@reknit/base';
-import { copyOf } from './copy.js';
+import { copyOf, toBinaryString } from '@reknit/base';
 import { CorruptRecordError } from './errors.js';
 import { indexMatchesRecords } from './index-match.js';
 import { decodeRow } from './leases/lease-rows.js';

@@ -135,7 +135,7 @@ test('a batch that may take its time goes in small pieces, and hurries once it m
     }
   }
   /** The largest number of writes that were taken between two questions whether there is time. */
-  const largestPiece = (mayTakeTime: () => boolean, follower?: IterableIterator<PageWrite>): Promise<number> =>
+  const largestPiece = (count: number, mayTakeTime: () => boolean, follower?: IterableIterator<PageWrite>): Promise<number> =>
     new Promise((resolve, reject) => {
       let [largest, before] = [0, (taken = 0)];
       const asked = (): boolean => {
@@ -143,15 +143,17 @@ test('a batch that may take its time goes in small pieces, and hurries once it m
         before = taken;
         return mayTakeTime();
       };
-      pages.write(writes(1000), (error) => (error === undefined ? resolve(largest) : reject(error)), asked);
+      pages.write(writes(count), (error) => (error === undefined ? resolve(largest) : reject(error)), asked);
       if (follower !== undefined) pages.write(follower, () => {});
     });
-  const small = await largestPiece(() => true);
+  const small = await largestPiece(1000, () => true);
   expect(small).toBeLessThan(200);
-  expect(await largestPiece(() => false)).toBeGreaterThan(2 * small);
+  expect(await largestPiece(3000, () => false)).toBeGreaterThan(2 * small);
+  // The pieces of a long batch grow, so that it needs fewer syncs.
+  expect(await largestPiece(4000, () => true)).toBe(3 * small);
   let asked = 0;
-  expect(await largestPiece(() => asked++ < 4)).toBeGreaterThan(2 * small);
-  await largestPiece(() => true, writes(1));
+  expect(await largestPiece(3000, () => asked++ < 4)).toBeGreaterThan(2 * small);
+  await largestPiece(1000, () => true, writes(1));
   // Nobody asked whether there was time: another batch was waiting from the start.
   expect(taken).toBe(1001);
   pages.close();

@@ -55,3 +55,33 @@ test('takes a key that is larger than all its memory', () => {
     ['l', 1],
   ]);
 });
+
+test('orders many keys that share long prefixes, whenever their order is asked for', () => {
+  const map = new PackedKeyMap();
+  const made = Array.from(
+    { length: 20_000 },
+    (_, at) => `/${'p'.repeat((at % 3) * 20)}/${at % 7}/${Math.imul(at, 0x9e37_79b1) >>> 0}`,
+  );
+  for (const [at, each] of made.entries()) {
+    map.set(each, at);
+    if (at % 9000 === 100) expect(map.entries(each).next().value).toEqual([each, at]);
+  }
+  expect([...map.valuesInOrder()].flat().map((at) => made[at])).toEqual(made.toSorted());
+  expect(made.filter((each, at) => map.get(each) !== at)).toEqual([]);
+});
+
+test('finds keys that were chosen to collide in its hash table', () => {
+  const hashOf = (text: string): number => {
+    const hash = [...text].reduce((sum, char) => Math.imul(sum ^ char.charCodeAt(0), 0x0100_0193), 0x811c_9dc5);
+    return hash ^ (hash >>> 15);
+  };
+  const colliding = Array.from({ length: 60_000 }, (_, at) => `${at}`).filter((each) => (hashOf(each) & 511) === 0);
+  expect(colliding.length).toBeGreaterThan(100);
+  const map = new PackedKeyMap();
+  // The other keys make the table grow, which parts the colliding ones.
+  const made = [...colliding.slice(1), ...Array.from({ length: 3000 }, (_, at) => `other ${at}`)];
+  for (const [at, each] of made.entries()) {
+    expect([map.set(each, 0), map.set(each, at), map.get(colliding[0]!)]).toEqual([undefined, 0, undefined]);
+  }
+  expect(made.filter((each, at) => map.get(each) !== at)).toEqual([]);
+});

@@ -6,8 +6,7 @@
 //   value   u8 0 (gone), or u8 1, index of the grant u64, TTL u64, or u8 2, key; then a CRC-32C that covers the key too
 //
 // Ordinal 0 is the lease itself, others are its keys: the user's keys may be longer than LMDB's.
-import { ByteReader, ByteWriter, crc32c, fromBinaryString, toBinaryString } from '@reknit/base';
-import { copyOf } from '../copy.js';
+import { ByteReader, ByteWriter, copyOf, crc32c, fromBinaryString, toBinaryString } from '@reknit/base';
 import { CorruptRecordError } from '../errors.js';
 import { LEASES } from '../page-keys.js';
 import type { PagesView, PageWrite } from '../pages.js';

@@ -1,55 +1,64 @@
 // A cursor that seeks again and again. lmdb's ranges open a native cursor for each seek, and making and collecting that object costs
-// several times as much as the seek. So this file calls the two native functions below them, which lmdb exports without types. Its
-// version is pinned for that reason, and test/suite/pages.test.ts covers every outcome of a seek.
+// several times as much as the seek. test/suite/pages.test.ts covers every outcome of a seek.
 import type { Transaction } from 'lmdb';
-import * as lmdb from 'lmdb';
-import type { Table } from './lmdb-table.js';
+import { ScratchBytes } from '../scratch-bytes.js';
+import { internalsOf, type NativeCursor, native, type Table, type TableInternals } from './native.js';
 
-interface NativeCursor {
-  readonly address: number;
-  close(): void;
-}
-
-interface NativeAddon {
-  readonly Cursor: new (table: unknown, transaction: number) => NativeCursor;
-  /** Returns the length of the found key, 0 at the end of the table, or a negative error number. */
-  position(cursor: number, flags: number, offset: number, keyBytes: number, endAddress: number): number;
-  lmdbError(error: number): never;
-}
-
-interface TableInternals {
-  readonly db: unknown;
-  writeKey(key: Uint8Array, target: Uint8Array, start: number): number;
-  getBinaryFast(key: Uint8Array, options: { readonly transaction: Transaction }): unknown;
-}
-
-const native = (lmdb as unknown as { readonly nativeAddon: NativeAddon }).nativeAddon;
-/** The native side reads the searched key from the start of this buffer, and writes the found one at `FOUND_AT`. */
+/**
+ * The native side reads the searched key from the start of this buffer. It writes the length of the found value there, and the found
+ * key at `FOUND_AT`.
+ */
 let keyBuffer: Uint8Array | undefined;
 const FOUND_AT = 32;
+const WITH_VALUE = 0x100;
+const foundKey = new ScratchBytes(2048);
+
+/** Only values up to this size come with their key. They are never views of the file. */
+const SMALL_VALUE_BYTES_MAX = 255;
+/** The native side copies small values into one buffer. lmdb may replace that buffer at any read of a large value. */
+let valueBuffer: ScratchBytes | undefined;
+/** If this byte is still at the start of the buffer after a seek, the value may have gone to another one. */
+const UNTOUCHED = 0xff;
+
+/** Takes note of the buffer in which `getBinaryFast` has returned a value of this size. */
+export function noteValueBuffer(buffer: ArrayBufferLike, offset: number, valueBytes: number): void {
+  if (valueBytes > SMALL_VALUE_BYTES_MAX || buffer === valueBuffer?.buffer) return;
+  valueBuffer = new ScratchBytes(SMALL_VALUE_BYTES_MAX, buffer, offset);
+}
 
 export class LmdbCursor {
   readonly #cursor: NativeCursor;
+  readonly #address: number;
   readonly #keyBuffer: Uint8Array;
 
   /** It must be closed before the transaction ends. */
   constructor(table: Table, transaction: Transaction) {
-    const internals = table as unknown as TableInternals;
+    const internals = internalsOf(table);
     keyBuffer ??= findKeyBuffer(internals, transaction);
     this.#keyBuffer = keyBuffer;
     this.#cursor = new native.Cursor(internals.db, (transaction as unknown as { readonly address: number }).address);
+    this.#address = this.#cursor.address;
   }
 
-  /** Returns a copy of the first key at or after `from`. */
-  seek(from: Uint8Array): Uint8Array | undefined {
+  /** Returns the first key at or after `from`. It is valid until the next seek of any cursor. */
+  seek(from: Uint8Array, withValue: boolean): Uint8Array | undefined {
     const buffer = this.#keyBuffer;
     buffer.set(from);
-    const length = native.position(this.#cursor.address, 0, 0, from.length, 0) | 0;
+    if (withValue && valueBuffer !== undefined) valueBuffer.bytes[0] = UNTOUCHED;
+    const length = native.position(this.#address, withValue ? WITH_VALUE : 0, 0, from.length, 0) | 0;
     if (length < 0) native.lmdbError(length);
     if (length === 0) return undefined;
-    const key = new Uint8Array(length);
+    const key = foundKey.first(length);
     for (let at = 0; at < length; at++) key[at] = buffer[FOUND_AT + at]!;
     return key;
+  }
+
+  /** Returns the borrowed value right after a seek with it, or undefined if it must be read by its key. */
+  value(): Uint8Array | undefined {
+    const buffer = this.#keyBuffer;
+    if (valueBuffer === undefined || valueBuffer.bytes[0] === UNTOUCHED) return undefined;
+    // The length is a u32 in the order of the machine, which is little-endian wherever the pages can be checked.
+    return (buffer[1]! | buffer[2]! | buffer[3]!) === 0 ? valueBuffer.first(buffer[0]!) : undefined;
   }
 
   close(): void {

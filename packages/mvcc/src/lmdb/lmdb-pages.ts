@@ -1,31 +1,30 @@
 // One generation of pages as one LMDB environment. Writes and their fsync run on lmdb's own thread; what runs here is
-// handing them over, in slices of a few hundred with a turn of the event loop between them.
+// gathering them, in slices with a turn of the event loop between them.
 //
 // A large batch therefore reaches the disk as several transactions, in order: that is the prefix which `Pages.write`
-// allows a crash to leave. lmdb commits a transaction even if the one before it failed, which would leave a hole. So only one is
-// under way at a time, and the slices for the next one are gathered meanwhile. A *staged* generation is dropped whole after a failure,
-// so its slices are handed over at once, and lmdb commits as many together as arrive during one sync.
+// allows a crash to leave. Only one is under way at a time, so that none follows a failed one, and the next is gathered meanwhile.
 //
 // LMDB itself has no checksums; the records above carry theirs.
 import { open, type RootDatabase } from 'lmdb';
-import { copyOf } from '../copy.js';
 import { CorruptRecordError } from '../errors.js';
 import { RECORDS, TABLES } from '../page-keys.js';
 import type { Pages, PagesView, PageWrite } from '../pages.js';
-import { isWorthAppending, type Table, TableWriter } from './lmdb-table.js';
+import { TableWriter } from './lmdb-table.js';
 import { LmdbView, unreadableView } from './lmdb-view.js';
+import { internalsOf, type Table } from './native.js';
 import { PageGuard, type Roots } from './page-guard.js';
+import { type CommitOutcome, WriteTransaction } from './write-transaction.js';
 
-/** A slice takes about two milliseconds on this thread. */
-const HASTY: Pace = { writes: 500, bytes: 1024 * 1024, pause: undefined };
-/** A slice takes half a millisecond on this thread and one short sync. The pause after it is twenty times as long. */
-const LEISURELY: Pace = { writes: 125, bytes: 256 * 1024, pause: 10 };
-/** This bounds what waits in memory beyond the batches themselves, and the time for handing one transaction over. */
-const SLICES_GATHERED_MAX = 3;
-/** A staged generation may have this many hand-overs in memory, of mostly one slice each. */
-const STAGED_HAND_OVERS_MAX = 48;
-/** lmdb names the cause of a failed commit in a later callback, and for a few error numbers never. */
-const CAUSE_WITHIN_MS = 1000;
+/** A slice takes about a millisecond on this thread. */
+const HASTY: Pace = { writes: 1000, bytes: 2 * 1024 * 1024, pause: undefined };
+/** The first slice of a batch that may take time. It needs one short sync, and the pause after it is many times as long. */
+const LEISURELY = { writes: 125, bytes: 256 * 1024, pause: 10 } as const;
+/** A sync costs as much as hundreds of writes, so the slices of a long batch grow, by one first slice after every so many. */
+const GROWTH_SLICES = 8;
+/** A transaction takes no further slice beyond this. LMDB holds a page in memory for each write, and the log's syncs wait for all. */
+const FULL = { writes: 2000, bytes: 4 * 1024 * 1024 } as const;
+/** Appends need a transaction of their own. A few small records do not repay its sync. */
+const APPENDED = { valueBytesMin: 512, afterWrites: 100 } as const;
 const READERS_MAX = 1000;
 
 interface Pace {
@@ -39,24 +38,22 @@ interface QueuedBatch {
   readonly writes: Iterator<PageWrite>;
   readonly done: (error: Error | undefined) => void;
   readonly mayTakeTime: (() => boolean) | undefined;
+  slices: number;
+  taken: number;
 }
 
-interface Slice {
-  readonly writes: PageWrite[];
-  /** The batch that ends with this slice, if any. */
-  readonly ends: QueuedBatch | undefined;
-  /** It follows appended records, and must not share their transaction; see lmdb-table.ts. */
-  readonly followsAppends: boolean;
-}
-
-interface HandOver {
-  readonly slices: readonly Slice[];
-  outcome: { readonly error: Error | undefined } | undefined;
+interface Gathered {
+  readonly transaction: WriteTransaction;
+  /** The batches that end with this transaction. */
+  readonly ends: QueuedBatch[];
+  /** Only further records may share the transaction; see lmdb-table.ts. */
+  appends: boolean;
 }
 
 export class LmdbPages implements Pages {
   /** Nothing is read from a staged generation unless all its writes succeed. */
   staged = false;
+  readonly #path: string;
   readonly #env: RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables = new Map<string, Table>();
   readonly #writers = new Map<string, TableWriter>();
@@ -65,17 +62,16 @@ export class LmdbPages implements Pages {
   /** Taken from the roots of the last view; undefined after a write. */
   #size: ReturnType<Pages['sizeBytes']> | undefined;
   #pumpDue = false;
-  readonly #gathered: Slice[] = [];
-  /** Records that may be appended were gathered, and nothing else since. */
-  #appending = false;
-  /** The oldest comes first. */
-  readonly #handOvers: HandOver[] = [];
+  /** The transactions that wait, oldest first. Only the last one takes more writes. */
+  readonly #gathered: Gathered[] = [];
+  #committing = false;
   #unfinishedBatches = 0;
   #views = 0;
   #failure: Error | undefined;
   #state: 'open' | 'closing' | 'closed' = 'open';
 
   constructor(path: string, mapBytesMax: number, salt: number) {
+    this.#path = path;
     const encoding = { encoding: 'binary', keyEncoding: 'binary' } as const;
     this.#env = open({
       path,
@@ -84,15 +80,10 @@ export class LmdbPages implements Pages {
       maxReaders: READERS_MAX,
       mapSize: mapBytesMax,
       overlappingSync: false,
-      // Otherwise lmdb opens a batch of its own, whose rejection nobody can handle.
-      eventTurnBatching: false,
       ...encoding,
     });
     for (const name of TABLES) this.#tables.set(name, this.#env.openDB({ name, ...encoding }));
-    const refused = (): void => {
-      this.#failure ??= new Error(`${path} holds a key that was not written to it`);
-    };
-    for (const [name, table] of this.#tables) this.#writers.set(name, new TableWriter(table, refused));
+    for (const [name, table] of this.#tables) this.#writers.set(name, new TableWriter(table));
     this.#env.resetReadTxn();
     this.#guard = new PageGuard(path, salt);
   }
@@ -116,7 +107,7 @@ export class LmdbPages implements Pages {
   }
 
   write(batch: Iterable<PageWrite>, done: (error: Error | undefined) => void, mayTakeTime?: () => boolean): void {
-    this.#queue.push({ writes: batch[Symbol.iterator](), done, mayTakeTime });
+    this.#queue.push({ writes: batch[Symbol.iterator](), done, mayTakeTime, slices: 0, taken: 0 });
     this.#unfinishedBatches++;
     this.#pumpSoon();
   }
@@ -133,7 +124,7 @@ export class LmdbPages implements Pages {
   }
 
   #pumpSoon(): void {
-    if (this.#pumpDue || this.#queue.length === 0 || this.#gathered.length >= SLICES_GATHERED_MAX) return;
+    if (this.#pumpDue || this.#queue.length === 0 || this.#hasGatheredEnough) return;
     this.#pumpDue = true;
     const { pause } = this.#pace();
     if (pause === undefined) setImmediate(this.#pumpNow);
@@ -146,99 +137,89 @@ export class LmdbPages implements Pages {
     this.#pumpSoon();
   };
 
+  get #hasGatheredEnough(): boolean {
+    const [first, second] = this.#gathered;
+    if (first === undefined) return false;
+    return second !== undefined || first.transaction.writes >= FULL.writes || first.transaction.bytes >= FULL.bytes;
+  }
+
   /** A batch hurries if another one waits behind it. */
   #pace(): Pace {
-    const [first, ...others] = this.#queue;
-    return others.length === 0 && this.#state === 'open' && first?.mayTakeTime?.() === true ? LEISURELY : HASTY;
+    const [first, second] = this.#queue;
+    if (second !== undefined || this.#state !== 'open' || first?.mayTakeTime?.() !== true) return HASTY;
+    const scale = Math.min(1 + Math.floor(first.slices / GROWTH_SLICES), HASTY.writes / LEISURELY.writes);
+    return { writes: scale * LEISURELY.writes, bytes: scale * LEISURELY.bytes, pause: LEISURELY.pause };
   }
 
   /** Gathers one slice. After a failure nothing more is written, and the batches only get their answers, in order. */
   #pump(): void {
     const batch = this.#queue[0]!;
     if (this.#state === 'closed') this.#failure ??= new Error('the pages were closed');
-    const writes: PageWrite[] = [];
     let ended = true;
-    this.#attempt(() => {
-      ended = this.#take(batch.writes, writes);
-    });
-    if (ended) this.#queue.shift();
-    this.#gather(writes, ended ? batch : undefined);
+    try {
+      if (this.#failure === undefined) ended = this.#take(batch);
+    } catch (error) {
+      this.#failure = error instanceof Error ? error : new Error(String(error));
+    }
+    if (ended) this.#newest().ends.push(this.#queue.shift()!);
     this.#commit();
   }
 
-  /** Splits the slice where appended records end. */
-  #gather(writes: readonly PageWrite[], ends: QueuedBatch | undefined): void {
-    let [from, followsAppends] = [0, false];
-    for (let at = 0; at < writes.length && !this.staged; at++) {
-      const { table, value } = writes[at]!;
-      if (table === RECORDS && value !== undefined) this.#appending ||= isWorthAppending(value);
-      else if (this.#appending) {
-        if (at > from) this.#gathered.push({ writes: writes.slice(from, at), ends: undefined, followsAppends });
-        [from, followsAppends, this.#appending] = [at, true, false];
-      }
-    }
-    this.#gathered.push({ writes: writes.slice(from), ends, followsAppends });
-  }
-
   /** Returns true at the end of the batch. */
-  #take(from: Iterator<PageWrite>, into: PageWrite[]): boolean {
+  #take(batch: QueuedBatch): boolean {
     const most = this.#pace();
-    for (let bytes = 0; into.length < most.writes && bytes < most.bytes; ) {
-      const next = from.next();
+    batch.slices++;
+    for (let writes = 0, bytes = 0; writes < most.writes && bytes < most.bytes; writes++) {
+      const next = batch.writes.next();
       if (next.done === true) return true;
-      const { table, key, value } = next.value;
-      into.push({ table, key: copyOf(key), value });
-      bytes += key.length + (value?.length ?? 0);
+      this.#gather(next.value, ++batch.taken > APPENDED.afterWrites);
+      bytes += next.value.key.length + (next.value.value?.length ?? 0);
     }
     return false;
   }
 
-  /** Runs the step unless something has failed before, and keeps its exception as the failure. */
-  #attempt(step: () => void): void {
-    try {
-      if (this.#failure === undefined) step();
-    } catch (error) {
-      this.#failure = error instanceof Error ? error : new Error(String(error));
-    }
-  }
-
-  /** Hands lmdb the gathered slices that may share one transaction. */
-  #commit(): void {
-    if (this.#handOvers.length >= (this.staged ? STAGED_HAND_OVERS_MAX : 1) || this.#gathered.length === 0) return;
-    const next = this.#gathered.findIndex(({ followsAppends }, at) => at > 0 && followsAppends);
-    const handOver: HandOver = { slices: this.#gathered.splice(0, next < 0 ? this.#gathered.length : next), outcome: undefined };
-    this.#handOvers.push(handOver);
-    this.#failure ??= this.#guard.headDamage();
-    if (this.#failure !== undefined) return this.#settled(handOver, undefined);
-    // lmdb's batch must not be left by an exception.
-    const written = this.#env.batch(() =>
-      this.#attempt(() => {
-        // The slices are emptied, so that the writes do not outlive a scavenge while the disk works.
-        for (const { writes } of handOver.slices) for (const write of writes.splice(0)) this.#submit(write);
-      }),
-    );
-    written.then(
-      // The extra microtask lets a skipped append be noted first.
-      () => queueMicrotask(() => this.#settled(handOver, undefined)),
-      (error: Error) => explain(error, (explained) => this.#settled(handOver, explained)),
-    );
-  }
-
-  #submit({ table, key, value }: PageWrite): void {
+  #gather({ table, key, value }: PageWrite, isOneOfMany: boolean): void {
     const writer = this.#writers.get(table);
     if (writer === undefined) throw new Error(`no table ${table}`);
-    writer.write(key, value, this.staged || table === RECORDS);
+    const isRecord = table === RECORDS && value !== undefined;
+    const newest = this.#newest();
+    const gathered = newest.appends && !isRecord ? this.#begin() : newest;
+    const mayAppend = this.staged || (isRecord && (isOneOfMany || value.length >= APPENDED.valueBytesMin));
+    if (writer.write(gathered.transaction, key, value, mayAppend) && !this.staged) gathered.appends = true;
   }
 
-  /** Outcomes are taken in order, so that no batch succeeds while the failure of an earlier one is still being explained. */
-  #settled(handOver: HandOver, error: Error | undefined): void {
-    handOver.outcome = { error };
+  #newest(): Gathered {
+    return this.#gathered.length === 0 ? this.#begin() : this.#gathered[this.#gathered.length - 1]!;
+  }
+
+  #begin(): Gathered {
+    const gathered: Gathered = { transaction: new WriteTransaction(), ends: [], appends: false };
+    this.#gathered.push(gathered);
+    return gathered;
+  }
+
+  #commit(): void {
+    const gathered = this.#committing ? undefined : this.#gathered.shift();
+    if (gathered === undefined) return;
+    this.#committing = true;
+    this.#failure ??= this.#guard.headDamage();
+    if (this.#failure !== undefined) return this.#settled(gathered);
+    gathered.transaction.commit(internalsOf(this.#env).env, (outcome) => {
+      this.#failure ??= this.#failureOf(outcome);
+      // lmdb is done with its writer only after this callback.
+      queueMicrotask(() => this.#settled(gathered));
+    });
+  }
+
+  #failureOf(outcome: CommitOutcome): Error | undefined {
+    if (outcome === 'committed') return undefined;
+    return outcome === 'append-skipped' ? new Error(`${this.#path} holds a key that was not written to it`) : writeError(outcome);
+  }
+
+  #settled({ ends }: Gathered): void {
+    this.#committing = false;
     this.#size = undefined;
-    for (let first = this.#handOvers[0]; first?.outcome !== undefined; first = this.#handOvers[0]) {
-      this.#handOvers.shift();
-      this.#failure ??= first.outcome.error;
-      for (const { ends } of first.slices) if (ends !== undefined) this.#finish(ends, this.#failure);
-    }
+    for (const batch of ends) this.#finish(batch, this.#failure);
     this.#commit();
     this.#pumpSoon();
   }
@@ -258,13 +239,6 @@ export class LmdbPages implements Pages {
 }
 
 const noted = (): void => {};
-
-/** lmdb rejects with a general error, and with the system's error in a second promise, which must be handled too. */
-function explain(error: Error & { readonly commitError?: Promise<never> }, done: (error: Error) => void): void {
-  const late = new Promise<Error>((resolve) => setTimeout(resolve, CAUSE_WITHIN_MS, error));
-  const cause = error.commitError?.catch((cause: Error) => cause) ?? error;
-  void Promise.race([cause, late]).then((cause) => done(writeError(cause)));
-}
 
 export const writeError = (cause: Error): Error =>
   new Error(`the pages cannot be written (${cause.message}); check the disk and its free space`, { cause });

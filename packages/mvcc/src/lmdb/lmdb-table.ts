@@ -1,50 +1,46 @@
-// Hands the writes of one table to lmdb. A large value whose key is above all others is appended, which leaves full pages behind.
-// LMDB's usual split moves one entry to the new page, so pages of a few large records would stay up to half empty.
+// Puts the writes of one table into transactions. A key above all others may be appended, which needs no search and leaves full pages
+// behind. LMDB's usual split moves one entry to the new page, so pages of a few large records would stay up to half empty.
 //
 // LMDB skips an append that damage has put out of order, and commits the rest. What depends on an append must therefore wait
 // for its outcome, unless the generation is staged.
-import { compareBytes, EMPTY_BYTES } from '@reknit/base';
-import type { Database } from 'lmdb';
-
-export type Table = Database<Uint8Array, Uint8Array>;
-
-/** lmdb declares the options only for its synchronous puts. */
-interface AppendingTable {
-  put(key: Uint8Array, value: Uint8Array, options: typeof APPEND): Promise<boolean>;
-}
-
-const APPEND = { append: true } as const;
-/** Each append costs a promise of its own, which smaller values do not repay. */
-const APPENDED_BYTES_MIN = 512;
-
-export const isWorthAppending = (value: Uint8Array | undefined): boolean =>
-  value !== undefined && value.length >= APPENDED_BYTES_MIN;
+import { internalsOf, type Table } from './native.js';
+import type { WriteTransaction } from './write-transaction.js';
 
 export class TableWriter {
-  readonly #table: Table;
-  readonly #appended: (appended: boolean) => void;
-  /** No key of the table is above this one, including those that are still being written. */
+  readonly #number: number;
+  /** No key of the table is above the first `#highestBytes` of these, including those that are still being written. */
   #highest: Uint8Array;
+  #highestBytes: number;
 
-  /** @param refused called if LMDB has skipped an append, within one microtask after the promise of its batch is fulfilled */
-  constructor(table: Table, refused: () => void) {
-    this.#table = table;
-    this.#appended = (appended) => {
-      if (!appended) refused();
-    };
-    const [last = EMPTY_BYTES] = table.getKeys({ reverse: true, limit: 1 });
-    this.#highest = last;
+  constructor(table: Table) {
+    this.#number = internalsOf(table).db.dbi;
+    const [last = []] = table.getKeys({ reverse: true, limit: 1 });
+    this.#highest = new Uint8Array(last);
+    this.#highestBytes = last.length;
   }
 
-  /** Call this inside a batch, whose promise reports a failed commit. The key must not change afterwards. */
-  write(key: Uint8Array, value: Uint8Array | undefined, mayAppend: boolean): void {
-    if (value === undefined) return void this.#table.remove(key);
-    // A table that may not append now never will.
-    const isHighest = mayAppend && compareBytes(key, this.#highest) > 0;
-    if (isHighest) this.#highest = key;
-    if (!isHighest || !isWorthAppending(value)) void this.#table.put(key, value);
-    else (this.#table as unknown as AppendingTable).put(key, value, APPEND).then(this.#appended, reportedByBatch);
+  /** Returns whether the write is an append. */
+  write(transaction: WriteTransaction, key: Uint8Array, value: Uint8Array | undefined, mayAppend: boolean): boolean {
+    if (value === undefined) {
+      transaction.remove(this.#number, key);
+      return false;
+    }
+    const isHighest = this.#isAboveAll(key);
+    if (isHighest) this.#raise(key);
+    transaction.put(this.#number, key, value, mayAppend && isHighest);
+    return mayAppend && isHighest;
+  }
+
+  #isAboveAll(key: Uint8Array): boolean {
+    const highest = this.#highest;
+    const length = Math.min(key.length, this.#highestBytes);
+    for (let at = 0; at < length; at++) if (key[at] !== highest[at]) return key[at]! > highest[at]!;
+    return key.length > this.#highestBytes;
+  }
+
+  #raise(key: Uint8Array): void {
+    if (key.length > this.#highest.length) this.#highest = new Uint8Array(key.length);
+    this.#highest.set(key);
+    this.#highestBytes = key.length;
   }
 }
-
-const reportedByBatch = (): void => {};

@@ -3,8 +3,8 @@
 import { assert, EMPTY_BYTES } from '@reknit/base';
 import type { Transaction } from 'lmdb';
 import type { PageRange, PagesView } from '../pages.js';
-import { LmdbCursor } from './lmdb-cursor.js';
-import type { Table } from './lmdb-table.js';
+import { LmdbCursor, noteValueBuffer } from './lmdb-cursor.js';
+import { internalsOf, type Table } from './native.js';
 import type { PageGuard, Roots } from './page-guard.js';
 
 /** A range that has given so many entries is a scan: its pages are checked from its start on, whatever the budget says. */
@@ -26,12 +26,7 @@ interface LmdbEntry {
   readonly value: Uint8Array;
 }
 
-/** Members of lmdb's tables and ranges that its type declarations omit. */
-interface FastTable {
-  getBinaryFast(key: Uint8Array, options: { readonly transaction: Transaction }): Uint8Array | undefined;
-  /** The length of what `getBinaryFast` gave: its buffer is larger. */
-  readonly lastSize: number;
-}
+/** A member of lmdb's ranges that its type declarations omit. */
 interface Seekable {
   iterate(): Iterator<LmdbEntry>;
 }
@@ -64,14 +59,17 @@ export class LmdbView implements PagesView {
     if (range.reverse === true || range.to !== undefined) return firstOf(this.range(name, range));
     const from = range.from ?? FIRST_KEY;
     this.#checkLookUp(name, from);
-    const key = this.#cursor(name).seek(from);
+    const cursor = this.#cursor(name);
+    const key = cursor.seek(from, range.keysOnly !== true);
     if (key === undefined) return undefined;
+    if (range.keysOnly === true) return [key, EMPTY_BYTES];
     // A search can miss a key of a damaged page. The empty value then fails its checksum.
-    return [key, (range.keysOnly === true ? undefined : this.#valueOf(name, key)) ?? EMPTY_BYTES];
+    return [key, cursor.value() ?? this.#valueOf(name, key) ?? EMPTY_BYTES];
   }
 
   range(name: string, range: PageRange): IterableIterator<Entry> {
-    if (range.direct === true) return this.#guard.entries(this.#roots, name, new Uint8Array(range.from ?? FIRST_KEY), range.to);
+    if (range.direct === true)
+      return this.#guard.entries(this.#roots, name, { ...range, from: new Uint8Array(range.from ?? FIRST_KEY) });
     const options = rangeOptions(range, this.#transaction);
     const leaves = this.#guard.leaves(this.#roots, name, new Uint8Array(range.from ?? FIRST_KEY));
     const checked = range.verified === true || this.#guard.affords(name) ? nextLeaf(leaves) : undefined;
@@ -91,10 +89,13 @@ export class LmdbView implements PagesView {
   }
 
   #valueOf(name: string, key: Uint8Array): Uint8Array | undefined {
-    const table = this.#table(name) as unknown as FastTable;
+    const table = internalsOf(this.#table(name));
     const bytes = table.getBinaryFast(key, this.#getOptions);
+    if (bytes === undefined) return undefined;
+    const { buffer, byteOffset } = bytes;
+    noteValueBuffer(buffer, byteOffset, table.lastSize);
     // `subarray` on a Buffer creates another Buffer, which takes several times as long.
-    return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, table.lastSize);
+    return new Uint8Array(buffer, byteOffset, table.lastSize);
   }
 
   #cursor(name: string): LmdbCursor {

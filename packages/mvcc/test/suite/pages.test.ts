@@ -66,6 +66,35 @@ describe.each(backEnds())('pages on $name', ({ newHome }) => {
     pages.close();
   });
 
+  test('a seek gives the right value of any size, also after reads of very large ones', async () => {
+    const pages = newHome().openCurrent();
+    const values = [3, 0, 255, 20_000_000, 1, 256, 70_000, 29].map((size) => 'v'.repeat(size));
+    await write(pages, [...values.map((value, at) => putting(`${at}`, value)), putting('x', '\xff\x01')]);
+    const view = pages.view();
+    const seek = (from: string) => toBinaryString(view.first('records', { from: bytes(from) })![1]);
+    for (const [at, value] of values.entries()) {
+      expect(seek(`${at}`) === value, `value ${at}`).toBe(true);
+      expect([...view.range('records', { from: bytes(`${at}`), to: bytes(`${at + 1}`) })]).toHaveLength(1);
+      expect(['0', 'x'].map(seek)).toEqual(['vvv', '\xff\x01']);
+    }
+    view.close();
+    pages.close();
+  });
+
+  test('keys and values of all sizes arrive whole, wherever they fall in a batch', async () => {
+    const pages = newHome().openCurrent();
+    const rows = Array.from({ length: 2500 }, (_, at) => {
+      const key = `${String((at * 7919) % 2500).padStart(4, '0')}${'k'.repeat((at * 13) % 1975)}`;
+      return [key, `${at}`.repeat(at % 700)] as const;
+    });
+    await write(pages, [...rows.map(([key, value]) => putting(key, value)), ...rows.slice(0, 500).map(([key]) => removing(key))]);
+    const view = pages.view();
+    const found = Array.from(view.range('records', {}), (row) => row.map((part) => toBinaryString(part)).join());
+    expect(found).toEqual(rows.slice(500).map(String).sort());
+    view.close();
+    pages.close();
+  });
+
   test('large values are stored wherever their keys belong, before and after a promotion', async () => {
     const home = newHome();
     const large = (key: string, mark: string): PageWrite => putting(key, mark.repeat(1000));
