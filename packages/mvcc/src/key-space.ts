@@ -4,7 +4,7 @@
 // view of the pages that has it and the frozen layer is dropped. Jobs that are already running keep their read view.
 import { assert, crc32c, FIRST_LEVEL, formatAt, utf8Encode } from '@reknit/base';
 import { ChangeScan } from './change-scan.js';
-import { CompactionJob } from './compaction-job.js';
+import { CompactionJob } from './compaction/compaction-job.js';
 import { DeletionJob } from './deletion-job.js';
 import { flushBytesFor, flushWrites, LEISURELY_SHARE, leftoverRemovals, OVERLAY_BYTES_MAX } from './flush.js';
 import { HashJob } from './hash-job.js';
@@ -24,7 +24,7 @@ import { ScrubJob } from './scrub-job.js';
 import { finishedJob } from './slicing.js';
 import { ViewSnapshot } from './snapshot.js';
 import { type Installed, SnapshotInstall } from './snapshot-install.js';
-import { checkPut, checkRange, checkTxn, planTxn, TxnRun, type TxnState } from './txn.js';
+import { checkPut, checkRange, checkTxn, isPlainPut, planTxn, TxnRun, type TxnState } from './txn.js';
 import type {
   AppliedPosition,
   AppliedTxn,
@@ -84,8 +84,8 @@ class PagedKeySpace implements KeySpace {
   #keys: number;
   readonly counts: OperationCounts = { puts: 0, deletes: 0, ranges: 0, txns: 0, compactedVersions: 0 };
   #configuration: Uint8Array;
-  /** How far the pages are physically compacted, and the job that goes on with it. */
-  #compacted: { readonly revision: number; readonly job: CompactionJob | undefined };
+  /** How far the pages are physically compacted, and whether a job goes on with it or may have stopped halfway. */
+  #compacted: { readonly revision: number; readonly job: 'none' | 'running' | 'interrupted' };
   #closed = false;
   #midEntry = false;
   #writer: Writer;
@@ -101,7 +101,8 @@ class PagedKeySpace implements KeySpace {
     const view = this.#pages.view();
     try {
       this.#stored = readState(view, this.#salt) ?? emptyState(options.branch);
-      this.#compacted = { revision: readCompacted(view, this.#salt), job: undefined };
+      const revision = readCompacted(view, this.#salt);
+      this.#compacted = { revision, job: revision < this.#stored.compactRevision ? 'interrupted' : 'none' };
       this.#longKeys = LongKeys.read(view, this.#salt);
       this.#leases = LeaseTable.read(view, this.#stored.flush, this.#salt);
       this.#leftovers = leftoverRemovals(view, this.#stored.revision, this.#longKeys, this.#salt);
@@ -235,22 +236,23 @@ class PagedKeySpace implements KeySpace {
   compactionJob(): Job<true> | undefined {
     const { revision: from, job } = this.#compacted;
     const to = this.#stored.compactRevision;
-    if (to <= from || job !== undefined) return undefined;
+    if (to <= from || job === 'running') return undefined;
     const pages = this.#pages;
-    const started = new CompactionJob({
+    this.#compacted = { revision: from, job: 'running' };
+    return new CompactionJob({
       from,
       to,
+      resumes: job === 'interrupted',
+      keys: this.#keys,
       counts: this.counts,
       flushBytes: flushBytesFor(this.#keys),
       readView: () => this.#readView,
       isCurrent: () => pages === this.#pages,
       write: (batch, done) => pages.write(batch, done),
       advanced: () => this.#refresh(pages),
-      finished: () => this.#compactionEnded(pages, to),
-      cancelled: () => this.#compactionEnded(pages, from),
+      finished: () => this.#compactionEnded(pages, to, 'none'),
+      cancelled: () => this.#compactionEnded(pages, from, 'interrupted'),
     });
-    this.#compacted = { revision: from, job: started };
-    return started;
   }
 
   scrubJob(pace?: 'in-slices' | 'at-once'): Job<ScrubResult> {
@@ -441,9 +443,9 @@ class PagedKeySpace implements KeySpace {
     this.#replaceReadView(new SharedView(this.#pages.view()));
   }
 
-  #compactionEnded(pages: Pages, revision: number): void {
+  #compactionEnded(pages: Pages, revision: number, job: 'none' | 'interrupted'): void {
     if (pages !== this.#pages || this.#closed) return;
-    this.#compacted = { revision, job: undefined };
+    this.#compacted = { revision, job };
     this.#refresh(pages);
   }
 
@@ -460,7 +462,7 @@ class PagedKeySpace implements KeySpace {
     this.#longKeys = installed.longKeys;
     this.#stored = installed.state;
     this.#leftovers = [];
-    this.#compacted = { revision: installed.state.compactRevision, job: undefined };
+    this.#compacted = { revision: installed.state.compactRevision, job: 'none' };
     this.#applied = installed.state.position;
     this.#revision = installed.state.revision;
     this.#compactRevision = installed.state.compactRevision;
@@ -494,6 +496,3 @@ class PagedKeySpace implements KeySpace {
 }
 
 const refuse = (error: MvccError): { readonly ok: false; readonly error: MvccError } => ({ ok: false, error });
-
-/** A plain put does not depend on the current state. */
-const isPlainPut = ({ lease, ignoreLease, ignoreValue }: PutRequest): boolean => lease === 0n && !ignoreLease && !ignoreValue;

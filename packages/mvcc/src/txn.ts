@@ -64,6 +64,10 @@ export function checkRange(state: TxnState, request: RangeRequest): MvccError | 
   return request.revision > 0 && request.revision < state.compactRevision ? 'compacted' : undefined;
 }
 
+/** A plain put does not depend on the current state, so it needs no check. */
+export const isPlainPut = ({ lease, ignoreLease, ignoreValue }: PutRequest): boolean =>
+  lease === 0n && !ignoreLease && !ignoreValue;
+
 export function checkPut(state: TxnState, request: PutRequest): MvccError | undefined {
   if ((request.ignoreValue || request.ignoreLease) && !exists(state, request.key)) return 'key-not-found';
   return request.lease !== 0n && !state.leases.has(request.lease) ? 'lease-not-found' : undefined;

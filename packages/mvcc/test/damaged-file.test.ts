@@ -220,3 +220,19 @@ function unlessDamaged<T>(action: () => T): T | undefined {
     return undefined;
   }
 }
+
+test('a compaction of most of the state removes nothing from a damaged page of records', async () => {
+  const space = open();
+  granted(space.compact(space.revision));
+  space.end(positionAt(4));
+  await flush(space);
+  const bytes = readFileSync(path);
+  // This value is superseded.
+  const value = '1 399'.padEnd(40, '.');
+  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1))
+    bytes.fill(0, at - (at % PAGE) + 24, at - (at % PAGE) + 40);
+  writeFileSync(path, bytes, { flag: 'r+' });
+  await expect(finish(space.compactionJob()!)).rejects.toThrow(CorruptRecordError);
+  expect(space.counts.compactedVersions).toBe(0);
+  space.close();
+});

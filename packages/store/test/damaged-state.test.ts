@@ -63,7 +63,8 @@ it('An entry that needs a damaged record ends the member with cause and cure, an
 
 it('A compaction that meets damage is given up, and the member serves the other keys', () => {
   const { cluster, victim } = rottenSingle(SHORT_LOG);
-  callsOf(cluster, victim).compact({ revision: 20 });
+  // A compaction of a larger share would read only the index.
+  callsOf(cluster, victim).compact({ revision: 3 });
   cluster.until(() => victim.member.damage.length > 0, 'it is reported');
   expect(callsOf(cluster, victim).range({ key: bytes('other-1') }).value!.count).toBe(1);
   expect(victim.failures).toEqual([]);

@@ -13,9 +13,14 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/mvcc/src/compaction-job.ts',
-        find: 'recordDeleted(record) && main < this.#target.to;',
-        replace: 'recordDeleted(record) && main <= this.#target.to;',
+        file: 'packages/mvcc/src/compaction/scan-by-records.ts',
+        find: 'recordDeleted(record) && main < this.#to;',
+        replace: 'recordDeleted(record) && main <= this.#to;',
+      },
+      {
+        file: 'packages/mvcc/src/compaction/scan-by-index.ts',
+        find: 'if (head.main === this.#to) return;',
+        replace: 'if (head.main === this.#to && !head.deleted) return;',
       },
     ],
   },
@@ -26,9 +31,14 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     reference: { text: 'etcd #10713: range failed to find revision pair', url: 'https://github.com/etcd-io/etcd/issues/10713' },
     edits: [
       {
-        file: 'packages/mvcc/src/compaction-job.ts',
-        find: 'to: copyOf(recordKey(this.#target.to + 1, 0)) };',
-        replace: 'to: copyOf(recordKey(this.#target.to + 2, 0)) };',
+        file: 'packages/mvcc/src/compaction/scan-by-records.ts',
+        find: 'to: copyOf(recordKey(this.#to + 1, 0)) };',
+        replace: 'to: copyOf(recordKey(this.#to + 2, 0)) };',
+      },
+      {
+        file: 'packages/mvcc/src/compaction/scan-by-index.ts',
+        find: 'if (head.main > this.#to) return;',
+        replace: 'if (head.main > this.#to + 1) return;',
       },
     ],
   },
