@@ -80,9 +80,16 @@ export class Calls {
     }
   }
 
+  /** Deletes by the keys' first two digits, because etcd times out if one request deletes a million keys. */
   async deleteAll(member: MemberProcess, keys: number): Promise<void> {
-    const reply = await this.call(member, `${KV}/DeleteRange`, bytesField(1, FIRST), bytesField(2, END));
-    expectStored(Number(numberIn(decodeFields(reply), 2)), keys, 'deleted keys');
+    let deleted = 0;
+    await this.repeat(256, 1, async (part) => {
+      const from = Buffer.concat([FIRST, Buffer.from(part.toString(16).padStart(2, '0'))]);
+      const range = [bytesField(1, from), bytesField(2, Buffer.concat([from, Uint8Array.of(0xff)]))];
+      const reply = await this.call(member, `${KV}/DeleteRange`, ...range);
+      deleted += Number(numberIn(decodeFields(reply), 2));
+    });
+    expectStored(deleted, keys, 'deleted keys');
   }
 
   /** Resolves when the member has removed all superseded versions. */

@@ -40,6 +40,7 @@ const PUTS_BEHIND = 20_000;
 /** A member has this long to catch up, and more for much data. */
 const CATCH_UP_WITHIN_MS = 20_000;
 const CATCH_UP_MS_PER_KEY = 0.15;
+const STATUS_WITHIN_MS = 300;
 const LARGE_VALUE_BYTES = 100 * 1024;
 const KEYS_PER_LARGE_VALUE = 100;
 const KEYS_PER_LEASE = 20;
@@ -194,7 +195,7 @@ async function timeStart(
   const begun = performance.now();
   cluster.start(follower, flags);
   const { seconds, cpu } = await costOf(cluster, async () => {
-    while (((await cluster.status(follower).catch(() => undefined))?.applied ?? 0n) < applied) {
+    while ((await appliedBy(cluster, follower)) < applied) {
       if (performance.now() - begun > CATCH_UP_WITHIN_MS + CATCH_UP_MS_PER_KEY * size)
         throw new Error(`a member did not catch up: ${cluster.lastWords(follower)}`);
       cluster.expectAllRunning();
@@ -208,6 +209,14 @@ async function timeStart(
   await calls.expectCount(follower, keys, 'count-only');
   note(`${row}: s`, seconds);
   note(`${row}: CPU s`, cpu);
+}
+
+/** A starting member of etcd may never answer on a connection that came too early. */
+async function appliedBy(cluster: Cluster, member: MemberProcess): Promise<bigint> {
+  const status = await cluster.with(member, (control) =>
+    Promise.race([control.status().catch(() => undefined), sleep(STATUS_WITHIN_MS, undefined)]),
+  );
+  return status?.applied ?? 0n;
 }
 
 async function large(trial: Trial): Promise<void> {

@@ -73,7 +73,8 @@ export class FrameReader {
 }
 
 function join(parts: readonly Uint8Array[], length: number): Uint8Array {
-  const whole = new Uint8Array(length);
+  // Every byte is written, so none needs to be zeroed first.
+  const whole = Buffer.allocUnsafeSlow(length);
   let at = 0;
   for (const part of parts) {
     whole.set(part, at);
