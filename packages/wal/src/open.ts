@@ -16,7 +16,8 @@ import type { Segment } from './state/batch-location.js';
 import type { LogDamage, WalOpened, WalOptions } from './types.js';
 
 const SEGMENT_BYTES_DEFAULT = 64 * 1024 * 1024;
-const CACHE_BYTES_DEFAULT = 32 * 1024 * 1024;
+/** Payloads that stay for longer are freed only by a full garbage collection, which costs more than reading them again. */
+const CACHE_BYTES_DEFAULT = 8 * 1024 * 1024;
 /** A segment needs room for its header and a few batches of a sector or two. */
 const SEGMENT_BYTES_MIN = 8 * SECTOR_BYTES;
 

@@ -111,7 +111,7 @@ export interface WalOptions {
    * `LogAppend`) must fit into it, with the headers of the batch before it: keep it above four times the largest one.
    */
   readonly segmentBytes?: number;
-  /** Bytes of recent payloads kept in memory per node for followers that are a little behind, in about 4096 entries at most. Default 32 MiB. */
+  /** Bytes of recent payloads kept in memory per node for followers that are a little behind, in about 4096 entries at most. Default 8 MiB. */
   readonly cacheBytes?: number;
   /** Returns the cluster's level, which decides the format of a new segment. The default is the first level. */
   readonly level?: () => number;
