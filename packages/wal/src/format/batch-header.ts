@@ -62,7 +62,7 @@ export function encodeBatchHeader(header: BatchHeader, body: Uint8Array, into: B
 
 /** Returns undefined unless the sector at `offset` is the first sector of a batch that was written exactly there. */
 export function decodeBatchHeader(segmentBytes: Uint8Array, offset: number, segment: number): BatchHeader | undefined {
-  if (offset + SECTOR_BYTES > segmentBytes.length) return undefined;
+  if (offset + SECTOR_BYTES > segmentBytes.length || segmentBytes[offset] !== (MAGIC & 0xff)) return undefined;
   const view = new DataView(segmentBytes.buffer, segmentBytes.byteOffset + offset, SECTOR_BYTES);
   if (view.getUint32(0, true) !== MAGIC) return undefined;
   const bytes = segmentBytes.subarray(offset, offset + SECTOR_BYTES);

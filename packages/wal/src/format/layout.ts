@@ -61,7 +61,10 @@ export function isZero(bytes: Uint8Array): boolean {
 
 /** End of the last sector from `from` on that holds anything; `from` when there is none. `from` is a sector's start. */
 export function contentEnd(bytes: Uint8Array, from: number): number {
+  const view = viewOf(bytes);
   let end = bytes.length;
+  // Most of the newest segment is empty, so this passes up to its whole size.
+  while (end - 4 >= from && view.getInt32(end - 4, true) === 0) end -= 4;
   while (end > from && bytes[end - 1] === 0) end--;
   return end === from ? from : Math.min(bytes.length, from + Math.ceil((end - from) / SECTOR_BYTES) * SECTOR_BYTES);
 }

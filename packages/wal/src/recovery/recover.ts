@@ -34,11 +34,13 @@ export interface Recovered {
 
 /** @param closedAt a batch that is known to have been durable, or 0 */
 export function recover(chain: Chain, closedAt: number): Recovered {
-  const scanned = chain.segments.map((segment) => {
-    return { segment, items: scanSegment(readSegmentBytes(segment), segment.header.sequence) };
-  });
-  const { steps, torn, short, fatal, highestSequence } = judge(scanned);
   const reader = new StepReader();
+  // The oldest segments are scanned last, so that the reader still holds them when the replay begins.
+  const scanned = chain.segments
+    .toReversed()
+    .map((segment) => ({ segment, items: scanSegment(reader.segment(segment), segment.header.sequence) }))
+    .reverse();
+  const { steps, torn, short, fatal, highestSequence } = judge(scanned);
   const run = new Run(reader);
   if (fatal.length === 0) run.all(steps);
   const before = steps.at(-2);
@@ -125,17 +127,18 @@ class Run {
   }
 }
 
-/** Holds one segment at a time: a log may be larger than memory. */
+/** A log may be larger than memory, so only this many segments are held. Most logs have no more. */
+const HELD_SEGMENTS_MAX = 2;
+
 class StepReader {
-  #file: DiskFile | undefined = undefined;
-  #bytes: Uint8Array = new Uint8Array(0);
+  /** The least recently used comes first. */
+  #held: { readonly file: DiskFile; readonly bytes: Uint8Array }[] = [];
 
   segment(segment: ChainSegment): Uint8Array {
-    if (this.#file !== segment.file) {
-      this.#bytes = readSegmentBytes(segment);
-      this.#file = segment.file;
-    }
-    return this.#bytes;
+    const { file } = segment;
+    const held = this.#held.find((each) => each.file === file) ?? { file, bytes: readSegmentBytes(segment) };
+    if (held !== this.#held.at(-1)) this.#held = [...this.#held.filter((each) => each !== held), held].slice(-HELD_SEGMENTS_MAX);
+    return held.bytes;
   }
 
   body({ segment, header }: ReplayStep): Uint8Array {
