@@ -56,7 +56,8 @@ export function onReadRequest(state: Barriers & Pick<Core, 'role'>, from: NodeId
 export function beginBarrier(state: Barriers, { reads }: Leading, readiness: 'ready' | 'not-ready'): 'begun' | 'none' {
   if (isEmpty(reads.open) || readiness === 'not-ready' || state.stopSign !== undefined) return 'none';
   state.sequence++;
-  reads.barriers.push({ ...reads.open, sequence: state.sequence, index: state.commit });
+  const { tokens, requests } = reads.open;
+  reads.barriers.push({ tokens, requests, sequence: state.sequence, index: state.commit });
   reads.open = emptyBatch();
   return 'begun';
 }

@@ -61,7 +61,7 @@ export function heardFromLeader(state: Trusting, from: NodeId): void {
   state.leaderSeen = from;
   state.suspected = undefined;
   state.asideUntil = Number.NEGATIVE_INFINITY;
-  state.refused.clear();
+  if (state.refused.size > 0) state.refused.clear();
   // A message may arrive late over a link that has since broken. It must not earn a dead leader a whole time-out of trust.
   trustFor(state, state.lostLinks.has(from) ? briefTrust(state) : state.electionTimeout);
   follow(state, from);

@@ -73,11 +73,11 @@ function sendEntries(state: RaftState, progress: Progress, entries: readonly Ent
 function sendEmpty(state: RaftState, progress: Progress): void {
   const prevIndex = preceding(progress.next);
   const prevRound = progress.flow.kind === 'snapshot' || !progress.reachable ? undefined : state.log.roundAt(prevIndex);
-  const place = prevRound === undefined ? { prevIndex: noIndex, prevRound: noRound } : { prevIndex, prevRound };
-  sendAppend(state, progress, { ...place, entries: NO_ENTRIES });
+  sendAppend(state, progress, prevRound === undefined ? NOWHERE : { prevIndex, prevRound, entries: NO_ENTRIES });
 }
 
 const NO_ENTRIES: readonly Entry[] = [];
+const NOWHERE: AppendPart = { prevIndex: noIndex, prevRound: noRound, entries: NO_ENTRIES };
 
 interface AppendPart {
   readonly prevIndex: Index;

@@ -285,7 +285,8 @@ function passOn({ phase }: ReconfigurableState, input: Input<EngineMessage>): vo
 }
 
 function takeControl(state: ReconfigurableState): readonly Outbound<ControlMessage>[] {
-  state.told.clear();
+  // Clearing allocates, and this runs in every turn.
+  if (state.told.size > 0) state.told.clear();
   if (state.control.length === 0) return NO_CONTROL;
   const { control } = state;
   state.control = [];
