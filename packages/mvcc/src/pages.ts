@@ -24,7 +24,7 @@ export interface PageRange {
    * a batch that was being written when the view was opened.
    */
   readonly direct?: boolean;
-  /** Values may then be empty. */
+  /** `first` may then return an empty value. */
   readonly keysOnly?: boolean;
 }
 

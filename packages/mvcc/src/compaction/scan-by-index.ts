@@ -1,6 +1,7 @@
-// Finds a compaction's removals by reading the whole index, in which the versions of a key stand together, newest first. This reads
-// no value and looks nothing up, so it is several times as fast as scan-by-records.ts when much of the state is to be compacted.
-// It first passes over the pages of the new records, because LMDB must not remove rows from a damaged one.
+// Finds a compaction's removals by reading the whole index, in which the versions of a key stand together, newest first. This looks
+// nothing up, so it is several times as fast as scan-by-records.ts when much of the state is to be compacted.
+// It first checks the same pages of records as that scan, because LMDB may end the process if it removes a row from a damaged one.
+// Neither checks the pages of records from before the last compaction.
 //
 // It cannot resume an interrupted compaction, which may have left the record of a tombstone without its index entry.
 import { copyOf } from '@reknit/base';
@@ -12,6 +13,7 @@ import type { RemovalScan, Removals, ScanOutcome } from './removals.js';
 
 /** About a millisecond of work. */
 const ENTRIES_PER_STEP = 1000;
+const RECORD_BYTES_PER_STEP = 512 * 1024;
 /** One look-up costs as much as reading this many entries. */
 const ENTRIES_PER_LOOK_UP = 6;
 const SAMPLED_REVISIONS = 16;
@@ -70,12 +72,14 @@ export class ScanByIndex implements RemovalScan {
   }
 
   #checkSome({ view }: ReadView): ScanOutcome {
-    const range = { from: this.#from, to: copyOf(recordKey(this.#to + 1, 0)), verified: true, direct: true, keysOnly: true };
+    const range = { from: this.#from, to: copyOf(recordKey(this.#to + 1, 0)), verified: true, direct: true };
     let left = ENTRIES_PER_STEP;
-    for (const [place] of view.range(RECORDS, range)) {
-      if (left-- > 0) continue;
-      this.#from = copyOf(place);
-      return 'more';
+    for (const [place, record] of view.range(RECORDS, range)) {
+      if (left <= 0) {
+        this.#from = copyOf(place);
+        return 'more';
+      }
+      left -= 1 + (ENTRIES_PER_STEP * record.length) / RECORD_BYTES_PER_STEP;
     }
     return 'ended';
   }

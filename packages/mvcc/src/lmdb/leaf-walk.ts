@@ -1,6 +1,5 @@
 // Reads and checks the leaves of a tree in the order of their keys. Scans of millions of records go through here, so these are
 // plain objects and not generators, which cost several times as much for each step.
-import type { PageRange } from '../pages.js';
 import {
   type Bounds,
   boundsOfChild,
@@ -80,34 +79,30 @@ export class LeafWalk {
   }
 }
 
-export type DirectRange = Pick<PageRange, 'to' | 'keysOnly'> & { readonly from: Uint8Array };
-
-/** Gives the entries of checked leaves. They are borrowed. */
+/** Gives the entries of checked leaves, from `from` on and below `to`. They are borrowed. */
 export class DirectEntries implements IterableIterator<Entry, undefined> {
   readonly #reader: PageReader;
   readonly #leaf: Page;
   readonly #walk: LeafWalk;
   readonly #to: Uint8Array | undefined;
-  readonly #keysOnly: boolean;
   readonly #explain: (error: unknown) => Error;
   #at = 0;
   #end = 0;
   #isLastLeaf = false;
 
   /** @param explain makes the error that is thrown instead */
-  constructor(reader: PageReader, tree: Tree, { from, to, keysOnly }: DirectRange, explain: (error: unknown) => Error) {
+  constructor(reader: PageReader, tree: Tree, from: Uint8Array, to: Uint8Array | undefined, explain: (error: unknown) => Error) {
     this.#reader = reader;
     this.#leaf = newPage(reader.pageBytes);
     this.#walk = new LeafWalk(reader, tree, from, this.#leaf, reader.readAhead());
     this.#to = to;
-    this.#keysOnly = keysOnly === true;
     this.#explain = explain;
   }
 
   next(): IteratorResult<Entry, undefined> {
     try {
       if (this.#at >= this.#end && !this.#nextLeaf()) return this.return();
-      return { done: false, value: this.#reader.entryOf(this.#leaf, nodeAt(this.#leaf, this.#at++), this.#keysOnly) };
+      return { done: false, value: this.#reader.entryOf(this.#leaf, nodeAt(this.#leaf, this.#at++)) };
     } catch (error) {
       this.return();
       throw this.#explain(error);

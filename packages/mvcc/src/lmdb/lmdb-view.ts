@@ -68,8 +68,7 @@ export class LmdbView implements PagesView {
   }
 
   range(name: string, range: PageRange): IterableIterator<Entry> {
-    if (range.direct === true)
-      return this.#guard.entries(this.#roots, name, { ...range, from: new Uint8Array(range.from ?? FIRST_KEY) });
+    if (range.direct === true) return this.#guard.entries(this.#roots, name, new Uint8Array(range.from ?? FIRST_KEY), range.to);
     const options = rangeOptions(range, this.#transaction);
     const leaves = this.#guard.leaves(this.#roots, name, new Uint8Array(range.from ?? FIRST_KEY));
     const checked = range.verified === true || this.#guard.affords(name) ? nextLeaf(leaves) : undefined;

@@ -7,7 +7,7 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { CorruptRecordError } from '../errors.js';
 import { META } from '../page-keys.js';
-import { DirectEntries, type DirectRange, LeafWalk } from './leaf-walk.js';
+import { DirectEntries, LeafWalk } from './leaf-walk.js';
 import { newPage, type Page, PageDamage, type Tree } from './page-layout.js';
 import { type Entry, PageReader } from './page-reader.js';
 
@@ -75,13 +75,13 @@ export class PageGuard {
     }
   }
 
-  /** Gives the entries of the checked leaves. They are borrowed. Throws CorruptRecordError. */
-  entries({ reader, tables }: Roots, table: string, range: DirectRange): IterableIterator<Entry> {
-    const explain = (error: unknown): Error => this.#explain(error, table, range.from);
+  /** Gives the entries of the checked leaves, from `from` on and below `to`. They are borrowed. Throws CorruptRecordError. */
+  entries({ reader, tables }: Roots, table: string, from: Uint8Array, to: Uint8Array | undefined): IterableIterator<Entry> {
+    const explain = (error: unknown): Error => this.#explain(error, table, from);
     const tree = tables.get(table);
     try {
       this.#checkSize();
-      return tree === undefined ? [].values() : new DirectEntries(reader, tree, range, explain);
+      return tree === undefined ? [].values() : new DirectEntries(reader, tree, from, to, explain);
     } catch (error) {
       throw explain(error);
     }

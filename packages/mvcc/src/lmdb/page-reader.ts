@@ -1,7 +1,6 @@
 // Reads the pages of an LMDB file's newest transaction with `read`, never through the map, and checks each one. Damage that would
 // end the process inside LMDB is a PageDamage here.
 import { readSync } from 'node:fs';
-import { EMPTY_BYTES } from '@reknit/base';
 import { INDEX, LONG, TABLES } from '../page-keys.js';
 import { isWholeIndexEntry } from '../record-codec.js';
 import {
@@ -154,13 +153,9 @@ export class PageReader {
   }
 
   /** Returns views of the page, except for a long value. `subarray` on a Buffer would take several times as long. */
-  entryOf(page: Page, node: number, keysOnly: boolean): Entry {
+  entryOf(page: Page, node: number): Entry {
     const buffer = page.memory;
     const key = new Uint8Array(buffer, node + NODE_BYTES, page.words[(node >> 1) + 3]);
-    if (keysOnly) {
-      this.longValueOf(page, node);
-      return [key, EMPTY_BYTES];
-    }
     if (page.words[(node >> 1) + 2] === NODE_OVERFLOW) return [key, this.dataOf(page, node)];
     return [key, new Uint8Array(buffer, node + NODE_BYTES + key.length, dataBytesOf(page.bytes, node))];
   }
