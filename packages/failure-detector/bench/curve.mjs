@@ -11,7 +11,7 @@ const THRESHOLDS = [1, 2, 4, 6, 8, 10, 12, 16];
 const HOURS = 5;
 const STOPS = 200;
 /** These are the store's settings at its default heartbeat interval of 100 ms. */
-const RHYTHM = { acceptablePause: 125, deviationMin: 20 };
+const RHYTHM = { acceptablePause: 125, deviationMin: 10 };
 const BUSY = { lateMean: 8, stallShare: 0.02, stallMean: 60 };
 
 /** mulberry32 */

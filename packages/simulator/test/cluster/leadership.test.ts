@@ -81,12 +81,12 @@ describe('after the death of its leader', () => {
 });
 
 describe('after its leader was stopped with its sockets open', () => {
-  it.each(['idle', 'loaded'] as const)('a cluster (%s) has another within 350 ms in the median, 450 ms at most', (load) => {
+  it.each(['idle', 'loaded'] as const)('a cluster (%s) has another within 300 ms in the median, 400 ms at most', (load) => {
     const times = Array.from({ length: 21 }, (_, seed) =>
       failoverMs(200 + seed, load, (cluster) => cluster.leader.machine.pause(), 3000),
     ).sort((one, other) => one - other);
-    expect(times[10]).toBeLessThanOrEqual(350);
-    expect(times.at(-1)).toBeLessThanOrEqual(450);
+    expect(times[10]).toBeLessThanOrEqual(300);
+    expect(times.at(-1)).toBeLessThanOrEqual(400);
   });
 });
 
@@ -103,7 +103,8 @@ describe('a leader that does its work no longer, though its heartbeats flow', ()
   it('hands over within as much when its loop is blocked again and again', () => {
     for (let seed = 0; seed < 10; seed++) {
       const stagger = ({ leader, world }: Cluster): void => {
-        for (let at = 0; at < 2500; at += 250) world.after(at, () => leader.machine.pause(200));
+        // A longer pause could end in an ordinary election.
+        for (let at = 0; at < 2500; at += 220) world.after(at, () => leader.machine.pause(175));
       };
       expect(failoverMs(400 + seed, 'loaded', stagger, 5000), `seed ${seed}`).toBeLessThanOrEqual(2500);
     }

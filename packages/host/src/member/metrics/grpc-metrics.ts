@@ -1,6 +1,6 @@
 // The metrics of client calls, under the names of grpc-go and etcd. Every combination of labels exists from the start, because
 // `rate()` misses the first increase of a series that appears later. That makes about a thousand series. They are written as text
-// here, because prom-client would hold up the event loop for them, and cannot export buckets that were counted elsewhere.
+// here, because prom-client would hold up the event loop for them.
 import { type MethodCounters, STATUS_NAMES } from '@reknit/grpc';
 import type { Collectors, Sample } from './collectors.js';
 
