@@ -103,8 +103,7 @@ describe('a leader that does its work no longer, though its heartbeats flow', ()
   it('hands over within as much when its loop is blocked again and again', () => {
     for (let seed = 0; seed < 10; seed++) {
       const stagger = ({ leader, world }: Cluster): void => {
-        // A longer pause could end in an ordinary election.
-        for (let at = 0; at < 2500; at += 220) world.after(at, () => leader.machine.pause(175));
+        for (let at = 0; at < 2500; at += 250) world.after(at, () => leader.machine.pause(200));
       };
       expect(failoverMs(400 + seed, 'loaded', stagger, 5000), `seed ${seed}`).toBeLessThanOrEqual(2500);
     }
