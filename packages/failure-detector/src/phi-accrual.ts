@@ -21,7 +21,7 @@ export interface PhiOptions {
 
 /** A sign of life sooner than this share of the interval after the one before adds nothing about heartbeats. */
 const SAMPLE_SHARE_MIN = 0.5;
-/** Outages are frequent if they are at most this many of the longest samples apart. */
+/** Two outages count as frequent if the time between them is at most this many times the longest sample. */
 const FREQUENT_WITHIN_SAMPLES = 6;
 /** The first samples, around the promised interval, until there are real ones: Akka's choice. */
 const FIRST_SPREAD = 0.25;

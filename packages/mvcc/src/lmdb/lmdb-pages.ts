@@ -19,11 +19,11 @@ import { type CommitOutcome, WriteTransaction } from './write-transaction.js';
 const HASTY: Pace = { writes: 1000, bytes: 2 * 1024 * 1024, pause: undefined };
 /** The first slice of a batch that may take time. It needs one short sync, and the pause after it is many times as long. */
 const LEISURELY = { writes: 125, bytes: 256 * 1024, pause: 10 } as const;
-/** A sync costs as much as hundreds of writes, so the slices of a long batch grow, by one first slice after every so many. */
+/** A sync costs as much as hundreds of writes, so the slices of a long batch grow: after this many they double, then triple. */
 const GROWTH_SLICES = 8;
 /** A transaction takes no further slice beyond this. LMDB holds a page in memory for each write, and the log's syncs wait for all. */
 const FULL = { writes: 2000, bytes: 4 * 1024 * 1024 } as const;
-/** Appends need a transaction of their own. A few small records do not repay its sync. */
+/** Appends need a transaction and a sync of their own. So a record is appended only if it is large, or late in a long batch. */
 const APPENDED = { valueBytesMin: 512, afterWrites: 100 } as const;
 const READERS_MAX = 1000;
 

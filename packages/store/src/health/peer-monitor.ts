@@ -72,7 +72,7 @@ const SUCCESSOR_SHARE_OF_OWN = 0.25;
 const SHARE_UNIT = 1000;
 /** A member that was short of CPU some seconds ago may be so again. */
 const ADMITTED_HALF_LIFE: Millis = 3000;
-/** A delay beyond the time of a suspicion was an outage, and must not make the peers more patient with the next one. */
+/** A longer delay was an outage, and must not make the peers more patient with the next one. */
 const ADMITTED_MAX_HEARTBEATS = 2.5;
 /** A slow sync hardly matters a minute later. */
 const LOG_SYNC_HALF_LIFE: Millis = 5000;
