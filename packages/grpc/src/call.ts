@@ -5,7 +5,7 @@
 // away. In the last two cases the service's reply is dropped. A second reply is a bug in the service.
 import { assert, unreachable } from '@reknit/base';
 import type { Deadline, Deadlines, Expiring } from './deadlines.js';
-import { MessageReader, type MessageSink, messageBytes, wholeMessage } from './message-reader.js';
+import { MessageReader, type MessageSink, messageBytes } from './message-reader.js';
 import type { MethodCounters } from './method-counters.js';
 import type { RequestBudget } from './request-budget.js';
 import {
@@ -95,14 +95,16 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
     if (this.#method.kind === 'bidirectional') this.#requests = this.#method.handle(this, this);
   }
 
+  /** Returns false if the message must go through `received` with its prefix, because it is too large or follows other bytes. */
+  receivedMessage(message: Uint8Array): boolean {
+    if (this.#reader !== undefined || message.length > this.#environment.receiveBytesMax) return false;
+    if (this.#phase === 'open') this.onMessage(message);
+    return true;
+  }
+
   received(chunk: Uint8Array): void {
     if (this.#phase !== 'open') return;
     const { receiveBytesMax, room } = this.#environment;
-    const message = this.#reader === undefined ? wholeMessage(chunk, receiveBytesMax) : undefined;
-    if (message !== undefined) {
-      this.onMessage(message);
-      return;
-    }
     this.#reader ??= new MessageReader(this, receiveBytesMax, room);
     this.#reader.push(chunk);
   }

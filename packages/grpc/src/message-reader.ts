@@ -86,12 +86,9 @@ export class MessageReader {
   }
 }
 
-/** Returns a view of the message if the chunk is exactly one, uncompressed and not too large. Other chunks need a reader. */
-export function wholeMessage(chunk: Uint8Array, bytesMax: number): Uint8Array | undefined {
-  const length = chunk.length - PREFIX_BYTES;
-  if (length < 0 || length > bytesMax || chunk[0] !== 0 || readLength(chunk, 0) !== length) return undefined;
-  return new Uint8Array(chunk.buffer, chunk.byteOffset + PREFIX_BYTES, length);
-}
+/** Tells whether the `length` bytes from `start` on are exactly one uncompressed message. */
+export const isWholeMessage = (bytes: Uint8Array, start: number, length: number): boolean =>
+  length >= PREFIX_BYTES && bytes[start] === 0 && readLength(bytes, start) === length - PREFIX_BYTES;
 
 const readLength = (bytes: Uint8Array, at: number): number =>
   bytes[at + 1]! * 0x100_0000 + ((bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!);

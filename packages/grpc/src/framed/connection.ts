@@ -286,21 +286,21 @@ export class FramedConnection {
 
   #onData(frame: Frame): void {
     this.#checkStreamKnown(frame);
-    const { stream: id, flags, payload } = frame;
-    this.#countReceived(payload.length);
-    const data = withoutPadding(flags, payload);
+    const { stream: id, flags } = frame;
+    this.#countReceived(frame.length);
+    const unpadded = (flags & Flag.padded) === 0 ? undefined : withoutPadding(flags, frame.payload);
     const stream = this.#streams.get(id);
     if (stream === undefined && id <= this.#highestReset) return;
     if (stream === undefined || stream.requestEnded) this.#failStream(id, ErrorCode.streamClosed);
-    else if (!stream.countBody(data.length, flags)) this.#failStream(id, ErrorCode.protocolError);
-    else this.#deliver(stream, frame, data);
+    else if (!stream.countBody(unpadded?.length ?? frame.length, flags)) this.#failStream(id, ErrorCode.protocolError);
+    else this.#deliver(stream, frame, unpadded);
   }
 
-  #deliver(stream: FramedStream, { flags, payload }: Frame, data: Uint8Array): void {
-    const ends = (flags & Flag.endStream) !== 0;
-    if (!ends) this.#returnToStream(stream, payload.length);
+  #deliver(stream: FramedStream, frame: Frame, unpadded: Uint8Array | undefined): void {
+    const ends = (frame.flags & Flag.endStream) !== 0;
     if (ends) stream.requestEnded = true;
-    if (data.length > 0) stream.receiver?.received(data);
+    else this.#returnToStream(stream, frame.length);
+    stream.deliver(frame, unpadded);
     if (ends) stream.receiver?.receivedEnd();
   }
 
@@ -320,9 +320,14 @@ export class FramedConnection {
 
   #onHeaders(frame: Frame): void {
     if (frame.stream % 2 === 0) throw new Http2Error(ErrorCode.protocolError, `a client cannot open stream ${frame.stream}`);
+    const known = frame.flags === Flag.endHeaders ? this.#decoder.recall(frame.bytes, frame.start, frame.length) : undefined;
+    if (known !== undefined) {
+      this.#headersComplete(frame.stream, frame.flags, known);
+      return;
+    }
     const block = headerFragment(frame);
     if ((frame.flags & Flag.endHeaders) !== 0) {
-      this.#headersComplete(frame.stream, frame.flags, block);
+      this.#headersComplete(frame.stream, frame.flags, this.#decoder.decode(block));
       return;
     }
     this.#requiredType = FrameType.continuation;
@@ -338,12 +343,11 @@ export class FramedConnection {
     if ((flags & Flag.endHeaders) === 0) return;
     this.#headerParts = undefined;
     this.#requiredType = undefined;
-    this.#headersComplete(stream, held.flags, concatBytes(held.parts));
+    this.#headersComplete(stream, held.flags, this.#decoder.decode(concatBytes(held.parts)));
   }
 
   /** The block is decoded even for a stream that is refused, because the header table depends on it. */
-  #headersComplete(id: number, flags: number, block: Uint8Array): void {
-    const head = this.#decoder.decode(block);
+  #headersComplete(id: number, flags: number, head: RequestHead | undefined): void {
     if (id <= this.#lastStream) {
       this.#trailers(id, flags, head);
       return;

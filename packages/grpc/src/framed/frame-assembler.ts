@@ -5,16 +5,36 @@ import { DEFAULT_FRAME_BYTES_MAX, ErrorCode, FRAME_HEADER_BYTES, Http2Error } fr
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 
 /** All frames of a connection share one object, which is valid until the handler returns. */
-export interface Frame {
-  readonly type: number;
-  readonly flags: number;
-  readonly stream: number;
-  /** A view of what was received. */
-  readonly payload: Uint8Array;
+export class Frame {
+  type = 0;
+  flags = 0;
+  stream = 0;
+  /** The payload is `length` of these bytes, from `start` on. A usual request is read in place, because views are costly. */
+  bytes: Uint8Array = EMPTY_BYTES;
+  start = 0;
+  length = 0;
+  #buffer: ArrayBufferLike = EMPTY_BYTES.buffer;
+  #offset = 0;
+
+  /** The frames that follow lie in these bytes. */
+  enter(bytes: Uint8Array): void {
+    this.bytes = bytes;
+    this.#buffer = bytes.buffer;
+    this.#offset = bytes.byteOffset;
+  }
+
+  /** A new view of what was received. */
+  get payload(): Uint8Array {
+    return this.payloadFrom(0);
+  }
+
+  payloadFrom(at: number): Uint8Array {
+    return new Uint8Array(this.#buffer, this.#offset + this.start + at, this.length - at);
+  }
 }
 
 export class FrameAssembler {
-  readonly #frame: { -readonly [Field in keyof Frame]: Frame[Field] } = { type: 0, flags: 0, stream: 0, payload: EMPTY_BYTES };
+  readonly #frame: Frame = new Frame();
   readonly #onFrame: (frame: Frame) => void;
   #parts: Uint8Array[] = [];
   #held = 0;
@@ -51,18 +71,19 @@ export class FrameAssembler {
   }
 
   #cut(bytes: Uint8Array, start: number): void {
-    const { buffer, byteOffset } = bytes;
+    const frame = this.#frame;
+    frame.enter(bytes);
     let at = start;
     while (bytes.length - at >= FRAME_HEADER_BYTES) {
       const length = lengthAt(bytes, at);
       const begin = at + FRAME_HEADER_BYTES;
       const end = begin + length;
       if (end > bytes.length) break;
-      const frame = this.#frame;
       frame.type = bytes[at + 3]!;
       frame.flags = bytes[at + 4]!;
       frame.stream = ((bytes[at + 5]! & 0x7f) << 24) | (bytes[at + 6]! << 16) | (bytes[at + 7]! << 8) | bytes[at + 8]!;
-      frame.payload = new Uint8Array(buffer, byteOffset + begin, length);
+      frame.start = begin;
+      frame.length = length;
       this.#onFrame(frame);
       at = end;
     }

@@ -1,6 +1,6 @@
 // The decoder reads header blocks (HPACK, RFC 7541). Once its table is filled, a client repeats the same few blocks byte for
 // byte. So the result for a block is cached while the table is unchanged, and a usual request costs one comparison.
-import { compareBytes, toBinaryString } from '@reknit/base';
+import { toBinaryString } from '@reknit/base';
 import { FIELD_OVERHEAD_BYTES, HeaderTable, TRANSFER_ENCODING_INDEX } from './header-table.js';
 import { decodeHuffman } from './huffman.js';
 import { ErrorCode, Http2Error } from './protocol.js';
@@ -31,14 +31,20 @@ export class HeaderDecoder<T> {
     this.#interpret = interpret;
   }
 
+  /** Returns the result for the block at this place, if it is remembered. */
+  recall(bytes: Uint8Array, start: number, length: number): T | undefined {
+    if (this.#table.version !== this.#rememberedVersion) return undefined;
+    for (const { block, result } of this.#remembered) if (block.length === length && standsAt(block, bytes, start)) return result;
+    return undefined;
+  }
+
   /** Returns undefined if the block holds a field that HTTP/2 forbids. The table is updated all the same. */
   decode(block: Uint8Array): T | undefined {
+    const known = this.recall(block, 0, block.length);
+    if (known !== undefined) return known;
     const version = this.#table.version;
     if (version !== this.#rememberedVersion) this.#remembered = [];
     this.#rememberedVersion = version;
-    for (const { block: known, result } of this.#remembered) {
-      if (known.length === block.length && compareBytes(known, block) === 0) return result;
-    }
     const headers = this.#decodeBlock(block);
     if (this.#sawIllegalField && !areLegalFields(headers)) return undefined;
     const result = this.#interpret(headers);
@@ -124,6 +130,11 @@ export class HeaderDecoder<T> {
     if (byte === undefined) throw new Http2Error(ErrorCode.compressionError, 'a header block ends in the middle of a field');
     return byte;
   }
+}
+
+function standsAt(block: Uint8Array, bytes: Uint8Array, start: number): boolean {
+  for (let at = 0; at < block.length; at++) if (block[at] !== bytes[start + at]) return false;
+  return true;
 }
 
 // HTTP/2 forbids some fields wherever they stand (RFC 9113, section 8.2). `RequestHead` checks the order and number of fields.

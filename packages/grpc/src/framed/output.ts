@@ -5,6 +5,8 @@ import { FRAME_HEADER_BYTES } from './protocol.js';
 const SLAB_BYTES = 64 * 1024;
 /** Above this size a separate chunk costs less than a copy. */
 const COPIED_BYTES_MAX = 8 * 1024;
+/** Up to this size a loop costs less than a call of `set`. */
+const LOOPED_BYTES_MAX = 16;
 
 export class Output {
   #slab: Uint8Array = new Uint8Array(SLAB_BYTES);
@@ -53,8 +55,11 @@ export class Output {
       return;
     }
     this.#reserve(bytes.length);
-    this.#slab.set(bytes, this.#at);
-    this.#at += bytes.length;
+    const slab = this.#slab;
+    const start = this.#at;
+    if (bytes.length > LOOPED_BYTES_MAX) slab.set(bytes, start);
+    else for (let at = 0; at < bytes.length; at++) slab[start + at] = bytes[at]!;
+    this.#at = start + bytes.length;
   }
 
   take(): readonly Uint8Array[] {

@@ -29,8 +29,8 @@ export function headerFragment({ stream, flags, payload }: Frame): Uint8Array {
   return content.subarray(PRIORITY_BYTES);
 }
 
-export function checkLength({ payload }: Frame, bytes: number): void {
-  if (payload.length !== bytes) throw new Http2Error(ErrorCode.frameSizeError, 'a frame has the wrong size');
+export function checkLength({ length }: Frame, bytes: number): void {
+  if (length !== bytes) throw new Http2Error(ErrorCode.frameSizeError, 'a frame has the wrong size');
 }
 
 export function checkOfConnection({ stream }: Frame, type: string): void {
@@ -46,7 +46,7 @@ export function checkPriorityFrame(frame: Frame): void {
 /** A valid GOAWAY needs no action: the open streams are still answered, and the client closes the socket. */
 export function checkGoaway(frame: Frame): void {
   checkOfConnection(frame, 'GOAWAY');
-  if (frame.payload.length < 8) throw new Http2Error(ErrorCode.frameSizeError, 'a GOAWAY is cut short');
+  if (frame.length < 8) throw new Http2Error(ErrorCode.frameSizeError, 'a GOAWAY is cut short');
 }
 
 export function checkWindow(bytes: number): void {

@@ -5,10 +5,11 @@ import { utf8Encode } from '@reknit/base';
 import type { CallWire } from '../call.js';
 import { CONTENT_TYPE, encodeStatusMessage } from '../headers.js';
 import type { HttpOutput, HttpReceiver } from '../http-exchange.js';
-import { messageBytes, PREFIX_BYTES, writePrefix } from '../message-reader.js';
+import { isWholeMessage, messageBytes, PREFIX_BYTES, writePrefix } from '../message-reader.js';
 import type { RequestHead } from '../request-head.js';
 import { type Failure, type HttpResponse, Status, undecidedOf } from '../server.js';
 import type { Backlog } from './backlog.js';
+import type { Frame } from './frame-assembler.js';
 import type { FrameWriter } from './frame-writer.js';
 import type { HeaderEncoder } from './header-encoder.js';
 import { ErrorCode, Flag } from './protocol.js';
@@ -18,6 +19,8 @@ import type { SendScheduler } from './send-scheduler.js';
 export interface RequestReceiver extends HttpReceiver {
   /** The server ends the stream; what was sent before still arrives. */
   ended?(failure: Failure): void;
+  /** Takes a whole message without its prefix, instead of `received`. Returns false if it needs the bytes as they came. */
+  receivedMessage?(message: Uint8Array): boolean;
 }
 
 /** The part of a connection that its streams use. */
@@ -90,6 +93,14 @@ export class FramedStream implements CallWire, HttpOutput {
     if (declared === undefined) return true;
     this.#bodyBytes += bytes;
     return (flags & Flag.endStream) === 0 ? this.#bodyBytes <= declared : this.#bodyBytes === declared;
+  }
+
+  /** @param unpadded the frame's data, if it has padding */
+  deliver(frame: Frame, unpadded: Uint8Array | undefined): void {
+    const isWhole = unpadded === undefined && isWholeMessage(frame.bytes, frame.start, frame.length);
+    if (isWhole && this.receiver?.receivedMessage?.(frame.payloadFrom(PREFIX_BYTES)) === true) return;
+    const data = unpadded ?? frame.payload;
+    if (data.length > 0) this.receiver?.received(data);
   }
 
   sendUnary(message: Uint8Array, more?: readonly Uint8Array[]): void {
