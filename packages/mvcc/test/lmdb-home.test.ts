@@ -5,6 +5,7 @@ import { utf8Decode } from '@reknit/base';
 import { AccessError, DamagedStateError, FormatError, type Pages, type PageWrite } from '@reknit/mvcc';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { openFilesIn } from '../../../tests/support/open-files.js';
 import { bytes } from './support/requests.js';
 
 let directory: string;
@@ -42,6 +43,17 @@ test('what is left of unfinished generations is removed at the next start', asyn
   const again = lmdbPagesHome({ directory }).openCurrent();
   expect(generations()).toEqual(['pages-1']);
   again.close();
+});
+
+test('the old generation is freed off the event loop, and after LMDB has let go of it', async () => {
+  const home = lmdbPagesHome({ directory });
+  const [old, created] = [home.openCurrent(), home.create()];
+  await new Promise<void>((resolve) => home.promote(() => resolve()));
+  const removed = (): string[] => openFilesIn(directory).filter((name) => name === 'pages-1 (deleted)');
+  old.close();
+  expect(removed()).not.toEqual([]);
+  await expect.poll(removed).toEqual([]);
+  created.close();
 });
 
 test('a promotion leaves only the new generation, and numbers rise over restarts', async () => {

@@ -33,6 +33,7 @@ export interface DiskFile {
   /** Grows the file to `size` with zeroes that occupy real space, so that later writes within it cannot meet a full disk. */
   preallocate(size: number): void;
   truncate(size: number): void;
+  /** Freeing a large file takes long. If it was removed while it was open, that happens off the event loop. */
   close(): void;
 }
 

@@ -222,9 +222,12 @@ export class WriteAheadLog implements Wal {
     try {
       while (this.#segments[0]!.sequence <= through) {
         const { file, path } = this.#segments.shift()!;
-        file.close();
-        this.#disk.remove(path);
-        this.#disk.syncDirectory(this.#options.directory);
+        try {
+          this.#disk.remove(path);
+          this.#disk.syncDirectory(this.#options.directory);
+        } finally {
+          file.close();
+        }
       }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;

@@ -233,12 +233,10 @@ export class LmdbPages implements Pages {
   #closeIfIdle(): void {
     if (this.#state !== 'closing' || this.#views > 0 || this.#unfinishedBatches > 0) return;
     this.#state = 'closed';
-    this.#guard.close();
-    this.#env.close().catch(noted);
+    const closeGuard = (): void => this.#guard.close();
+    this.#env.close().then(closeGuard, closeGuard);
   }
 }
-
-const noted = (): void => {};
 
 export const writeError = (cause: Error): Error =>
   new Error(`the pages cannot be written (${cause.message}); check the disk and its free space`, { cause });

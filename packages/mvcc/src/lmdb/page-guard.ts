@@ -4,7 +4,7 @@
 //
 // The guard may follow a newer transaction than the view that it protects. That is safe, because LMDB reuses no page of a newer
 // transaction while the view is open.
-import { closeSync, fstatSync, openSync } from 'node:fs';
+import { close, fstatSync, openSync } from 'node:fs';
 import { CorruptRecordError } from '../errors.js';
 import { META } from '../page-keys.js';
 import { DirectEntries, LeafWalk } from './leaf-walk.js';
@@ -87,9 +87,10 @@ export class PageGuard {
     }
   }
 
+  /** Call this after LMDB has closed the file. If it was removed, the last close frees its space, which takes long. */
   close(): void {
     clearTimeout(this.#refill);
-    closeSync(this.#file);
+    close(this.#file, () => undefined);
   }
 
   #ofHead<T>(take: (reader: PageReader) => T): T | CorruptRecordError {

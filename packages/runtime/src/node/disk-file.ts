@@ -103,8 +103,9 @@ class NodeFile implements DiskFile {
     assert(this.#state.kind !== 'writing', 'a file is closed only between writes', () => this.path);
     this.#state = CLOSED;
     mapErrors(this.path, () => {
-      fs.closeSync(this.#descriptor);
       if (this.#durable !== undefined) fs.closeSync(this.#durable);
+      if (fs.fstatSync(this.#descriptor).nlink === 0) closeInBackground(this.#descriptor);
+      else fs.closeSync(this.#descriptor);
     });
   }
 
@@ -144,6 +145,13 @@ class NodeFile implements DiskFile {
     assert(this.#durable !== undefined, 'only a file opened for writing is written', () => this.path);
     assert(this.#state.kind !== 'writing', 'one write is under way per file', () => this.path);
   }
+}
+
+let closing: Promise<void> = Promise.resolve();
+
+/** Files are closed one at a time, which leaves the other threads of the pool to the log. An error loses nothing here. */
+function closeInBackground(descriptor: number): void {
+  closing = closing.then(() => new Promise((resolve) => fs.close(descriptor, () => resolve())));
 }
 
 function readUpTo(descriptor: number, offset: number, length: number): Uint8Array {

@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { openFilesIn } from '../../../../tests/support/open-files.js';
 import type { DiskError } from '../../src/index.js';
 import { createNodeDisk } from '../../src/node/index.js';
 import { BUILT, build, endChildren, runScript } from './child.js';
@@ -30,6 +31,15 @@ test('files and directories are for this user only', () => {
   disk.open(`${directory}/a/b/f`, 'create').close();
   const modes = ['a', 'a/b', 'a/b/f'].map((name) => fs.statSync(`${directory}/${name}`).mode & 0o777);
   expect(modes).toEqual([0o700, 0o700, 0o600]);
+});
+
+test('a removed file is freed off the event loop, and another one is closed at once', async () => {
+  const [kept, removed] = [disk.open(`${directory}/kept`, 'create'), disk.open(`${directory}/removed`, 'create')];
+  disk.remove(removed.path);
+  kept.close();
+  removed.close();
+  expect(openFilesIn(directory)).toEqual(['removed (deleted)']);
+  await expect.poll(() => openFilesIn(directory)).toEqual([]);
 });
 
 test('preallocated space is occupied', () => {
