@@ -89,6 +89,7 @@ export class DirectEntries implements IterableIterator<Entry, undefined> {
   #at = 0;
   #end = 0;
   #isLastLeaf = false;
+  #longValue: Buffer | undefined;
 
   /** @param explain makes the error that is thrown instead */
   constructor(reader: PageReader, tree: Tree, from: Uint8Array, to: Uint8Array | undefined, explain: (error: unknown) => Error) {
@@ -102,7 +103,7 @@ export class DirectEntries implements IterableIterator<Entry, undefined> {
   next(): IteratorResult<Entry, undefined> {
     try {
       if (this.#at >= this.#end && !this.#nextLeaf()) return this.return();
-      return { done: false, value: this.#reader.entryOf(this.#leaf, nodeAt(this.#leaf, this.#at++)) };
+      return { done: false, value: this.#reader.entryOf(this.#leaf, nodeAt(this.#leaf, this.#at++), this.#roomFor) };
     } catch (error) {
       this.return();
       throw this.#explain(error);
@@ -118,6 +119,11 @@ export class DirectEntries implements IterableIterator<Entry, undefined> {
   [Symbol.iterator](): this {
     return this;
   }
+
+  readonly #roomFor = (length: number): Buffer => {
+    if (this.#longValue === undefined || this.#longValue.length < length) this.#longValue = Buffer.allocUnsafeSlow(length);
+    return this.#longValue.subarray(0, length);
+  };
 
   #nextLeaf(): boolean {
     const entries = this.#isLastLeaf ? 0 : this.#walk.next();

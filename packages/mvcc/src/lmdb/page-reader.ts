@@ -142,21 +142,23 @@ export class PageReader {
     return long;
   }
 
-  dataOf(page: Page, node: number): Buffer {
+  /** @param into gives the buffer for a long value */
+  dataOf(page: Page, node: number, into?: (length: number) => Buffer): Buffer {
     const from = node + NODE_BYTES + page.bytes.readUInt16LE(node + 6);
     const length = dataBytesOf(page.bytes, node);
     const long = this.longValueOf(page, node);
     if (long === undefined) return page.bytes.subarray(from, from + length);
-    const data = Buffer.alloc(length);
-    readSync(this.#file, data, 0, length, long.first * this.pageBytes + HEADER_BYTES);
+    const data = into?.(length) ?? Buffer.allocUnsafeSlow(length);
+    if (readSync(this.#file, data, 0, length, long.first * this.pageBytes + HEADER_BYTES) < length)
+      throw new PageDamage(`the long value in page ${long.first} is cut off`);
     return data;
   }
 
-  /** Returns views of the page, except for a long value. `subarray` on a Buffer would take several times as long. */
-  entryOf(page: Page, node: number): Entry {
+  /** Returns views of the page, and a long value in the buffer from `into`. `subarray` on a Buffer would take several times as long. */
+  entryOf(page: Page, node: number, into: (length: number) => Buffer): Entry {
     const buffer = page.memory;
     const key = new Uint8Array(buffer, node + NODE_BYTES, page.words[(node >> 1) + 3]);
-    if (page.words[(node >> 1) + 2] === NODE_OVERFLOW) return [key, this.dataOf(page, node)];
+    if (page.words[(node >> 1) + 2] === NODE_OVERFLOW) return [key, this.dataOf(page, node, into)];
     return [key, new Uint8Array(buffer, node + NODE_BYTES + key.length, dataBytesOf(page.bytes, node))];
   }
 
