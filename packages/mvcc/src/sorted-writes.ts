@@ -101,13 +101,17 @@ export class SortedWrites {
     const at = chunk.next;
     chunk.next = ++chunk.taken < offsets.length ? offsets[chunk.taken]! : 0;
     const moved = chunk.taken < offsets.length ? chunk : heap.pop()!;
-    if (heap.length > 0) siftDown(heap, moved);
+    if (heap.length > 0 && !(moved === chunk && staysFirst(heap))) siftDown(heap, moved);
     this.#size--;
     const valueAt = endOfKey(bytes, at);
     const value = bytes[at + 2] === 0 ? undefined : bytes.subarray(valueAt, valueAt + bytes[at + 2]!);
     return { table: TABLES[bytes[at + TABLE_AT]!]!, key: bytes.subarray(at + KEY_AT, valueAt), value };
   }
 }
+
+/** Writes that were added in their order come from one chunk after another. */
+const staysFirst = ([first, left, right]: readonly Chunk[]): boolean =>
+  (left === undefined || compareNext(first!, left) < 0) && (right === undefined || compareNext(first!, right) < 0);
 
 /** Puts `chunk` in the place of the heap's first. It mostly belongs near the leaves, so searching from there saves half the comparisons. */
 function siftDown(heap: Chunk[], chunk: Chunk): void {
