@@ -29,7 +29,7 @@ export {
   SECRET_ID_TEXT,
 } from './cluster-secret.js';
 export { copyOf, sharedCopyOf } from './copy.js';
-export { crc32c, crc32cOf, useNativeCrc32c } from './crc32c.js';
+export { crc32c, crc32cOf, endsWithCrc32c, reseededCrc32c, useNativeCrc32c } from './crc32c.js';
 export { formatDuration, parseDuration, parseLenientDuration } from './duration.js';
 export {
   FEATURES,

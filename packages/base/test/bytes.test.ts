@@ -5,8 +5,10 @@ import {
   ByteWriter,
   compareBytes,
   crc32c,
+  endsWithCrc32c,
   fromBinaryString,
   MalformedBytesError,
+  reseededCrc32c,
   toBinaryString,
   utf8Encode,
 } from '../src/index.js';
@@ -23,6 +25,29 @@ describe('crc32c', () => {
       fc.property(bytes, fc.nat(), (whole, at) => {
         const cut = whole.length === 0 ? 0 : at % whole.length;
         expect(crc32c(whole.subarray(cut), crc32c(whole.subarray(0, cut)))).toBe(crc32c(whole));
+      }),
+    );
+  });
+
+  const seed = fc.integer({ min: 0, max: 2 ** 32 - 1 });
+
+  it('follows for another seed without the bytes', () => {
+    const lengths = fc.oneof(fc.nat(40), fc.nat(300_000));
+    fc.assert(
+      fc.property(lengths, seed, seed, (length, first, second) => {
+        const some = new Uint8Array(length).fill(first);
+        expect(reseededCrc32c(crc32c(some, first), length, first, second)).toBe(crc32c(some, second));
+      }),
+    );
+  });
+
+  it('is recognised at the end of its bytes, unless a bit has flipped', () => {
+    fc.assert(
+      fc.property(bytes, seed, fc.nat(), (body, given, bit) => {
+        const whole = new ByteWriter().raw(body).u32(crc32c(body, given)).view();
+        expect(endsWithCrc32c(whole, given)).toBe(true);
+        whole[(bit >> 3) % whole.length]! ^= 1 << (bit & 7);
+        expect(endsWithCrc32c(whole, given)).toBe(false);
       }),
     );
   });

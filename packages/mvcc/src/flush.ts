@@ -18,6 +18,7 @@ import {
 } from './page-keys.js';
 import type { PagesView, PageWrite } from './pages.js';
 import { checkRecord, encodeIndexValue, RECORD_HEADER_BYTES, recordKeyBytes, recordKeyView } from './record-codec.js';
+import type { VersionCache } from './version-cache.js';
 
 export const OVERLAY_BYTES_MAX: number = 64 * 1024 * 1024;
 /** Above this share of the overlay's limit a flush hurries. A leisurely one would take longer than a request may wait. */
@@ -26,6 +27,8 @@ const FLUSH_BYTES_MIN = 8 * 1024 * 1024;
 /** Two layers of this size stay below the overlay's limit. */
 const FLUSH_BYTES_MAX = 28 * 1024 * 1024;
 const FLUSH_BYTES_PER_KEY = 64;
+/** The slots of the cache lie far apart. In a short loop the processor fetches many at once. */
+const CACHED_AT_ONCE = 256;
 
 /** Each touched page of the index is rewritten whole. So a larger index waits for more versions, which then share its pages. */
 export const flushBytesFor = (keys: number): number =>
@@ -36,6 +39,7 @@ export interface FlushParts {
   readonly layer: Layer;
   readonly leases: Iterable<PageWrite>;
   readonly longKeys: LongKeys;
+  readonly newest: VersionCache;
   readonly state: StoredState;
   readonly salt: number;
 }
@@ -44,6 +48,7 @@ export function* flushWrites(parts: FlushParts): Generator<PageWrite> {
   yield* parts.leftovers;
   const { layer } = parts;
   for (let number = 0; number < layer.size; number++) {
+    if (number % CACHED_AT_ONCE === 0) cacheVersions(parts, number);
     yield { table: RECORDS, key: recordKey(layer.mainOf(number), layer.subOf(number)), value: layer.recordOf(number) };
   }
   for (const some of layer.newestInOrder()) {
@@ -54,6 +59,11 @@ export function* flushWrites(parts: FlushParts): Generator<PageWrite> {
   }
   yield* parts.leases;
   yield stateWrite(parts.state, parts.salt);
+}
+
+function cacheVersions({ layer, newest }: FlushParts, from: number): void {
+  const to = Math.min(from + CACHED_AT_ONCE, layer.size);
+  for (let number = from; number < to; number++) newest.flushing(layer.hashOf(number), layer.mainOf(number), layer.subOf(number));
 }
 
 function indexWrite(record: Uint8Array, main: number, sub: number, { longKeys, salt }: FlushParts): PageWrite {

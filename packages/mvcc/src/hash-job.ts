@@ -40,8 +40,7 @@ export class HashJob implements Job<Outcome<HashResult>> {
   }
 
   #add(): void {
-    const { main, sub, record } = this.#scan;
-    this.#hash = hashRecord(this.#hash, main, sub, record);
+    this.#hash = hashRecord(this.#hash, this.#scan.record, this.#readView.salt);
   }
 
   #finish(): Outcome<HashResult> {

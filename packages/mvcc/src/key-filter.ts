@@ -5,6 +5,7 @@
 // at a time, paid for by further vain look-ups. Meanwhile it answers for the keys that this scan has passed. It grows by levels, and
 // starts again once most of its keys have been deleted.
 import { CorruptRecordError } from './errors.js';
+import { hashOfKey } from './key-hash.js';
 import { INDEX, indexCeiling, isLong, keyOfIndex } from './page-keys.js';
 import type { ReadView } from './read-view.js';
 
@@ -37,11 +38,10 @@ export class KeyFilter {
   #deleted = 0;
   #misses = 0;
 
-  excludes(key: string): boolean {
+  excludes(key: string, hash: number = hashOfKey(key)): boolean {
     const phase = this.#phase;
     const covered = phase.kind === 'complete' || (phase.kind === 'scanning' && phase.passed !== undefined && key <= phase.passed);
     if (!covered || isLong(key)) return false;
-    const hash = hashOf(key);
     const bits = bitsOf(hash);
     for (const level of this.#levels) if ((level[hash & (level.length - 1)]! & bits) === bits) return false;
     return true;
@@ -56,8 +56,8 @@ export class KeyFilter {
     else if (phase.kind === 'scanning' && this.#misses % MISSES_PER_STEP === 0) this.#scanSome(readView, phase.passed);
   }
 
-  created(key: string): void {
-    if (this.#phase.kind !== 'off' && this.#phase.kind !== 'damaged') this.#add(key);
+  created(hash: number): void {
+    if (this.#phase.kind !== 'off' && this.#phase.kind !== 'damaged') this.#add(hash);
   }
 
   deleted(): void {
@@ -72,7 +72,7 @@ export class KeyFilter {
       return;
     }
     this.#phase = { kind: 'scanning', passed: undefined };
-    for (const layer of readView.layers) for (const [key] of layer.keys('')) this.#add(key);
+    for (const layer of readView.layers) for (const [key] of layer.keys('')) this.#add(hashOfKey(key));
   }
 
   /** Damage elsewhere must not fail this put. The scrubber reports it, and so does a read that meets it. */
@@ -83,7 +83,7 @@ export class KeyFilter {
     try {
       for (const [at] of readView.view.range(INDEX, range)) {
         const key = keyOfIndex(at);
-        if (key !== passed) this.#add(key);
+        if (key !== passed) this.#add(hashOfKey(key));
         passed = key;
         if (--left === 0) break;
       }
@@ -94,14 +94,13 @@ export class KeyFilter {
     }
   }
 
-  #add(key: string): void {
+  #add(hash: number): void {
     if (this.#room === 0) {
       const words = FIRST_LEVEL_WORDS * 4 ** this.#levels.length;
       this.#levels.push(new Int32Array(words));
       this.#room = words * KEYS_PER_WORD;
     }
     const level = this.#levels[this.#levels.length - 1]!;
-    const hash = hashOf(key);
     level[hash & (level.length - 1)]! |= bitsOf(hash);
     this.#room--;
     this.#added++;
@@ -115,13 +114,6 @@ export class KeyFilter {
     this.#deleted = 0;
     this.#misses = 0;
   }
-}
-
-/** This is FNV-1a, with its high bits folded into the low ones, which choose the word. */
-function hashOf(key: string): number {
-  let hash = 0x811c_9dc5 | 0;
-  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x0100_0193);
-  return hash ^ (hash >>> 15);
 }
 
 /** A key sets four bits of one word, so a look-up touches one cache line in each level. */

@@ -1,5 +1,6 @@
 // All live keys of a range at one revision, in order, merged from the layers, the pages' index and the long keys.
 import { copyOf } from '@reknit/base';
+import { hashOfKey } from './key-hash.js';
 import type { Layer } from './layer.js';
 import { INDEX, indexCeiling, indexFloor, indexKey, isSameKey, keyOfIndex, mainOfIndex, SUB_MAX } from './page-keys.js';
 import type { PagesView } from './pages.js';
@@ -95,7 +96,7 @@ class LayerSource implements KeySource {
   }
 
   head(): Head | undefined {
-    return this.#layer.newestAt(this.key!, this.#revision);
+    return this.#layer.newestAt(this.key!, hashOfKey(this.key!), this.#revision);
   }
 
   advance(): void {

@@ -16,6 +16,7 @@ import { LeaseTable } from './leases/lease-table.js';
 import { REVOKED_PER_STEP, RevocationJob } from './leases/revocation-job.js';
 import { LongKeys } from './long-keys.js';
 import { emptyState, readCompacted, readState, type StoredState } from './meta.js';
+import { DONE, PUT_DONE, refuse } from './outcomes.js';
 import type { Pages, PagesHome, PageWrite } from './pages.js';
 import { RangeJob, readRange } from './range-task.js';
 import { ReadView, SharedView } from './read-view.js';
@@ -38,7 +39,6 @@ import type {
   KeyValueSink,
   LeaseGrant,
   Leases,
-  MvccError,
   MvccStatistics,
   OperationCounts,
   Outcome,
@@ -53,12 +53,10 @@ import type {
   TxnRequest,
   TxnResults,
 } from './types.js';
+import { VersionCache } from './version-cache.js';
 import { Writer } from './writer.js';
 
 const REPLACED = 'a snapshot from another member is replacing the state, which also defragments it';
-/** The usual answer is allocated only once. */
-const PUT_DONE: Outcome<PutResult> = { ok: true, value: { prevKv: undefined } };
-const DONE: Outcome<undefined> = { ok: true, value: undefined };
 
 /** Opens the current generation of `home`. The caller replays the log from `flushed.index` + 1. */
 export const openKeySpace = (home: PagesHome, options: KeySpaceOptions): KeySpace => new PagedKeySpace(home, options);
@@ -72,6 +70,7 @@ class PagedKeySpace implements KeySpace {
   #pages: RewritablePages;
   #install: SnapshotInstall | undefined;
   #longKeys: LongKeys;
+  #newest = new VersionCache();
   #leases: LeaseTable;
   #readView: ReadView;
   #active: Layer;
@@ -248,7 +247,8 @@ class PagedKeySpace implements KeySpace {
       flushBytes: flushBytesFor(this.#keys),
       readView: () => this.#readView,
       isCurrent: () => pages === this.#pages,
-      write: (batch, done) => pages.write(batch, done),
+      // It hurries once the next compaction waits for it.
+      write: (batch, done) => pages.write(batch, done, () => this.#compactRevision === to),
       advanced: () => this.#refresh(pages),
       finished: () => this.#compactionEnded(pages, to, 'none'),
       cancelled: () => this.#compactionEnded(pages, from, 'interrupted'),
@@ -323,6 +323,7 @@ class PagedKeySpace implements KeySpace {
       layer: this.#frozen,
       leases: this.#leases.ledger.take(state.flush),
       longKeys: this.#longKeys,
+      newest: this.#newest,
       state,
       salt: this.#salt,
     };
@@ -460,6 +461,7 @@ class PagedKeySpace implements KeySpace {
     this.#midEntry = false;
     this.#pages = new RewritablePages(installed.pages);
     this.#longKeys = installed.longKeys;
+    this.#newest = new VersionCache();
     this.#stored = installed.state;
     this.#leftovers = [];
     this.#compacted = { revision: installed.state.compactRevision, job: 'none' };
@@ -490,9 +492,8 @@ class PagedKeySpace implements KeySpace {
       pages,
       flushedRevision: this.#stored.revision,
       longKeys: this.#longKeys,
+      newest: this.#newest,
       salt: this.#salt,
     });
   }
 }
-
-const refuse = (error: MvccError): { readonly ok: false; readonly error: MvccError } => ({ ok: false, error });

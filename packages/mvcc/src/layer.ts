@@ -13,8 +13,8 @@ const SLAB_BYTES_MAX = 1024 * 1024;
 const VERSION_OVERHEAD_BYTES = 100;
 
 /** The row of a version says where its record is. `older` is the number of the key's version before it in this layer. */
-const Row = { main: 0, sub: 1, slab: 2, at: 3, length: 4, older: 5 } as const;
-const ROW_NUMBERS = 6;
+const Row = { main: 0, sub: 1, slab: 2, at: 3, length: 4, older: 5, hash: 6 } as const;
+const ROW_NUMBERS = 7;
 const ROWS_AT_FIRST = 64;
 const NONE = -1;
 
@@ -76,6 +76,11 @@ export class Layer {
     return this.#rows[number * ROW_NUMBERS + Row.sub]!;
   }
 
+  /** The hash of the version's key. */
+  hashOf(number: number): number {
+    return this.#rows[number * ROW_NUMBERS + Row.hash]! | 0;
+  }
+
   recordOf(number: number): Uint8Array {
     const rows = this.#rows;
     const row = number * ROW_NUMBERS;
@@ -92,8 +97,8 @@ export class Layer {
     return older === NONE ? undefined : older;
   }
 
-  newestAt(key: string, revision: number): Entry | undefined {
-    let number = this.#newest.get(key);
+  newestAt(key: string, hash: number, revision: number): Entry | undefined {
+    let number = this.#newest.get(key, hash);
     while (number !== undefined && this.mainOf(number) > revision) number = this.olderThan(number);
     return number === undefined ? undefined : this.entry(number);
   }
@@ -123,7 +128,7 @@ export class Layer {
     return low;
   }
 
-  add(key: string, head: Head, value: Uint8Array): void {
+  add(key: string, hash: number, head: Head, value: Uint8Array): void {
     const length = recordBytes(key.length, value.length);
     if (length > this.#slab.bytes.length - this.#slabUsed) this.#newSlab(length);
     writeRecord(this.#slab, this.#slabUsed, head, key, value, this.#salt);
@@ -135,7 +140,8 @@ export class Layer {
     rows[row + Row.slab] = this.#slabs.length - 1;
     rows[row + Row.at] = this.#slabUsed;
     rows[row + Row.length] = length;
-    rows[row + Row.older] = this.#newest.set(key, this.#size++) ?? NONE;
+    rows[row + Row.older] = this.#newest.set(key, this.#size++, hash) ?? NONE;
+    rows[row + Row.hash] = hash;
     this.#slabUsed += length;
     this.#bytes += length + key.length + VERSION_OVERHEAD_BYTES;
   }

@@ -4,6 +4,7 @@
 // The hash is no secret, so a key gets only a few tries in the table. One that finds no place there is found by its order.
 import { toBinaryString } from '@reknit/base';
 import { ItemOrder, isSameItem, itemBytes, KEY_AT, VALUE_AT } from './item-order.js';
+import { hashOfKey } from './key-hash.js';
 
 const BYTES_AT_FIRST = 1024;
 const SLOTS_AT_FIRST = 64;
@@ -24,15 +25,14 @@ export class PackedKeyMap {
   #homeless: number[] = [];
   readonly #order = new ItemOrder(() => this.#view);
 
-  get(key: string): number | undefined {
-    const item = this.#size === 0 ? NONE : this.#find(this.#writeAtEnd(key));
+  get(key: string, hash: number = hashOfKey(key)): number | undefined {
+    const item = this.#size === 0 ? NONE : this.#find(key, hash);
     return item === NONE ? undefined : this.#view.getUint32(item + VALUE_AT);
   }
 
   /** Returns the value that the key had before. */
-  set(key: string, value: number): number | undefined {
-    const hash = this.#writeAtEnd(key);
-    const item = this.#find(hash);
+  set(key: string, value: number, hash: number = hashOfKey(key)): number | undefined {
+    const item = this.#find(key, hash);
     const before = item === NONE ? undefined : this.#view.getUint32(item + VALUE_AT);
     this.#view.setUint32((item === NONE ? this.#addSearched(hash, key.length) : item) + VALUE_AT, value);
     return before;
@@ -52,8 +52,9 @@ export class PackedKeyMap {
     for (const items of this.#order.chunks()) yield items.map((item) => this.#view.getUint32(item + VALUE_AT));
   }
 
-  /** Returns the item of the searched key. */
-  #find(hash: number): number {
+  /** Returns the key's item. */
+  #find(key: string, hash: number): number {
+    this.#writeAtEnd(key);
     const slots = this.#slots;
     for (let tries = 0; tries < TRIES_MAX; tries++) {
       const slot = ((hash + tries) << 1) & (slots.length - 1);
@@ -63,8 +64,7 @@ export class PackedKeyMap {
     return this.#order.find(this.#end) ?? NONE;
   }
 
-  /** Returns the key's hash, which is FNV-1a with its high bits folded into the low ones. */
-  #writeAtEnd(key: string): number {
+  #writeAtEnd(key: string): void {
     const end = this.#end + itemBytes(key.length);
     if (end > this.#bytes.length) {
       const larger = new Uint8Array(Math.max(end, 2 * this.#bytes.length));
@@ -76,13 +76,7 @@ export class PackedKeyMap {
     const keyAt = this.#end + KEY_AT;
     this.#view.setUint32(end - 4, 0);
     this.#view.setUint32(this.#end, key.length);
-    let hash = 0x811c_9dc5 | 0;
-    for (let at = 0; at < key.length; at++) {
-      const byte = key.charCodeAt(at);
-      bytes[keyAt + at] = byte;
-      hash = Math.imul(hash ^ byte, 0x0100_0193);
-    }
-    return hash ^ (hash >>> 15);
+    for (let at = 0; at < key.length; at++) bytes[keyAt + at] = key.charCodeAt(at);
   }
 
   #addSearched(hash: number, keyBytes: number): number {

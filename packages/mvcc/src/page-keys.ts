@@ -19,7 +19,7 @@ export const TABLES: readonly string[] = [INDEX, LONG, RECORDS, LEASES, META];
 
 /** Twice this (all bytes escaped) plus terminator and revision stays below LMDB's 1978 bytes. */
 const SHORT_KEY_BYTES_MAX = 900;
-const REVISION_BYTES = 12;
+export const REVISION_BYTES = 12;
 const ID_BYTES = 8;
 const TERMINATOR_BYTES = 2;
 const TWO_32 = 0x1_0000_0000;

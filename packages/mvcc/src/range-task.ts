@@ -294,7 +294,7 @@ export class RangeJob implements Job<Outcome<RangeResult>> {
 export function readRange(readView: ReadView, request: RangeRequest, revision: number): RangeResult {
   if (request.rangeEnd.length > 0 || hasFilters(request)) return readAll(new RangeTask(readView, request, revision));
   const key = toBinaryString(request.key);
-  const head = readView.headAt(key, revision);
+  const head = request.countOnly || request.keysOnly ? readView.headAt(key, revision) : readView.headForValueAt(key, revision);
   if (head === undefined || head.deleted) return EMPTY_RANGE;
   if (request.countOnly) return { kvs: [], more: false, count: 1 };
   return { kvs: [readView.keyValue(key, head, !request.keysOnly)], more: false, count: 1 };

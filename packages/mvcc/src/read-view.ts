@@ -2,12 +2,14 @@
 // over several turns retains it. The view of the pages is closed when the last user has released it.
 import { assert, fromBinaryString, sharedCopyOf } from '@reknit/base';
 import { CorruptRecordError } from './errors.js';
+import { hashOfKey } from './key-hash.js';
 import { Entry, type Layer } from './layer.js';
 import type { LongKeys } from './long-keys.js';
 import { INDEX, indexKey, isLong, isSameKey, LONG, longIndexKey, RECORDS, recordKey, SUB_MAX } from './page-keys.js';
 import type { PagesView } from './pages.js';
 import { checkRecord, decodeIndexEntry, type Head, isRecordOf, recordValueView } from './record-codec.js';
 import type { KeyValue } from './types.js';
+import type { VersionCache } from './version-cache.js';
 
 /** A reference-counted view of the pages. */
 export class SharedView {
@@ -36,6 +38,8 @@ export interface ReadViewParts {
   /** Versions above this revision in the pages are leftovers of an unfinished flush and are ignored. */
   readonly flushedRevision: number;
   readonly longKeys: LongKeys;
+  /** All views of one generation share it. */
+  readonly newest: VersionCache;
   readonly salt: number;
 }
 
@@ -44,6 +48,7 @@ export class ReadView {
   readonly pages: SharedView;
   readonly flushedRevision: number;
   readonly longKeys: LongKeys;
+  readonly newest: VersionCache;
   readonly salt: number;
 
   constructor(parts: ReadViewParts) {
@@ -51,6 +56,7 @@ export class ReadView {
     this.pages = parts.pages;
     this.flushedRevision = parts.flushedRevision;
     this.longKeys = parts.longKeys;
+    this.newest = parts.newest;
     this.salt = parts.salt;
   }
 
@@ -68,12 +74,18 @@ export class ReadView {
   }
 
   /** The newest version of `key` at `revision`, a tombstone included. */
-  headAt(key: string, revision: number): Head | undefined {
-    for (const layer of this.layers) {
-      const entry = layer.newestAt(key, revision);
-      if (entry !== undefined) return entry;
-    }
-    return this.pagesHeadAt(key, revision);
+  headAt(key: string, revision: number, hash: number = hashOfKey(key)): Head | undefined {
+    return this.#layersHeadAt(key, hash, revision) ?? this.pagesHeadAt(key, revision);
+  }
+
+  /** Like `headAt`, for a reader that needs the value too. It asks the cache before the index. */
+  headForValueAt(key: string, revision: number): Head | undefined {
+    const hash = hashOfKey(key);
+    const known = this.#layersHeadAt(key, hash, revision) ?? this.#cachedEntryAt(key, hash, revision);
+    if (known !== undefined) return known;
+    const head = this.pagesHeadAt(key, revision);
+    if (head !== undefined && revision >= this.flushedRevision) this.newest.found(hash, head, this.flushedRevision);
+    return head;
   }
 
   pagesHeadAt(key: string, revision: number): Head | undefined {
@@ -106,6 +118,25 @@ export class ReadView {
       value: withValue ? this.value(key, head) : NO_VALUE,
       lease: head.lease,
     };
+  }
+
+  #layersHeadAt(key: string, hash: number, revision: number): Entry | undefined {
+    for (const layer of this.layers) {
+      const entry = layer.newestAt(key, hash, revision);
+      if (entry !== undefined) return entry;
+    }
+    return undefined;
+  }
+
+  /** A compaction may have removed the record, if it was a tombstone. */
+  #cachedEntryAt(key: string, hash: number, revision: number): Entry | undefined {
+    const version = this.newest.get(hash);
+    if (version === undefined || version.main > Math.min(revision, this.flushedRevision)) return undefined;
+    const { main, sub } = version;
+    const record = this.view.get(RECORDS, recordKey(main, sub));
+    if (record === undefined) return undefined;
+    checkRecord(main, sub, record, this.salt);
+    return isRecordOf(key, record) ? new Entry(main, sub, sharedCopyOf(record)) : undefined;
   }
 
   #seekShort(key: string, main: number): readonly [Uint8Array, Uint8Array] | undefined {

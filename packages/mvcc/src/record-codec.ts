@@ -3,9 +3,9 @@
 //
 //   records  flags u8, create u64, version u64, lease u64, key length u32, key, value, crc u32   (little-endian)
 //   index    flags u8, create u64, version u64, lease u64, crc u32
-import { crc32c, crc32cOf } from '@reknit/base';
+import { crc32c, crc32cOf, endsWithCrc32c, reseededCrc32c } from '@reknit/base';
 import { CorruptRecordError } from './errors.js';
-import { INDEX, isLong, LONG, mainOfIndex, RECORDS, recordKey, subOfIndex } from './page-keys.js';
+import { INDEX, isLong, LONG, mainOfIndex, RECORDS, REVISION_BYTES, recordKey, subOfIndex } from './page-keys.js';
 
 const DELETED = 1;
 const HEAD_BYTES = 25;
@@ -14,10 +14,13 @@ const CRC_BYTES = 4;
 const INDEX_VALUE_BYTES = HEAD_BYTES + CRC_BYTES;
 const TWO_32 = 0x1_0000_0000;
 
-/** The metadata of one version of a key, without its value. */
-export interface Head {
+export interface Version {
   readonly main: number;
   readonly sub: number;
+}
+
+/** The metadata of one version of a key, without its value. */
+export interface Head extends Version {
   readonly create: number;
   readonly version: number;
   readonly lease: bigint;
@@ -55,17 +58,17 @@ export function writeRecord(
 
 /** Throws CorruptRecordError unless the record is whole and belongs at this revision. */
 export function checkRecord(main: number, sub: number, record: Uint8Array, salt: number): void {
-  const end = record.length - CRC_BYTES;
-  const whole = end >= RECORD_HEADER_BYTES && readU32(record, end) === recordChecksum(main, sub, record, salt);
+  const whole = record.length >= recordBytes(0, 0) && endsWithCrc32c(record, crc32c(recordKey(main, sub), salt));
   if (!whole) throw new CorruptRecordError(RECORDS, recordKey(main, sub), 'a record with a wrong checksum');
 }
 
 /**
  * Continues a hash over records. It omits their checksums on purpose: a CRC over data followed by the data's CRC is the same for
  * all data.
+ * @param record checked with this salt, so that the hash follows from its checksum
  */
-export const hashRecord = (hash: number, main: number, sub: number, record: Uint8Array): number =>
-  recordChecksum(main, sub, record, hash);
+export const hashRecord = (hash: number, record: Uint8Array, salt: number): number =>
+  reseededCrc32c(readU32(record, record.length - CRC_BYTES), REVISION_BYTES + record.length - CRC_BYTES, salt, hash);
 
 /** Views into a checked record. */
 export const recordKeyView = (record: Uint8Array): Uint8Array =>
@@ -85,10 +88,6 @@ export function isRecordOf(key: string, record: Uint8Array): boolean {
 }
 
 export const recordDeleted = (record: Uint8Array): boolean => (record[0]! & DELETED) !== 0;
-
-/** The checksum covers everything except its own bytes. */
-const recordChecksum = (main: number, sub: number, record: Uint8Array, seed: number): number =>
-  crc32cOf(record, 0, record.length - CRC_BYTES, crc32c(recordKey(main, sub), seed));
 
 /** Index values share slabs: a buffer of its own costs more than the value. */
 const INDEX_SLAB_BYTES = 256 * INDEX_VALUE_BYTES;

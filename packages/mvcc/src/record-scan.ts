@@ -102,6 +102,7 @@ export class RecordScan {
     this.#main = entry.main;
     this.#sub = entry.sub;
     this.#record = entry.record;
+    if (this.#checksAll) checkRecord(entry.main, entry.sub, entry.record, this.#readView.salt);
     if (entry.main >= this.#compactRevision) return 'visible';
     return this.#survives(toBinaryString(recordKeyView(entry.record)), entry.deleted) ? 'visible' : 'skipped';
   }

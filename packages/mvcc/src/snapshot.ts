@@ -75,7 +75,7 @@ export class ViewSnapshot implements SnapshotSource {
     if (step !== 'visible') return;
     const { main, sub, record } = this.#scan;
     out.u8(ITEM_RECORD).u64(main).u32(sub).bytes(record);
-    this.#hash = hashRecord(this.#hash, main, sub, record);
+    this.#hash = hashRecord(this.#hash, record, this.#readView.salt);
     this.#count++;
   }
 
@@ -129,7 +129,7 @@ export class SnapshotDecoder {
     const record = from.bytesView();
     checkRecord(main, sub, record, this.#salt);
     this.#reader.record(main, sub, record);
-    this.#hash = hashRecord(this.#hash, main, sub, record);
+    this.#hash = hashRecord(this.#hash, record, this.#salt);
     this.#count++;
   }
 

@@ -4,6 +4,7 @@ import { toBinaryString } from '@reknit/base';
 import { select } from './interval.js';
 import type { KeyCounts } from './key-counts.js';
 import { KeyFilter } from './key-filter.js';
+import { hashOfKey } from './key-hash.js';
 import { KeyScan } from './key-scan.js';
 import type { Layer } from './layer.js';
 import type { LeaseTable } from './leases/lease-table.js';
@@ -69,7 +70,8 @@ export class Writer {
   put(request: PutRequest): PutResult {
     this.counts.puts++;
     const key = toBinaryString(request.key);
-    const before = this.#live(key);
+    const hash = hashOfKey(key);
+    const before = this.#live(key, hash);
     const prevKv = request.prevKv && before !== undefined ? this.readView.keyValue(key, before, true) : undefined;
     const value = request.ignoreValue && before !== undefined ? this.readView.value(key, before) : request.value;
     const head = this.#head;
@@ -78,8 +80,8 @@ export class Writer {
     head.lease = request.ignoreLease && before !== undefined ? before.lease : request.lease;
     head.deleted = false;
     this.#leases.move(key, before === undefined ? 0n : before.lease, head.lease);
-    this.#add(key, value);
-    if (before === undefined) this.#count(key, 1);
+    this.#add(key, hash, value);
+    if (before === undefined) this.#count(key, hash, 1);
     return prevKv === undefined ? NO_PREVIOUS : { prevKv };
   }
 
@@ -108,27 +110,28 @@ export class Writer {
     head.version = 0;
     head.lease = 0n;
     head.deleted = true;
-    this.#add(key, NO_BYTES);
-    this.#count(key, -1);
+    const hash = hashOfKey(key);
+    this.#add(key, hash, NO_BYTES);
+    this.#count(key, hash, -1);
   }
 
-  #count(key: string, change: 1 | -1): void {
+  #count(key: string, hash: number, change: 1 | -1): void {
     this.#keysAdded += change;
     this.#keyCounts.note(key, this.main, change);
-    if (change === 1) this.#filter.created(key);
+    if (change === 1) this.#filter.created(hash);
     else this.#filter.deleted();
   }
 
-  #add(key: string, value: Uint8Array): void {
+  #add(key: string, hash: number, value: Uint8Array): void {
     this.#head.main = this.main;
     this.#head.sub = this.#changes;
-    this.#layer.add(key, this.#head, value);
+    this.#layer.add(key, hash, this.#head, value);
     this.#changes++;
   }
 
-  #live(key: string): Head | undefined {
-    if (this.#filter.excludes(key)) return undefined;
-    const head = this.readView.headAt(key, this.main);
+  #live(key: string, hash: number): Head | undefined {
+    if (this.#filter.excludes(key, hash)) return undefined;
+    const head = this.readView.headAt(key, this.main, hash);
     if (head === undefined) this.#filter.missed(this.readView);
     return head === undefined || head.deleted ? undefined : head;
   }
@@ -137,7 +140,7 @@ export class Writer {
     const selection = select(request.key, request.rangeEnd);
     if (selection.kind === 'nothing') return [];
     if (selection.kind === 'interval') return collect(new KeyScan(this.readView, selection.interval, this.main));
-    const head = this.#live(selection.key);
+    const head = this.#live(selection.key, hashOfKey(selection.key));
     return head === undefined ? [] : [{ key: selection.key, head }];
   }
 }

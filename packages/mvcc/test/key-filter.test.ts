@@ -3,6 +3,7 @@ import { type KeySpace, memoryPagesHome, openKeySpace, type PagesHome } from '@r
 import fc from 'fast-check';
 import { expect, type MockInstance, test, vi } from 'vitest';
 import { KeyFilter } from '../src/key-filter.js';
+import { hashOfKey } from '../src/key-hash.js';
 import type { ReadView } from '../src/read-view.js';
 import { deleteOf, flush, granted, positionAt, put, putOf } from './support/requests.js';
 
@@ -89,7 +90,7 @@ test('the filter grows without losing a key, and starts again when most keys are
   const filter = new KeyFilter();
   while (!filter.excludes('absent')) filter.missed(empty);
   const keys = Array.from({ length: 120_000 }, (_, at) => `key ${at}`);
-  for (const key of keys) filter.created(key);
+  for (const key of keys) filter.created(hashOfKey(key));
   expect(keys.filter((key) => filter.excludes(key))).toEqual([]);
   expect(keys.filter((key) => !filter.excludes(`other ${key}`)).length).toBeLessThan(keys.length / 20);
   for (const _ of keys) filter.deleted();

@@ -9,6 +9,7 @@
 import { mainOfIndex, RECORDS, recordKey, subOfIndex } from '../page-keys.js';
 import type { PageWrite } from '../pages.js';
 import type { ReadView } from '../read-view.js';
+import type { Version } from '../record-codec.js';
 import { SortedWrites } from '../sorted-writes.js';
 
 /** The phases within one depth. */
@@ -16,11 +17,6 @@ const Phase = { supersededRecord: 0, supersededEntry: 1, tombstoneEntry: 2, tomb
 const PHASES = 4;
 /** This holds the removals of about 400,000 versions. The more are sorted together, the fewer pages are written. */
 const COLLECTED_BYTES_MAX = 32 * 1024 * 1024;
-
-export interface Version {
-  readonly main: number;
-  readonly sub: number;
-}
 
 /** After 'full' the removals are written before the next step. After 'given-up' they must be dropped. */
 export type ScanOutcome = 'more' | 'full' | 'ended' | 'given-up';

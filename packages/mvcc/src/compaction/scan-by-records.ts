@@ -18,9 +18,9 @@ import {
   subOfRecord,
 } from '../page-keys.js';
 import type { ReadView } from '../read-view.js';
-import { checkRecord, recordDeleted, recordKeyView } from '../record-codec.js';
+import { checkRecord, recordDeleted, recordKeyView, type Version } from '../record-codec.js';
 import { extraCost } from '../slicing.js';
-import type { RemovalScan, Removals, ScanOutcome, Version } from './removals.js';
+import type { RemovalScan, Removals, ScanOutcome } from './removals.js';
 
 /** About a millisecond of work. */
 const RECORDS_PER_STEP = 250;

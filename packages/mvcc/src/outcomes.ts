@@ -1,0 +1,7 @@
+// The usual outcomes are allocated only once.
+import type { MvccError, Outcome, PutResult } from './types.js';
+
+export const PUT_DONE: Outcome<PutResult> = { ok: true, value: { prevKv: undefined } };
+export const DONE: Outcome<undefined> = { ok: true, value: undefined };
+
+export const refuse = (error: MvccError): { readonly ok: false; readonly error: MvccError } => ({ ok: false, error });
