@@ -63,7 +63,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
                       (default: each suite's own)
   --peers-only        not Reknit itself
   --protocol A,B      which of Reknit's run, beside each other: raft, paxos, zab, or all (default raft)
-  --requests N        of each row (default 100000; one in flight: a twentieth)
+  --requests N        of each row (default 100000; one in flight: a twentieth; reads: four times, of N keys)
   --in-flight A,B     (default 1,100,1000 for puts, 100,1000 for reads)
   --rates A,B         puts due a second in the open loop (default 2000,5000,8000)
   --load idle,half    what else goes on when a leader is killed or hangs (default both)

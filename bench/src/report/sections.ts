@@ -63,7 +63,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   range: {
     title: 'How many linearizable reads are answered?',
-    how: 'Single keys are read from the leader.',
+    how: 'Single keys are read from the leader, out of 100,000. Reknit is slower beyond the half million that its cache of revisions holds.',
     unit: 'per second',
     figures: rateFigures,
     ...throughput,
@@ -100,7 +100,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   idle: {
     title: 'What does an idle cluster cost?',
-    how: "Reknit's members run under an agent that polls each four times a second.",
+    how: "Reknit's members run under an agent that polls each four times a second. They have run for three minutes; in the first one they take about 3.5 %.",
     unit: '% of one core',
     figures: idleFigures,
     render: renderIdle,

@@ -17,8 +17,8 @@ export interface IdleSettings {
 }
 
 const MEMBERS = 3;
-/** The measurement waits for just-in-time compilation and for the garbage of the start. */
-const SETTLE_SECONDS = 30;
+/** V8 takes minutes to optimise code that runs only a few times a second. */
+const SETTLE_SECONDS = 180;
 /** The kernel counts in hundredths of a second. */
 const SECONDS = 60;
 

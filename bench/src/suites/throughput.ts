@@ -28,6 +28,8 @@ export interface ThroughputSettings {
 /** The warm-up lasts until the servers' code is compiled and their buffers have grown. */
 const WARM_UP_REQUESTS = 20_000;
 const CONNECTIONS = 10;
+/** One pass over the keys would take less than a second, much of it for the generator's own start. */
+const READ_PASSES = 4;
 const SINGLE_SHARE = 20;
 const OPEN_SECONDS = 5;
 const TLS_IN_FLIGHT = 1000;
@@ -148,7 +150,7 @@ class SystemRound {
 
   #load(kind: RequestKind, pace: Pace, all: number = this.#settings.requests): Load {
     const requests = requestsAt(pace, all);
-    if (kind === 'range') return { operation: kind, kind, pace, requests, keys: all, firstKey: 0 };
+    if (kind === 'range') return { operation: kind, kind, pace, requests: READ_PASSES * requests, keys: all, firstKey: 0 };
     const firstKey = this.#nextKey;
     this.#nextKey += requests;
     return { operation: kind, kind, pace, requests, keys: requests, firstKey };
