@@ -56,6 +56,16 @@ test('the old generation is freed off the event loop, and after LMDB has let go 
   created.close();
 });
 
+test('a generation that is given up frees its space at once', async () => {
+  const home = lmdbPagesHome({ directory });
+  const [current, created] = [home.openCurrent(), home.create()];
+  await write(created, 'new');
+  created.close();
+  home.discard!();
+  expect(openFilesIn(directory).filter((name) => name.startsWith('pages-2'))).toEqual([]);
+  current.close();
+});
+
 test('a promotion leaves only the new generation, and numbers rise over restarts', async () => {
   const home = lmdbPagesHome({ directory });
   const old = home.openCurrent();

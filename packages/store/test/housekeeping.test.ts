@@ -121,6 +121,13 @@ describe('Defragment', () => {
     disk.capacityBytes += 400_000;
     const answers = [defragment(member), defragment(member)];
     for (const answer of answers) expect(cluster.settle(answer).failure).toBeUndefined();
+    // The space of the last old file may come back a little later.
+    disk.capacityBytes -= 400_000;
+    const waiting = defragment(member);
+    cluster.run(2000);
+    expect([waiting.response, waiting.failure]).toEqual([undefined, undefined]);
+    disk.capacityBytes += 400_000;
+    expect(cluster.settle(waiting).failure).toBeUndefined();
   });
 
   it.each([false, true])('makes health checks fail only with the gate (%s)', (notServingWhileDefragmenting) => {

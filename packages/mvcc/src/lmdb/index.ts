@@ -2,7 +2,18 @@
 // replaced by writing a new file, syncing it, renaming it over the old one and syncing the directory, so at every instant
 // exactly one whole generation is current. What another generation left behind is removed at the next start or creation: but
 // only once the current one is known and open, for without CURRENT any of them may be all that there is.
-import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeSync,
+} from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { crc32c, utf8Encode } from '@reknit/base';
 import { AccessError, DamagedStateError, FormatError } from '../errors.js';
@@ -10,7 +21,6 @@ import type { Pages, PagesBuilder, PagesHome } from '../pages.js';
 import { FileBuilder } from './build/file-builder.js';
 import { LmdbPages } from './lmdb-pages.js';
 import { findDamage } from './page-file.js';
-import { removeFile } from './remove-file.js';
 
 export interface LmdbPagesHomeOptions {
   /** The directory is created if necessary, and nothing else may use it. */
@@ -200,7 +210,7 @@ class Home implements PagesHome {
       const generation = GENERATION_FILE.exec(name)?.[1];
       if (generation === undefined) continue;
       this.#newest = Math.max(this.#newest, Number(generation));
-      if (Number(generation) !== this.#current) removeFile(join(this.#directory, name));
+      if (Number(generation) !== this.#current) rmSync(join(this.#directory, name), { force: true });
     }
   }
 

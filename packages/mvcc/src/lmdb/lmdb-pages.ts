@@ -233,8 +233,11 @@ export class LmdbPages implements Pages {
   #closeIfIdle(): void {
     if (this.#state !== 'closing' || this.#views > 0 || this.#unfinishedBatches > 0) return;
     this.#state = 'closed';
-    const closeGuard = (): void => this.#guard.close();
-    this.#env.close().then(closeGuard, closeGuard);
+    // A generation that is given up may have filled the disk, so its space must be free before the next flush.
+    const { staged } = this;
+    if (staged) this.#guard.close();
+    const closed = (): void => (staged ? undefined : this.#guard.closeInBackground());
+    this.#env.close().then(closed, closed);
   }
 }
 

@@ -4,7 +4,7 @@
 //
 // The guard may follow a newer transaction than the view that it protects. That is safe, because LMDB reuses no page of a newer
 // transaction while the view is open.
-import { close, fstatSync, openSync } from 'node:fs';
+import { close, closeSync, fstatSync, openSync } from 'node:fs';
 import { CorruptRecordError } from '../errors.js';
 import { META } from '../page-keys.js';
 import { DirectEntries, LeafWalk } from './leaf-walk.js';
@@ -36,6 +36,10 @@ export class PageGuard {
     this.#path = path;
     this.#file = openSync(path, 'r');
     this.#salt = salt;
+  }
+
+  get damaged(): boolean {
+    return this.#damaged;
   }
 
   /** Whether the next look-up in this table is to be checked. */
@@ -88,9 +92,14 @@ export class PageGuard {
   }
 
   /** Call this after LMDB has closed the file. If it was removed, the last close frees its space, which takes long. */
-  close(): void {
+  closeInBackground(): void {
     clearTimeout(this.#refill);
     close(this.#file, () => undefined);
+  }
+
+  close(): void {
+    clearTimeout(this.#refill);
+    closeSync(this.#file);
   }
 
   #ofHead<T>(take: (reader: PageReader) => T): T | CorruptRecordError {

@@ -12,6 +12,9 @@ import type { Scrubber } from '../health/scrubber.js';
 const COPY_SIZE_FACTOR = 1.1;
 /** A member that does not catch up within this time is defragmented as it is. */
 const CATCH_UP_WITHIN: Millis = 1000;
+/** The old file is freed in the background. For this long after a run, the next one waits for space instead of being refused. */
+const FREED_WITHIN: Millis = 10_000;
+const LOOK_AGAIN_AFTER: Millis = 250;
 
 export interface DefragmenterHost {
   readonly runtime: Runtime;
@@ -27,6 +30,7 @@ export class Defragmenter {
   /** A request that arrives during a run gets the next one, because it may follow a later compaction. */
   readonly #waiting = new Map<Group, Done[]>();
   #running: Group | undefined;
+  #freedBy: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(host: DefragmenterHost) {
     this.#host = host;
@@ -74,15 +78,17 @@ export class Defragmenter {
     else group.read({ ready: caughtUp, failed: caughtUp }, CATCH_UP_WITHIN);
   }
 
-  #run({ name, space }: Group, done: Done): void {
+  #run(group: Group, done: Done): void {
+    const { name, space } = group;
     const { runtime, diskSpace, scrubber } = this.#host;
     if (this.#host.closed()) return done(EtcdErrors.stopped);
     if (scrubber.stateDamaged) return done(EtcdErrors.damagedHere);
     const before = space.statistics();
     const needed = Math.ceil(before.inUseBytes * COPY_SIZE_FACTOR);
     const spare = diskSpace.spareBytes();
-    if (spare <= needed) return done(noRoom(needed, spare));
     const begun = runtime.clock.now();
+    if (spare <= needed && begun >= this.#freedBy) return done(noRoom(needed, spare));
+    if (spare <= needed) return void runtime.clock.after(LOOK_AGAIN_AFTER, () => this.#run(group, done));
     space.defragment((error) => {
       if (this.#host.closed()) return done(EtcdErrors.stopped);
       if (error !== undefined) {
@@ -91,6 +97,7 @@ export class Defragmenter {
         scrubber.note(error.message);
         return done(EtcdErrors.damagedHere);
       }
+      this.#freedBy = runtime.clock.now() + FREED_WITHIN;
       const sizes = { bytesBefore: before.sizeBytes, bytesAfter: space.statistics().sizeBytes };
       runtime.log.log('info', 'the state was defragmented', {
         keyspace: name,
