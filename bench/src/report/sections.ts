@@ -63,7 +63,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   range: {
     title: 'How many linearizable reads are answered?',
-    how: 'Single keys are read from the leader, out of 100,000. Reknit is slower beyond the half million that its cache of revisions holds.',
+    how: "Single keys are read from the leader, out of 100,000. Reknit's cache of revisions has half a million slots, and helps less as they fill.",
     unit: 'per second',
     figures: rateFigures,
     ...throughput,

@@ -30,6 +30,8 @@ export interface PageRange {
 
 /** A consistent view, unmoved by later writes, until it is closed. A read that meets a damaged page throws CorruptRecordError. */
 export interface PagesView {
+  /** A damaged page has been met, so earlier reads that were not checked may have missed an entry. */
+  readonly damageKnown?: boolean;
   /** The result may be reused by the next call, and may be a Buffer: copy what must last, by `new Uint8Array(bytes)`. */
   get(table: TableName, key: Uint8Array): Uint8Array | undefined;
   /** Keys and values are borrowed as in `get`. The iterator must be finished or returned before the view is closed. */

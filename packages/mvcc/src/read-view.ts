@@ -130,7 +130,7 @@ export class ReadView {
 
   /** A compaction may have removed the record, if it was a tombstone. */
   #cachedEntryAt(key: string, hash: number, revision: number): Entry | undefined {
-    const version = this.newest.get(hash);
+    const version = this.view.damageKnown === true ? undefined : this.newest.get(hash);
     if (version === undefined || version.main > Math.min(revision, this.flushedRevision)) return undefined;
     const { main, sub } = version;
     const record = this.view.get(RECORDS, recordKey(main, sub));

@@ -60,9 +60,10 @@ test('a key reads as its range does, at any revision and whatever is flushed, co
   fc.assert(property, { numRuns: 200 });
 });
 
-test('a key that was flushed or read before is read without the index', () => {
+test('a key that was flushed or read before is read without the index, until damage is known', () => {
   const home = crashingHome();
   let seeks = 0;
+  let damageKnown = false;
   const counting: PagesHome = {
     ...home,
     openCurrent: () => {
@@ -75,7 +76,7 @@ test('a key that was flushed or read before is read without the index', () => {
           seeks++;
           return first(...given);
         };
-        return opened;
+        return Object.defineProperty(opened, 'damageKnown', { get: () => damageKnown });
       };
       return pages;
     },
@@ -91,6 +92,8 @@ test('a key that was flushed or read before is read without the index', () => {
   expect(seeksOfGet(writer)).toBe(0);
   const restarted = open(counting);
   expect([seeksOfGet(restarted), seeksOfGet(restarted)]).toEqual([1, 0]);
+  damageKnown = true;
+  expect(seeksOfGet(restarted)).toBe(1);
 });
 
 test('an installed snapshot replaces what was cached', () => {

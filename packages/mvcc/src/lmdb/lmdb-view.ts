@@ -50,6 +50,10 @@ export class LmdbView implements PagesView {
     this.#closed = closed;
   }
 
+  get damageKnown(): boolean {
+    return this.#guard.damaged;
+  }
+
   get(name: string, key: Uint8Array): Uint8Array | undefined {
     this.#checkLookUp(name, key);
     return this.#valueOf(name, key);
