@@ -232,7 +232,7 @@ class PagedKeySpace implements KeySpace {
     return this.#compacted.revision >= this.#compactRevision;
   }
 
-  compactionJob(): Job<true> | undefined {
+  compactionJob(mayTakeTime?: () => boolean): Job<true> | undefined {
     const { revision: from, job } = this.#compacted;
     const to = this.#stored.compactRevision;
     if (to <= from || job === 'running') return undefined;
@@ -247,8 +247,7 @@ class PagedKeySpace implements KeySpace {
       flushBytes: flushBytesFor(this.#keys),
       readView: () => this.#readView,
       isCurrent: () => pages === this.#pages,
-      // It hurries once the next compaction waits for it.
-      write: (batch, done) => pages.write(batch, done, () => this.#compactRevision === to),
+      write: (batch, done) => pages.write(batch, done, () => this.#compactRevision === to && mayTakeTime?.() === true),
       advanced: () => this.#refresh(pages),
       finished: () => this.#compactionEnded(pages, to, 'none'),
       cancelled: () => this.#compactionEnded(pages, from, 'interrupted'),

@@ -291,8 +291,11 @@ export interface KeySpace {
   compact(revision: number): Outcome<undefined>;
   /** Jumps to a revision that has not been reached yet; all up to it count as issued and as compacted. Call it within an entry. */
   leap(revision: number): void;
-  /** Returns undefined if nothing is left to remove. No read can see the job's removals. */
-  compactionJob(): Job<true> | undefined;
+  /**
+   * Returns undefined if nothing is left to remove. No read can see the job's removals.
+   * @param mayTakeTime while it returns true, and no later compaction waits, the job leaves the disk mostly to others
+   */
+  compactionJob(mayTakeTime?: () => boolean): Job<true> | undefined;
   /** Whether all compacted data has been removed. Removal begins once a compaction is flushed. */
   readonly compactionFinished: boolean;
   /**

@@ -16,6 +16,8 @@ const FLUSH_INTERVAL_SPREAD: Millis = 4000;
  * for the disk does not spin.
  */
 const COMPACT_PAUSE: Millis = 1;
+/** Large syncs of a compaction delay those of the log. So it writes at full speed only once nothing was applied for this long. */
+const QUIET_AFTER: Millis = 1000;
 
 export interface MaintenanceOptions {
   /** The base moves after this many applied entries (etcd's --snapshot-count). */
@@ -66,6 +68,8 @@ export class StorageMaintenance {
   #inUseBeforeFlush = 0;
   #compaction: Job<true> | undefined;
   #compacted: CompactionWaiter[] = [];
+  /** The applied index at the last tick, and when it had last changed. */
+  #lastApplied = { index: 0, at: Number.NEGATIVE_INFINITY };
   #closed = false;
 
   constructor(space: KeySpace, clock: Clock, options: MaintenanceOptions, callbacks: MaintenanceCallbacks) {
@@ -82,8 +86,9 @@ export class StorageMaintenance {
   }
 
   tick(now: Millis): void {
-    if (this.#closed || this.#flushing || this.#space.midEntry) return;
     const { applied, flushed } = this.#space;
+    if (applied.index !== this.#lastApplied.index) this.#lastApplied = { index: applied.index, at: now };
+    if (this.#closed || this.#flushing || this.#space.midEntry) return;
     if (this.#callbacks.base() < flushed.index && this.#callbacks.logCrowded()) this.#moveBase(flushed.index);
     if (applied.index === flushed.index) return;
     if (applied.index > this.#callbacks.durableIndex()) return;
@@ -158,7 +163,7 @@ export class StorageMaintenance {
 
   #continueCompaction(): void {
     if (this.#closed || this.#compaction !== undefined) return;
-    this.#compaction = this.#space.compactionJob();
+    this.#compaction = this.#space.compactionJob(() => this.#clock.now() - this.#lastApplied.at < QUIET_AFTER);
     if (this.#compaction !== undefined) return this.#compactStep(this.#compaction);
     if (!this.#space.compactionFinished) return;
     for (const waiter of this.#takeWaiters()) waiter.done();
