@@ -35,6 +35,7 @@ interface Trial {
 const QUOTA = `--quota-backend-bytes=${64 * 1024 ** 3}`;
 /** Every member has flushed what it was given after this time. */
 const SETTLE_MS = 8000;
+const EXIT_NOTICED_WITHIN_MS = 1000;
 /** After this many puts, both systems have dropped the log that a stopped member needs. */
 const PUTS_BEHIND = 20_000;
 /** A member has this long to catch up, and more for much data. */
@@ -90,13 +91,24 @@ async function measurePart(settings: ScaleSettings, system: System, round: numbe
     await PARTS[part]({ cluster, calls, keys: settings.keys, note });
     return { ...sample, fault: undefined };
   } catch (error) {
-    const fault = error instanceof Error ? error.message : String(error);
+    const fault = `${error instanceof Error ? error.message : String(error)}${await endedMembers(cluster)}`;
     say(`${part}: ${fault}`);
     return { ...sample, fault };
   } finally {
     calls.close();
     await cluster.stop();
   }
+}
+
+/** The directory is removed afterwards, so the last words of a member that has ended belong in the report. */
+async function endedMembers(cluster: Cluster): Promise<string> {
+  await sleep(EXIT_NOTICED_WITHIN_MS);
+  return cluster.members
+    .flatMap((member) => {
+      const how = member.child === undefined ? 'earlier' : (member.child.exitCode ?? member.child.signalCode);
+      return how === null ? [] : [`\n${member.place.name} ended (${how}): ${cluster.lastWords(member)}`];
+    })
+    .join('');
 }
 
 async function costOf(cluster: Cluster, work: () => Promise<unknown>): Promise<{ seconds: number; cpu: number }> {
