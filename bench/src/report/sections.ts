@@ -100,7 +100,7 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
   },
   idle: {
     title: 'What does an idle cluster cost?',
-    how: "Reknit's members run under an agent that polls each four times a second. They have run for three minutes; in the first one they take about 3.5 %.",
+    how: "Reknit's members run under an agent that polls each four times a second. The figures are from the first 90 s, in which V8 still compiles.",
     unit: '% of one core',
     figures: idleFigures,
     render: renderIdle,

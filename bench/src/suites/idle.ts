@@ -17,8 +17,8 @@ export interface IdleSettings {
 }
 
 const MEMBERS = 3;
-/** V8 takes minutes to optimise code that runs only a few times a second. */
-const SETTLE_SECONDS = 180;
+/** The measurement waits for the garbage of the start. V8 goes on compiling for minutes. */
+const SETTLE_SECONDS = 30;
 /** The kernel counts in hundredths of a second. */
 const SECONDS = 60;
 

@@ -4,7 +4,6 @@ import { printable, printableJson } from '@reknit/base';
 import type { Logger } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { takeSystemd } from '../systemd.js';
-import { optimiseSooner } from '../tune-v8.js';
 import { parseAgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { runAgent } from './run-agent.js';
@@ -38,7 +37,6 @@ export async function runAgentCommand(configFile: string, { json = false }: Agen
     const ready = { kind: 'ready', nodes, components, pid: process.pid };
     const what = `${config.nodes.length} nodes, ${config.components?.length ?? 0} components`;
     console.log(json ? printableJson(ready) : `agent ready: ${what}, pid ${process.pid}`);
-    optimiseSooner();
     await agent.ended;
     return 0;
   } catch (error) {

@@ -1,5 +1,5 @@
 // The life of a member process, from its settings to its exit: check, open, listen, announce, stop.
-
+import { setFlagsFromString } from 'node:v8';
 import type { GrpcServer } from '@reknit/grpc';
 import type { Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -20,7 +20,6 @@ import { finishRestore } from '../restore/replace-directory.js';
 import { takeSystemd } from '../systemd.js';
 import { openMemberTls } from '../tls/member-tls.js';
 import { announceHttps, dialBothWays, hasPlainPeerUrl } from '../tls/move-to-tls.js';
-import { optimiseSooner, tuneHeap } from '../tune-v8.js';
 import { announceReady } from './announce-ready.js';
 import { chooseBootstrap } from './bootstrap.js';
 import { checkDirectory } from './check-directory.js';
@@ -109,7 +108,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
       receiveBytesMax: receiveBytesMax(options),
     });
     metrics.collectFrom(member, server);
-    listen(member, server, settings).then(optimiseSooner, fail);
+    listen(member, server, settings).catch(fail);
 
     const outcome = await Promise.race([failed, signalled]);
     if (outcome instanceof StartError) throw outcome;
@@ -146,3 +145,11 @@ async function listen(member: StoreMember, server: GrpcServer, { listeners }: Me
 
 const completion = (start: (done: (error: StartError | undefined) => void) => void): Promise<void> =>
   new Promise((resolve, reject) => start((error) => (error === undefined ? resolve() : reject(error))));
+
+/** V8's defaults favour throughput, but a member needs short pauses for its heartbeats. Call this before much is allocated. */
+function tuneHeap(): void {
+  // On busy processors the event loop would wait tens of milliseconds for helper threads, where it needs a few on its own.
+  setFlagsFromString('--no-parallel-scavenge');
+  // Answers under construction count as growth. With the default, every nine megabytes of them caused a full collection.
+  setFlagsFromString('--heap-growing-percent=300');
+}
