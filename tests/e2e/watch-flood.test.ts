@@ -44,6 +44,7 @@ class Watch {
 
   async until(condition: () => boolean): Promise<this> {
     while (!condition()) {
+      if (this.error !== undefined) throw this.error;
       await new Promise<void>((resolve) => {
         this.#changed = resolve;
       });

@@ -125,10 +125,10 @@ export class FramedStream implements CallWire, HttpOutput {
     return this.#hasRoom();
   }
 
-  /** Plans a flush. If it returns false, the receiver's `drained` is called later. */
+  /** Plans a flush. Once it has returned false, it does so until the receiver's `drained` is called. */
   #hasRoom(): boolean {
     const { scheduler } = this.#connection;
-    this.#toldToWait = this.#queuedBytes > QUEUED_BYTES_MAX || scheduler.socket === 'full';
+    this.#toldToWait ||= this.#queuedBytes > QUEUED_BYTES_MAX || scheduler.socket === 'full';
     if (this.#toldToWait && this.#queuedBytes === 0) scheduler.awaitDrain(this);
     this.#connection.flushSoon();
     return !this.#toldToWait;
