@@ -34,13 +34,14 @@ function unpack(commit: string, home: string): void {
   renameSync(unfinished, home);
 }
 
-/** Its own packages are its own; all others are the ones installed here. */
+/** Its own packages are its own. All others are the ones installed here, where its version of lmdb has another name. */
 function linkDependencies(home: string): void {
   const installed = join(ROOT, 'node_modules');
   const modules = join(home, 'node_modules');
   mkdirSync(join(modules, '@reknit'), { recursive: true });
   for (const name of readdirSync(installed))
-    if (name !== '@reknit' && name !== 'reknit' && name !== '.bin') symlinkSync(join(installed, name), join(modules, name));
+    if (!['@reknit', 'reknit', '.bin', 'lmdb'].includes(name)) symlinkSync(join(installed, name), join(modules, name));
+  symlinkSync(join(installed, 'lmdb-3'), join(modules, 'lmdb'));
   for (const name of readdirSync(join(home, 'packages')))
     if (name !== 'cli') symlinkSync(join('../../packages', name), join(modules, '@reknit', name));
   symlinkSync('../packages/cli', join(modules, 'reknit'));

@@ -21,6 +21,8 @@ const READY_POLL_MS = 5;
 const STOP_GRACE_MS = 10_000;
 /** A member that lags by at most this many entries counts as caught up while writes continue. */
 const LAG_MAX = 64n;
+/** This many lines hold the message and the stack of an uncaught error. */
+const LAST_LINES = 30;
 
 export interface MemberProcess {
   readonly place: MemberPlace;
@@ -173,7 +175,7 @@ export class Cluster {
     return readFileSync(join(this.#directory, `${place.name}.log`), 'utf8')
       .trimEnd()
       .split('\n')
-      .slice(-3)
+      .slice(-LAST_LINES)
       .join('\n');
   }
 

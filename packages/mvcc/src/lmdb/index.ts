@@ -19,6 +19,7 @@ import { crc32c, utf8Encode } from '@reknit/base';
 import { AccessError, DamagedStateError, FormatError } from '../errors.js';
 import type { Pages, PagesBuilder, PagesHome } from '../pages.js';
 import { FileBuilder } from './build/file-builder.js';
+import { convertFreeList } from './free-list-conversion.js';
 import { LmdbPages } from './lmdb-pages.js';
 import { findDamage } from './page-file.js';
 
@@ -133,11 +134,16 @@ class Home implements PagesHome {
     this.#current = current ?? this.#begin();
     this.#newest = Math.max(this.#newest, this.#current);
     const path = this.#pathOf(this.#current);
-    const damage = existsSync(path) ? findDamage(path, this.#salt) : undefined;
-    if (damage !== undefined) throw new DamagedStateError(`${path} is damaged: ${damage}`);
+    if (existsSync(path)) this.#prepare(path);
     const pages = this.#open(this.#current);
     this.#removeOthers();
     return pages;
+  }
+
+  #prepare(path: string): void {
+    const damage = findDamage(path, this.#salt);
+    if (damage !== undefined) throw new DamagedStateError(`${path} is damaged: ${damage}`);
+    convertFreeList(path, this.#salt);
   }
 
   #lost(current: number | undefined, found: readonly string[]): FormatError {

@@ -149,12 +149,16 @@ export function unreadableView(damage: Error): PagesView {
 /** @returns how many more entries are checked now */
 const nextLeaf = (leaves: Iterator<number, undefined>): number => leaves.next().value ?? Number.POSITIVE_INFINITY;
 
+const ENDED = { done: true, value: undefined } as const;
+
 class EntryIterator implements IterableIterator<Entry> {
   readonly #entries: Iterator<LmdbEntry>;
   readonly #leaves: Iterator<number, undefined>;
   /** The number of entries in checked pages. It is undefined while the range is too short to be checked. */
   #checked: number | undefined;
   #given = 0;
+  /** lmdb must not be called after the end. It would close the cursor and release the transaction a second time. */
+  #ended = false;
 
   constructor(entries: Iterator<LmdbEntry>, leaves: Iterator<number, undefined>, checked: number | undefined) {
     this.#leaves = leaves;
@@ -163,10 +167,11 @@ class EntryIterator implements IterableIterator<Entry> {
   }
 
   next(): IteratorResult<Entry, undefined> {
+    if (this.#ended) return ENDED;
     if (++this.#given > (this.#checked ?? SCAN_ENTRIES)) this.#checkAhead();
     const next = this.#entries.next();
-    if (next.done === true) return { done: true, value: undefined };
-    return { done: false, value: [next.value.key, next.value.value] };
+    this.#ended = next.done === true;
+    return this.#ended ? ENDED : { done: false, value: [next.value.key, next.value.value] };
   }
 
   #checkAhead(): void {
@@ -181,8 +186,9 @@ class EntryIterator implements IterableIterator<Entry> {
   }
 
   return(): IteratorResult<Entry, undefined> {
-    this.#entries.return?.();
-    return { done: true, value: undefined };
+    if (!this.#ended) this.#entries.return?.();
+    this.#ended = true;
+    return ENDED;
   }
 
   [Symbol.iterator](): IterableIterator<Entry> {

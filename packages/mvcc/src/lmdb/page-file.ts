@@ -39,6 +39,16 @@ export function findDamage(path: string, salt: number): string | undefined {
   }
 }
 
+export interface FreeList {
+  /** Holds 1 for each page that is free or belongs to the list itself. */
+  readonly marks: Uint8Array;
+  /** Each row holds only falling page numbers, which is all that LMDB itself can read. */
+  readonly isPlain: boolean;
+}
+
+/** The file must be sound. */
+export const readFreeList = (reader: PageReader, size: number): FreeList => new PageFile(reader, size).freeList();
+
 /** Pages behind the end of the file that nothing names hold no data. Many of them mean that the number of the last page is wrong. */
 const UNACCOUNTED_PAGES_MAX = 16_384;
 
@@ -53,6 +63,7 @@ class PageFile {
   /** Holds 1 for each page number that belongs to a tree or to the list of free pages. */
   readonly #taken: Uint8Array;
   readonly #freeRuns: { readonly first: number; readonly length: number }[] = [];
+  #isPlain = true;
 
   constructor(reader: PageReader, size: number) {
     this.#reader = reader;
@@ -76,6 +87,14 @@ class PageFile {
     }
     if (pages - accounted > UNACCOUNTED_PAGES_MAX)
       throw new PageDamage(`its last page is ${pages - 1}, so it had ${pages * pageBytes} bytes; ${this.#size} are left`);
+  }
+
+  freeList(): FreeList {
+    this.#checkTree(this.#reader.free);
+    const marks = new Uint8Array(this.#reader.pages);
+    marks.set(this.#taken.subarray(0, marks.length));
+    for (const { first, length } of this.#freeRuns) marks.fill(1, first, first + length);
+    return { marks, isPlain: this.#isPlain };
   }
 
   #checkTree(tree: Tree): void {
@@ -104,8 +123,20 @@ class PageFile {
       const long = this.#reader.longValueOf(page, node);
       if (long !== undefined) this.#take(long.first, long.count, tree);
       found.overflowPages += long?.count ?? 0;
-      if (tree === this.#reader.free) for (const run of freeRuns(this.#reader.dataOf(page, node))) this.#freeRuns.push(run);
+      if (tree === this.#reader.free) this.#visitFreeRow(this.#reader.dataOf(page, node));
     }
+  }
+
+  #visitFreeRow(row: Buffer): void {
+    let previous = Number.POSITIVE_INFINITY;
+    let count = 0;
+    for (const run of freeRuns(row)) {
+      this.#freeRuns.push(run);
+      this.#isPlain &&= run.first < previous;
+      previous = run.first;
+      count++;
+    }
+    this.#isPlain &&= count === readU64(row, 0);
   }
 
   /** No page may be used twice. */
@@ -127,8 +158,8 @@ const WORDS: Readonly<Record<keyof Counts, string>> = {
 };
 
 /**
- * A record holds a count and then page numbers. A negative number is the length of a run that starts at the next one; 0 is
- * skipped.
+ * A row holds a count and then page numbers. In a row of lmdb 3, a negative number is the length of a run that starts at the next
+ * one, and 0 is skipped.
  */
 function* freeRuns(list: Buffer): Generator<{ readonly first: number; readonly length: number }> {
   const count = list.length < 8 ? Number.POSITIVE_INFINITY : readU64(list, 0);

@@ -53,9 +53,9 @@ export class PageReader {
   readonly pages: number;
   readonly free: Tree;
   readonly main: Tree;
+  readonly transaction: number;
   readonly #file: number;
   readonly #salt: number;
-  readonly #transaction: number;
 
   /** @param salt the salt of the index checksums */
   constructor(file: number, salt: number) {
@@ -70,8 +70,8 @@ export class PageReader {
       throw new PageDamage('its first two pages do not agree on the size of a page');
     // The two meta pages are written alternately, and LMDB selects one by the parity of the transaction's number.
     const newest = readU64(second, 152) > readU64(first, 152) ? second : first;
-    this.#transaction = readU64(newest, 152);
-    if (!Number.isSafeInteger(this.#transaction) || this.#transaction % 2 !== readU64(newest, 0))
+    this.transaction = readU64(newest, 152);
+    if (!Number.isSafeInteger(this.transaction) || this.transaction % 2 !== readU64(newest, 0))
       throw new PageDamage('the number of its last transaction is wrong');
     this.pages = readU64(newest, 144) + 1;
     this.free = readTree(newest, 48, 'the list of free pages');
@@ -185,7 +185,7 @@ export class PageReader {
       exists && (ahead?.read(into, position) ?? readSync(this.#file, into, 0, into.length, position) === into.length);
     if (!isRead) throw new PageDamage(`page ${number} is in use and is not in the file`);
     // LMDB would treat a page of a later transaction as its own and write to it.
-    if (readU64(into, 0) !== number || readU64(into, 8) > this.#transaction)
+    if (readU64(into, 0) !== number || readU64(into, 8) > this.transaction)
       throw new PageDamage(`page ${number} is not what was written there`);
   }
 }

@@ -47,21 +47,26 @@ export function endFile(output: FileOutput, tables: ReadonlyMap<string, WrittenT
   return head;
 }
 
-/**
- * Lists one blank page as free. lmdb aborts the process if a transaction frees some hundred pages while this list is empty, which
- * it never is in a file of its own. A row is a transaction u64, and then a count and page numbers, each u64.
- */
+/** Lists one blank page as free. An older Reknit may open the file, and its lmdb 3 can abort the process if this list is empty. */
 function writeFreeList(output: FileOutput): WrittenTree {
-  const row = new Uint8Array(24);
-  for (const [at, number] of [TRANSACTION, 1, output.length / PAGE_BYTES].entries())
-    writeU64(new DataView(row.buffer), 8 * at, number);
+  const row = freeRow(TRANSACTION, [output.length / PAGE_BYTES]);
   output.add(new Uint8Array(PAGE_BYTES));
   const list = new TreeWriter(output);
-  list.add(row.subarray(0, 8), row.subarray(8));
+  list.add(...row);
   return list.finish();
 }
 
-function encodeTree({ depth, branchPages, leafPages, overflowPages, entries, root }: WrittenTree): Uint8Array {
+/** The key is a transaction u64. The value is a count and then falling page numbers, each u64. */
+export function freeRow(transaction: number, pages: ArrayLike<number>): readonly [key: Uint8Array, value: Uint8Array] {
+  const row = new Uint8Array(8 * (2 + pages.length));
+  const view = new DataView(row.buffer);
+  writeU64(view, 0, transaction);
+  writeU64(view, 8, pages.length);
+  for (let at = 0; at < pages.length; at++) writeU64(view, 16 + 8 * at, pages[at]!);
+  return [row.subarray(0, 8), row.subarray(8)];
+}
+
+export function encodeTree({ depth, branchPages, leafPages, overflowPages, entries, root }: WrittenTree): Uint8Array {
   const view = new DataView(new ArrayBuffer(TREE_BYTES));
   view.setUint16(6, depth, true);
   for (const [at, count] of [branchPages, leafPages, overflowPages, entries].entries()) writeU64(view, 8 + 8 * at, count);

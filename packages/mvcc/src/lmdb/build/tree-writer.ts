@@ -14,21 +14,23 @@ import {
   OVERFLOW_PLACE_BYTES,
   type Tree,
 } from '../page-layout.js';
-import type { FileOutput } from './file-output.js';
 
 export const PAGE_BYTES = 4096;
 /** All pages carry this number. LMDB treats them as committed, because its own transactions have higher ones. */
 export const TRANSACTION = 1;
 
-const ROOM = PAGE_BYTES - HEADER_BYTES;
 const OFFSET_BYTES = 2;
-/** LMDB needs room for two nodes in a page. It keeps a larger value in pages of its own. */
-const NODE_BYTES_MAX = ROOM / 2 - OFFSET_BYTES;
 const KEY_BYTES_MAX = 1978;
 const TWO_32 = 0x1_0000_0000;
-const ZEROS = new Uint8Array(PAGE_BYTES);
 
 export type WrittenTree = Omit<Tree, 'name' | 'flags'>;
+
+/** The end of a file. */
+export interface PageOutput {
+  readonly length: number;
+  /** Copies the bytes. */
+  add(bytes: Uint8Array): void;
+}
 
 interface Child {
   readonly firstKey: Uint8Array;
@@ -42,22 +44,29 @@ interface Level {
 }
 
 export class TreeWriter {
-  readonly #output: FileOutput;
-  readonly #leaf = new OpenPage();
-  readonly #branch = new OpenPage();
+  readonly #output: PageOutput;
+  readonly #pageBytes: number;
+  readonly #zeros: Uint8Array;
+  readonly #leaf: OpenPage;
+  readonly #branch: OpenPage;
   readonly #levels: Level[] = [];
   readonly #counts = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
 
   /** @param output may be shared with other trees */
-  constructor(output: FileOutput) {
+  constructor(output: PageOutput, pageBytes: number = PAGE_BYTES) {
     this.#output = output;
+    this.#pageBytes = pageBytes;
+    this.#zeros = new Uint8Array(pageBytes);
+    this.#leaf = new OpenPage(pageBytes);
+    this.#branch = new OpenPage(pageBytes);
   }
 
   /** Copies the row. Throws unless its key is above all earlier ones. */
   add(key: Uint8Array, value: Uint8Array, flags: number = 0): void {
     if (key.length === 0 || key.length > KEY_BYTES_MAX) throw new Error(`a key of ${key.length} bytes cannot be stored`);
     if (this.#counts.entries > 0 && !this.#leaf.endsBelow(key)) throw new Error('the rows of a table are out of order');
-    const isLong = NODE_BYTES + key.length + value.length > NODE_BYTES_MAX;
+    // LMDB needs room for two nodes in a page. It keeps a larger value in pages of its own.
+    const isLong = NODE_BYTES + key.length + value.length > this.#leaf.room / 2 - OFFSET_BYTES;
     const data = isLong ? this.#writeLongValue(value) : value;
     if (!this.#leaf.hasRoomFor(key.length + data.length)) this.#writeLeaf();
     this.#leaf.add(value.length, isLong ? NODE_OVERFLOW : flags, key, data);
@@ -84,7 +93,7 @@ export class TreeWriter {
     this.#levels[height] ??= { children: [], bytes: 0 };
     const level = this.#levels[height];
     const bytes = roomFor(level.children.length === 0 ? 0 : child.firstKey.length);
-    if (level.bytes + bytes > ROOM) {
+    if (level.bytes + bytes > this.#branch.room) {
       const kept = level.children.splice(-1);
       this.#writeBranch(level.children, height);
       level.children = kept;
@@ -104,17 +113,18 @@ export class TreeWriter {
 
   /** Returns what the node holds instead of the value. */
   #writeLongValue(value: Uint8Array): Uint8Array {
-    const pages = Math.ceil((HEADER_BYTES + value.length) / PAGE_BYTES);
+    const pageBytes = this.#pageBytes;
+    const pages = Math.ceil((HEADER_BYTES + value.length) / pageBytes);
     // The reference begins as the first page does.
     const bytes = new Uint8Array(HEADER_BYTES + OVERFLOW_PLACE_BYTES);
     const view = new DataView(bytes.buffer);
-    for (const at of [0, HEADER_BYTES]) writePlace(view, at, this.#output);
+    for (const at of [0, HEADER_BYTES]) writePlace(view, at, this.#output.length / pageBytes);
     view.setUint16(18, OVERFLOW, true);
     view.setUint32(20, pages, true);
     writeU64(view, HEADER_BYTES + 16, pages);
     this.#output.add(bytes.subarray(0, HEADER_BYTES));
     this.#output.add(value);
-    this.#output.add(ZEROS.subarray(0, pages * PAGE_BYTES - HEADER_BYTES - value.length));
+    this.#output.add(this.#zeros.subarray(0, pages * pageBytes - HEADER_BYTES - value.length));
     this.#counts.overflowPages += pages;
     return bytes.subarray(HEADER_BYTES);
   }
@@ -122,10 +132,18 @@ export class TreeWriter {
 
 /** Offsets grow from the header upwards and nodes from the end downwards. Both count from the end of the header. */
 class OpenPage {
-  readonly #bytes = new Uint8Array(PAGE_BYTES);
-  readonly #view = new DataView(this.#bytes.buffer);
+  readonly room: number;
+  readonly #bytes: Uint8Array;
+  readonly #view: DataView;
   #lower = 0;
-  #upper = ROOM;
+  #upper: number;
+
+  constructor(pageBytes: number) {
+    this.room = pageBytes - HEADER_BYTES;
+    this.#bytes = new Uint8Array(pageBytes);
+    this.#view = new DataView(this.#bytes.buffer);
+    this.#upper = this.room;
+  }
 
   hasRoomFor(bytes: number): boolean {
     return roomFor(bytes) <= this.#upper - this.#lower;
@@ -161,14 +179,15 @@ class OpenPage {
   }
 
   /** Empties the page and returns its number. */
-  writeTo(output: FileOutput, kind: number): number {
-    const number = writePlace(this.#view, 0, output);
+  writeTo(output: PageOutput, kind: number): number {
+    const number = output.length / this.#bytes.length;
+    writePlace(this.#view, 0, number);
     this.#view.setUint16(18, kind, true);
     this.#view.setUint16(20, this.#lower, true);
     this.#view.setUint16(22, this.#upper, true);
     output.add(this.#bytes.fill(0, HEADER_BYTES + this.#lower, HEADER_BYTES + this.#upper));
     this.#lower = 0;
-    this.#upper = ROOM;
+    this.#upper = this.room;
     return number;
   }
 }
@@ -176,12 +195,9 @@ class OpenPage {
 /** Nodes begin at even offsets. */
 const roomFor = (keyAndData: number): number => OFFSET_BYTES + NODE_BYTES + keyAndData + (keyAndData & 1);
 
-/** Writes the number of the output's next page, which it also returns, and the transaction. */
-function writePlace(view: DataView, at: number, output: FileOutput): number {
-  const number = output.length / PAGE_BYTES;
-  writeU64(view, at, number);
+function writePlace(view: DataView, at: number, page: number): void {
+  writeU64(view, at, page);
   writeU64(view, at + 8, TRANSACTION);
-  return number;
 }
 
 export function writeU64(view: DataView, at: number, value: number): void {
