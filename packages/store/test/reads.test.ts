@@ -59,6 +59,21 @@ describe('reads that wait for a barrier', () => {
     expect(answers).toEqual(['a']);
   });
 
+  it.each([700, 1500, 3000])('are served when every answer takes %i ms', (delay) => {
+    const { reads, tokens, answers, submit } = setUp();
+    const askedAt: number[] = [];
+    submit('a', 10_000);
+    for (let now = 0; now < 10_000; now += 100) {
+      for (const [number, token] of tokens.entries())
+        if (now === askedAt[number]! + delay) reads.onOutcome({ token, ok: true, index: at(1) });
+      reads.release(at(1));
+      reads.expire(now);
+      reads.dispatch(now, true);
+      askedAt[tokens.length - 1] ??= now;
+    }
+    expect(answers).toEqual(['a']);
+  });
+
   it('time out wherever they are: unasked, unanswered, or ahead of the state machine', () => {
     const { reads, tokens, answers, submit } = setUp();
     submit('confirmed', 100);

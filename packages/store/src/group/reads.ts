@@ -7,6 +7,7 @@ import type { Index, ReadOutcome, Schedulable } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
 import { soonIf } from '../member-clock.js';
+import { backOff, FIRST_RETRY_AFTER, isOverdue, type Retried } from './retry-time.js';
 
 export interface ReadWaiter {
   /** Everything acknowledged before the read was submitted is applied. */
@@ -14,13 +15,10 @@ export interface ReadWaiter {
   failed(failure: Failure): void;
 }
 
-/** An unanswered barrier is requested again after this time (etcd's readIndexRetryTime), because its message may be lost. */
-const RETRY_AFTER: Millis = 500;
-
 /** With more waiting reads in one group, clients are told to slow down. */
 export const READS_WAITING_MAX: number = 1 << 17;
 
-interface PendingRead {
+interface PendingRead extends Retried {
   readonly waiter: ReadWaiter;
   readonly deadline: Millis;
 }
@@ -63,7 +61,7 @@ export class Reads implements Schedulable {
   submit(deadline: Millis, waiter: ReadWaiter): void {
     if (this.#count >= READS_WAITING_MAX) return waiter.failed(EtcdErrors.tooManyRequests);
     this.#count++;
-    this.#waiting.push({ waiter, deadline });
+    this.#waiting.push({ waiter, deadline, retryAfter: FIRST_RETRY_AFTER });
   }
 
   /** This is called once a turn. Without a leader no barrier is requested, because it would fail. */
@@ -99,8 +97,10 @@ export class Reads implements Schedulable {
   expire(now: Millis): void {
     for (const barrier of this.#barriers.values()) {
       barrier.reads = this.#dropExpired(barrier.reads, now);
-      if (barrier.reads.length > 0 && now - barrier.askedAt < RETRY_AFTER) continue;
-      if (now - barrier.askedAt >= RETRY_AFTER) this.counts.slow++;
+      const overdue = isOverdue(barrier.reads, now - barrier.askedAt);
+      if (barrier.reads.length > 0 && !overdue) continue;
+      if (overdue) this.counts.slow++;
+      backOff(barrier.reads);
       this.#barriers.delete(barrier.token);
       this.#waiting = this.#waiting.concat(barrier.reads);
     }

@@ -32,6 +32,20 @@ function setUp() {
 }
 
 describe('questions about leases', () => {
+  it.each([700, 1500, 3000])('are answered when every answer takes %i ms', (delay) => {
+    const { questions, asked, answers, submit } = setUp();
+    const askedAt: number[] = [];
+    submit(1n, 10_000);
+    for (let now = 0; now < 10_000; now += 100) {
+      for (const [at, { batch }] of asked.entries()) if (now === askedAt[at]! + delay) questions.onAnswers(A, batch, [10]);
+      questions.expire(now, EtcdErrors.timeout);
+      questions.tick();
+      questions.dispatch(A, now);
+      askedAt[asked.length - 1] ??= now;
+    }
+    expect(answers).toEqual(['1: 10']);
+  });
+
   it('of one turn go together, and each gets its own answer', () => {
     const { questions, asked, answers, submit } = setUp();
     submit(1n);

@@ -6,13 +6,12 @@ import type { NodeId, Schedulable } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../../errors.js';
 import { soonIf } from '../../member-clock.js';
+import { backOff, FIRST_RETRY_AFTER, isOverdue, type Retried } from '../retry-time.js';
 
 /** With more open questions in one group, clients are told to slow down. */
 export const QUESTIONS_MAX: number = 1 << 17;
 /** More questions in one turn would block the event loop for milliseconds. */
 const TURN_MAX = 4096;
-/** A question is repeated after this time, because it or its answer may be lost. */
-const RETRY_AFTER: Millis = 500;
 
 export type QuestionKind = 'keep-alive' | 'time-to-live';
 
@@ -34,7 +33,7 @@ export interface LeaseWaiter extends Question {
   failed(failure: Failure): void;
 }
 
-interface Pending {
+interface Pending extends Retried {
   readonly waiter: LeaseWaiter;
   readonly deadline: Millis;
 }
@@ -72,7 +71,7 @@ export class LeaseQuestions implements Schedulable {
   submit(waiter: LeaseWaiter, deadline: Millis): void {
     if (this.#count >= QUESTIONS_MAX) return waiter.failed(EtcdErrors.tooManyRequests);
     this.#count++;
-    this.#waiting.push({ waiter, deadline });
+    this.#waiting.push({ waiter, deadline, retryAfter: FIRST_RETRY_AFTER });
   }
 
   /** This is called once a turn. Returns 'more' if another turn could send more. */
@@ -120,7 +119,11 @@ export class LeaseQuestions implements Schedulable {
   }
 
   expire(now: Millis, failure: Failure): void {
-    for (const [number, batch] of this.#batches) if (now - batch.askedAt >= RETRY_AFTER) this.#askAgain(number);
+    for (const [number, { pending, askedAt }] of this.#batches) {
+      if (isOverdue(pending, now - askedAt)) backOff(pending);
+      else if (pending.every(({ deadline }) => deadline > now)) continue;
+      this.#askAgain(number);
+    }
     this.#again = this.#dropExpired(this.#again, now, failure);
     this.#waiting = this.#dropExpired(this.#waiting, now, failure);
   }
