@@ -194,6 +194,21 @@ describe('a transfer', () => {
     }
   });
 
+  it.each([1300, 2500, 4500])('ends, and repeats little, on a link that needs %i ms for a piece', (time) => {
+    const transfer = new Transfer(source);
+    const onTheLink: Uint8Array[] = [];
+    for (let now = 100; now < 200_000 && transfer.outcomes.length === 0; now += 100) {
+      transfer.pass(100);
+      do {
+        transfer.flow(1);
+        onTheLink.push(...transfer.pieces.splice(0));
+      } while (transfer.requests.length + transfer.acknowledgements.length > 0);
+      if (now % time === 0) transfer.pieces.push(...onTheLink.splice(0, 1));
+    }
+    expect(transfer.outcomes).toEqual(['installed']);
+    expect(transfer.piecesSent).toBeLessThan(2.5 * pieces);
+  });
+
   it('begins anew with a sender that has forgotten it', () => {
     const transfer = new Transfer(source);
     transfer.flow(8);

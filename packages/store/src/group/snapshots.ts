@@ -22,7 +22,7 @@ const WINDOW = 4;
 const UNWRITTEN_MAX = 32;
 /** A disk that completes no write for this long no longer holds the sender's snapshot and log. */
 const DISK_AWAITED_FOR: Millis = 120_000;
-/** A receiver asks again after this time, which is far longer than a piece takes to be read and sent. */
+/** A receiver asks again after this time, or after twice the time that the last piece took. Asking makes the sender repeat its window. */
 const ASK_AGAIN_AFTER: Millis = 1000;
 /**
  * The log after a snapshot is kept this long after the receiver's last progress, so that it can load the last piece and ask for
@@ -70,6 +70,7 @@ interface Receiving {
   finishing: boolean;
   progressAt: Millis;
   askedAt: Millis;
+  askAgainAfter: Millis;
 }
 
 export interface SnapshotCallbacks {
@@ -141,6 +142,7 @@ export class Snapshots {
       finishing: false,
       progressAt: now,
       askedAt: now,
+      askAgainAfter: ASK_AGAIN_AFTER,
     };
     this.#callbacks.request(from, transfer, 0);
   }
@@ -193,10 +195,13 @@ export class Snapshots {
     // The piece is asked for again after a while.
     if (begins && !this.#space.mayInstall) return;
     if (begins && receiving.expected > 0) this.#forget(receiving);
-    if (number !== receiving.expected) return;
-    receiving.expected++;
+    if (number > receiving.expected) return;
+    // A repeated piece counts too, because on a slow link the next new one waits behind it.
+    receiving.askAgainAfter = Math.max(ASK_AGAIN_AFTER, 2 * (now - receiving.progressAt));
     receiving.progressAt = now;
     receiving.askedAt = now;
+    if (number < receiving.expected) return;
+    receiving.expected++;
     receiving.remindedAt = now;
     if (begins && !this.#begin(receiving, reader))
       return this.#giveUp('it is of another history, or older than this state or the offer');
@@ -230,7 +235,7 @@ export class Snapshots {
       receiving.askedAt = now;
     }
     if (now - receiving.progressAt > STALLED_AFTER) this.#giveUp('no piece arrived in time');
-    else if (now - receiving.askedAt > ASK_AGAIN_AFTER) this.#askAgain(receiving, now);
+    else if (now - receiving.askedAt > receiving.askAgainAfter) this.#askAgain(receiving, now);
   }
 
   /** Pieces that were in flight on the old link are lost. */
