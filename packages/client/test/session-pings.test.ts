@@ -5,6 +5,7 @@ import { SessionPings } from '../src/node/session-pings.js';
 
 class FakeSession extends EventEmitter {
   destroyed = false;
+  readonly socket = { bytesRead: 0 };
   readonly answers: (() => void)[] = [];
 
   ping(answer: () => void): void {
@@ -48,6 +49,17 @@ test('a server that hangs is given up two seconds later', () => {
   vi.advanceTimersByTime(7999);
   expect(session.destroyed).toBe(false);
   vi.advanceTimersByTime(1);
+  expect(session.destroyed).toBe(true);
+});
+
+test('a server whose data still arrive is kept, however long its answer waits behind them', () => {
+  pings.ping();
+  for (let second = 0; second < 60; second++) {
+    session.socket.bytesRead += 100_000;
+    vi.advanceTimersByTime(1000);
+  }
+  expect(session.destroyed).toBe(false);
+  vi.advanceTimersByTime(4000);
   expect(session.destroyed).toBe(true);
 });
 

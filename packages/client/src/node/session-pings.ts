@@ -4,7 +4,7 @@ import type { ClientHttp2Session } from 'node:http2';
 import type { Timer } from '../transport.js';
 import { after } from './timer.js';
 
-/** If the server does not answer a ping within this, the connection is given up. */
+/** If nothing arrives for this long after a ping, the connection is given up. */
 const PING_TIMEOUT_MS = 2000;
 /** etcd ends connections whose pings come more often than every 5 s. */
 const PING_EVERY_MS = 6000;
@@ -32,10 +32,20 @@ export class SessionPings {
   ping(): void {
     const session = this.#session;
     if (this.#timeout !== undefined || session.destroyed) return;
-    this.#timeout = after(PING_TIMEOUT_MS, () => session.destroy());
+    this.#awaitAnswer();
     session.ping(() => {
       this.#timeout?.cancel();
       this.#timeout = undefined;
+    });
+  }
+
+  /** On a slow link the answer waits behind megabytes that the server has sent before. */
+  #awaitAnswer(): void {
+    const session = this.#session;
+    const before = session.socket.bytesRead;
+    this.#timeout = after(PING_TIMEOUT_MS, () => {
+      if (session.destroyed || session.socket.bytesRead === before) session.destroy();
+      else this.#awaitAnswer();
     });
   }
 }
