@@ -222,6 +222,12 @@ describe.each([1, 3])('Watch on a cluster of %i', (size) => {
       expect(client.news()).toEqual(['0 put a=live@50']);
     });
 
+    it('may still create all its watchers at once', () => {
+      client.reads = false;
+      for (let at = 0; at < WATCH_LIMITS.watchersPerStream; at++) client.create({ key: bytes('a') });
+      expect(client.failure).toBeUndefined();
+    });
+
     it('and goes on asking is stopped with a reason; others are undisturbed', () => {
       const handler = watchHandler(member.member, { ...WATCH_LIMITS, unreadAnswersPerStream: 20 });
       const greedy = new WatchClient(member, { handler });
@@ -293,6 +299,18 @@ describe.each([1, 3])('Watch on a cluster of %i', (size) => {
       expect(watching.news()).toEqual(['0 created', '1 created', '2 created', '0 put a=1@2', '1 put a=1@2', '2 progress@2']);
       quick.run(220);
       expect(watching.news()).toEqual(['0 progress@2', '2 progress@2']);
+    });
+
+    it('reaches every watcher although the notifications themselves fill the stream', () => {
+      const quick = new TestCluster(1, { watchProgressInterval: 200 }).started();
+      const watching = new WatchClient(quick.members[0]!);
+      for (const key of ['a', 'b', 'c']) watching.create({ key: bytes(key), progressNotify: true });
+      watching.news();
+      watching.reads = false;
+      quick.run(230);
+      expect(watching.news()).toEqual(['0 progress@1']);
+      watching.readAgain();
+      expect(watching.news()).toEqual(['1 progress@1', '2 progress@1']);
     });
   });
 

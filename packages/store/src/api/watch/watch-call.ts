@@ -51,6 +51,8 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
   #nextId = 0n;
   #unreadAnswers = 0;
   #progressTimer: Timer | undefined;
+  /** The watchers whose periodic notification is due. They wait here while the stream is full. */
+  #progressDue: Iterator<ClientWatcher> | undefined;
   #open = true;
 
   constructor(service: WatchCallOwner, group: Group, context: CallContext, reply: StreamReply) {
@@ -178,15 +180,25 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
     const interval = this.#service.member.options.watchProgressInterval;
     this.#progressTimer = clock.after(interval * (1 + random.next() / 10), () => {
       this.#progressTimer = undefined;
-      for (const watcher of this.#watchers.values()) watcher.notifyProgress(this.#group.watches.revision);
+      this.#progressDue ??= this.#watchers.values();
+      this.#notifyProgress();
       if (this.#open && this.#watchers.size > 0) this.#planProgress();
     });
+  }
+
+  #notifyProgress(): void {
+    while (this.#progressDue !== undefined && !this.#stream.blocked) {
+      const next = this.#progressDue.next();
+      if (next.done === true) this.#progressDue = undefined;
+      else next.value.notifyProgress(this.#group.watches.revision);
+    }
   }
 
   #drained(): void {
     this.#service.readAnswers(this.#unreadAnswers);
     this.#unreadAnswers = 0;
     this.#stream.resume();
+    this.#notifyProgress();
   }
 
   #fail(failure: Failure): void {

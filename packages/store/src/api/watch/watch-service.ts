@@ -95,7 +95,7 @@ export interface WatchLimits {
   readonly watchers: number;
   /**
    * Bounds the answers to requests that a client has left unread, at 300 bytes each. Events do not count: they wait in the
-   * history.
+   * history. A client that reads may still create all its watchers before the first answer reaches it.
    */
   readonly unreadAnswersPerStream: number;
   /** Beyond this total, only streams with few unread answers may ask for more. */
@@ -107,7 +107,7 @@ export const WATCH_LIMITS: WatchLimits = {
   streams: 20_000,
   watchersPerStream: 50_000,
   watchers: 100_000,
-  unreadAnswersPerStream: 10_000,
+  unreadAnswersPerStream: 50_000,
   unreadAnswers: 100_000,
 };
 
