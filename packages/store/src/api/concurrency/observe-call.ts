@@ -112,6 +112,8 @@ export class ObserveCall implements StreamSink, WatcherSink {
   }
 
   #watch(request: { key: Uint8Array; rangeEnd: Uint8Array; startRevision: number; filters: typeof ALL }): void {
+    // Sending may have ended the call.
+    if (this.#ended) return;
     this.#watched?.cancel();
     this.#watched = this.#stream.watch({ ...request, previous: 'without-previous' }, this);
   }

@@ -166,6 +166,8 @@ class KeepAliveCall implements RequestStream {
     const { id, ttl } = this.#asked[this.#first]!;
     const header = headerOf(this.#service.member, this.#group);
     this.#full = !this.#reply.send(encodeLeaseKeepAliveResponse({ header, ID: id, TTL: ttl ?? 0 }));
+    // Sending may have ended the call, which has then released all its requests.
+    if (!this.#open) return;
     this.#service.answered();
     this.#first++;
     const worthwhile = this.#first === this.#asked.length || (this.#first >= DROP_MIN && this.#first * 2 >= this.#asked.length);
