@@ -41,3 +41,24 @@ test('a compaction takes its time only while entries are applied and no later co
   apply(true);
   expect(asked()).toBe(false);
 });
+
+test('a compaction that cannot be written is reported like a flush, and not thrown from a timer', () => {
+  const due: (() => void)[] = [];
+  const home = memoryPagesHome({ schedule: (run) => due.push(run) });
+  const pages = home.openCurrent();
+  const space = openKeySpace(Object.assign(Object.create(home), { openCurrent: () => pages }), { branch: 'b' });
+  const clock = { now: () => 0, after: (_delay: number, run: () => void) => due.push(run) };
+  const failures: Error[] = [];
+  const callbacks = { failed: (error: Error) => failures.push(error) };
+  const maintenance = new StorageMaintenance(space, clock, { random: () => 0 }, callbacks);
+  space.put({ key: Uint8Array.of(1), value: Uint8Array.of(2), lease: 0n });
+  space.compact(space.revision);
+  space.end({ branch: 'b', epoch: 1, index: 1, round: 1 });
+  space.flush(() => undefined);
+  due.shift()!();
+  const full = new Error('the disk is full');
+  pages.write = (_batch, done) => due.push(() => done(full));
+  maintenance.startCompaction();
+  while (due.length > 0) due.shift()!();
+  expect(failures).toEqual([full]);
+});

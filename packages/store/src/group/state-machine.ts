@@ -190,7 +190,7 @@ export class StateMachine {
       damaged: (damage) => host.damage.note(damage),
       failed: (error) => {
         if (error instanceof CorruptRecordError) this.#halt(error.message);
-        else host.runtime.fatal(`cannot flush the state of keyspace ${name}`, error);
+        else host.runtime.fatal(`cannot write the state of keyspace ${name}`, error);
       },
     });
   }

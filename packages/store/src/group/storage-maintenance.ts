@@ -1,9 +1,8 @@
 // Housekeeping of one group, off the request path: the overlay is flushed, the log shortened behind the flush, compacted
 // revisions removed. The order is what makes a crash harmless: the state is durable before the log's base moves over it.
 import type { Millis } from '@reknit/base';
-import type { Job, KeySpace } from '@reknit/mvcc';
+import { CorruptRecordError, type Job, type KeySpace } from '@reknit/mvcc';
 import type { Clock } from '@reknit/runtime';
-import { unlessDamaged } from './state-damage.js';
 
 /**
  * A quiet group still flushes this often, so that a restart replays little. The delay is random, so that the members do not all
@@ -41,6 +40,7 @@ export interface MaintenanceCallbacks {
   flushed(took: Millis): void;
   /** A compaction met damage and was given up. */
   damaged(damage: string): void;
+  /** A flush or a compaction could not be written. */
   failed(error: Error): void;
 }
 
@@ -175,9 +175,19 @@ export class StorageMaintenance {
     return waiters;
   }
 
+  #stepUnlessFailed(job: Job<true>): boolean | undefined {
+    try {
+      return job.step() ?? false;
+    } catch (error) {
+      if (error instanceof CorruptRecordError) this.#callbacks.damaged(error.message);
+      else this.#callbacks.failed(error instanceof Error ? error : new Error(String(error)));
+      return undefined;
+    }
+  }
+
   #compactStep(job: Job<true>): void {
     if (this.#closed) return;
-    const finished = unlessDamaged(() => job.step() ?? false, this.#callbacks.damaged);
+    const finished = this.#stepUnlessFailed(job);
     if (finished === undefined) {
       job.cancel();
       this.#compaction = undefined;
