@@ -35,7 +35,7 @@ export interface CallContext {
   readonly authority: string;
   /** How many milliseconds the client waits from the arrival of the call, or undefined if it has no deadline. */
   readonly timeout: number | undefined;
-  /** The client's address as `host:port`, or `unix` for a Unix socket. */
+  /** The client's address as `host:port`, or `unix:N` for the Nth connection to a Unix socket. No two open connections share it. */
   readonly peer: string;
   /** The common name of the client's verified certificate. A call through the JSON gateway never has one. */
   readonly commonName?: string | undefined;

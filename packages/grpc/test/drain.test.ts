@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Method, StreamReply } from '../src/index.js';
-import { data, dataOf, GREETING, headers, newPeer, windowUpdate } from './framed-peer.js';
+import { data, dataOf, GREETING, headers, newPeer, request, windowUpdate } from './framed-peer.js';
 import { prefixed } from './support.js';
 
 /** Answers each request with as many bytes as it names, even while it is told to wait, as a watch stream does. */
@@ -65,4 +65,22 @@ test('no service still waits once its client has read everything', () => {
     }),
     { numRuns: 500 },
   );
+});
+
+test('a service that waits for the socket has its turn while another stream still has much to send', () => {
+  const replies: StreamReply[] = [];
+  let hasRoom = true;
+  const peer = newPeer({ kind: 'server-stream', handle: (_request, _context, reply) => replies.push(reply) }, () => hasRoom);
+  const windows = [0, 1, 3].map((stream) => windowUpdate(stream, 2 ** 30));
+  peer.connection.receive(Buffer.concat([GREETING, request(1, ''), request(3, ''), ...windows]));
+  const [small, large] = replies;
+  let drains = 0;
+  small!.onDrain(() => drains++);
+  hasRoom = false;
+  small!.send(new Uint8Array(256 * 1024));
+  large!.send(new Uint8Array(10_000_000));
+  expect(dataOf(peer.frames(), 1)).toHaveLength(256 * 1024 + 5);
+  peer.connection.drained();
+  expect(drains).toBe(1);
+  expect(dataOf(peer.frames(), 3).length).toBeLessThan(1_000_000);
 });

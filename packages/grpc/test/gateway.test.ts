@@ -9,7 +9,12 @@ import { text } from 'node:stream/consumers';
 import { MalformedBytesError } from '@reknit/base';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { Deadlines } from '../src/deadlines.js';
+import { Backlog } from '../src/framed/backlog.js';
+import { Gateway } from '../src/gateway/gateway.js';
 import { type CallContext, type JsonMethod, type Method, Status } from '../src/index.js';
+import { MethodTable } from '../src/method-table.js';
+import { RequestBudget } from '../src/request-budget.js';
 import { deferred, echo, type Harness, serve } from './support.js';
 
 const PATH = '/test.Service/Call';
@@ -231,4 +236,38 @@ describe('over WebSocket', () => {
     expect(JSON.parse(await next(webSocket))).toBe('Bearer a.1');
     expect((await closed)[0]).toBe(1000);
   });
+});
+
+test('a client that has stopped reading gives its room back, and one that reads slowly keeps its own', () => {
+  const large: Method = { kind: 'unary', handle: (_request, _context, reply) => reply.ok(Buffer.alloc(4_000_000, '1')) };
+  const nothing = (): void => undefined;
+  const room = new RequestBudget();
+  const environment = { receiveBytesMax: 1000, deadlines: new Deadlines(() => 0), room, callBegan: nothing, callEnded: nothing };
+  const table = new MethodTable(new Map([[PATH, large]]));
+  const context = { methods: new Map([['/call', AS_IS]]), metadata: [], table, environment, soon: (run: () => void) => run() };
+  const gateway = new Gateway(context, Backlog.ofServer(10_000_000));
+  const call = () => {
+    const client = { status: 0, last: '', ended: false };
+    const receiver = gateway.open(
+      { method: 'POST', path: '/call', headers: {} },
+      { path: '/call', headers: {} },
+      {
+        respond: ({ status }) => Object.assign(client, { status, ended: true }),
+        begin: (status) => Object.assign(client, { status }),
+        write: (last) => !Object.assign(client, { last }),
+        end: () => Object.assign(client, { ended: true }),
+      },
+    );
+    receiver.receivedDocument(Buffer.from('{}'));
+    return Object.assign(client, { readOn: () => receiver.drained() });
+  };
+  const [slow, stalled] = [call(), call()];
+  expect(call().status).toBe(429);
+  for (let sweep = 0; sweep < 3; sweep++) {
+    slow.readOn();
+    gateway.dropStalledClients();
+  }
+  expect([slow.ended, stalled.ended]).toEqual([false, true]);
+  expect(JSON.parse(stalled.last).error.code).toBe(Status.unavailable);
+  expect(call().status).toBe(200);
 });

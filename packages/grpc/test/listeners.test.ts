@@ -11,7 +11,7 @@ import { ErrorCode, FrameType } from '../src/framed/protocol.js';
 import { type Method, Status } from '../src/index.js';
 import type { FramedServerOptions } from '../src/node/index.js';
 import { frame, newPeer, PATH, PREFACE, request, settings } from './framed-peer.js';
-import { echo, failureOf, type Harness, prefixed, rawCallOn, serve, unary } from './support.js';
+import { echo, failureOf, type Harness, newClient, prefixed, rawCallOn, serve, unary } from './support.js';
 
 async function started(method: Method, options: Partial<FramedServerOptions>): Promise<Harness> {
   const harness = await serve({ [PATH]: method }, options);
@@ -38,7 +38,10 @@ test('a Unix socket serves calls, replaces the file of a killed process, and is 
   expect(existsSync(path)).toBe(true);
   const peer: Method = { kind: 'unary', handle: (_request, context, reply) => reply.ok(Buffer.from(context.peer)) };
   const { client, stop } = await serve({ [PATH]: peer }, { addresses: [`unix:${path}`] });
-  expect(String(await unary(client, PATH, ''))).toBe('unix');
+  expect(String(await unary(client, PATH, ''))).toBe('unix:1');
+  const second = newClient(`unix:${path}`);
+  expect(String(await unary(second, PATH, ''))).toBe('unix:2');
+  second.close();
   await stop();
   expect(existsSync(path)).toBe(false);
 });

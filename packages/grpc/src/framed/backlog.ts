@@ -9,7 +9,7 @@ const SERVER_BYTES_MAX = 1024 * 1024 * 1024;
 /** A connection can always use this part of its limit (a megabyte), whatever the others hold. */
 const SHARE = 1 / 512;
 
-const UNREAD: Failure = {
+export const UNREAD: Failure = {
   code: Status.resourceExhausted,
   message: 'grpc: the server holds too many answers that were not read: read them, or ask for less at a time',
 };
@@ -51,6 +51,11 @@ export class Backlog {
     this.#bytes += bytes;
     this.#progressed ||= bytes < 0;
     this.#server?.add(bytes);
+  }
+
+  /** A part of a response has left, although the whole is still held. */
+  noteProgress(): void {
+    this.#progressed = true;
   }
 
   /** Whether bytes wait and none has left since the last call. */

@@ -6,9 +6,8 @@ import { DEFAULT_FRAME_BYTES_MAX, DEFAULT_WINDOW_BYTES } from './protocol.js';
 export interface ScheduledStream {
   /** The bytes that the stream has sent, less those that its client has acknowledged with window updates. */
   readonly spent: number;
-  /** Sends the next part of what the stream has queued. */
+  /** Sends the next part of what the stream has queued. Once that is empty, its service may go on. */
   pump(): void;
-  resumeSender(): void;
 }
 
 /** A 'full' socket takes nothing that a client could leave unread. On a 'paused' one, queued bytes wait for the next turn. */
@@ -23,8 +22,6 @@ export class SendScheduler {
   socket: SocketState = 'open';
   readonly #ready: Set<ScheduledStream> = new Set();
   readonly #blocked: Set<ScheduledStream> = new Set();
-  /** These streams have sent everything, and are told when the socket has room. */
-  readonly #awaitingDrain: Set<ScheduledStream> = new Set();
 
   /** Returns how many bytes one DATA frame may hold now, for a stream that has `spent` so much of its window. */
   room(spent: number): number {
@@ -48,28 +45,23 @@ export class SendScheduler {
     for (const stream of this.#blocked) if (this.initialWindow > stream.spent) this.enqueue(stream);
   }
 
+  /** The stream has queued nothing, but its service waits. It takes its turn like the others, so that neither kind starves. */
   awaitDrain(stream: ScheduledStream): void {
-    this.#awaitingDrain.add(stream);
+    this.#ready.add(stream);
   }
 
   leave(stream: ScheduledStream): void {
-    if (this.#ready.size + this.#blocked.size + this.#awaitingDrain.size === 0) return;
+    if (this.#ready.size + this.#blocked.size === 0) return;
     this.#ready.delete(stream);
     this.#blocked.delete(stream);
-    this.#awaitingDrain.delete(stream);
   }
 
   /** Lets streams send while there is room. A stream that is enqueued again gets another turn. */
   serve(): void {
-    if (this.#ready.size + this.#awaitingDrain.size === 0) return;
+    if (this.#ready.size === 0) return;
     for (const stream of this.#ready) {
       if (this.socket !== 'open' || this.window <= 0) return;
       stream.pump();
-    }
-    for (const stream of this.#awaitingDrain) {
-      if (this.socket === 'full') return;
-      this.#awaitingDrain.delete(stream);
-      stream.resumeSender();
     }
   }
 }

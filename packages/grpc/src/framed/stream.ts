@@ -174,11 +174,11 @@ export class FramedStream implements CallWire, HttpOutput {
     if (this.#queuedBytes > 0) return;
     if (this.#ending !== 'not-yet') this.#finishWhenSent();
     else if (this.#connection.scheduler.socket === 'full') this.#connection.scheduler.awaitDrain(this);
-    else this.resumeSender();
+    else this.#resumeSender();
   }
 
   /** Both the queue and the socket have room again. */
-  resumeSender(): void {
+  #resumeSender(): void {
     if (!this.#toldToWait) return;
     this.#toldToWait = false;
     this.receiver?.drained();

@@ -71,6 +71,17 @@ export class GatewayResponse {
 
   abandon(): void {
     this.#state = 'ended';
+    this.#dropQueue();
+  }
+
+  /** Ends with the failure at once, even in the middle of a message. */
+  cutOff(failure: Failure): void {
+    this.#dropQueue();
+    this.#ending = { failure };
+    this.#flush();
+  }
+
+  #dropQueue(): void {
     for (const { bytes } of this.#queue.splice(0)) this.#context.backlog.add(-bytes);
   }
 
@@ -84,6 +95,7 @@ export class GatewayResponse {
     const part = queued.prefix + queued.text.next();
     const { done } = queued.text;
     queued.prefix = '';
+    backlog.noteProgress();
     if (done) {
       this.#queue.shift();
       backlog.add(-queued.bytes);

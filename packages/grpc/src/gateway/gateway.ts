@@ -2,7 +2,7 @@
 // and no second connection lies in between.
 import { concatBytes, MalformedBytesError } from '@reknit/base';
 import { Call, type CallEnvironment, type CallWire } from '../call.js';
-import { Backlog } from '../framed/backlog.js';
+import { Backlog, UNREAD } from '../framed/backlog.js';
 import { parseTimeout } from '../headers.js';
 import { DISCARD, type HttpOutput, type HttpReceiver } from '../http-exchange.js';
 import { messageBytes, messageTooLarge } from '../message-reader.js';
@@ -47,12 +47,21 @@ type Headers = HttpResponse['headers'];
 
 export class Gateway {
   readonly #context: GatewayContext;
-  readonly #backlog: Backlog = Backlog.ofServer();
+  readonly #backlog: Backlog;
+  /** The calls that have had to queue an answer. */
+  readonly #waiting: Set<GatewayCall> = new Set();
   /** A router passes the same few objects of headers again and again. */
   readonly #headers: WeakMap<Headers, Headers> = new WeakMap();
 
-  constructor(context: GatewayContext) {
+  constructor(context: GatewayContext, backlog: Backlog = Backlog.ofServer()) {
     this.#context = context;
+    this.#backlog = backlog;
+  }
+
+  /** Call this periodically. */
+  dropStalledClients(): void {
+    for (const call of this.#backlog.stalledClients(this.#waiting)) call.cutOff();
+    for (const call of this.#waiting) if (call.backlog.bytes === 0) this.#waiting.delete(call);
   }
 
   open(head: HttpHead, route: { readonly path: string; readonly headers: Headers }, output: HttpOutput): GatewayReceiver {
@@ -73,7 +82,7 @@ export class Gateway {
     }
     const { method, counters } = lookup;
     const backlog = this.#backlog.ofConnection();
-    return new GatewayCall(this.#context, { head, output, headers, json, method, counters, timeout, backlog });
+    return new GatewayCall(this.#context, { head, output, headers, json, method, counters, timeout, backlog }, this.#waiting);
   }
 
   #withContentType(added: Headers): Headers {
@@ -105,12 +114,14 @@ class GatewayCall implements CallWire, GatewayReceiver {
   /** Only a bidirectional method takes more than one document. */
   readonly #splitter: DocumentSplitter | undefined;
   readonly #held: PartialRequest;
+  readonly #waiting: Set<GatewayCall>;
   #requestEnded = false;
 
-  constructor(context: GatewayContext, request: GatewayRequest) {
+  constructor(context: GatewayContext, request: GatewayRequest, waiting: Set<GatewayCall>) {
     const { output, headers, method, backlog } = request;
     this.#context = context;
     this.#request = request;
+    this.#waiting = waiting;
     this.#held = new PartialRequest(context.environment.room);
     this.#splitter = method.kind === 'bidirectional' ? new DocumentSplitter() : undefined;
     const kind = method.kind === 'unary' ? 'unary' : 'stream';
@@ -160,9 +171,21 @@ class GatewayCall implements CallWire, GatewayReceiver {
   }
 
   abandoned(): void {
+    this.#waiting.delete(this);
     this.#held.release();
     this.#response.abandon();
     this.#call.abandoned();
+  }
+
+  // The gateway uses these.
+
+  get backlog(): Backlog {
+    return this.#request.backlog;
+  }
+
+  cutOff(): void {
+    this.#response.cutOff({ ...UNREAD, code: Status.unavailable });
+    this.abandoned();
   }
 
   // The call uses these.
@@ -182,17 +205,17 @@ class GatewayCall implements CallWire, GatewayReceiver {
   }
 
   sendUnary(message: Uint8Array, more: readonly Uint8Array[] = []): void {
-    const { backlog, json, method } = this.#request;
+    const { backlog, method } = this.#request;
     const bytes = messageBytes(message, more);
     const refusal = backlog.refusal(bytes);
-    if (refusal === undefined) this.#response.send(json.printResponse([message, ...more]), bytes);
+    if (refusal === undefined) this.#send([message, ...more], bytes);
     // A write may have been applied, so its code must not suggest that it was not.
     this.sendStatus(refusal && { ...refusal, code: undecidedOf(method)?.code ?? refusal.code });
   }
 
   sendMessage(message: Uint8Array): boolean {
     const refusal = this.#request.backlog.refusal(message.length);
-    if (refusal === undefined) return this.#response.send(this.#request.json.printResponse([message]), message.length);
+    if (refusal === undefined) return this.#send([message], message.length);
     this.#call.ended({ ...refusal, code: Status.unavailable });
     return false;
   }
@@ -204,6 +227,12 @@ class GatewayCall implements CallWire, GatewayReceiver {
 
   get #takesInput(): boolean {
     return this.#call.open && !this.#requestEnded;
+  }
+
+  #send(pieces: readonly Uint8Array[], bytes: number): boolean {
+    const hasRoom = this.#response.send(this.#request.json.printResponse(pieces), bytes);
+    if (!hasRoom) this.#waiting.add(this);
+    return hasRoom;
   }
 
   #endRequest(): void {

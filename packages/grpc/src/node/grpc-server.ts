@@ -26,6 +26,9 @@ const NODE_CLOCK: TickerClock = {
 
 const TO_HANDLER: HttpRoute = { to: 'handler', headers: {} };
 
+/** A client that reads nothing for this long may lose its answers to make room for others. */
+const SWEEP_EVERY_MS = 15_000;
+
 const ignore = (): void => undefined;
 
 export interface BoundGrpcServer extends GrpcServer {
@@ -55,6 +58,8 @@ export class NodeGrpcServer implements BoundGrpcServer {
   readonly #sockets: Set<Socket> = new Set();
   /** These sockets have not yet shown which protocol they speak. */
   readonly #undecided: Set<Socket> = new Set();
+  readonly #sweep: NodeJS.Timeout;
+  #unixConnections = 0;
   #openCalls = 0;
   /** The bytes of the connections that have closed. */
   #pastReceivedBytes = 0;
@@ -70,6 +75,10 @@ export class NodeGrpcServer implements BoundGrpcServer {
     this.#gateway = new Gateway({ ...gateway, table: this.#table, environment, soon: NODE_CLOCK.soon });
     this.#http1 = new Http1Connections(receiveBytesMax);
     this.#http2 = new Http2Connections(environment, options);
+    this.#sweep = setInterval(() => {
+      this.#http2.dropStalledClients();
+      this.#gateway.dropStalledClients();
+    }, SWEEP_EVERY_MS).unref();
   }
 
   get boundAddresses(): readonly string[] {
@@ -97,6 +106,7 @@ export class NodeGrpcServer implements BoundGrpcServer {
   }
 
   async close(graceMs: number): Promise<void> {
+    clearInterval(this.#sweep);
     this.#listenSockets.close();
     this.#http2.goAway();
     for (const socket of this.#undecided) socket.destroy();
@@ -127,7 +137,8 @@ export class NodeGrpcServer implements BoundGrpcServer {
     this.#undecided.add(socket);
     socket.on('error', ignore);
     socket.on('close', () => this.#disconnected(socket));
-    const peer = socket.remoteAddress === undefined ? 'unix' : `${socket.remoteAddress}:${socket.remotePort}`;
+    const peer =
+      socket.remoteAddress === undefined ? `unix:${++this.#unixConnections}` : `${socket.remoteAddress}:${socket.remotePort}`;
     const serve = (stream: Socket, protocol: 'http1' | 'http2', client: Client): void => {
       this.#undecided.delete(socket);
       (protocol === 'http2' ? this.#http2 : this.#http1).accept(stream, client);

@@ -13,9 +13,6 @@ import { WritePacer } from './write-pacer.js';
 /** This is above Node's high-water mark, so that 'drain' follows, and large enough not to stop at every batch. */
 const UNSENT_BYTES_MAX = 256 * 1024;
 
-/** A client that reads nothing for this long may be disconnected to make room for others. */
-const SWEEP_EVERY_MS = 15_000;
-
 /** The limit that HTTP/2 can express, which etcd uses to mean that there is none. */
 const STREAMS_UNLIMITED = 0xffff_ffff;
 
@@ -25,12 +22,10 @@ export class Http2Connections {
   readonly #connections: Map<FramedConnection, Socket> = new Map();
   readonly #backlog: Backlog = Backlog.ofServer();
   readonly #pacer: WritePacer = new WritePacer();
-  readonly #sweep: NodeJS.Timeout;
 
   constructor(environment: CallEnvironment, limits: Http2Limits) {
     this.#environment = environment;
     this.#limits = limits;
-    this.#sweep = setInterval(() => this.#dropStalledClients(), SWEEP_EVERY_MS).unref();
   }
 
   accept(socket: Socket, { peer, commonName, table, openHttp }: Client): void {
@@ -65,11 +60,10 @@ export class Http2Connections {
   }
 
   goAway(): void {
-    clearInterval(this.#sweep);
     for (const connection of this.#connections.keys()) connection.goAway();
   }
 
-  #dropStalledClients(): void {
+  dropStalledClients(): void {
     for (const connection of this.#backlog.stalledClients(this.#connections.keys())) this.#connections.get(connection)?.destroy();
   }
 }
