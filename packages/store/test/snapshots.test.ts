@@ -194,9 +194,11 @@ describe('a transfer', () => {
     }
   });
 
-  it.each([1300, 2500, 4500])('ends, and repeats little, on a link that needs %i ms for a piece', (time) => {
+  const slowLinks = [1300, 2500, 4500].flatMap((time) => [[time, 0] as const, [time, 5] as const]);
+  it.each(slowLinks)('ends, and repeats little, if a piece takes %i ms after %i fast ones', (time, fast) => {
     const transfer = new Transfer(source);
-    const onTheLink: Uint8Array[] = [];
+    transfer.flow(fast);
+    const onTheLink = transfer.pieces.splice(0);
     for (let now = 100; now < 200_000 && transfer.outcomes.length === 0; now += 100) {
       transfer.pass(100);
       do {

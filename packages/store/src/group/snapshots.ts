@@ -200,7 +200,7 @@ export class Snapshots {
     receiving.askAgainAfter = Math.max(ASK_AGAIN_AFTER, 2 * (now - receiving.progressAt));
     receiving.progressAt = now;
     receiving.askedAt = now;
-    if (number < receiving.expected) return;
+    if (number < receiving.expected) return this.#acknowledgeAgain(receiving);
     receiving.expected++;
     receiving.remindedAt = now;
     if (begins && !this.#begin(receiving, reader))
@@ -290,11 +290,16 @@ export class Snapshots {
 
   /** A large index may take longer to sort and write than the sender would wait in silence. */
   #remind(receiving: Receiving, now: Millis): void {
-    const { from, transfer, written, acknowledged } = receiving;
+    const { written } = receiving;
     const waitsForDisk = receiving.finishing || written < receiving.added;
     if (!waitsForDisk || written !== receiving.disk.written) receiving.disk = { written, since: now };
     if (!waitsForDisk || now - receiving.disk.since > DISK_AWAITED_FOR || now - receiving.remindedAt < ASK_AGAIN_AFTER) return;
     receiving.remindedAt = now;
+    this.#acknowledgeAgain(receiving);
+  }
+
+  /** This keeps the sender from giving up. */
+  #acknowledgeAgain({ from, transfer, acknowledged }: Receiving): void {
     if (acknowledged > 0) this.#callbacks.acknowledge(from, transfer, acknowledged - 1);
   }
 
