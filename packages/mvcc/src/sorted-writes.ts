@@ -6,6 +6,7 @@
 //
 //   entry  key length u16, value length u8, phase u32, table u8, key, value   (big-endian; sorted by phase, table and key)
 import { assert } from '@reknit/base';
+import { reorderFirst } from './merge-heap.js';
 import { TABLES } from './page-keys.js';
 import type { PageWrite } from './pages.js';
 
@@ -100,32 +101,12 @@ export class SortedWrites {
     const { bytes, offsets } = chunk;
     const at = chunk.next;
     chunk.next = ++chunk.taken < offsets.length ? offsets[chunk.taken]! : 0;
-    const moved = chunk.taken < offsets.length ? chunk : heap.pop()!;
-    if (heap.length > 0 && !(moved === chunk && staysFirst(heap))) siftDown(heap, moved);
+    reorderFirst(heap, chunk.taken === offsets.length, compareNext);
     this.#size--;
     const valueAt = endOfKey(bytes, at);
     const value = bytes[at + 2] === 0 ? undefined : bytes.subarray(valueAt, valueAt + bytes[at + 2]!);
     return { table: TABLES[bytes[at + TABLE_AT]!]!, key: bytes.subarray(at + KEY_AT, valueAt), value };
   }
-}
-
-/** Writes that were added in their order come from one chunk after another. */
-const staysFirst = ([first, left, right]: readonly Chunk[]): boolean =>
-  (left === undefined || compareNext(first!, left) < 0) && (right === undefined || compareNext(first!, right) < 0);
-
-/** Puts `chunk` in the place of the heap's first. It mostly belongs near the leaves, so searching from there saves half the comparisons. */
-function siftDown(heap: Chunk[], chunk: Chunk): void {
-  let at = 0;
-  for (let child = 1; child < heap.length; child = 2 * at + 1) {
-    if (child + 1 < heap.length && compareNext(heap[child + 1]!, heap[child]!) < 0) child++;
-    heap[at] = heap[child]!;
-    at = child;
-  }
-  for (let parent = (at - 1) >> 1; at > 0 && compareNext(chunk, heap[parent]!) < 0; parent = (at - 1) >> 1) {
-    heap[at] = heap[parent]!;
-    at = parent;
-  }
-  heap[at] = chunk;
 }
 
 const endOfKey = (bytes: Uint8Array, at: number): number => at + KEY_AT + ((bytes[at]! << 8) | bytes[at + 1]!);

@@ -3,6 +3,7 @@
 //   row  key length u16, value length u8, key, value
 import { openSync, readSync, rmSync } from 'node:fs';
 import { assert } from '@reknit/base';
+import { reorderFirst } from '../../merge-heap.js';
 import { FileOutput } from './file-output.js';
 
 /** A run is sorted within the processor's cache, in a few milliseconds. It is a power of two, and at most 2^21. */
@@ -86,8 +87,7 @@ export class RowSorter {
       const end = endOfRow(run.view, run.at);
       onRow(run.bytes.subarray(run.at + KEY_AT, valueAt), run.bytes.subarray(valueAt, end));
       run.at = end;
-      const moved = this.#holdRow(run) ? run : heap.pop()!;
-      if (heap.length > 0) siftDown(heap, moved);
+      reorderFirst(heap, !this.#holdRow(run), compareNext);
     }
     return heap.length > 0;
   }
@@ -166,18 +166,6 @@ function sortRanks(view: DataView, ranks: Float64Array, depth: number): void {
     while (to < ranks.length && wordAt(to) === wordAt(from)) to++;
     if (to - from > 1) sortRanks(view, ranks.subarray(from, to), depth + 4);
   }
-}
-
-/** Puts `run` in the place of the heap's first. */
-function siftDown(heap: Run[], run: Run): void {
-  let at = 0;
-  for (let child = 1; child < heap.length; child = 2 * at + 1) {
-    if (child + 1 < heap.length && compareNext(heap[child + 1]!, heap[child]!) < 0) child++;
-    if (compareNext(run, heap[child]!) <= 0) break;
-    heap[at] = heap[child]!;
-    at = child;
-  }
-  heap[at] = run;
 }
 
 const endOfRow = (view: DataView, at: number): number => at + KEY_AT + view.getUint16(at) + view.getUint8(at + 2);
