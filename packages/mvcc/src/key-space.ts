@@ -1,7 +1,4 @@
 // One keyspace: revision logic over layers of recent versions in memory, over durable pages. See types.ts for the contract.
-//
-// A flush freezes the growing layer and writes it while a fresh one takes the new versions; once it is durable, readers move to a
-// view of the pages that has it and the frozen layer is dropped. Jobs that are already running keep their read view.
 import { assert, crc32c, FIRST_LEVEL, formatAt, utf8Encode } from '@reknit/base';
 import { ChangeScan } from './change-scan.js';
 import { CompactionJob } from './compaction/compaction-job.js';
@@ -11,15 +8,14 @@ import { HashJob } from './hash-job.js';
 import { historyOf } from './history.js';
 import { select } from './interval.js';
 import { KeyCounts } from './key-counts.js';
-import { Layer } from './layer.js';
 import { LeaseTable } from './leases/lease-table.js';
 import { REVOKED_PER_STEP, RevocationJob } from './leases/revocation-job.js';
 import { LongKeys } from './long-keys.js';
 import { emptyState, readCompacted, readState, type StoredState } from './meta.js';
 import { DONE, PUT_DONE, refuse } from './outcomes.js';
+import { Overlay } from './overlay.js';
 import type { Pages, PagesHome, PageWrite } from './pages.js';
 import { RangeJob, readRange } from './range-task.js';
-import { ReadView, SharedView } from './read-view.js';
 import { RewritablePages } from './rewritable-pages.js';
 import { ScrubJob } from './scrub-job.js';
 import { finishedJob } from './slicing.js';
@@ -53,7 +49,6 @@ import type {
   TxnRequest,
   TxnResults,
 } from './types.js';
-import { VersionCache } from './version-cache.js';
 import { Writer } from './writer.js';
 
 const REPLACED = 'a snapshot from another member is replacing the state, which also defragments it';
@@ -69,12 +64,8 @@ class PagedKeySpace implements KeySpace {
   readonly #level: () => number;
   #pages: RewritablePages;
   #install: SnapshotInstall | undefined;
-  #longKeys: LongKeys;
-  #newest = new VersionCache();
   #leases: LeaseTable;
-  #readView: ReadView;
-  #active: Layer;
-  #frozen: Layer | undefined;
+  #overlay: Overlay;
   #stored: StoredState;
   #leftovers: readonly PageWrite[];
   #applied: AppliedPosition;
@@ -102,9 +93,10 @@ class PagedKeySpace implements KeySpace {
       this.#stored = readState(view, this.#salt) ?? emptyState(options.branch);
       const revision = readCompacted(view, this.#salt);
       this.#compacted = { revision, job: revision < this.#stored.compactRevision ? 'interrupted' : 'none' };
-      this.#longKeys = LongKeys.read(view, this.#salt);
+      const longKeys = LongKeys.read(view, this.#salt);
       this.#leases = LeaseTable.read(view, this.#stored.flush, this.#salt);
-      this.#leftovers = leftoverRemovals(view, this.#stored.revision, this.#longKeys, this.#salt);
+      this.#leftovers = leftoverRemovals(view, this.#stored.revision, longKeys, this.#salt);
+      this.#overlay = new Overlay(view, this.#stored.revision, longKeys, this.#salt);
     } catch (error) {
       view.close();
       this.#pages.close();
@@ -115,8 +107,6 @@ class PagedKeySpace implements KeySpace {
     this.#compactRevision = this.#stored.compactRevision;
     this.#keys = this.#stored.keys;
     this.#configuration = this.#stored.configuration;
-    this.#active = new Layer(this.#salt);
-    this.#readView = this.#newReadView(new SharedView(view)).retain();
     this.#keyCounts = new KeyCounts(this.#stored);
     this.#writer = this.#newWriter();
   }
@@ -138,7 +128,7 @@ class PagedKeySpace implements KeySpace {
   }
 
   get flushDue(): boolean {
-    if (this.#frozen !== undefined) return false;
+    if (this.#overlay.frozen !== undefined) return false;
     return this.#unflushedBytes() >= this.#flushBytes() || this.#compactRevision > this.#stored.compactRevision;
   }
 
@@ -150,7 +140,10 @@ class PagedKeySpace implements KeySpace {
     const error = checkRange(this.#state(), request);
     if (error !== undefined) return refuse(error);
     this.counts.ranges++;
-    return { ok: true, value: readRange(this.#readView, request, request.revision > 0 ? request.revision : this.#revision) };
+    return {
+      ok: true,
+      value: readRange(this.#overlay.readView, request, request.revision > 0 ? request.revision : this.#revision),
+    };
   }
 
   rangeJob(request: RangeRequest, sink?: KeyValueSink): Job<Outcome<RangeResult>> {
@@ -158,7 +151,7 @@ class PagedKeySpace implements KeySpace {
     if (error !== undefined) return finishedJob(refuse(error));
     const revision = request.revision > 0 ? request.revision : this.#revision;
     this.counts.ranges++;
-    return new RangeJob(this.#readView, request, revision, { sink, counts: this.#keyCounts });
+    return new RangeJob(this.#overlay.readView, request, revision, { sink, counts: this.#keyCounts });
   }
 
   put(request: PutRequest): Outcome<PutResult> {
@@ -184,7 +177,7 @@ class PagedKeySpace implements KeySpace {
     this.#midEntry = true;
     this.counts.deletes++;
     return new DeletionJob({
-      readView: this.#readView,
+      readView: this.#overlay.readView,
       writer,
       interval: selection.interval,
       prevKv: request.prevKv,
@@ -209,7 +202,7 @@ class PagedKeySpace implements KeySpace {
     if (error !== undefined) return refuse(error);
     const writer = this.#beginWrite();
     this.counts.txns++;
-    const run = new TxnRun(this.#readView, writer, results);
+    const run = new TxnRun(this.#overlay.readView, writer, results);
     const { succeeded, responses } = run.run(plan);
     this.#take(writer);
     return { ok: true, value: { succeeded, responses, rest: run.rest() } };
@@ -245,7 +238,7 @@ class PagedKeySpace implements KeySpace {
       keys: this.#keys,
       counts: this.counts,
       flushBytes: flushBytesFor(this.#keys),
-      readView: () => this.#readView,
+      readView: () => this.#overlay.readView,
       isCurrent: () => pages === this.#pages,
       write: (batch, done) => pages.write(batch, done, () => this.#compactRevision === to && mayTakeTime?.() === true),
       advanced: () => this.#refresh(pages),
@@ -255,7 +248,7 @@ class PagedKeySpace implements KeySpace {
   }
 
   scrubJob(pace?: 'in-slices' | 'at-once'): Job<ScrubResult> {
-    return new ScrubJob(() => (this.#closed ? undefined : { readView: this.#readView, stored: this.#stored }), pace);
+    return new ScrubJob(() => (this.#closed ? undefined : { readView: this.#overlay.readView, stored: this.#stored }), pace);
   }
 
   get leases(): Leases {
@@ -310,19 +303,16 @@ class PagedKeySpace implements KeySpace {
   }
 
   flush(done: (error: Error | undefined) => void): void {
-    assert(this.#frozen === undefined, 'one flush at a time');
     assert(!this.#midEntry, 'an entry is flushed whole');
     const pages = this.#pages;
     const state = this.#stateToStore();
-    this.#frozen = this.#active;
-    this.#active = new Layer(this.#salt);
-    this.#replaceReadView(this.#readView.pages);
+    const { longKeys, newest } = this.#overlay.readView;
     const parts = {
       leftovers: this.#leftovers,
-      layer: this.#frozen,
+      layer: this.#overlay.freeze(),
       leases: this.#leases.ledger.take(state.flush),
-      longKeys: this.#longKeys,
-      newest: this.#newest,
+      longKeys,
+      newest,
       state,
       salt: this.#salt,
     };
@@ -337,21 +327,21 @@ class PagedKeySpace implements KeySpace {
   }
 
   changesFrom(revision: number): ChangeScan {
-    return new ChangeScan(this.#readView, revision, this.#compactRevision);
+    return new ChangeScan(this.#overlay.readView, revision, this.#compactRevision);
   }
 
   hashJob(revision: number): Job<Outcome<HashResult>> {
     if (revision > this.#revision) return finishedJob(refuse('future-revision'));
     if (revision > 0 && revision < this.#compactRevision) return finishedJob(refuse('compacted'));
-    return new HashJob(this.#readView, revision > 0 ? revision : this.#revision, this.#compactRevision);
+    return new HashJob(this.#overlay.readView, revision > 0 ? revision : this.#revision, this.#compactRevision);
   }
 
   snapshot(): SnapshotSource {
-    return new ViewSnapshot(this.#readView, this.#stored, this.#pages.sizeBytes().inUse);
+    return new ViewSnapshot(this.#overlay.readView, this.#stored, this.#pages.sizeBytes().inUse);
   }
 
   history(): History {
-    return historyOf(this.#readView, this);
+    return historyOf(this.#overlay.readView, this);
   }
 
   beginInstall(position: AppliedPosition): SnapshotSink {
@@ -387,13 +377,13 @@ class PagedKeySpace implements KeySpace {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#readView.release();
+    this.#overlay.close();
     this.#pages.close();
   }
 
   #state(): TxnState {
     return {
-      readView: this.#readView,
+      readView: this.#overlay.readView,
       revision: this.#revision,
       compactRevision: this.#compactRevision,
       leases: this.#leases,
@@ -403,11 +393,11 @@ class PagedKeySpace implements KeySpace {
   /** A half applied entry keeps its writer, so read-only transactions get a separate one meanwhile. */
   #beginWrite(): Writer {
     const writer = this.#midEntry ? this.#newWriter() : this.#writer;
-    return writer.begin(this.#readView, this.#active, this.#leases, this.#revision + 1);
+    return writer.begin(this.#overlay.readView, this.#overlay.active, this.#leases, this.#revision + 1);
   }
 
   #newWriter(): Writer {
-    return new Writer(this.#readView, this.#active, this.#leases, this.counts, this.#keyCounts);
+    return new Writer(this.#overlay.readView, this.#overlay.active, this.#leases, this.counts, this.#keyCounts);
   }
 
   #take(writer: Writer): void {
@@ -417,11 +407,11 @@ class PagedKeySpace implements KeySpace {
   }
 
   #overlayBytes(): number {
-    return this.#unflushedBytes() + (this.#frozen?.bytes ?? 0);
+    return this.#unflushedBytes() + (this.#overlay.frozen?.bytes ?? 0);
   }
 
   #unflushedBytes(): number {
-    return this.#active.bytes + this.#leases.ledger.bytes;
+    return this.#overlay.active.bytes + this.#leases.ledger.bytes;
   }
 
   #stateToStore(): StoredState {
@@ -439,8 +429,9 @@ class PagedKeySpace implements KeySpace {
   #flushed(state: StoredState): void {
     this.#stored = state;
     this.#leftovers = [];
-    this.#frozen = undefined;
-    this.#replaceReadView(new SharedView(this.#pages.view()));
+    this.#overlay.flushed(this.#pages.view(), state.revision);
+    // Otherwise the writer would keep the flushed layer in memory until the next write.
+    if (!this.#midEntry) this.#beginWrite();
   }
 
   #compactionEnded(pages: Pages, revision: number, job: 'none' | 'interrupted'): void {
@@ -451,7 +442,7 @@ class PagedKeySpace implements KeySpace {
 
   #refresh(pages: Pages): void {
     if (pages !== this.#pages || this.#closed) return;
-    this.#replaceReadView(new SharedView(pages.view()));
+    this.#overlay.refresh(pages.view());
   }
 
   #adopt(installed: Installed): void {
@@ -459,8 +450,6 @@ class PagedKeySpace implements KeySpace {
     const old = this.#pages;
     this.#midEntry = false;
     this.#pages = new RewritablePages(installed.pages);
-    this.#longKeys = installed.longKeys;
-    this.#newest = new VersionCache();
     this.#stored = installed.state;
     this.#leftovers = [];
     this.#compacted = { revision: installed.state.compactRevision, job: 'none' };
@@ -469,30 +458,12 @@ class PagedKeySpace implements KeySpace {
     this.#compactRevision = installed.state.compactRevision;
     this.#keys = installed.state.keys;
     this.#configuration = installed.state.configuration;
-    this.#active = new Layer(this.#salt);
-    this.#frozen = undefined;
     const view = this.#pages.view();
     this.#leases = LeaseTable.read(view, installed.state.flush, this.#salt);
-    this.#replaceReadView(new SharedView(view));
+    this.#overlay.close();
+    this.#overlay = new Overlay(view, installed.state.revision, installed.longKeys, this.#salt);
     this.#keyCounts = new KeyCounts(installed.state);
     this.#writer = this.#newWriter();
     old.close();
-  }
-
-  #replaceReadView(pages: SharedView): void {
-    const old = this.#readView;
-    this.#readView = this.#newReadView(pages).retain();
-    old.release();
-  }
-
-  #newReadView(pages: SharedView): ReadView {
-    return new ReadView({
-      layers: this.#frozen === undefined ? [this.#active] : [this.#active, this.#frozen],
-      pages,
-      flushedRevision: this.#stored.revision,
-      longKeys: this.#longKeys,
-      newest: this.#newest,
-      salt: this.#salt,
-    });
   }
 }
