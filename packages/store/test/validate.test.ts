@@ -22,6 +22,11 @@ const nested = (success: RequestOp[], failure: RequestOp[] = []): RequestOp =>
 const txn = (success: RequestOp[], failure: RequestOp[] = []): TxnRequest => createTxnRequest({ success, failure });
 
 describe('requests are judged before they are proposed', () => {
+  it('a transaction may nest more deletions than a call can take arguments', () => {
+    const tree = (depth: number): RequestOp[] => Array(22).fill(depth === 0 ? remove('a') : nested(tree(depth - 1)));
+    expect(checkTxn(txn([nested(tree(3))]), 128)).toBeUndefined();
+  });
+
   it('a key is needed', () => {
     expect(checkRange(createRangeRequest())).toBe(EtcdErrors.emptyKey);
     expect(checkPut(createPutRequest())).toBe(EtcdErrors.emptyKey);

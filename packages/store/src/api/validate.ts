@@ -73,10 +73,7 @@ function collect(operations: readonly RequestOp[]): WriteSet | undefined {
     const failure = collect(requestTxn.failure);
     if (success === undefined || failure === undefined) return undefined;
     if (clash(set, success) || clash(set, failure)) return undefined;
-    for (const branch of [success, failure]) {
-      for (const key of branch.puts) set.puts.add(key);
-      set.deletes.push(...branch.deletes);
-    }
+    for (const branch of [success, failure]) addAll(set, branch);
   }
   for (const { requestPut } of operations) {
     if (requestPut === undefined) continue;
@@ -85,6 +82,12 @@ function collect(operations: readonly RequestOp[]): WriteSet | undefined {
     set.puts.add(key);
   }
   return set;
+}
+
+/** Nested transactions may hold more deletions than one call of `push` can take. */
+function addAll(set: WriteSet, { puts, deletes }: WriteSet): void {
+  for (const key of puts) set.puts.add(key);
+  for (const range of deletes) set.deletes.push(range);
 }
 
 function clash(around: WriteSet, inner: WriteSet): boolean {
