@@ -448,6 +448,7 @@ class PagedKeySpace implements KeySpace {
   #adopt(installed: Installed): void {
     if (this.#closed) return installed.pages.close();
     const old = this.#pages;
+    this.#install = undefined;
     this.#midEntry = false;
     this.#pages = new RewritablePages(installed.pages);
     this.#stored = installed.state;

@@ -107,7 +107,13 @@ export class TxnRun {
   }
 
   run(plan: TxnPlan): TxnResult {
-    return { succeeded: plan.succeeded, responses: plan.steps.map((step) => this.#runStep(step)) };
+    try {
+      return { succeeded: plan.succeeded, responses: plan.steps.map((step) => this.#runStep(step)) };
+    } catch (error) {
+      // A member goes on after a read has met damage, and an open range would keep its view for ever.
+      this.rest()?.cancel();
+      throw error;
+    }
   }
 
   /** Returns undefined if everything has been read. */
@@ -132,9 +138,10 @@ export class TxnRun {
     const revision = request.revision > 0 ? request.revision : newest;
     const job = new RangeJob(this.#readView, request, revision);
     const unfinished = { response, job, seesOwn: revision === this.#writer.main };
+    this.#unfinished.push(unfinished);
     const finished = this.#keysRead < KEYS_AT_ONCE && advance(unfinished);
     this.#keysRead += finished ? costOf(response.result) : KEYS_AT_ONCE;
-    if (!finished) this.#unfinished.push(unfinished);
+    if (finished) this.#unfinished.pop();
     return response;
   }
 

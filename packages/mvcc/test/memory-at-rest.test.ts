@@ -1,9 +1,17 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { expect, test, vi } from 'vitest';
-import { memoryPagesHome, openKeySpace } from '../src/index.js';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { CorruptRecordError, memoryPagesHome, openKeySpace, WatchHub } from '../src/index.js';
 import { Overlay } from '../src/overlay.js';
+import { RangeJob } from '../src/range-task.js';
+import { ALL, rangeOf } from './support/requests.js';
+
+async function collectGarbage(): Promise<void> {
+  await nextTurn();
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+}
 
 test('a flushed layer is freed without a further write', async () => {
   const space = openKeySpace(memoryPagesHome({ schedule: queueMicrotask }), { branch: 'b' });
@@ -13,9 +21,39 @@ test('a flushed layer is freed without a further write', async () => {
   await new Promise((resolve) => space.flush(resolve));
   const layer = new WeakRef(freeze.mock.results[0]!.value);
   freeze.mockRestore();
-  await nextTurn();
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc')();
+  await collectGarbage();
   expect(layer.deref()).toBeUndefined();
   expect(space.revision).toBe(2);
+});
+
+const FOR_A_KEY = { key: Uint8Array.of(1), rangeEnd: new Uint8Array(0), previous: 'without-previous', filters: {} } as const;
+
+test('a cancelled watcher for a future revision leaves nothing behind', async () => {
+  const hub = new WatchHub(openKeySpace(memoryPagesHome(), { branch: 'b' }), () => undefined);
+  const watcher = hub.openStream({}).watch({ ...FOR_A_KEY, startRevision: 1000 }, {})!;
+  const cohort = new WeakRef(watcher.cohort!);
+  watcher.cancel();
+  await collectGarbage();
+  expect(cohort.deref()).toBeUndefined();
+  expect(hub.statistics().watchers).toBe(0);
+});
+
+test('a transaction that meets damage gives back its view', () => {
+  const home = memoryPagesHome();
+  const pages = home.openCurrent();
+  const view = pages.view();
+  const close = vi.spyOn(view, 'close');
+  const space = openKeySpace(
+    Object.assign(Object.create(home), { openCurrent: () => Object.assign(pages, { view: () => view }) }),
+    { branch: 'b' },
+  );
+  const step = vi.spyOn(RangeJob.prototype, 'step');
+  onTestFinished(() => step.mockRestore());
+  step.mockImplementationOnce(() => {
+    throw new CorruptRecordError('records', Uint8Array.of(1));
+  });
+  const read = { requestRange: rangeOf(ALL) };
+  expect(() => space.txn({ compare: [], success: [read], failure: [] })).toThrow(CorruptRecordError);
+  space.close();
+  expect(close).toHaveBeenCalledOnce();
 });

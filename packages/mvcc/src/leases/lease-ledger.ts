@@ -1,4 +1,5 @@
 // The durable side of LeaseTable. It tracks the lease changes since the last flush, and the rows that the next flush must remove.
+import { ByteReader, ByteWriter } from '@reknit/base';
 import { LEASES } from '../page-keys.js';
 import type { PagesView, PageWrite } from '../pages.js';
 import { type LeaseRow, leaseRowKey, leaseRowWrite, leftoverLeaseRows, storedLeaseRows } from './lease-rows.js';
@@ -11,8 +12,11 @@ export class LeaseLedger {
   readonly #changed = new Map<string, LeaseRow>();
   /** The flush that wrote each place's newest row. */
   readonly #flushOf = new PlaceMap();
-  /** Rows that are certainly superseded. Older rows come before the row that marks their removal, so that every prefix is safe. */
-  #garbage: Uint8Array[] = [];
+  /**
+   * The keys of rows that are certainly superseded. They are packed, because the next flush may be far away. Older rows come before
+   * the row that marks their removal, so that every prefix is safe.
+   */
+  #garbage = new ByteWriter();
 
   constructor(salt: number) {
     this.#salt = salt;
@@ -27,19 +31,19 @@ export class LeaseLedger {
     const live: LeaseRow[] = [];
     let place: string | undefined;
     let gone: Uint8Array | undefined;
-    this.#garbage = leftoverLeaseRows(view, flush);
+    for (const key of leftoverLeaseRows(view, flush)) this.#garbage.bytes(key);
     for (const row of storedLeaseRows(view, flush, this.#salt)) {
       const newest = placeOf(row) !== place;
-      if (newest && gone !== undefined) this.#garbage.push(gone);
+      if (newest && gone !== undefined) this.#garbage.bytes(gone);
       if (newest) gone = row.content.kind === 'gone' ? row.at : undefined;
-      if (!newest) this.#garbage.push(row.at);
+      if (!newest) this.#garbage.bytes(row.at);
       else if (row.content.kind !== 'gone') {
         live.push(row);
         this.#flushOf.set(row, row.flush);
       }
       place = placeOf(row);
     }
-    if (gone !== undefined) this.#garbage.push(gone);
+    if (gone !== undefined) this.#garbage.bytes(gone);
     return live;
   }
 
@@ -50,10 +54,10 @@ export class LeaseLedger {
 
   /** Returns the writes of the flush with this number. Only one flush runs at a time; later changes belong to the next. */
   take(flush: number): Iterable<PageWrite> {
-    const removals = this.#garbage;
+    const removals = new ByteReader(this.#garbage.view());
     const rows = [...this.#changed.values()].filter((row) => this.#isNews(row));
     this.#changed.clear();
-    this.#garbage = [];
+    this.#garbage = new ByteWriter();
     for (const row of rows) this.#supersede(row, flush);
     return flushWrites(removals, rows, flush, this.#salt);
   }
@@ -65,13 +69,13 @@ export class LeaseLedger {
 
   #supersede(row: LeaseRow, flush: number): void {
     const former = this.#flushOf.get(row);
-    if (former !== undefined) this.#garbage.push(leaseRowKey(row.id, row.ordinal, former));
+    if (former !== undefined) this.#garbage.bytes(leaseRowKey(row.id, row.ordinal, former));
     if (row.content.kind !== 'gone') {
       this.#flushOf.set(row, flush);
       return;
     }
     this.#flushOf.delete(row);
-    this.#garbage.push(leaseRowKey(row.id, row.ordinal, flush));
+    this.#garbage.bytes(leaseRowKey(row.id, row.ordinal, flush));
   }
 }
 
@@ -101,12 +105,7 @@ class PlaceMap {
 
 const nameOf = (row: LeaseRow): bigint | string => (row.ordinal < 2 ? row.id : placeOf(row));
 
-function* flushWrites(
-  removals: readonly Uint8Array[],
-  rows: readonly LeaseRow[],
-  flush: number,
-  salt: number,
-): Generator<PageWrite> {
-  for (const key of removals) yield { table: LEASES, key, value: undefined };
+function* flushWrites(removals: ByteReader, rows: readonly LeaseRow[], flush: number, salt: number): Generator<PageWrite> {
+  while (removals.remaining > 0) yield { table: LEASES, key: removals.bytesView(), value: undefined };
   for (const row of rows) yield leaseRowWrite(row, flush, salt);
 }

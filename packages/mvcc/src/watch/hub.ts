@@ -121,8 +121,10 @@ export class WatchHub {
     this.#watchers++;
   }
 
-  left(): void {
+  /** @param cohort the one that the watcher was in. A future revision may never come, so nothing else would drop it */
+  left(cohort: Cohort<Watcher> | undefined): void {
     this.#watchers--;
+    if (cohort?.size === 0 && this.#future.get(cohort.next) === cohort) this.#future.delete(cohort.next);
   }
 
   /** Puts a watcher into the cohort for its `next` revision. */
@@ -278,13 +280,16 @@ export class WatchHub {
   }
 
   #takeFuture(): void {
+    this.#nextFuture = Number.POSITIVE_INFINITY;
     for (const [next, cohort] of this.#future) {
-      if (next > this.#foremost.next) continue;
+      if (next > this.#foremost.next) {
+        this.#nextFuture = Math.min(this.#nextFuture, next);
+        continue;
+      }
       this.#future.delete(next);
       if (next < this.#foremost.next) this.#fellBehind(cohort);
       else this.#place(cohort);
     }
-    this.#nextFuture = Math.min(...this.#future.keys());
   }
 
   #giveProgress(): void {

@@ -11,7 +11,7 @@ import type { StreamSink, WatcherSink, WatchRequest } from './types.js';
 export interface StreamHub {
   readonly newestRevision: number;
   entered(): void;
-  left(): void;
+  left(cohort: Cohort<Watcher> | undefined): void;
   enter(watcher: Watcher): void;
   progressWanted(stream: WatchStream): void;
   resumed(): void;
@@ -96,10 +96,11 @@ export class WatchStream {
 
   remove(watcher: Watcher): void {
     if (!this.#watchers.delete(watcher)) return;
-    this.#hub.left();
+    const { cohort } = watcher;
     this.mark(watcher, 'up-to-date');
     this.#parked.delete(watcher);
-    watcher.cohort?.remove(watcher);
+    cohort?.remove(watcher);
+    this.#hub.left(cohort);
   }
 
   /** @param missed the first revision that it was not given */
