@@ -84,3 +84,15 @@ test('a service that waits for the socket has its turn while another stream stil
   expect(drains).toBe(1);
   expect(dataOf(peer.frames(), 3).length).toBeLessThan(1_000_000);
 });
+
+test('a small message that has to wait does not keep the buffer that it came from', () => {
+  let reply: StreamReply | undefined;
+  const peer = newPeer({ kind: 'server-stream', handle: (_request, _context, given) => (reply = given) });
+  peer.connection.receive(Buffer.concat([GREETING, request(1, '')]));
+  reply!.send(new Uint8Array(70_000));
+  const slab = new Uint8Array(64 * 1024).fill(1);
+  reply!.send(slab.subarray(0, 10));
+  slab.fill(2);
+  peer.connection.receive(grant(100_000));
+  expect([...dataOf(peer.frames(), 1).subarray(-10)]).toEqual(Array(10).fill(1));
+});

@@ -1,7 +1,7 @@
 // A stream is the wire of one call. It controls the flow of the response and ends both directions. What fits into the windows is
 // written at once, and the rest waits here in order until the client makes room.
 
-import { utf8Encode } from '@reknit/base';
+import { copyOf, utf8Encode } from '@reknit/base';
 import type { CallWire } from '../call.js';
 import { CONTENT_TYPE, encodeStatusMessage } from '../headers.js';
 import type { HttpOutput, HttpReceiver } from '../http-exchange.js';
@@ -42,6 +42,9 @@ const QUEUED_BYTES_MAX = 64 * 1024;
 
 /** A stream sends this many bytes before the next one gets its turn. */
 const TURN_BYTES = 16 * 1024;
+
+/** A queued message is copied if it is less than this share of its buffer. */
+const PINNED_SHARE_MIN = 0.25;
 
 export class FramedStream implements CallWire, HttpOutput {
   readonly id: number;
@@ -202,7 +205,9 @@ export class FramedStream implements CallWire, HttpOutput {
       this.#spend(message.length + PREFIX_BYTES);
       this.#connection.writer.message(this.id, message);
     } else {
-      this.#queuePieces(message.length, message, []);
+      // A small message would keep its encoder's whole slab in memory while it waits, and the backlog does not count that.
+      const isSliver = message.length < PINNED_SHARE_MIN * message.buffer.byteLength;
+      this.#queuePieces(message.length, isSliver ? copyOf(message) : message, []);
     }
   }
 
