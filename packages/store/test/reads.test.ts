@@ -42,7 +42,7 @@ describe('reads that wait for a barrier', () => {
     expect(answers).toEqual(['a']);
   });
 
-  it('ask again when nobody confirms, also when the question was lost, and an old answer serves nobody', () => {
+  it('ask again when nobody confirms, also when the question was lost, and the first answer serves them once', () => {
     const { reads, tokens, answers, submit } = setUp();
     submit('a', 10_000);
     reads.dispatch(0, true);
@@ -53,10 +53,24 @@ describe('reads that wait for a barrier', () => {
     expect(tokens).toHaveLength(3);
     reads.onOutcome({ token: tokens[1]!, ok: true, index: at(1) });
     reads.release(at(9));
-    expect(answers).toEqual([]);
+    expect(answers).toEqual(['a']);
     reads.onOutcome({ token: tokens[2]!, ok: true, index: at(1) });
     reads.release(at(9));
     expect(answers).toEqual(['a']);
+  });
+
+  it('that came later are not served by the old barrier of a repeated one', () => {
+    const { reads, tokens, answers, submit } = setUp();
+    submit('a', 10_000);
+    reads.dispatch(0, true);
+    reads.expire(600);
+    submit('b', 10_000);
+    reads.dispatch(600, true);
+    reads.onOutcome({ token: tokens[0]!, ok: true, index: at(1) });
+    reads.release(at(1));
+    expect(answers).toEqual(['a']);
+    reads.expire(10_000);
+    expect(answers).toEqual(['a', `b: ${EtcdErrors.timeout.message}`]);
   });
 
   it.each([700, 1500, 3000])('are served when every answer takes %i ms', (delay) => {

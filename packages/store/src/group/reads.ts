@@ -21,12 +21,16 @@ export const READS_WAITING_MAX: number = 1 << 17;
 interface PendingRead extends Retried {
   readonly waiter: ReadWaiter;
   readonly deadline: Millis;
+  /** A repeated read waits for several barriers, and the first one serves it. */
+  answered: boolean;
 }
 
 interface Barrier {
   readonly token: number;
   reads: PendingRead[];
   readonly askedAt: Millis;
+  /** Its reads wait for a later barrier too. This one still counts, because it was asked for after they came. */
+  repeated: boolean;
 }
 
 interface Confirmed {
@@ -61,14 +65,14 @@ export class Reads implements Schedulable {
   submit(deadline: Millis, waiter: ReadWaiter): void {
     if (this.#count >= READS_WAITING_MAX) return waiter.failed(EtcdErrors.tooManyRequests);
     this.#count++;
-    this.#waiting.push({ waiter, deadline, retryAfter: FIRST_RETRY_AFTER });
+    this.#waiting.push({ waiter, deadline, retryAfter: FIRST_RETRY_AFTER, answered: false });
   }
 
   /** This is called once a turn. Without a leader no barrier is requested, because it would fail. */
   dispatch(now: Millis, hasLeader: boolean): void {
     if (this.#waiting.length === 0 || !hasLeader) return;
     const token = this.#nextToken++;
-    this.#barriers.add(token, { token, reads: this.#waiting, askedAt: now });
+    this.#barriers.add(token, { token, reads: this.#waiting, askedAt: now, repeated: false });
     this.#waiting = [];
     this.#ask(token);
   }
@@ -78,7 +82,7 @@ export class Reads implements Schedulable {
     if (barrier === undefined) return;
     this.#barriers.delete(outcome.token);
     if (outcome.ok) this.#confirmed.push({ reads: barrier.reads, index: outcome.index });
-    else this.#waiting = this.#waiting.concat(barrier.reads);
+    else if (!barrier.repeated) this.#waiting = this.#waiting.concat(barrier.reads);
   }
 
   /** Serves what the state machine has caught up with. */
@@ -88,20 +92,17 @@ export class Reads implements Schedulable {
     if (ready.length === 0) return;
     this.passedOnce = true;
     this.#confirmed = this.#confirmed.filter((confirmed) => confirmed.index > applied);
-    for (const { reads } of ready) {
-      this.#count -= reads.length;
-      for (const read of reads) read.waiter.ready();
-    }
+    for (const { reads } of ready) for (const read of reads) this.#take(read)?.ready();
   }
 
   expire(now: Millis): void {
     for (const barrier of this.#barriers.values()) {
       barrier.reads = this.#dropExpired(barrier.reads, now);
-      const overdue = isOverdue(barrier.reads, now - barrier.askedAt);
-      if (barrier.reads.length > 0 && !overdue) continue;
-      if (overdue) this.counts.slow++;
+      if (barrier.reads.length === 0) this.#barriers.delete(barrier.token);
+      if (barrier.repeated || !isOverdue(barrier.reads, now - barrier.askedAt)) continue;
+      this.counts.slow++;
+      barrier.repeated = true;
       backOff(barrier.reads);
-      this.#barriers.delete(barrier.token);
       this.#waiting = this.#waiting.concat(barrier.reads);
     }
     this.#waiting = this.#dropExpired(this.#waiting, now);
@@ -114,16 +115,22 @@ export class Reads implements Schedulable {
     this.#waiting = [];
     this.#barriers.clear();
     this.#confirmed = [];
-    this.#count = 0;
-    for (const read of all) read.waiter.failed(failure);
+    for (const read of all) this.#take(read)?.failed(failure);
+  }
+
+  /** Returns the waiter unless it has its answer. */
+  #take(read: PendingRead): ReadWaiter | undefined {
+    if (read.answered) return undefined;
+    read.answered = true;
+    this.#count--;
+    return read.waiter;
   }
 
   #dropExpired(reads: PendingRead[], now: Millis): PendingRead[] {
-    if (!reads.some((read) => read.deadline <= now)) return reads;
-    const expired = reads.filter((read) => read.deadline <= now);
-    this.#count -= expired.length;
+    if (!reads.some((read) => read.answered || read.deadline <= now)) return reads;
+    const expired = reads.filter((read) => !read.answered && read.deadline <= now);
     this.counts.failed += expired.length;
-    for (const read of expired) read.waiter.failed(EtcdErrors.timeout);
-    return reads.filter((read) => read.deadline > now);
+    for (const read of expired) this.#take(read)?.failed(EtcdErrors.timeout);
+    return reads.filter((read) => !read.answered);
   }
 }

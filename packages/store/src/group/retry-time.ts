@@ -1,5 +1,5 @@
-// Reads and lease questions are asked again if no answer comes, because a message may be lost. A late answer no longer counts, so
-// each attempt waits twice as long as the one before. Otherwise no attempt could succeed on a slow link.
+// Reads and lease questions are asked again if no answer comes, because a message may be lost. Each attempt waits twice as long as
+// the one before, so that one outlasts the round trip of a slow link.
 import type { Millis } from '@reknit/base';
 
 /** This is etcd's readIndexRetryTime. */
