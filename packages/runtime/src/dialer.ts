@@ -9,7 +9,7 @@ import type { Runtime } from './runtime.js';
 const DIAL_EVERY: Millis = 200;
 /** The interval after an attempt that has connected. The network works, and more attempts would fill a stalled process's backlog. */
 const DIAL_EVERY_CONNECTED: Millis = 800;
-/** An attempt is closed after this, which bounds the attempts under way to about ten. */
+/** An attempt is closed after this long without progress, which bounds the attempts under way to about ten. */
 const ATTEMPT_TIMEOUT: Millis = 2000;
 /** The pause after all attempts have failed doubles between these. A restarting process is back within a second. */
 const PAUSE_FIRST: Millis = 20;
@@ -44,26 +44,28 @@ export class Dialer {
 
   /** Makes an attempt now, and further ones until `keep` or `stop` is called. */
   dial(): void {
-    const { clock, network } = this.#runtime;
     const connected = (): void => {
       this.#promising = session;
+      this.#progressed(session);
       this.#dialAfter(DIAL_EVERY_CONNECTED);
     };
-    const session = network.connect(this.address, {
+    const session = this.#runtime.network.connect(this.address, {
       onHandshake: connected,
       onOpen: () => {
         connected();
         handlers.onOpen?.();
       },
-      onFrame: (frame) => handlers.onFrame(frame),
+      onFrame: (frame) => {
+        this.#progressed(session);
+        handlers.onFrame(frame);
+      },
       onClose: (reason) => {
         if (this.#forget(session) && this.#attempts.size === 0) this.dialAfterPause();
         handlers.onClose(reason);
       },
     });
     const handlers = this.#greet(session);
-    const timeout = clock.after(ATTEMPT_TIMEOUT, () => session.close());
-    this.#attempts.set(session, timeout);
+    this.#startTimeout(session);
     this.#dialAfter(DIAL_EVERY);
   }
 
@@ -101,6 +103,19 @@ export class Dialer {
     this.#next = undefined;
     this.#pause = PAUSE_FIRST;
     for (const session of this.#attempts.keys()) this.#close(session);
+  }
+
+  #startTimeout(session: Session): void {
+    const timeout = this.#runtime.clock.after(ATTEMPT_TIMEOUT, () => session.close());
+    this.#attempts.set(session, timeout);
+  }
+
+  /** With TLS a greeting takes five round trips, and a distant peer would need more than one time-out for them. */
+  #progressed(session: Session): void {
+    const timeout = this.#attempts.get(session);
+    if (timeout === undefined) return;
+    timeout.cancel();
+    this.#startTimeout(session);
   }
 
   #dialAfter(delay: Millis): void {

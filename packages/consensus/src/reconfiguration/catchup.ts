@@ -18,20 +18,23 @@ const ANSWER_BYTES_MAX = 1 << 20;
 /** A member that lacks more than a log keeps in memory gets a snapshot instead. */
 const FETCHED_BYTES_MAX = 64 << 20;
 
+/** A lost fetch is repeated after this long at the latest. */
+const FETCH_WAIT_ELECTION_TIMEOUTS_MAX = 4;
+
 type Installed = ReconfigurableInput & { kind: 'installed' };
 
 /** Called periodically. It asks the members that may know in turn, so that one that cannot help is not asked twice in a row. */
 export function askForRest(state: ReconfigurableState): void {
   const { phase, stage, informed } = state;
-  if (phase.kind !== 'running' || state.installing !== undefined) return;
-  if (informed !== undefined) return ask(state, [...new Set([...stage.voters, ...informed.end.next.voters])]);
+  if (phase.kind !== 'running' || state.installing !== undefined || awaitsAnswer(state)) return;
+  if (informed !== undefined) return ask(state, [...new Set([...stage.voters, ...informed.end.next.voters])], fetchFrom);
   // A learner never speaks first, so nobody would tell it that its epoch ended while it was away.
-  if (clock(state) - state.heardAt >= state.options.electionTimeout) ask(state, stage.voters);
+  if (clock(state) - state.heardAt >= state.options.electionTimeout) ask(state, stage.voters, sendFetch);
 }
 
 /** A message of a later epoch shows that the current one has ended, and that the sender knows how. */
 export function askAhead(state: ReconfigurableState, from: NodeId): void {
-  if (state.phase.kind === 'running' && state.informed === undefined) fetchFrom(state, from);
+  if (state.phase.kind === 'running' && state.informed === undefined && !awaitsAnswer(state)) fetchFrom(state, from);
 }
 
 export function onFetch(state: ReconfigurableState, from: NodeId, { epoch, from: first }: Fetch): void {
@@ -113,7 +116,7 @@ function leap(state: ReconfigurableState, input: Installed): void {
   assert(index >= start, 'a stage’s state does not lie before the stage', () => ({ index, start }));
   if (state.phase.kind === 'running') {
     state.phase.engine.step({ kind: 'stop' });
-    state.readOutcomes.push(...state.phase.engine.effects().reads);
+    for (const outcome of state.phase.engine.effects().reads) state.readOutcomes.push(outcome);
   }
   state.previous = { epoch: (stage.epoch - 1) as Epoch, index: start, next: stage };
   state.stage = stage;
@@ -137,15 +140,31 @@ function leap(state: ReconfigurableState, input: Installed): void {
 /** The state machine holds everything up to this index, so it is decided. */
 const BEYOND = (commit: Index): HardState => ({ round: noRound, vote: undefined, history: noRound, commit });
 
-function ask(state: ReconfigurableState, ids: readonly NodeId[]): void {
+function ask(state: ReconfigurableState, ids: readonly NodeId[], send: typeof sendFetch): void {
   const others = ids.filter((id) => id !== state.self && !state.lost.has(id));
   const asked = others[state.turns++ % others.length];
-  if (asked !== undefined) fetchFrom(state, asked);
+  if (asked !== undefined) send(state, asked);
 }
 
-function fetchFrom(state: ReconfigurableState, from: NodeId): void {
-  sendControl(state, from, { kind: 'fetch', epoch: state.stage.epoch, from: nextWanted(state) });
+function sendFetch(state: ReconfigurableState, peer: NodeId): void {
+  sendControl(state, peer, { kind: 'fetch', epoch: state.stage.epoch, from: nextWanted(state) });
 }
+
+/**
+ * A repeated fetch brings up to a megabyte again, which on a slow link delays the next useful answer. So a fetch may take twice as
+ * long as the same entries, or those before them, have been awaited.
+ */
+function fetchFrom(state: ReconfigurableState, peer: NodeId): void {
+  const { electionTimeout } = state.options;
+  const [now, from, { epoch }] = [clock(state), nextWanted(state), state.stage];
+  const last = state.fetching?.epoch === epoch ? state.fetching : undefined;
+  const wait = Math.min(2 * (now - (last?.since ?? now)), FETCH_WAIT_ELECTION_TIMEOUTS_MAX * electionTimeout);
+  state.fetching = { peer, epoch, from, since: last?.from === from ? last.since : now, repeatAt: now + wait };
+  sendFetch(state, peer);
+}
+
+const awaitsAnswer = (state: ReconfigurableState): boolean =>
+  state.fetching?.epoch === state.stage.epoch && clock(state) < state.fetching.repeatAt;
 
 /** The replica may meanwhile have got further than what was fetched. */
 function nextWanted({ informed, delivered }: ReconfigurableState): Index {

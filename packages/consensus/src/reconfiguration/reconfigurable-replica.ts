@@ -65,6 +65,7 @@ export class ReconfigurableReplica implements Schedulable {
         return onInstallFailed(state, input.index);
       case 'peer-lost':
         state.lost.add(input.peer);
+        if (state.fetching?.peer === input.peer) state.fetching = undefined;
         return passOn(state, input);
       case 'peer-connected':
         state.lost.delete(input.peer);

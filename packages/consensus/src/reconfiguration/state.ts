@@ -16,6 +16,15 @@ export type Phase =
   /** All that the epoch decided is here, and this member is in no later one. */
   | { readonly kind: 'retired'; readonly end: EpochEnd };
 
+export interface Fetching {
+  readonly peer: NodeId;
+  readonly epoch: Epoch;
+  readonly from: Index;
+  /** When these entries were first asked for. */
+  readonly since: Millis;
+  readonly repeatAt: Millis;
+}
+
 /** A peer has reported the end of the epoch, but its decisions are not all here. The replica keeps running until they are. */
 export interface ReportedEnd {
   readonly end: EpochEnd;
@@ -56,6 +65,8 @@ export interface ReconfigurableState {
   repeatAt: Millis;
   /** A counter that selects the member to ask next. */
   turns: number;
+  /** The last fetch, unless its peer was lost since. */
+  fetching: Fetching | undefined;
   /** The links that are known to be broken. The next epoch's replica is told of them. */
   readonly lost: Set<NodeId>;
 
@@ -124,6 +135,7 @@ export function createState(options: ReconfigurableReplicaOptions): Reconfigurab
     heardAt: 0,
     repeatAt: 0,
     turns: 0,
+    fetching: undefined,
     lost: new Set(),
     delivered: options.applied,
     durable: higher(higher(known, start), options.log.heldThrough),

@@ -34,6 +34,8 @@ export interface IncomingHandlers {
   /** That peer has proved that it knows the secret, and does not take this member for who it says it is. */
   onObjection(peer: NodeId, reason: RefusalReason, detail: string): void;
   onOpen(link: IncomingLink, peer: NodeId): void;
+  /** A part of a frame has arrived. */
+  onProgress(link: IncomingLink, peer: NodeId): void;
   onFrame(link: IncomingLink, peer: NodeId, frame: Uint8Array): void;
   /** This is called only after `onOpen`. */
   onClose(link: IncomingLink, peer: NodeId, reason: CloseReason): void;
@@ -77,6 +79,11 @@ export class IncomingLink implements SessionHandlers {
   }
 
   onProgress(): void {
+    this.#confirm();
+    if (this.#state.kind === 'open') this.#handlers.onProgress(this, this.#state.peer);
+  }
+
+  #confirm(): void {
     if (this.#state.kind !== 'open') return;
     this.#owesReceipt = true;
     this.sendDueReceipt();
@@ -92,7 +99,7 @@ export class IncomingLink implements SessionHandlers {
   }
 
   onFrame(bytes: Uint8Array): void {
-    this.onProgress();
+    this.#confirm();
     try {
       if (this.#state.kind === 'open') this.#handlers.onFrame(this, this.#state.peer, bytes);
       else this.#greet(decodeHandshake(bytes));

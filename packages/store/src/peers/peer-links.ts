@@ -14,7 +14,7 @@ import { OutgoingLink } from './outgoing-link.js';
 import type { PeerDirectory } from './peer-directory.js';
 
 export interface PeerHandlers {
-  /** A frame is a sign of life. This is called before its parts are handled. */
+  /** A frame is a sign of life, and so is each piece of a long one. This is called before its parts are handled. */
   onFrame(from: NodeId): void;
   /** @param fresh false for a frame that was duplicated or overtaken on its session */
   onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): void;
@@ -203,6 +203,9 @@ export class PeerLinks {
         peer.lastFrame = 0;
         peer.outgoing.hasten();
         this.#changed(id);
+      },
+      onProgress: (link, id) => {
+        if (this.#peers.get(id)?.incoming === link) this.#handlers.onFrame(id);
       },
       onFrame: (link, id, frame) => {
         if (this.#peers.get(id)?.incoming === link) this.#onFrame(id, frame);
