@@ -206,7 +206,8 @@ export class Caller {
     const { transport } = this.#options;
     if (this.#closed) return Promise.resolve({ kind: 'unsent', cause: 'the client is closed' });
     if (signal?.aborted) return Promise.resolve({ kind: 'ended', why: 'aborted', reached: 'unsent' });
-    const timeoutMs = this.#attemptTimeout(operation, Math.max(deadline - transport.now(), 0), pinned);
+    const timeoutMs = Math.max(deadline - transport.now(), 0);
+    const shareMs = this.#attemptTimeout(operation, timeoutMs, pinned);
     const metadata = this.#metadata(endpoint, operation.path, token);
     return new Promise((resolve) => {
       const settle = (attempt: Attempt): void => {
@@ -215,10 +216,13 @@ export class Caller {
         resolve(attempt);
       };
       const end = (why: 'expired' | 'aborted'): void => settle({ kind: 'ended', why, reached: pending.cancel(why) });
-      const connectWithinMs = this.#hasNoAlternative(pinned) ? undefined : timeoutMs / 2;
+      const connectWithinMs = this.#hasNoAlternative(pinned) ? undefined : shareMs / 2;
       const request = { endpoint, path: operation.path, message, metadata, timeoutMs, connectWithinMs };
       const pending = transport.call(request, settle);
-      const timer = transport.after(timeoutMs, () => end('expired'));
+      let timer = transport.after(shareMs, () => {
+        if (pending.answering === true && shareMs < timeoutMs) timer = transport.after(timeoutMs - shareMs, () => end('expired'));
+        else end('expired');
+      });
       const forgetAbort = onAbort(signal, () => end('aborted'));
     });
   }

@@ -23,6 +23,8 @@ export interface CallRequest {
 }
 
 export interface PendingCall {
+  /** The response has begun to arrive, so the call should not be given up for another endpoint. */
+  readonly answering?: boolean;
   /** Ends the call without calling back, and returns whether a server may have seen it. */
   cancel(reason: 'expired' | 'aborted'): 'unsent' | 'sent';
 }

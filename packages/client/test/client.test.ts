@@ -208,6 +208,22 @@ describe('failures', () => {
     ]);
   });
 
+  test.each([
+    [false, 'expired'],
+    [true, undefined],
+  ])(
+    'a read whose answer is arriving (%s) keeps its member beyond half of its time, but not beyond all',
+    async (answering, half) => {
+      const transport = new ScriptedTransport();
+      const failed = failureOf(newClient(['a:1', 'b:1'], { transport }).kv.range({ key: 'k' }, { timeoutMs: 4000 }));
+      transport.calls[0]!.answering = answering;
+      await transport.pass(3000);
+      expect(transport.calls[0]!.cancelled).toBe(half);
+      await transport.pass(1000);
+      expect((await failed).code).toBe(Code.deadlineExceeded);
+    },
+  );
+
   test('a read that everybody answers Unavailable fails when its time is up, not before', async () => {
     const transport = new ScriptedTransport();
     const started = transport.now();

@@ -17,6 +17,7 @@ export class ScriptedCall implements PendingCall {
   readonly answer: (outcome: CallOutcome) => void;
   cancelled: 'expired' | 'aborted' | undefined;
   answered = false;
+  answering = false;
 
   constructor(request: CallRequest, sentAt: number, answer: (outcome: CallOutcome) => void) {
     this.request = request;

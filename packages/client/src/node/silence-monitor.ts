@@ -9,6 +9,9 @@ const CHECK_EVERY_MS = 250;
 /** Quiet is normal where only streams are open, so those are probed after this many checks. */
 const QUIET_CHECKS_OF_STREAMS = 4;
 
+/** A probe may take twice as long as the last one did, up to this. Otherwise a distant server would always seem silent. */
+const PROBE_WAIT_MS_MAX = 2000;
+
 export interface SilenceHandlers {
   /** Returns what is open on the session. */
   use(): 'calls' | 'streams' | 'none';
@@ -23,7 +26,9 @@ export class SilenceMonitor {
   #timer: Timer | undefined;
   #bytesRead = 0;
   #quietChecks = 0;
-  #probing = false;
+  /** It is set while a probe is under way. */
+  #probedAt: number | undefined;
+  #probeWaitMs = 0;
   #silent = false;
 
   constructor(session: ClientHttp2Session, handlers: SilenceHandlers) {
@@ -50,16 +55,19 @@ export class SilenceMonitor {
     const hasRead = this.#session.socket.bytesRead !== this.#bytesRead;
     this.start();
     if (hasRead) this.#heard();
-    else if (this.#probing) {
+    else if (this.#probedAt !== undefined) {
+      if (performance.now() - this.#probedAt < this.#probeWaitMs) return;
       this.#silent = true;
       this.#handlers.onSilent();
     } else if (use === 'calls' || ++this.#quietChecks >= QUIET_CHECKS_OF_STREAMS) this.#probe();
   }
 
   #probe(): void {
-    this.#probing = true;
+    const probedAt = performance.now();
+    this.#probedAt = probedAt;
     this.#session.settings({}, () => {
-      this.#probing = false;
+      this.#probedAt = undefined;
+      this.#probeWaitMs = Math.min(2 * (performance.now() - probedAt), PROBE_WAIT_MS_MAX);
       if (!this.#session.destroyed) this.#heard();
     });
   }

@@ -49,6 +49,10 @@ export class StreamCall implements PendingCall {
     stream.end(frame(request.message));
   }
 
+  get answering(): boolean {
+    return this.#body.length > 0;
+  }
+
   cancel(reason: 'expired' | 'aborted'): 'sent' {
     this.#cancelled = true;
     this.#stream.close(constants.NGHTTP2_CANCEL);

@@ -43,6 +43,10 @@ export class WaitingCall implements PendingCall, Waiting {
     this.#done({ kind: 'unsent', cause });
   }
 
+  get answering(): boolean {
+    return this.#sent?.answering === true;
+  }
+
   cancel(reason: 'expired' | 'aborted'): 'unsent' | 'sent' {
     if (this.#sent !== undefined) return this.#sent.cancel(reason);
     this.#timeout?.cancel();
