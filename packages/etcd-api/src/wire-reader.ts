@@ -19,11 +19,12 @@ export class WireReader {
   /** Where the message that is being read ends. */
   end: number;
   at = 0;
-  #depth = 0;
+  #levelsLeft: number;
   #low = 0;
   #high = 0;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, depthMax: number = DEPTH_MAX) {
+    this.#levelsLeft = depthMax;
     this.#bytes = bytes;
     this.#base = bytes.byteOffset;
     this.end = bytes.length;
@@ -92,7 +93,7 @@ export class WireReader {
 
   /** Narrows the reader to the message that begins here; returns what `leave` needs. */
   enter(): number {
-    if (++this.#depth > DEPTH_MAX) throw new MalformedBytesError('messages are nested too deeply');
+    if (--this.#levelsLeft < 0) throw new MalformedBytesError('messages are nested too deeply');
     const outerEnd = this.end;
     const length = this.u32();
     const at = this.#take(length);
@@ -102,7 +103,7 @@ export class WireReader {
   }
 
   leave(outerEnd: number): void {
-    this.#depth--;
+    this.#levelsLeft++;
     this.end = outerEnd;
   }
 

@@ -155,3 +155,17 @@ test('a large response is printed in bounded parts', () => {
   expect(Math.max(...printed.map(({ length }) => length))).toBeLessThan(200_000);
   expect(JSON.parse(printed.join('')).kvs).toHaveLength(30_000);
 });
+
+test('the answer to the most deeply nested transaction can be printed', () => {
+  const header = api.createResponseHeader({ revision: 1 });
+  let answer = api.createTxnResponse({
+    responses: [api.createResponseOp({ responseRange: api.createRangeResponse({ header }) })],
+  });
+  let request: object = { success: [{ requestRange: { key: 'aw==' } }] };
+  for (let level = 0; level < 49; level++) {
+    answer = api.createTxnResponse({ responses: [api.createResponseOp({ responseTxn: answer })] });
+    request = { success: [{ requestTxn: request }] };
+  }
+  expect(() => api.decodeTxnRequest(parse('kv/txn', JSON.stringify(request)))).not.toThrow();
+  expect(print('kv/txn', api.encodeTxnResponse(answer))).toContain('{"header":{"revision":"1"}}');
+});

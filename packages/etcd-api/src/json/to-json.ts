@@ -59,8 +59,9 @@ export class JsonPrinter {
   /** The pieces of a large range each hold whole fields. Only other pieces have to be joined. */
   #nextPiece(): WireReader {
     const piece = this.#pieces.pop()!;
-    if (this.#pieces.length === 0 || hasWholeFields(piece)) return new WireReader(piece);
-    return new WireReader(concatBytes([piece, ...this.#pieces.splice(0).reverse()]));
+    const isWhole = this.#pieces.length === 0 || hasWholeFields(piece);
+    // The answer to the deepest allowed request is deeper still. The printer does not recurse, so it needs no limit.
+    return new WireReader(isWhole ? piece : concatBytes([piece, ...this.#pieces.splice(0).reverse()]), Number.POSITIVE_INFINITY);
   }
 
   #field(frame: Frame, tag: number): void {
