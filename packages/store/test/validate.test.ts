@@ -27,6 +27,21 @@ describe('requests are judged before they are proposed', () => {
     expect(checkTxn(txn([nested(tree(3))]), 128)).toBeUndefined();
   });
 
+  it('nesting does not multiply the ranges that a transaction may scan', () => {
+    const deleting = (groups: number): TxnRequest => txn(Array(groups).fill(nested(Array(64).fill(remove('a', 'b')))));
+    expect(checkTxn(deleting(16), 128)).toBeUndefined();
+    expect(checkTxn(deleting(17), 128)).toBe(EtcdErrors.tooManyOperations);
+  });
+
+  it('one clash is found among tens of thousands of deletions and puts', () => {
+    const many = (make: (name: string) => RequestOp, prefix: string, depth = 2): RequestOp =>
+      nested(
+        Array.from({ length: 35 }, (_, at) => (depth === 0 ? make(`${prefix}/${at}`) : many(make, `${prefix}/${at}`, depth - 1))),
+      );
+    expect(checkTxn(txn([many(remove, 'd'), many(put, 'p')]), 128)).toBeUndefined();
+    expect(checkTxn(txn([many(remove, 'd'), remove('p/7/8/9'), many(put, 'p')]), 128)).toBe(EtcdErrors.duplicateKey);
+  });
+
   it('a key is needed', () => {
     expect(checkRange(createRangeRequest())).toBe(EtcdErrors.emptyKey);
     expect(checkPut(createPutRequest())).toBe(EtcdErrors.emptyKey);
