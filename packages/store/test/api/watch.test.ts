@@ -325,6 +325,13 @@ describe.each([1, 3])('Watch on a cluster of %i', (size) => {
       expect(clients[1].create({ key: bytes('a') }).news()).toEqual(['1 created']);
     });
 
+    it('count a watcher with a long key several times, until it is cancelled', () => {
+      const long = new WatchClient(member, { handler: watchHandler(member.member, { ...WATCH_LIMITS, watchers: 3 }) });
+      long.create({ key: new Uint8Array(2048) }).create({ key: bytes('a') });
+      long.cancel(0n).create({ key: bytes('a') });
+      expect(long.news()).toEqual(['0 created', expect.stringMatching(/this member has 3 watchers/), '0 canceled', '1 created']);
+    });
+
     it('refuse one stream too many on a connection, and on a member; the first ones go on', () => {
       const handler = watchHandler(member.member, { ...WATCH_LIMITS, streamsPerConnection: 2, streams: 3 });
       const open = (peer: string): WatchClient => new WatchClient(member, { handler, peer });

@@ -13,8 +13,12 @@ export interface WatcherOwner {
   drop(watcher: ClientWatcher): void;
 }
 
+/** A watcher keeps its keys in memory. Against the limits it counts once more for every so many of their bytes. */
+const KEY_BYTES_PER_WATCHER = 1024;
+
 export class ClientWatcher implements WatcherSink {
   readonly id: bigint;
+  readonly weight: number;
   readonly #call: WatcherOwner;
   readonly #mark: AnswerMark;
   readonly #wantsProgress: boolean;
@@ -23,9 +27,10 @@ export class ClientWatcher implements WatcherSink {
   /** There have been no events since the last progress notification was due. */
   #quiet = true;
 
-  constructor(call: WatcherOwner, id: bigint, { progressNotify, fragment }: WatchCreateRequest) {
+  constructor(call: WatcherOwner, id: bigint, { key, rangeEnd, progressNotify, fragment }: WatchCreateRequest) {
     this.#call = call;
     this.id = id;
+    this.weight = 1 + Math.floor((key.length + rangeEnd.length) / KEY_BYTES_PER_WATCHER);
     this.#mark = markOf(id);
     this.#wantsProgress = progressNotify;
     this.#fragments = fragment;

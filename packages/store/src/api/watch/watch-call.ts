@@ -48,6 +48,8 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
   readonly #watchers = new Map<bigint, ClientWatcher>();
   readonly #unmonitor: () => void;
   readonly #unguard: () => void;
+  /** The sum of the watchers' weights. */
+  #weight = 0;
   #nextId = 0n;
   #unreadAnswers = 0;
   #progressTimer: Timer | undefined;
@@ -120,7 +122,12 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
   }
 
   drop(watcher: ClientWatcher): void {
-    if (this.#watchers.delete(watcher.id)) this.#service.watchersChanged(-1);
+    if (this.#watchers.delete(watcher.id)) this.#addWeight(-watcher.weight);
+  }
+
+  #addWeight(weight: number): void {
+    this.#weight += weight;
+    this.#service.watchersChanged(weight);
   }
 
   #create(request: WatchCreateRequest): void {
@@ -144,7 +151,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
       filters: { noPut: filters.includes(0), noDelete: filters.includes(1) },
     });
     this.#watchers.set(id, watcher);
-    this.#service.watchersChanged(1);
+    this.#addWeight(watcher.weight);
     if (request.progressNotify) this.#planProgress();
   }
 
@@ -157,7 +164,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
     if (denied !== undefined) return `rpc error: code = ${STATUS_NAMES[denied.code]} desc = ${denied.message}`;
     if (selectsNothing(key, rangeEnd)) return EMPTY_RANGE;
     if (watchId !== 0n && this.#watchers.has(watchId)) return DUPLICATE_ID;
-    return this.#service.watcherRefusal(this.#watchers.size);
+    return this.#service.watcherRefusal(this.#weight);
   }
 
   #freeId(): bigint {
@@ -214,7 +221,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
     this.#unmonitor();
     this.#unguard();
     this.#stream.close();
-    this.#service.watchersChanged(-this.#watchers.size);
+    this.#addWeight(-this.#weight);
     this.#service.readAnswers(this.#unreadAnswers);
     this.#service.closed(this.#context.peer);
     this.#watchers.clear();
