@@ -205,7 +205,7 @@ class PagedKeySpace implements KeySpace {
     const run = new TxnRun(this.#overlay.readView, writer, results);
     const { succeeded, responses } = run.run(plan);
     this.#take(writer);
-    return { ok: true, value: { succeeded, responses, rest: run.rest() } };
+    return { ok: true, value: { succeeded, responses, rest: run.rest(), isTooLarge: run.isTooLarge } };
   }
 
   compact(revision: number): Outcome<undefined> {

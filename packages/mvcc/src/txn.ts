@@ -9,6 +9,7 @@ import type { ReadView } from './read-view.js';
 import { extraCost } from './slicing.js';
 import type {
   Job,
+  KeyValue,
   Leases,
   MvccError,
   OpResult,
@@ -82,12 +83,18 @@ function exists(state: TxnState, key: Uint8Array): boolean {
 interface UnfinishedRange {
   readonly response: { kind: 'range'; result: RangeResult };
   readonly job: RangeJob;
+  readonly kvs: KeyValue[];
   /** Whether it reads at the transaction's own revision, where the transaction's next write would be visible. */
   readonly seesOwn: boolean;
 }
 
 /** This many keys are read at once over all ranges, or fewer if they are large. That is about half a millisecond of work. */
 const KEYS_AT_ONCE = 100;
+
+/** The ranges of a transaction are held in memory until all are read, and a small request can name the same large one very often. */
+const READ_BYTES_MAX = 1024 ** 3;
+/** The objects of one key and value take about this much. */
+const KEY_VALUE_BYTES = 256;
 
 /**
  * Executes a plan. Large ranges are only started. Each reads one revision of one read view, which later entries do not change, so
@@ -99,6 +106,7 @@ export class TxnRun {
   readonly #results: TxnResults;
   #unfinished: UnfinishedRange[] = [];
   #keysRead = 0;
+  #bytesRead = 0;
 
   constructor(readView: ReadView, writer: Writer, results: TxnResults) {
     this.#readView = readView;
@@ -118,8 +126,10 @@ export class TxnRun {
 
   /** Returns undefined if everything has been read. */
   rest(): Job<true> | undefined {
-    return this.#unfinished.length === 0 ? undefined : new RangesJob(this.#unfinished);
+    return this.#unfinished.length === 0 ? undefined : new RangesJob(this.#unfinished, this.#advance);
   }
+
+  readonly isTooLarge = (): boolean => this.#bytesRead > READ_BYTES_MAX;
 
   #runStep({ op, nested }: TxnStep): OpResult {
     if (op.requestRange !== undefined) return this.#range(op.requestRange);
@@ -136,42 +146,56 @@ export class TxnRun {
     this.#writer.counts.ranges++;
     const newest = this.#writer.readRevision;
     const revision = request.revision > 0 ? request.revision : newest;
-    const job = new RangeJob(this.#readView, request, revision);
-    const unfinished = { response, job, seesOwn: revision === this.#writer.main };
+    const kvs: KeyValue[] = [];
+    const job = new RangeJob(this.#readView, request, revision, { sink: (some) => this.#collect(some, kvs) });
+    const unfinished = { response, job, kvs, seesOwn: revision === this.#writer.main };
     this.#unfinished.push(unfinished);
-    const finished = this.#keysRead < KEYS_AT_ONCE && advance(unfinished);
+    const finished = this.#keysRead < KEYS_AT_ONCE && this.#advance(unfinished);
     this.#keysRead += finished ? costOf(response.result) : KEYS_AT_ONCE;
     if (finished) this.#unfinished.pop();
     return response;
   }
 
   #finishThoseThatWouldSeeMore(): void {
-    for (const range of this.#unfinished) if (range.seesOwn) while (!advance(range));
+    for (const range of this.#unfinished) if (range.seesOwn) while (!this.#advance(range));
     this.#unfinished = this.#unfinished.filter(({ seesOwn }) => !seesOwn);
   }
+
+  #collect(some: readonly KeyValue[], into: KeyValue[]): void {
+    for (const kv of some) {
+      this.#bytesRead += kv.key.length + kv.value.length + KEY_VALUE_BYTES;
+      into.push(kv);
+    }
+  }
+
+  /** Returns true once the range has its result, or is given up. */
+  readonly #advance = ({ job, kvs, response }: UnfinishedRange): boolean => {
+    if (this.isTooLarge()) {
+      job.cancel();
+      return true;
+    }
+    const outcome = job.step();
+    if (outcome === undefined) return false;
+    assert(outcome.ok, 'a range of a transaction was checked before it ran');
+    response.result = { ...outcome.value, kvs };
+    return true;
+  };
 }
 
 const costOf = ({ kvs, count }: RangeResult): number => kvs.reduce((cost, { value }) => cost + extraCost(value.length), count);
 
-/** Returns true once the range has its result. */
-function advance({ job, response }: UnfinishedRange): boolean {
-  const outcome = job.step();
-  if (outcome === undefined) return false;
-  assert(outcome.ok, 'a range of a transaction was checked before it ran');
-  response.result = outcome.value;
-  return true;
-}
-
 class RangesJob implements Job<true> {
   readonly #ranges: UnfinishedRange[];
+  readonly #advance: (range: UnfinishedRange) => boolean;
 
-  constructor(ranges: UnfinishedRange[]) {
+  constructor(ranges: UnfinishedRange[], advance: (range: UnfinishedRange) => boolean) {
     this.#ranges = ranges;
+    this.#advance = advance;
   }
 
   step(): true | undefined {
     const range = this.#ranges[0];
-    if (range !== undefined && advance(range)) this.#ranges.shift();
+    if (range !== undefined && this.#advance(range)) this.#ranges.shift();
     return this.#ranges.length === 0 ? true : undefined;
   }
 

@@ -116,6 +116,8 @@ export type TxnResults = 'read' | 'unread';
 export interface AppliedTxn extends TxnResult {
   /** The job that reads the rest of large ranges, after which `responses` is complete. It is undefined if nothing is left. */
   readonly rest: Job<true> | undefined;
+  /** Tells whether the ranges have read more than a gigabyte so far. `responses` then stays incomplete, but all writes are applied. */
+  isTooLarge(): boolean;
 }
 
 /** These refusals are the same on every replica and change nothing. */

@@ -19,7 +19,7 @@ import {
   type ResponseHeader,
   type TxnRequest,
 } from '@reknit/etcd-api';
-import type { CallContext, Failure, UnaryHandler, UnaryReply } from '@reknit/grpc';
+import { type CallContext, type Failure, Status, type UnaryHandler, type UnaryReply } from '@reknit/grpc';
 import type { AppliedTxn } from '@reknit/mvcc';
 import { EtcdErrors, mvccFailure } from '../errors.js';
 import { type ApplyResult, refusal } from '../group/apply.js';
@@ -132,17 +132,32 @@ function readTxn(member: ApiMember, group: Group, request: TxnRequest, context: 
   const denied = denial(member, group, context, (access, caller) => access.checkTxn(caller, request, group.space.leases));
   if (denied !== undefined) return reply.fail(denied);
   const outcome = group.space.txn(request);
-  if (outcome.ok) answerTxn(member, headerOf(member, group), outcome.value, context, reply);
+  if (outcome.ok)
+    answerTxn(member, { header: headerOf(member, group), txn: outcome.value, tooLarge: READ_TOO_LARGE }, context, reply);
   else reply.fail(mvccFailure(outcome.error));
 }
 
+const TOO_LARGE = 'its ranges hold more than 1 GiB; read them in pages';
+const READ_TOO_LARGE: Failure = {
+  code: Status.resourceExhausted,
+  message: `reknit: the transaction has no answer, because ${TOO_LARGE}`,
+};
+/** The code must not suggest that nothing was written. */
+const WRITE_TOO_LARGE: Failure = { code: Status.unknown, message: `reknit: the transaction was applied, but ${TOO_LARGE}` };
+
+interface TxnAnswer {
+  readonly header: ResponseHeader;
+  readonly txn: AppliedTxn;
+  readonly tooLarge: Failure;
+}
+
 /** Answers at once, or after the transaction's large ranges have been read in slices. */
-function answerTxn(member: ApiMember, header: ResponseHeader, txn: AppliedTxn, context: CallContext, reply: UnaryReply): void {
+function answerTxn(member: ApiMember, { header, txn, tooLarge }: TxnAnswer, context: CallContext, reply: UnaryReply): void {
   const { rest } = txn;
   const encode = (): Uint8Array => encodeTxnResponse(txnResponse(header, txn));
-  if (rest === undefined) return reply.ok(encode());
-  const step = (): Served | undefined => (rest.step() === undefined ? undefined : { ok: true, response: encode() });
-  servingInSlices(member, { step, cancel: () => rest.cancel() }, context, reply);
+  if (rest === undefined) return txn.isTooLarge() ? reply.fail(tooLarge) : reply.ok(encode());
+  const finish = (): Served => (txn.isTooLarge() ? { ok: false, failure: tooLarge } : { ok: true, response: encode() });
+  servingInSlices(member, { step: () => rest.step() && finish(), cancel: () => rest.cancel() }, context, reply);
 }
 
 const isReadOnly = (request: TxnRequest): boolean => [...request.success, ...request.failure].every(readsOnly);
@@ -214,7 +229,8 @@ class TxnCall extends WriteCall {
 
   protected override answer(result: ApplyResult): void {
     assert(result.kind === 'txn' && result.outcome.ok, 'a transaction is answered by its own entry', () => result.kind);
-    answerTxn(this.member, headerOf(this.member, this.group), result.outcome.value, this.#context, this.reply);
+    const answer = { header: headerOf(this.member, this.group), txn: result.outcome.value, tooLarge: WRITE_TOO_LARGE };
+    answerTxn(this.member, answer, this.#context, this.reply);
   }
 }
 

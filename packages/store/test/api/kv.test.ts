@@ -272,3 +272,14 @@ describe('without a quorum', () => {
     }
   });
 });
+
+it('a transaction that reads more than a gigabyte is told so, and whether it has written', () => {
+  const cluster = new TestCluster(1, { segmentBytes: 16 * 1024 * 1024 }).started();
+  const kv = callsOf(cluster, cluster.leader());
+  kv.put({ key: bytes('large'), value: new Uint8Array(1024 * 1024) });
+  const reads = Array(20).fill(createRequestOp({ requestTxn: createTxnRequest({ success: Array(55).fill(get('large')) }) }));
+  expect(kv.txn({ success: reads }).failure).toMatchObject({ code: 8, message: expect.stringContaining('more than 1 GiB') });
+  const { failure } = kv.txn({ success: [put('small', 'v'), ...reads] });
+  expect(failure).toMatchObject({ code: 2, message: expect.stringContaining('was applied') });
+  expect(kv.range({ key: bytes('small') }).value!.count).toBe(1);
+});
