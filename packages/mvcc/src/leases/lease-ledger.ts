@@ -9,7 +9,7 @@ const CHANGE_BYTES = 300;
 
 export class LeaseLedger {
   readonly #salt: number;
-  readonly #changed = new Map<string, LeaseRow>();
+  #changed = new Map<string, LeaseRow>();
   /** The flush that wrote each place's newest row. */
   readonly #flushOf = new PlaceMap();
   /**
@@ -29,11 +29,11 @@ export class LeaseLedger {
   /** Loads the stored rows and returns the live ones, grouped by lease, each lease before its keys. */
   read(view: PagesView, flush: number): readonly LeaseRow[] {
     const live: LeaseRow[] = [];
-    let place: string | undefined;
+    let before: LeaseRow | undefined;
     let gone: Uint8Array | undefined;
     for (const key of leftoverLeaseRows(view, flush)) this.#garbage.bytes(key);
     for (const row of storedLeaseRows(view, flush, this.#salt)) {
-      const newest = placeOf(row) !== place;
+      const newest = row.id !== before?.id || row.ordinal !== before.ordinal;
       if (newest && gone !== undefined) this.#garbage.bytes(gone);
       if (newest) gone = row.content.kind === 'gone' ? row.at : undefined;
       if (!newest) this.#garbage.bytes(row.at);
@@ -41,7 +41,7 @@ export class LeaseLedger {
         live.push(row);
         this.#flushOf.set(row, row.flush);
       }
-      place = placeOf(row);
+      before = row;
     }
     if (gone !== undefined) this.#garbage.bytes(gone);
     return live;
@@ -55,11 +55,20 @@ export class LeaseLedger {
   /** Returns the writes of the flush with this number. Only one flush runs at a time; later changes belong to the next. */
   take(flush: number): Iterable<PageWrite> {
     const removals = new ByteReader(this.#garbage.view());
-    const rows = [...this.#changed.values()].filter((row) => this.#isNews(row));
-    this.#changed.clear();
+    const rows = this.#changed.values();
+    this.#changed = new Map();
     this.#garbage = new ByteWriter();
-    for (const row of rows) this.#supersede(row, flush);
-    return flushWrites(removals, rows, flush, this.#salt);
+    return this.#writes(removals, rows, flush);
+  }
+
+  /** The rows are looked at as the flush goes on, because they may be a hundred thousand. */
+  *#writes(removals: ByteReader, rows: Iterable<LeaseRow>, flush: number): Generator<PageWrite> {
+    while (removals.remaining > 0) yield { table: LEASES, key: removals.bytesView(), value: undefined };
+    for (const row of rows) {
+      if (!this.#isNews(row)) continue;
+      this.#supersede(row, flush);
+      yield leaseRowWrite(row, flush, this.#salt);
+    }
   }
 
   /** A row that was added and removed between two flushes is never written. */
@@ -104,8 +113,3 @@ class PlaceMap {
 }
 
 const nameOf = (row: LeaseRow): bigint | string => (row.ordinal < 2 ? row.id : placeOf(row));
-
-function* flushWrites(removals: ByteReader, rows: readonly LeaseRow[], flush: number, salt: number): Generator<PageWrite> {
-  while (removals.remaining > 0) yield { table: LEASES, key: removals.bytesView(), value: undefined };
-  for (const row of rows) yield leaseRowWrite(row, flush, salt);
-}
