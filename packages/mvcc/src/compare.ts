@@ -5,25 +5,39 @@ import { select } from './interval.js';
 import { KeyScan } from './key-scan.js';
 import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
+import { extraCost, type Slice, type Work } from './slicing.js';
 import type { Compare } from './types.js';
 
 const TARGET_VALUE = 3;
 
-export function compareHolds(readView: ReadView, compare: Compare, revision: number): boolean {
-  const selection = select(compare.key, compare.rangeEnd);
-  if (selection.kind === 'nothing') return missingHolds(compare);
-  if (selection.kind === 'interval') return allHold(readView, compare, new KeyScan(readView, selection.interval, revision));
-  const head = readView.headAt(selection.key, revision);
-  return head === undefined || head.deleted ? missingHolds(compare) : keyHolds(readView, compare, selection.key, head);
+export function* allHold(readView: ReadView, compares: readonly Compare[], revision: number, slice: Slice): Work<boolean> {
+  for (const compare of compares) {
+    const selection = select(compare.key, compare.rangeEnd);
+    let holds: boolean;
+    if (selection.kind === 'interval') {
+      holds = yield* rangeHolds(readView, compare, new KeyScan(readView, selection.interval, revision), slice);
+    } else if (selection.kind === 'point') {
+      const head = readView.headAt(selection.key, revision);
+      holds =
+        head === undefined || head.deleted
+          ? missingHolds(compare)
+          : keyHolds(readView, compare, { key: selection.key, head }, slice);
+    } else holds = missingHolds(compare);
+    if (!holds) return false;
+    if (slice.spend(1)) yield;
+  }
+  return true;
 }
 
-function allHold(readView: ReadView, compare: Compare, scan: KeyScan): boolean {
+function* rangeHolds(readView: ReadView, compare: Compare, scan: KeyScan, slice: Slice): Work<boolean> {
   try {
-    if (!scan.next()) return missingHolds(compare);
-    do {
-      if (!keyHolds(readView, compare, scan.key, scan.head)) return false;
-    } while (scan.next());
-    return true;
+    let isEmpty = true;
+    for (let step = scan.step(); step !== 'end'; step = scan.step()) {
+      if (step === 'live') isEmpty = false;
+      if (step === 'live' && !keyHolds(readView, compare, scan, slice)) return false;
+      if (slice.spend(1)) yield;
+    }
+    return !isEmpty || missingHolds(compare);
   } finally {
     scan.close();
   }
@@ -34,10 +48,11 @@ const MISSING: Head = { main: 0, sub: 0, create: 0, version: 0, lease: 0n, delet
 const missingHolds = (compare: Compare): boolean =>
   compare.target !== TARGET_VALUE && resultHolds(compare.result, compareField(compare, MISSING));
 
-function keyHolds(readView: ReadView, compare: Compare, key: string, head: Head): boolean {
-  const order =
-    compare.target === TARGET_VALUE ? compareBytes(readView.value(key, head), compare.value) : compareField(compare, head);
-  return resultHolds(compare.result, order);
+function keyHolds(readView: ReadView, compare: Compare, { key, head }: Pick<KeyScan, 'key' | 'head'>, slice: Slice): boolean {
+  if (compare.target !== TARGET_VALUE) return resultHolds(compare.result, compareField(compare, head));
+  const value = readView.value(key, head);
+  slice.charge(extraCost(value.length));
+  return resultHolds(compare.result, compareBytes(value, compare.value));
 }
 
 function compareField(compare: Compare, head: Head): number {

@@ -2,8 +2,7 @@
 import { copyOf } from '@reknit/base';
 import { hashOfKey } from './key-hash.js';
 import type { Layer } from './layer.js';
-import { INDEX, indexCeiling, indexFloor, indexKey, isSameKey, keyOfIndex, mainOfIndex, SUB_MAX } from './page-keys.js';
-import type { PagesView } from './pages.js';
+import { INDEX, indexCeiling, indexFloor, isSameKey, keyOfIndex, mainOfIndex } from './page-keys.js';
 import type { ReadView } from './read-view.js';
 import { decodeIndexEntry, type Head } from './record-codec.js';
 import type { SortedCursor } from './sorted-map.js';
@@ -34,7 +33,7 @@ export class KeyScan {
     this.#sources = [...layers, pages, new LongSource(readView, interval, revision)];
   }
 
-  /** The key that `next` found. */
+  /** The live key that `step` found. */
   get key(): string {
     return this.#key;
   }
@@ -43,16 +42,15 @@ export class KeyScan {
     return this.#head!;
   }
 
-  /** Moves to the next key, skipping tombstones. Returns false at the end. */
-  next(): boolean {
-    for (let key = this.#smallest(); key !== undefined; key = this.#smallest()) {
-      const head = this.#take(key);
-      if (head === undefined || head.deleted) continue;
-      this.#key = key;
-      this.#head = head;
-      return true;
-    }
-    return false;
+  /** Moves to the next key. It is skipped if it is deleted or not yet created, and any number of those may follow each other. */
+  step(): 'live' | 'skipped' | 'end' {
+    const key = this.#smallest();
+    if (key === undefined) return 'end';
+    const head = this.#take(key);
+    if (head === undefined || head.deleted) return 'skipped';
+    this.#key = key;
+    this.#head = head;
+    return 'live';
   }
 
   close(): void {
@@ -137,7 +135,7 @@ class LongSource implements KeySource {
 const within = (key: string | undefined, to: string | undefined): string | undefined =>
   key !== undefined && (to === undefined || key < to) ? key : undefined;
 
-/** After this many entries of one key, the scan seeks to the next key instead of stepping over them. */
+/** After stepping over this many entries that are too old or too new, the scan seeks. */
 const STEPS_BEFORE_SEEK = 8;
 
 const NO_ENTRY = new Uint8Array(0);
@@ -145,19 +143,17 @@ const NO_ENTRY = new Uint8Array(0);
 type IndexIterator = IterableIterator<readonly [Uint8Array, Uint8Array]>;
 
 class PagesSource implements KeySource {
-  readonly #view: PagesView;
-  readonly #salt: number;
+  readonly #readView: ReadView;
   readonly #revision: number;
   readonly #end: Uint8Array | undefined;
   #iterator: IndexIterator;
-  /** The entry that was taken last. Further entries of its key are older. */
+  /** The entry that was taken last. Further entries of its key are of no interest. */
   #passed: Uint8Array = NO_ENTRY;
   #key: string | undefined = undefined;
   #head: Head | undefined = undefined;
 
   constructor(readView: ReadView, interval: KeyInterval, revision: number) {
-    this.#view = readView.view;
-    this.#salt = readView.salt;
+    this.#readView = readView;
     this.#revision = Math.min(revision, readView.flushedRevision);
     this.#end = interval.to === undefined ? undefined : indexFloor(interval.to);
     this.#iterator = this.#open(indexFloor(interval.from));
@@ -172,7 +168,7 @@ class PagesSource implements KeySource {
     return this.#head;
   }
 
-  /** Moves to the next key that has a version at the revision. */
+  /** Moves to a later key, and passes none that has a version at the revision. */
   advance(): void {
     let steps = 0;
     for (let next = this.#iterator.next(); next.done !== true; next = this.#iterator.next()) {
@@ -181,8 +177,8 @@ class PagesSource implements KeySource {
       if (!passed && mainOfIndex(at) <= this.#revision) return this.#take(at, value);
       if (++steps < STEPS_BEFORE_SEEK) continue;
       steps = 0;
-      const key = keyOfIndex(at);
-      this.#seek(passed ? indexCeiling(key) : indexKey(key, this.#revision, SUB_MAX).slice());
+      if (!passed) return this.#lookUp(at);
+      this.#seek(indexCeiling(keyOfIndex(at)));
     }
     this.#key = undefined;
     this.#head = undefined;
@@ -195,7 +191,14 @@ class PagesSource implements KeySource {
   #take(at: Uint8Array, value: Uint8Array): void {
     this.#passed = copyOf(at);
     this.#key = keyOfIndex(at);
-    this.#head = decodeIndexEntry(this.#key, at, value, this.#salt);
+    this.#head = decodeIndexEntry(this.#key, at, value, this.#readView.salt);
+  }
+
+  /** Stops at this entry's key even if it has no version at the revision, so that the caller can pause among many new keys. */
+  #lookUp(at: Uint8Array): void {
+    this.#passed = copyOf(at);
+    this.#key = keyOfIndex(at);
+    this.#head = this.#readView.pagesHeadAt(this.#key, this.#revision);
   }
 
   #seek(from: Uint8Array): void {
@@ -204,6 +207,6 @@ class PagesSource implements KeySource {
   }
 
   #open(from: Uint8Array): IndexIterator {
-    return this.#view.range(INDEX, this.#end === undefined ? { from } : { from, to: this.#end });
+    return this.#readView.view.range(INDEX, this.#end === undefined ? { from } : { from, to: this.#end });
   }
 }

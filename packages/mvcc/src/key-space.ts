@@ -2,26 +2,26 @@
 import { assert, crc32c, FIRST_LEVEL, formatAt, utf8Encode } from '@reknit/base';
 import { ChangeScan } from './change-scan.js';
 import { CompactionJob } from './compaction/compaction-job.js';
-import { DeletionJob } from './deletion-job.js';
+import { Deletion } from './deletion.js';
 import { flushBytesFor, flushWrites, LEISURELY_SHARE, leftoverRemovals, OVERLAY_BYTES_MAX } from './flush.js';
 import { HashJob } from './hash-job.js';
 import { historyOf } from './history.js';
-import { select } from './interval.js';
 import { KeyCounts } from './key-counts.js';
 import { LeaseTable } from './leases/lease-table.js';
 import { REVOKED_PER_STEP, RevocationJob } from './leases/revocation-job.js';
 import { LongKeys } from './long-keys.js';
 import { emptyState, readCompacted, readState, type StoredState } from './meta.js';
-import { DONE, PUT_DONE, refuse } from './outcomes.js';
+import { DONE, PUT_DONE, refuse, succeeding } from './outcomes.js';
 import { Overlay } from './overlay.js';
 import type { Pages, PagesHome, PageWrite } from './pages.js';
 import { RangeJob, readRange } from './range-task.js';
+import { ReadLimit } from './read-limit.js';
 import { RewritablePages } from './rewritable-pages.js';
 import { ScrubJob } from './scrub-job.js';
-import { finishedJob } from './slicing.js';
+import { finish, finishedJob, Slice, type Work, WorkJob } from './slicing.js';
 import { ViewSnapshot } from './snapshot.js';
 import { type Installed, SnapshotInstall } from './snapshot-install.js';
-import { checkPut, checkRange, checkTxn, isPlainPut, planTxn, TxnRun, type TxnState } from './txn.js';
+import { checkPut, checkRange, isPlainPut, mayWrite, runTxn, type TxnState } from './txn.js';
 import type {
   AppliedPosition,
   AppliedTxn,
@@ -164,48 +164,30 @@ class PagedKeySpace implements KeySpace {
   }
 
   deleteRange(request: DeleteRangeRequest): Outcome<DeleteRangeResult> {
-    const writer = this.#beginWrite();
-    const value = writer.deleteRange(request);
-    this.#take(writer);
-    return { ok: true, value };
+    return finish(this.deletionJob(request));
   }
 
   deletionJob(request: DeleteRangeRequest): Job<Outcome<DeleteRangeResult>> {
-    const selection = select(request.key, request.rangeEnd);
-    if (selection.kind !== 'interval') return finishedJob(this.deleteRange(request));
     const writer = this.#beginWrite();
-    this.#midEntry = true;
-    this.counts.deletes++;
-    return new DeletionJob({
-      readView: this.#overlay.readView,
-      writer,
-      interval: selection.interval,
-      prevKv: request.prevKv,
-      finished: () => {
-        this.#midEntry = false;
-        this.#take(writer);
-      },
-      cancelled: () => {
-        this.#midEntry = false;
-      },
-    });
+    return this.#entryJob(writer, succeeding(new Deletion(writer, request, new Slice(), new ReadLimit()).run()));
   }
 
   get midEntry(): boolean {
     return this.#midEntry;
   }
 
-  txn(request: TxnRequest, results: TxnResults = 'read'): Outcome<AppliedTxn> {
+  txn(request: TxnRequest, results?: TxnResults): Outcome<AppliedTxn> {
+    return finish(this.txnJob(request, results));
+  }
+
+  txnJob(request: TxnRequest, results: TxnResults = 'read'): Job<Outcome<AppliedTxn>> {
     const state = this.#state();
-    const plan = planTxn(state, request);
-    const error = checkTxn(state, plan);
-    if (error !== undefined) return refuse(error);
-    const writer = this.#beginWrite();
-    this.counts.txns++;
-    const run = new TxnRun(this.#overlay.readView, writer, results);
-    const { succeeded, responses } = run.run(plan);
-    this.#take(writer);
-    return { ok: true, value: { succeeded, responses, rest: run.rest(), isTooLarge: run.isTooLarge } };
+    const writes = mayWrite(request);
+    const writer = this.#beginWrite(writes ? this.#writer : this.#newWriter());
+    const work = runTxn(state, writer, request, results);
+    if (writes) return this.#entryJob(writer, work);
+    const readView = state.readView.retain();
+    return new WorkJob(work, () => readView.release());
   }
 
   compact(revision: number): Outcome<undefined> {
@@ -390,14 +372,29 @@ class PagedKeySpace implements KeySpace {
     };
   }
 
-  /** A half applied entry keeps its writer, so read-only transactions get a separate one meanwhile. */
-  #beginWrite(): Writer {
-    const writer = this.#midEntry ? this.#newWriter() : this.#writer;
+  /** @param writer a read-only transaction brings its own, because entries are applied between its slices */
+  #beginWrite(writer: Writer = this.#writer): Writer {
     return writer.begin(this.#overlay.readView, this.#overlay.active, this.#leases, this.#revision + 1);
   }
 
   #newWriter(): Writer {
     return new Writer(this.#overlay.readView, this.#overlay.active, this.#leases, this.counts, this.#keyCounts);
+  }
+
+  /** A flush that is under way may end between two slices, so the writer's view is retained. */
+  #entryJob<T>(writer: Writer, work: Work<T>): Job<T> {
+    const readView = writer.readView.retain();
+    this.#midEntry = true;
+    return new WorkJob(this.#takenAtEnd(writer, work), () => {
+      this.#midEntry = false;
+      readView.release();
+    });
+  }
+
+  *#takenAtEnd<T>(writer: Writer, work: Work<T>): Work<T> {
+    const result = yield* work;
+    this.#take(writer);
+    return result;
   }
 
   #take(writer: Writer): void {

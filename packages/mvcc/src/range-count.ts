@@ -74,7 +74,7 @@ function* countPart(source: Source, { block, inside, keys }: Part): Generator<un
   return { count, blocks: all.flatMap((scan) => scan.blocks(rest)) };
 }
 
-/** Cuts an interval into blocks, one in each step. */
+/** Cuts an interval into blocks. A step completes one, unless it has to skip keys. */
 class BlockScan {
   readonly #source: Source;
   readonly #interval: KeyInterval;
@@ -82,6 +82,8 @@ class BlockScan {
   #scan: KeyScan | undefined;
   /** The keys from here on are not yet in a block. */
   #start: string;
+  /** The live keys that were found from there on. */
+  #count = 0;
   seen = 0;
   ended = false;
 
@@ -93,12 +95,19 @@ class BlockScan {
 
   step(): void {
     this.#scan ??= new KeyScan(this.#source.readView, this.#interval, this.#source.revision);
-    let count = 0;
-    while (count < BLOCK_KEYS && this.#scan.next()) count++;
+    let atEnd = false;
+    for (let left = BLOCK_KEYS; left > 0 && !atEnd && this.#count < BLOCK_KEYS; left--) {
+      const step = this.#scan.step();
+      if (step === 'live') this.#count++;
+      atEnd = step === 'end';
+    }
+    const count = this.#count;
+    if (!atEnd && count < BLOCK_KEYS) return;
+    this.#count = 0;
     this.#blocks.push({ start: this.#start, count });
     this.#start = `${this.#scan.key}\0`;
     this.seen += count;
-    this.ended = count < BLOCK_KEYS || !isBelow(this.#start, this.#interval.to);
+    this.ended = atEnd || !isBelow(this.#start, this.#interval.to);
   }
 
   /** @param rest the count of what was not scanned */

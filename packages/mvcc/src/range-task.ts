@@ -5,7 +5,7 @@
 // As in etcd, a request without sort order and filters collects only the first `limit` keys (and one more, to set `more`). If it
 // has a sort target but no order, only those keys are sorted.
 import { compareBytes, toBinaryString, unreachable } from '@reknit/base';
-import { select } from './interval.js';
+import { type KeySelection, select } from './interval.js';
 import type { KeyCounts } from './key-counts.js';
 import { KeyScan } from './key-scan.js';
 import type { PagePlace } from './page-counts.js';
@@ -54,7 +54,10 @@ class RangeTask {
   readonly #compare: (left: Found, right: Found) => number;
   /** The number of candidates to collect before all but the best are dropped. */
   readonly #candidatesMax: number;
-  readonly #scan: KeyScan | undefined;
+  readonly #selection: KeySelection;
+  readonly #revision: number;
+  /** Nothing is read before the first step, because a transaction may begin very many ranges at once. */
+  #scan: KeyScan | undefined;
   /** It is undefined for a single key. */
   readonly #place: PagePlace | undefined;
   /** Whether the answer may be one page of a paginated range. */
@@ -85,14 +88,14 @@ class RangeTask {
     const mayForget = needsAll && request.limit > 0 && request.limit <= KEPT_LIMIT_MAX;
     this.#candidatesMax = mayForget ? Math.max(CANDIDATES_MIN, 2 * request.limit) : Number.POSITIVE_INFINITY;
     const selection = select(request.key, request.rangeEnd);
+    this.#selection = selection;
+    this.#revision = revision;
     this.#counts = counts;
     this.#isPage = selection.kind === 'interval' && this.#collectMax === request.limit && !this.#filters;
     if (selection.kind === 'interval') {
-      this.#scan = new KeyScan(readView, selection.interval, revision);
       this.#place = { revision, ...selection.interval };
       if (this.#isPage) this.#known = counts?.pages.get(this.#place);
     }
-    if (selection.kind === 'point') this.#collect(selection.key, readView.headAt(selection.key, revision));
   }
 
   /**
@@ -142,10 +145,16 @@ class RangeTask {
 
   /** Returns true once the whole range has been scanned. */
   #scanSome(): boolean {
+    const selection = this.#selection;
+    if (selection.kind === 'point') this.#collect(selection.key, this.#readView.headAt(selection.key, this.#revision));
+    if (selection.kind !== 'interval') return true;
+    this.#scan ??= new KeyScan(this.#readView, selection.interval, this.#revision);
     const scan = this.#scan;
-    if (scan === undefined) return true;
     for (; this.#left > 0; this.#left--) {
-      if ((this.#known !== undefined && this.#passed === this.#request.limit) || !scan.next()) return true;
+      if (this.#known !== undefined && this.#passed === this.#request.limit) return true;
+      const step = scan.step();
+      if (step === 'end') return true;
+      if (step === 'skipped') continue;
       this.#collect(scan.key, scan.head);
       if (this.#counts !== undefined && this.#passed >= this.#collectMax + COUNTED_ONE_BY_ONE) {
         this.#countFrom(`${scan.key}\0`, this.#counts);

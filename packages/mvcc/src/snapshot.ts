@@ -21,6 +21,8 @@ const ITEM_LEASE = 3;
 /** A piece ends with the item that fills it. With this much room it is seldom copied into a larger buffer. */
 const ROOM_FOR_LAST_ITEM = 1.25;
 const PIECE_ROOM_MAX = 1024 * 1024;
+/** A piece ends early after invisible versions or dead rows of this cost, which is a few milliseconds. */
+const SKIPPED_COST_MAX = 4000;
 
 export class ViewSnapshot implements SnapshotSource {
   readonly position: AppliedPosition;
@@ -28,10 +30,11 @@ export class ViewSnapshot implements SnapshotSource {
   readonly #readView: ReadView;
   readonly #state: StoredState;
   readonly #scan: RecordScan;
-  readonly #leases: Iterator<LeaseRow, undefined>;
+  readonly #leases: Iterator<LeaseRow | 'skipped', undefined>;
   #hash = 0;
   #count = 0;
   #leaseCount = 0;
+  #skipped = 0;
   #inRecords = true;
   #ended = false;
   #open = true;
@@ -48,7 +51,8 @@ export class ViewSnapshot implements SnapshotSource {
   next(bytesMax: number): Uint8Array | undefined {
     if (this.#ended || !this.#open) return undefined;
     const out = new ByteWriter(Math.ceil(Math.min(bytesMax, this.bytes, PIECE_ROOM_MAX) * ROOM_FOR_LAST_ITEM));
-    while (!this.#ended && out.length < bytesMax) this.#addNext(out);
+    this.#skipped = 0;
+    while (!this.#ended && out.length < bytesMax && this.#skipped < SKIPPED_COST_MAX) this.#addNext(out);
     return out.view();
   }
 
@@ -64,6 +68,10 @@ export class ViewSnapshot implements SnapshotSource {
     if (this.#inRecords) return this.#addRecord(out);
     const next = this.#leases.next();
     if (next.done === true) return this.#addEnd(out);
+    if (next.value === 'skipped') {
+      this.#skipped++;
+      return;
+    }
     const item = leaseItem(next.value);
     out.raw(item).u32(crc32c(item, this.#readView.salt));
     this.#leaseCount++;
@@ -72,6 +80,7 @@ export class ViewSnapshot implements SnapshotSource {
   #addRecord(out: ByteWriter): void {
     const step = this.#scan.step();
     if (step === 'end') this.#inRecords = false;
+    if (step === 'skipped') this.#skipped += this.#scan.cost;
     if (step !== 'visible') return;
     const { main, sub, record } = this.#scan;
     out.u8(ITEM_RECORD).u64(main).u32(sub).bytes(record);

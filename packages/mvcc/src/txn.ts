@@ -3,17 +3,25 @@
 //
 // As in etcd, the conditions of a nested transaction do not see earlier writes of the outer one, but its reads do.
 import { assert, toBinaryString } from '@reknit/base';
-import { compareHolds } from './compare.js';
+import { allHold } from './compare.js';
+import { Deletion } from './deletion.js';
+import { refuse } from './outcomes.js';
 import { EMPTY_RANGE, RangeJob } from './range-task.js';
+import { ReadLimit } from './read-limit.js';
 import type { ReadView } from './read-view.js';
-import { extraCost } from './slicing.js';
+import { extraCost, Slice, type Work } from './slicing.js';
 import type {
+  AppliedTxn,
+  DeleteRangeRequest,
+  DeleteRangeResult,
   Job,
   KeyValue,
   Leases,
   MvccError,
   OpResult,
+  Outcome,
   PutRequest,
+  PutResult,
   RangeRequest,
   RangeResult,
   RequestOp,
@@ -24,7 +32,7 @@ import type {
 import type { Writer } from './writer.js';
 
 /** The operations that a transaction has chosen and not yet executed. */
-export interface TxnPlan {
+interface TxnPlan {
   readonly succeeded: boolean;
   readonly steps: readonly TxnStep[];
 }
@@ -39,14 +47,43 @@ export interface TxnState {
   readonly leases: Leases;
 }
 
-export function planTxn(state: TxnState, request: TxnRequest): TxnPlan {
-  const succeeded = request.compare.every((compare) => compareHolds(state.readView, compare, state.revision));
-  const ops = succeeded ? request.success : request.failure;
-  return { succeeded, steps: ops.map((op) => ({ op, nested: op.requestTxn && planTxn(state, op.requestTxn) })) };
+export const mayWrite = ({ success, failure }: TxnRequest): boolean => success.some(opMayWrite) || failure.some(opMayWrite);
+
+const opMayWrite = (op: RequestOp): boolean =>
+  op.requestTxn === undefined ? op.requestRange === undefined : mayWrite(op.requestTxn);
+
+/** The caller retains the state's read view, which is also the writer's, until the work has ended. */
+export function* runTxn(state: TxnState, writer: Writer, request: TxnRequest, results: TxnResults): Work<Outcome<AppliedTxn>> {
+  const slice = new Slice();
+  const plan = yield* planTxn(state, request, slice);
+  const error = checkTxn(state, plan);
+  if (error !== undefined) return refuse(error);
+  writer.counts.txns++;
+  const run = new TxnRun(writer, results, slice);
+  let result: TxnResult | undefined;
+  try {
+    result = yield* run.run(plan);
+  } finally {
+    // A member goes on after a read has met damage or lost its client, and an open range would keep its view for ever.
+    if (result === undefined) run.rest()?.cancel();
+  }
+  return {
+    ok: true,
+    value: { succeeded: result.succeeded, responses: result.responses, rest: run.rest(), isTooLarge: run.isTooLarge },
+  };
+}
+
+function* planTxn(state: TxnState, request: TxnRequest, slice: Slice): Work<TxnPlan> {
+  const succeeded = request.compare.length === 0 || (yield* allHold(state.readView, request.compare, state.revision, slice));
+  const steps: TxnStep[] = [];
+  for (const op of succeeded ? request.success : request.failure) {
+    steps.push({ op, nested: op.requestTxn && (yield* planTxn(state, op.requestTxn, slice)) });
+  }
+  return { succeeded, steps };
 }
 
 /** The first refusal in the order of the operations. */
-export function checkTxn(state: TxnState, plan: TxnPlan): MvccError | undefined {
+function checkTxn(state: TxnState, plan: TxnPlan): MvccError | undefined {
   for (const { op, nested } of plan.steps) {
     const error = checkOp(state, op, nested);
     if (error !== undefined) return error;
@@ -84,86 +121,105 @@ interface UnfinishedRange {
   readonly response: { kind: 'range'; result: RangeResult };
   readonly job: RangeJob;
   readonly kvs: KeyValue[];
-  /** Whether it reads at the transaction's own revision, where the transaction's next write would be visible. */
-  readonly seesOwn: boolean;
 }
 
 /** This many keys are read at once over all ranges, or fewer if they are large. That is about half a millisecond of work. */
 const KEYS_AT_ONCE = 100;
 
-/** The ranges of a transaction are held in memory until all are read, and a small request can name the same large one very often. */
-const READ_BYTES_MAX = 1024 ** 3;
-/** The objects of one key and value take about this much. */
-const KEY_VALUE_BYTES = 256;
+/** A step of a range counts as this many records. */
+const RANGE_STEP_COST = 100;
 
 /**
  * Executes a plan. Large ranges are only started. Each reads one revision of one read view, which later entries do not change, so
  * the rest can be read in slices while more entries are applied.
  */
-export class TxnRun {
-  readonly #readView: ReadView;
+class TxnRun {
   readonly #writer: Writer;
   readonly #results: TxnResults;
-  #unfinished: UnfinishedRange[] = [];
+  readonly #slice: Slice;
+  readonly #limit = new ReadLimit();
+  readonly #unfinished: UnfinishedRange[] = [];
+  /** These read at the transaction's own revision, where its next write would be visible. */
+  readonly #seeingOwn: UnfinishedRange[] = [];
   #keysRead = 0;
-  #bytesRead = 0;
 
-  constructor(readView: ReadView, writer: Writer, results: TxnResults) {
-    this.#readView = readView;
+  constructor(writer: Writer, results: TxnResults, slice: Slice) {
     this.#writer = writer;
     this.#results = results;
+    this.#slice = slice;
   }
 
-  run(plan: TxnPlan): TxnResult {
-    try {
-      return { succeeded: plan.succeeded, responses: plan.steps.map((step) => this.#runStep(step)) };
-    } catch (error) {
-      // A member goes on after a read has met damage, and an open range would keep its view for ever.
-      this.rest()?.cancel();
-      throw error;
+  *run({ succeeded, steps }: TxnPlan): Work<TxnResult> {
+    const responses: OpResult[] = [];
+    for (const { op, nested } of steps) {
+      if (op.requestRange !== undefined) responses.push(this.#range(op.requestRange));
+      else if (op.requestPut !== undefined) {
+        if (this.#seeingOwn.length > 0) yield* this.#finishThoseThatWouldSeeMore();
+        responses.push({ kind: 'put', result: this.#put(op.requestPut) });
+      } else if (op.requestDeleteRange !== undefined) {
+        responses.push({ kind: 'delete', result: yield* this.#delete(op.requestDeleteRange) });
+      } else {
+        assert(nested !== undefined, 'an operation of a transaction is set: the API refuses empty ones');
+        responses.push({ kind: 'txn', result: yield* this.run(nested) });
+      }
+      if (this.#slice.spend(1)) yield;
     }
+    return { succeeded, responses };
   }
 
   /** Returns undefined if everything has been read. */
   rest(): Job<true> | undefined {
-    return this.#unfinished.length === 0 ? undefined : new RangesJob(this.#unfinished, this.#advance);
+    if (this.#unfinished.length === 0 && this.#seeingOwn.length === 0) return undefined;
+    return new RangesJob([...this.#unfinished, ...this.#seeingOwn], this.#advance);
   }
 
-  readonly isTooLarge = (): boolean => this.#bytesRead > READ_BYTES_MAX;
+  readonly isTooLarge = (): boolean => this.#limit.exceeded;
 
-  #runStep({ op, nested }: TxnStep): OpResult {
-    if (op.requestRange !== undefined) return this.#range(op.requestRange);
-    if (op.requestPut !== undefined || op.requestDeleteRange !== undefined) this.#finishThoseThatWouldSeeMore();
-    if (op.requestPut !== undefined) return { kind: 'put', result: this.#writer.put(op.requestPut) };
-    if (op.requestDeleteRange !== undefined) return { kind: 'delete', result: this.#writer.deleteRange(op.requestDeleteRange) };
-    assert(nested !== undefined, 'an operation of a transaction is set: the API refuses empty ones');
-    return { kind: 'txn', result: this.run(nested) };
+  get #keepsPrevious(): boolean {
+    return this.#results === 'read' && !this.#limit.exceeded;
+  }
+
+  #put(request: PutRequest): PutResult {
+    const result = this.#writer.put(request.prevKv && !this.#keepsPrevious ? { ...request, prevKv: false } : request);
+    if (result.prevKv === undefined) return result;
+    this.#limit.count(result.prevKv);
+    this.#slice.charge(extraCost(result.prevKv.value.length));
+    return result;
+  }
+
+  *#delete(request: DeleteRangeRequest): Work<DeleteRangeResult> {
+    yield* this.#finishThoseThatWouldSeeMore();
+    const wanted = { ...request, prevKv: request.prevKv && this.#keepsPrevious };
+    return yield* new Deletion(this.#writer, wanted, this.#slice, this.#limit).run();
   }
 
   #range(request: RangeRequest): OpResult {
     const response = { kind: 'range' as const, result: EMPTY_RANGE };
     if (this.#results === 'unread') return response;
-    this.#writer.counts.ranges++;
-    const newest = this.#writer.readRevision;
-    const revision = request.revision > 0 ? request.revision : newest;
+    const writer = this.#writer;
+    writer.counts.ranges++;
+    const revision = request.revision > 0 ? request.revision : writer.readRevision;
     const kvs: KeyValue[] = [];
-    const job = new RangeJob(this.#readView, request, revision, { sink: (some) => this.#collect(some, kvs) });
-    const unfinished = { response, job, kvs, seesOwn: revision === this.#writer.main };
-    this.#unfinished.push(unfinished);
-    const finished = this.#keysRead < KEYS_AT_ONCE && this.#advance(unfinished);
+    const job = new RangeJob(writer.readView, request, revision, { sink: (some) => this.#collect(some, kvs) });
+    const range = { response, job, kvs };
+    const waiting = revision === writer.main ? this.#seeingOwn : this.#unfinished;
+    waiting.push(range);
+    const finished = this.#keysRead < KEYS_AT_ONCE && this.#advance(range);
     this.#keysRead += finished ? costOf(response.result) : KEYS_AT_ONCE;
-    if (finished) this.#unfinished.pop();
+    if (finished) waiting.pop();
     return response;
   }
 
-  #finishThoseThatWouldSeeMore(): void {
-    for (const range of this.#unfinished) if (range.seesOwn) while (!this.#advance(range));
-    this.#unfinished = this.#unfinished.filter(({ seesOwn }) => !seesOwn);
+  *#finishThoseThatWouldSeeMore(): Work<void> {
+    for (let range = this.#seeingOwn.at(-1); range !== undefined; range = this.#seeingOwn.at(-1)) {
+      if (this.#advance(range)) this.#seeingOwn.pop();
+      if (this.#slice.spend(RANGE_STEP_COST)) yield;
+    }
   }
 
   #collect(some: readonly KeyValue[], into: KeyValue[]): void {
     for (const kv of some) {
-      this.#bytesRead += kv.key.length + kv.value.length + KEY_VALUE_BYTES;
+      this.#limit.count(kv);
       into.push(kv);
     }
   }
@@ -182,7 +238,8 @@ export class TxnRun {
   };
 }
 
-const costOf = ({ kvs, count }: RangeResult): number => kvs.reduce((cost, { value }) => cost + extraCost(value.length), count);
+const costOf = ({ kvs, count }: RangeResult): number =>
+  kvs.reduce((cost, { value }) => cost + extraCost(value.length), Math.max(count, 1));
 
 class RangesJob implements Job<true> {
   readonly #ranges: UnfinishedRange[];
@@ -194,8 +251,8 @@ class RangesJob implements Job<true> {
   }
 
   step(): true | undefined {
-    const range = this.#ranges[0];
-    if (range !== undefined && this.#advance(range)) this.#ranges.shift();
+    const range = this.#ranges.at(-1);
+    if (range !== undefined && this.#advance(range)) this.#ranges.pop();
     return this.#ranges.length === 0 ? true : undefined;
   }
 

@@ -69,6 +69,8 @@ export interface DeleteRangeRequest {
 export interface DeleteRangeResult {
   readonly deleted: number;
   readonly prevKvs: readonly KeyValue[];
+  /** The previous values hold more than a gigabyte, and are left out. */
+  readonly tooLarge?: true;
 }
 
 export interface Compare {
@@ -116,7 +118,7 @@ export type TxnResults = 'read' | 'unread';
 export interface AppliedTxn extends TxnResult {
   /** The job that reads the rest of large ranges, after which `responses` is complete. It is undefined if nothing is left. */
   readonly rest: Job<true> | undefined;
-  /** Tells whether the ranges have read more than a gigabyte so far. `responses` then stays incomplete, but all writes are applied. */
+  /** Tells whether the transaction has read more than a gigabyte so far. `responses` then stays incomplete, but all writes are applied. */
   isTooLarge(): boolean;
 }
 
@@ -208,7 +210,10 @@ export interface SnapshotSource {
   readonly position: AppliedPosition;
   /** The approximate size, for progress reports. */
   readonly bytes: number;
-  /** The next piece of at most about `bytesMax` (one record may exceed it), undefined at the end; the last piece carries the whole's hash. */
+  /**
+   * Returns the next piece, or undefined at the end. One record may exceed `bytesMax`. Where much is skipped, a piece may be short
+   * or empty. The last piece carries the hash of the whole.
+   */
   next(bytesMax: number): Uint8Array | undefined;
   close(): void;
 }
@@ -289,6 +294,11 @@ export interface KeySpace {
   readonly midEntry: boolean;
   /** All checks come before any write; all writes share one revision. */
   txn(request: TxnRequest, results?: TxnResults): Outcome<AppliedTxn>;
+  /**
+   * Runs a transaction in slices, on the state at this call. One that may write follows the rules of `deletionJob`. One that only
+   * reads may be cancelled at any time, and entries may be applied between its slices.
+   */
+  txnJob(request: TxnRequest, results?: TxnResults): Job<Outcome<AppliedTxn>>;
   /** The compaction is visible at once. `compactionJob` removes the data later. */
   compact(revision: number): Outcome<undefined>;
   /** Jumps to a revision that has not been reached yet; all up to it count as issued and as compacted. Call it within an entry. */

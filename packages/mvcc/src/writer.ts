@@ -1,16 +1,14 @@
 // Collects one entry's changes, which share a main revision and are numbered by sub revisions. Later operations of the entry see
 // them at once. If anything was written, `main` becomes the keyspace's revision when the entry is done.
 import { toBinaryString } from '@reknit/base';
-import { select } from './interval.js';
 import type { KeyCounts } from './key-counts.js';
 import { KeyFilter } from './key-filter.js';
 import { hashOfKey } from './key-hash.js';
-import { KeyScan } from './key-scan.js';
 import type { Layer } from './layer.js';
 import type { LeaseTable } from './leases/lease-table.js';
 import type { ReadView } from './read-view.js';
 import type { Head } from './record-codec.js';
-import type { DeleteRangeRequest, DeleteRangeResult, KeyValue, OperationCounts, PutRequest, PutResult } from './types.js';
+import type { OperationCounts, PutRequest, PutResult } from './types.js';
 
 /** One writer is reused for all entries, so that a put allocates nothing but its version. */
 export class Writer {
@@ -71,7 +69,7 @@ export class Writer {
     this.counts.puts++;
     const key = toBinaryString(request.key);
     const hash = hashOfKey(key);
-    const before = this.#live(key, hash);
+    const before = this.liveHead(key, hash);
     const prevKv = request.prevKv && before !== undefined ? this.readView.keyValue(key, before, true) : undefined;
     const value = request.ignoreValue && before !== undefined ? this.readView.value(key, before) : request.value;
     const head = this.#head;
@@ -85,13 +83,12 @@ export class Writer {
     return prevKv === undefined ? NO_PREVIOUS : { prevKv };
   }
 
-  deleteRange(request: DeleteRangeRequest): DeleteRangeResult {
-    this.counts.deletes++;
-    const keys = this.#liveKeys(request);
-    const prevKvs: KeyValue[] = [];
-    if (request.prevKv) for (const found of keys) prevKvs.push(this.readView.keyValue(found.key, found.head, true));
-    for (const found of keys) this.delete(found.key, found.head.lease);
-    return { deleted: keys.length, prevKvs };
+  /** Returns the key's newest version, unless that is a tombstone. */
+  liveHead(key: string, hash: number = hashOfKey(key)): Head | undefined {
+    if (this.#filter.excludes(key, hash)) return undefined;
+    const head = this.readView.headAt(key, this.main, hash);
+    if (head === undefined) this.#filter.missed(this.readView);
+    return head === undefined || head.deleted ? undefined : head;
   }
 
   /** @param keys the keys that are attached to this lease */
@@ -128,32 +125,7 @@ export class Writer {
     this.#layer.add(key, hash, this.#head, value);
     this.#changes++;
   }
-
-  #live(key: string, hash: number): Head | undefined {
-    if (this.#filter.excludes(key, hash)) return undefined;
-    const head = this.readView.headAt(key, this.main, hash);
-    if (head === undefined) this.#filter.missed(this.readView);
-    return head === undefined || head.deleted ? undefined : head;
-  }
-
-  #liveKeys(request: DeleteRangeRequest): { readonly key: string; readonly head: Head }[] {
-    const selection = select(request.key, request.rangeEnd);
-    if (selection.kind === 'nothing') return [];
-    if (selection.kind === 'interval') return collect(new KeyScan(this.readView, selection.interval, this.main));
-    const head = this.#live(selection.key, hashOfKey(selection.key));
-    return head === undefined ? [] : [{ key: selection.key, head }];
-  }
 }
 
 const NO_BYTES = new Uint8Array(0);
 const NO_PREVIOUS: PutResult = { prevKv: undefined };
-
-function collect(scan: KeyScan): { readonly key: string; readonly head: Head }[] {
-  const found = [];
-  try {
-    while (scan.next()) found.push({ key: scan.key, head: scan.head });
-  } finally {
-    scan.close();
-  }
-  return found;
-}

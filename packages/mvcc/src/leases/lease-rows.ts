@@ -71,15 +71,15 @@ export function leftoverLeaseRows(view: PagesView, flush: number): Uint8Array[] 
   return found;
 }
 
-/** Yields the newest row of each place, unless that row marks a removal. */
-export function* liveLeaseRows(view: PagesView, flush: number, salt: number): Generator<LeaseRow, undefined> {
+/** Yields the newest row of each place, unless that row marks a removal. For every other row it yields 'skipped'. */
+export function* liveLeaseRows(view: PagesView, flush: number, salt: number): Generator<LeaseRow | 'skipped', undefined> {
   let id: bigint | undefined;
   let ordinal = -1;
   for (const row of storedLeaseRows(view, flush, salt)) {
-    if (row.id === id && row.ordinal === ordinal) continue;
+    const isNewest = row.id !== id || row.ordinal !== ordinal;
     id = row.id;
     ordinal = row.ordinal;
-    if (row.content.kind !== 'gone') yield row;
+    yield isNewest && row.content.kind !== 'gone' ? row : 'skipped';
   }
 }
 

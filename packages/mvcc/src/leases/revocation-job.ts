@@ -1,4 +1,4 @@
-// Revokes a lease with many keys in slices, under the same rules as DeletionJob. The keys are deleted in key order, as in etcd, so
+// Revokes a lease with many keys in slices, under the same rules as a deletion. The keys are deleted in key order, as in etcd, so
 // that replicas which attached them in different orders give them the same revisions.
 import { SlicedSort } from '../sliced-sort.js';
 import type { Job, Outcome } from '../types.js';

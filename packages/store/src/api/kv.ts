@@ -131,19 +131,29 @@ function serveInSlices(member: ApiMember, group: Group, request: RangeRequest, c
 function readTxn(member: ApiMember, group: Group, request: TxnRequest, context: CallContext, reply: UnaryReply): void {
   const denied = denial(member, group, context, (access, caller) => access.checkTxn(caller, request, group.space.leases));
   if (denied !== undefined) return reply.fail(denied);
-  const outcome = group.space.txn(request);
-  if (outcome.ok)
-    answerTxn(member, { header: headerOf(member, group), txn: outcome.value, tooLarge: READ_TOO_LARGE }, context, reply);
-  else reply.fail(mvccFailure(outcome.error));
+  const job = group.space.txnJob(request);
+  const header = headerOf(member, group);
+  const step = (): 'later' | undefined => {
+    const outcome = job.step();
+    if (outcome === undefined) return undefined;
+    if (outcome.ok) answerTxn(member, { header, txn: outcome.value, tooLarge: READ_TOO_LARGE }, context, reply);
+    else reply.fail(mvccFailure(outcome.error));
+    return 'later';
+  };
+  if (step() === undefined) servingInSlices(member, { step, cancel: () => job.cancel() }, context, reply);
 }
 
-const TOO_LARGE = 'its ranges hold more than 1 GiB; read them in pages';
+const TOO_LARGE = 'what it reads is more than 1 GiB; read that in pages';
 const READ_TOO_LARGE: Failure = {
   code: Status.resourceExhausted,
   message: `reknit: the transaction has no answer, because ${TOO_LARGE}`,
 };
 /** The code must not suggest that nothing was written. */
 const WRITE_TOO_LARGE: Failure = { code: Status.unknown, message: `reknit: the transaction was applied, but ${TOO_LARGE}` };
+const DELETION_TOO_LARGE: Failure = {
+  code: Status.unknown,
+  message: 'reknit: the keys were deleted, but their values are more than 1 GiB; read them in pages at the revision before',
+};
 
 interface TxnAnswer {
   readonly header: ResponseHeader;
@@ -197,6 +207,7 @@ class WriteCall implements WriteWaiter {
     if (isPlainResult(result)) return this.reply.ok(encodePutDone(this.member, this.group));
     const header = headerOf(this.member, this.group);
     if (result.kind === 'put' && result.outcome.ok) this.reply.ok(encodePutResponse(putResponse(header, result.outcome.value)));
+    else if (result.kind === 'delete' && result.outcome.ok && result.outcome.value.tooLarge) this.reply.fail(DELETION_TOO_LARGE);
     else if (result.kind === 'delete' && result.outcome.ok)
       this.reply.ok(encodeDeleteRangeResponse(deleteResponse(header, result.outcome.value)));
     else if (result.kind === 'compact') this.reply.ok(encodeCompactionResponse({ header }));

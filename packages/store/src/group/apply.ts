@@ -5,6 +5,7 @@ import { MalformedBytesError, unreachable } from '@reknit/base';
 import { decodeCompactionRequest, decodeDeleteRangeRequest, decodePutRequest, decodeTxnRequest } from '@reknit/etcd-api';
 import type {
   AppliedTxn,
+  DeleteRangeRequest,
   DeleteRangeResult,
   Job,
   KeySpace,
@@ -64,9 +65,9 @@ function execute(space: KeySpace, operation: Operation, request: Uint8Array, res
     case Operation.put:
       return putApplied(space.put(readPut(request, 0)));
     case Operation.deleteRange:
-      return begun(space.deletionJob(decodeDeleteRangeRequest(request)), deletion);
+      return begun(space.deletionJob(readDeletion(request, results)), deletion);
     case Operation.txn:
-      return { kind: 'txn', outcome: space.txn(decodeTxnRequest(request), results) };
+      return begun(space.txnJob(decodeTxnRequest(request), results), transaction);
     case Operation.compact:
       return { kind: 'compact', outcome: space.compact(decodeCompactionRequest(request).revision) };
     case Operation.leaseGrant:
@@ -97,6 +98,14 @@ function executeIfPermitted(space: KeySpace, bytes: Uint8Array, results: TxnResu
 
 const readPut = (bytes: Uint8Array, from: number): PutRequest =>
   plainPut.read(bytes, from) ? plainPut : decodePutRequest(bytes.subarray(from));
+
+/** Only the member that answers loads the previous values. */
+function readDeletion(bytes: Uint8Array, results: TxnResults): DeleteRangeRequest {
+  const request = decodeDeleteRangeRequest(bytes);
+  return results === 'read' ? request : { ...request, prevKv: false };
+}
+
+const transaction = (outcome: Outcome<AppliedTxn>): ApplyResult => ({ kind: 'txn', outcome });
 
 const deletion = (outcome: Outcome<DeleteRangeResult>): ApplyResult => ({ kind: 'delete', outcome });
 

@@ -283,3 +283,17 @@ it('a transaction that reads more than a gigabyte is told so, and whether it has
   expect(failure).toMatchObject({ code: 2, message: expect.stringContaining('was applied') });
   expect(kv.range({ key: bytes('small') }).value!.count).toBe(1);
 });
+
+it('transactions that compare and delete thousands of keys are answered', () => {
+  const cluster = new TestCluster(3).started();
+  const kv = callsOf(cluster, cluster.follower());
+  for (let batch = 0; batch < 30; batch++)
+    kv.txn({ success: Array.from({ length: 100 }, (_, at) => put(`k${batch}/${at}`, 'v')) });
+  const range = { key: bytes('k'), rangeEnd: bytes('l') };
+  const compare = [createCompare({ ...range, version: 1 })];
+  expect(kv.txn({ compare, success: [get('k0/0')] }).value!.responses[0]!.responseRange!.count).toBe(1);
+  const remove = createRequestOp({ requestDeleteRange: { ...range, prevKv: true } });
+  const { header, responses } = kv.txn({ compare, success: [remove] }).value!;
+  expect([header!.revision, responses[0]!.responseDeleteRange!.prevKvs.length]).toEqual([32, 3000]);
+  expect(kv.txn({ compare, success: [get('k0/0')] }).value!.succeeded).toBe(false);
+});

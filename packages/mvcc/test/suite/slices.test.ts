@@ -1,0 +1,155 @@
+// No step of a job may take time in proportion to the data, whether it finds keys or only skips them.
+import { type Job, type KeySpace, memoryPagesHome, openKeySpace, type RequestOp } from '@reknit/mvcc';
+import { describe, expect, test } from 'vitest';
+import {
+  ALL,
+  compareOf,
+  deleteOf,
+  finish,
+  flush,
+  get,
+  granted,
+  hashOf,
+  keysOf,
+  leaseOf,
+  opDelete,
+  opPut,
+  opRange,
+  positionAt,
+  put,
+  rangeOf,
+} from '../support/requests.js';
+import { backEnds } from './back-ends.js';
+
+const KEYS = 10_000;
+/** No step may handle more than a thousand keys. */
+const STEPS_MIN = KEYS / 1000;
+
+const txnOf = (success: RequestOp[], compare = []) => ({ compare, success, failure: [] });
+const allPuts = (fields = {}) => Array.from({ length: KEYS }, (_, at) => opPut(`k${10_000 + at}`, 'v', fields));
+const everyKeyExists = compareOf('k', { rangeEnd: Uint8Array.of(0x6c), result: 1, version: 0 });
+
+function inSteps<T>(job: Job<T>, between: () => void = () => undefined): T {
+  for (let steps = 1; ; steps++) {
+    const result = job.step();
+    if (result === undefined) between();
+    else {
+      expect(steps).toBeGreaterThanOrEqual(STEPS_MIN);
+      return result;
+    }
+  }
+}
+
+describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
+  async function filled(then: (space: KeySpace) => unknown = () => undefined, home = newHome()): Promise<KeySpace> {
+    const space = openKeySpace(home, { branch: 'b' });
+    put(space, 'z', 'last');
+    granted(space.txn(txnOf(allPuts())));
+    then(space);
+    space.end(positionAt(1));
+    await flush(space);
+    return space;
+  }
+
+  test('among deleted keys', async () => {
+    const space = await filled((space) => space.deleteRange(deleteOf('k', 'l')));
+    expect(keysOf(granted(inSteps(space.rangeJob(rangeOf({ ...ALL, limit: 1 })))))).toEqual(['z']);
+    expect(granted(inSteps(space.deletionJob(deleteOf('k', 'l')))).deleted).toBe(0);
+    expect(granted(inSteps(space.txnJob(txnOf([], [everyKeyExists])))).succeeded).toBe(false);
+    space.close();
+  });
+
+  test('among deleted keys that follow so many others that blocks are counted', async () => {
+    const space = await filled((space) => space.deleteRange(deleteOf('k10200', 'l')));
+    expect(granted(inSteps(space.rangeJob(rangeOf({ key: 'k', rangeEnd: 'l', countOnly: true })))).count).toBe(200);
+    space.close();
+  });
+
+  test('among keys that are newer than the read', async () => {
+    const space = await filled();
+    expect(keysOf(granted(inSteps(space.rangeJob(rangeOf({ ...ALL, revision: 2 })))))).toEqual(['z']);
+    space.close();
+  });
+
+  test('in a transaction, of which readers see nothing before its end', async () => {
+    const space = await filled();
+    const operations = [opPut('a', 'new'), opRange({ ...ALL, countOnly: true }), opDelete('k', 'l', true), opRange(ALL)];
+    const unchanged = (): void => {
+      expect([space.midEntry, space.revision, get(space, 'a'), get(space, 'k10000')]).toEqual([true, 3, undefined, 'v']);
+    };
+    const { responses, rest } = granted(inSteps(space.txnJob(txnOf(operations, [everyKeyExists])), unchanged));
+    await finish(rest!);
+    expect(responses.slice(1).map(({ result }) => result.count ?? result.prevKvs.length)).toEqual([KEYS + 2, KEYS, 2]);
+    expect([space.midEntry, space.revision, space.statistics().keys]).toEqual([false, 4, 2]);
+    space.close();
+  });
+
+  test('in a transaction during which a flush ends', async () => {
+    const space = await filled();
+    put(space, 'k5', 'in the frozen layer');
+    space.end(positionAt(2));
+    const flushed = flush(space);
+    const job = space.txnJob(txnOf([opDelete('k', 'l')]));
+    expect(job.step()).toBeUndefined();
+    await flushed;
+    expect(granted(inSteps(job)).responses[0]!.result.deleted).toBe(KEYS + 1);
+    space.close();
+  });
+
+  test('in a transaction that only reads, and sees nothing of later entries', async () => {
+    const space = await filled();
+    const job = space.txnJob(txnOf([opRange({ key: 'k19999' })], [everyKeyExists]));
+    const { succeeded, responses } = granted(inSteps(job, () => space.deleteRange(deleteOf('k', 'l'))));
+    expect([succeeded, responses[0]!.result.count, space.midEntry]).toEqual([true, 1, false]);
+    space.close();
+  });
+
+  test.each([
+    ['versions that a compaction has yet to remove', (space: KeySpace) => space.txn(txnOf(allPuts())) && space.compact(4)],
+    [
+      'rows of revoked leases',
+      async (space: KeySpace) => {
+        space.grantLease(leaseOf(7n, 60));
+        space.txn(txnOf(allPuts({ lease: 7n })));
+        await flush(space);
+        space.revokeLease(7n);
+      },
+    ],
+  ])('in a snapshot that skips %s', async (_, change) => {
+    const space = await filled();
+    await change(space);
+    space.end(positionAt(2));
+    await flush(space);
+    const source = space.snapshot();
+    const target = openKeySpace(memoryPagesHome(), { branch: 'b' });
+    const sink = target.beginInstall(source.position);
+    let pieces = 0;
+    for (let piece = source.next(2 ** 30); piece !== undefined; piece = source.next(2 ** 30), pieces++) sink.add(piece);
+    source.close();
+    expect(pieces).toBeGreaterThanOrEqual(5);
+    expect(await new Promise((resolve) => sink.finish(resolve))).toBeUndefined();
+    expect(await hashOf(target)).toBe(await hashOf(space));
+    space.close();
+  });
+});
+
+test('a transaction reads no more values at once than its first slice needs', async () => {
+  const home = memoryPagesHome();
+  const pages = home.openCurrent();
+  const openView = pages.view.bind(pages);
+  let reads = 0;
+  pages.view = () => {
+    const view = openView();
+    const read = view.get.bind(view);
+    return Object.assign(view, { get: (...at) => ++reads && read(...at) });
+  };
+  const space = openKeySpace(Object.assign(Object.create(home), { openCurrent: () => pages }), { branch: 'b' });
+  put(space, 'large', 'x'.repeat(1024 * 1024));
+  space.end(positionAt(1));
+  await flush(space);
+  reads = 0;
+  const { rest } = granted(space.txn(txnOf(Array(50).fill(opRange({ key: 'large' })))));
+  expect(reads).toBe(1);
+  await finish(rest!);
+  expect(reads).toBe(50);
+});
