@@ -33,6 +33,37 @@ describe('requests are judged before they are proposed', () => {
     expect(checkTxn(deleting(17), 128)).toBe(EtcdErrors.tooManyOperations);
   });
 
+  it('any number of ranges may be scanned if they do not overlap', () => {
+    const deleting = (end: (at: number) => string): TxnRequest => {
+      const ranges = Array.from({ length: 64 * 20 }, (_, at) => remove(`${10_000 + at}`, end(at)));
+      return txn(Array.from({ length: 20 }, (_, group) => nested(ranges.slice(64 * group, 64 * group + 64))));
+    };
+    expect(
+      checkTxn(
+        deleting((at) => `${10_001 + at}`),
+        128,
+      ),
+    ).toBeUndefined();
+    expect(
+      checkTxn(
+        deleting((at) => `${11_024 + at}`),
+        128,
+      ),
+    ).toBeUndefined();
+    expect(
+      checkTxn(
+        deleting((at) => `${11_025 + at}`),
+        128,
+      ),
+    ).toBe(EtcdErrors.tooManyOperations);
+    expect(
+      checkTxn(
+        deleting(() => '\0'),
+        128,
+      ),
+    ).toBe(EtcdErrors.tooManyOperations);
+  });
+
   it('one clash is found among tens of thousands of deletions and puts', () => {
     const many = (make: (name: string) => RequestOp, prefix: string, depth = 2): RequestOp =>
       nested(

@@ -1,5 +1,6 @@
 // Everything about a request that can be judged without the state is judged here, before it is proposed, in etcd's order and
 // with etcd's texts; so applying an entry can only meet what depends on the state.
+import { toBinaryString } from '@reknit/base';
 import type { Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from '@reknit/etcd-api';
 import type { Failure } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
@@ -7,8 +8,10 @@ import { writesKeyTwice } from './write-sets.js';
 
 const SORT_ORDER_MAX = 2;
 const SORT_TARGET_MAX = 4;
-/** A flat transaction has at most three scans for each allowed operation. Nesting would allow a thousand times as many. */
+/** A flat transaction scans a key at most three times for each allowed operation. Nesting would allow a thousand times as often. */
 const SCANS_PER_OPERATION = 8;
+/** Keys are strings of bytes, so this character is greater than all of theirs. */
+const BEYOND_ALL_KEYS = '\u0100';
 
 export function checkRange(request: RangeRequest): Failure | undefined {
   if (request.key.length === 0) return EtcdErrors.emptyKey;
@@ -29,7 +32,7 @@ export const checkDeleteRange = (request: DeleteRangeRequest): Failure | undefin
 export function checkTxn(request: TxnRequest, operationsMax: number): Failure | undefined {
   const failure = checkOperations(request, operationsMax);
   if (failure !== undefined) return failure;
-  if (scansOf(request) > SCANS_PER_OPERATION * operationsMax) return EtcdErrors.tooManyOperations;
+  if (overlapMoreThan(scansOf(request, []), SCANS_PER_OPERATION * operationsMax)) return EtcdErrors.tooManyOperations;
   return writesKeyTwice(request) ? EtcdErrors.duplicateKey : undefined;
 }
 
@@ -56,12 +59,26 @@ function checkOperation(operation: RequestOp, operationsLeft: number): Failure |
   return EtcdErrors.keyNotFound;
 }
 
-/** Counts the comparisons and deletions of whole ranges. Applying each one may scan every key, within one turn. */
-function scansOf({ compare, success, failure }: TxnRequest): number {
-  let scans = compare.filter(({ rangeEnd }) => rangeEnd.length > 0).length;
+type Scan = Pick<Compare, 'key' | 'rangeEnd'>;
+
+/** Collects the comparisons and deletions of whole ranges. Each one may scan every key, and later entries wait for all of them. */
+function scansOf({ compare, success, failure }: TxnRequest, scans: Scan[]): readonly Scan[] {
+  for (const scan of compare) if (scan.rangeEnd.length > 0) scans.push(scan);
   for (const { requestDeleteRange, requestTxn } of [...success, ...failure]) {
-    if (requestTxn !== undefined) scans += scansOf(requestTxn);
-    else if (requestDeleteRange !== undefined && requestDeleteRange.rangeEnd.length > 0) scans++;
+    if (requestTxn !== undefined) scansOf(requestTxn, scans);
+    else if (requestDeleteRange !== undefined && requestDeleteRange.rangeEnd.length > 0) scans.push(requestDeleteRange);
   }
   return scans;
+}
+
+/** Tells whether more than `most` of the ranges have a key in common. */
+function overlapMoreThan(scans: readonly Scan[], most: number): boolean {
+  if (scans.length <= most) return false;
+  const ranges = scans
+    .map(({ key, rangeEnd }) => ({ from: toBinaryString(key), to: toBinaryString(rangeEnd) }))
+    .map(({ from, to }) => ({ from, to: to === '\0' ? BEYOND_ALL_KEYS : to }))
+    .filter(({ from, to }) => from < to);
+  const starts = ranges.map(({ from }) => from).sort();
+  const ends = ranges.map(({ to }) => to).sort();
+  return starts.some((start, at) => at >= most && start < ends[at - most]!);
 }
