@@ -19,6 +19,11 @@ test('frequent compactions lead to one attempt in half an hour', () => {
   expect(beginnings({ compactsEvery: 300 })).toEqual([5, 1810]);
 });
 
+test('gigabytes that are nearly all free are given back during the pause', () => {
+  expect(beginnings({ size: 4000, inUse: 100, compactsEvery: 1500 })).toEqual([5, 1505, 3005]);
+  expect(beginnings({ size: 4000, inUse: 1000, compactsEvery: 1500 })).toEqual([5, 1810]);
+});
+
 test.each([{ inUse: 51 }, { size: 30, inUse: 1 }, { finished: false }])('nothing is copied with %o', (state) => {
   expect(beginnings(state)).toEqual([]);
 });

@@ -3,13 +3,15 @@
 import type { Millis } from '@reknit/base';
 import type { KeySpace } from '@reknit/mvcc';
 
-/** Less free space than this is left for later writes. */
-const FREE_BYTES_MIN = 32 * 1024 * 1024;
+/** Free space is left for later writes, unless it is so many bytes and so many times the space in use. */
+const WORTH_IT = { bytes: 32 * 1024 * 1024, times: 1 };
 /** The delay is random, so that the members do not all keep their disks busy at once. */
 const DELAY_MIN: Millis = 5000;
 const DELAY_SPREAD: Millis = 15_000;
 /** A store that fills and empties all the time is not copied more often than this. */
 const PAUSE: Millis = 1_800_000;
+/** The pause does not hold back this much free space. */
+const URGENT = { bytes: 1024 ** 3, times: 10 };
 
 type Space = Pick<KeySpace, 'compactRevision' | 'compactionFinished' | 'statistics'>;
 
@@ -27,9 +29,10 @@ export class AutoDefragmentation {
 
   /** Returns true if a defragmentation should begin now. */
   isDue(space: Space, now: Millis): boolean {
-    if (space.compactRevision <= this.#handled || !space.compactionFinished || now < this.#pausedUntil) return false;
+    if (space.compactRevision <= this.#handled || !space.compactionFinished) return false;
+    if (now < this.#pausedUntil && !hasFree(space, URGENT)) return false;
     if (this.#dueAt !== undefined && now < this.#dueAt) return false;
-    const worthIt = isMostlyFree(space);
+    const worthIt = hasFree(space, WORTH_IT);
     if (worthIt && this.#dueAt === undefined) {
       this.#dueAt = now + DELAY_MIN + this.#random() * DELAY_SPREAD;
       return false;
@@ -41,7 +44,7 @@ export class AutoDefragmentation {
   }
 }
 
-function isMostlyFree(space: Space): boolean {
+function hasFree(space: Space, { bytes, times }: typeof WORTH_IT): boolean {
   const { sizeBytes, inUseBytes } = space.statistics();
-  return sizeBytes - inUseBytes >= Math.max(FREE_BYTES_MIN, inUseBytes);
+  return sizeBytes - inUseBytes >= Math.max(bytes, times * inUseBytes);
 }
