@@ -180,3 +180,18 @@ it('The note of an install that a crash has left goes once the log durably stand
   cluster.run(100);
   expect(notes().has(flushed)).toBe(false);
 });
+
+it('large entries leave the log by whole segments, so that the newest stay for a follower that is a little behind', () => {
+  const segmentBytes = 1024 * 1024;
+  const cluster = new TestCluster(3, { segmentBytes }).started();
+  const { log } = cluster.leader().member.group('default')!;
+  const valueBytes = segmentBytes / 16;
+  for (let at = 0; at < 200; at++) {
+    write(cluster.leader(), `key${at}`, valueBytes);
+    cluster.run(500);
+    if (at > 100) expect((log.lastIndex - log.base.index) * valueBytes).toBeGreaterThan(2.5 * segmentBytes);
+  }
+  cluster.run(8000);
+  expect((log.lastIndex - log.base.index) * valueBytes).toBeLessThan(4 * segmentBytes);
+  expect(cluster.leader().member.group('_system')!.log.base.index).toBeGreaterThan(0);
+});

@@ -20,7 +20,7 @@ test('a compaction takes its time only while entries are applied and no later co
     space,
     clock,
     { snapshotCount: 1000, catchupEntries: 0, random: () => 0 },
-    { durableIndex: () => space.applied.index, base: () => 0, logCrowded: () => false, flushed: () => undefined },
+    { durableIndex: () => space.applied.index, base: () => 0, baseMax: () => 0, oldThrough: () => 0, flushed: () => undefined },
   );
   const apply = (compacts: boolean): void => {
     space.put({ key: Uint8Array.of(1), value: Uint8Array.of(2), lease: 0n });

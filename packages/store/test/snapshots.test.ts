@@ -126,13 +126,15 @@ class Transfer {
     return this.#sender.keptFrom;
   }
 
+  answerRequest(request = this.requests.shift()!): void {
+    const from = new ByteReader(request);
+    this.#sender.onRequest(RECEIVER, from.u32(), from.u32(), this.now);
+  }
+
   #move(): boolean {
     const [request, piece, acknowledgement] = [this.requests.shift(), this.pieces.shift(), this.acknowledgements.shift()];
     const reader = (bytes: Uint8Array): ByteReader => new ByteReader(bytes);
-    if (request !== undefined) {
-      const from = reader(request);
-      this.#sender.onRequest(RECEIVER, from.u32(), from.u32(), this.now);
-    }
+    if (request !== undefined) this.answerRequest(request);
     if (piece !== undefined) this.#receiver.onPiece(SENDER, reader(piece), this.now);
     if (acknowledgement !== undefined) {
       const from = reader(acknowledgement);
@@ -144,6 +146,7 @@ class Transfer {
   #end(space: KeySpace): Snapshots {
     return new Snapshots(space, {
       roundIn: (epoch) => (epoch === 1 ? ROUND : 0),
+      matched: () => undefined,
       flushSoon: () => undefined,
       request: (_to, transfer, piece) => void this.requests.push(new ByteWriter().u32(transfer).u32(piece).copy()),
       piece: (_to, write) => {
@@ -220,6 +223,19 @@ describe('a transfer', () => {
     transfer.flow();
     expect(transfer.outcomes).toEqual(['installed']);
     expect(transfer.target.applied).toEqual(source.applied);
+  });
+
+  it('does not join the rest of a new snapshot to the start of an old one', () => {
+    const transfer = new Transfer(source);
+    transfer.flow(12);
+    transfer.breakLink();
+    transfer.restartSender();
+    transfer.mendLink();
+    transfer.answerRequest();
+    transfer.pieces.shift();
+    const sent = transfer.piecesSent;
+    transfer.flow();
+    expect([transfer.outcomes, transfer.piecesSent]).toEqual([[], sent]);
   });
 
   it('asks again for what was lost without a sign', () => {

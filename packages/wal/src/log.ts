@@ -94,6 +94,17 @@ export class WriteAheadLog implements Wal {
     this.#whenDurable(durable);
   }
 
+  oldThrough(group: GroupId, segments: number, limit: number): number {
+    const { table, base } = this.#group(group);
+    const newestOld = this.#segments.at(-segments - 1);
+    if (newestOld === undefined) return Math.min(base.index, limit);
+    for (let index = table.first; index <= Math.min(limit, table.last); index++) {
+      const place = table.place(index);
+      if (place !== undefined && (place.segment === undefined || place.segment.sequence > newestOld.sequence)) return index - 1;
+    }
+    return limit;
+  }
+
   statistics(): WalStatistics {
     const since = this.#commit.pendingSince;
     return {

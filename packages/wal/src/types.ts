@@ -166,6 +166,8 @@ export interface Wal {
    * durable, it proves that this replica has begun the epoch.
    */
   beginEpoch(identity: LogIdentity, start: number, durable: () => void): void;
+  /** Returns the highest index, up to `limit`, through which the group's entries lie before the newest `segments` segments. */
+  oldThrough(group: GroupId, segments: number, limit: number): number;
   statistics(): WalStatistics;
   /** Closes without waiting. Appends that are not durable may be lost, as in a crash. */
   close(): void;

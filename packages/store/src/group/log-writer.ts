@@ -10,8 +10,8 @@ import { standAt } from './fit-log.js';
 import type { GroupHost, GroupOptions, Storing } from './group-host.js';
 import { splitAppend } from './split-append.js';
 
-/** A group's recent entries lie in the newest two or three segments. More than that are kept alive by an idle group. */
-const CROWDED_SEGMENTS = 4;
+/** Followers that are a little behind catch up from this many segments. Older ones go, however few entries they hold. */
+const SEGMENTS_KEPT = 4;
 /** The log refuses appends of a quarter of a segment. Half of that leaves space for the framing around the entries. */
 const APPENDS_PER_SEGMENT_MIN = 8;
 
@@ -30,9 +30,9 @@ export class LogWriter {
     this.installNotes = new InstallNotes(host.runtime, host.directory.path, options.name);
   }
 
-  /** Tells whether the shared log holds more segments than its groups' recent entries need. */
-  get crowded(): boolean {
-    return this.#host.wal.statistics().segments > CROWDED_SEGMENTS;
+  /** Returns the highest index, up to `limit`, through which this group's entries keep old segments of the shared log alive. */
+  oldThrough(limit: number): number {
+    return this.#host.wal.oldThrough(this.#options.log.identity.group, SEGMENTS_KEPT, limit);
   }
 
   /** Prepares the appends for one effect. The member writes them in one batch with those of its other groups. */

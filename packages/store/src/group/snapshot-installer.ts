@@ -1,7 +1,7 @@
 // A state from another member takes the place of this one's: it is fetched and becomes current, and then the log gives way to it.
 
 import type { Millis } from '@reknit/base';
-import type { Index, ReconfigurableInput, Round, SnapshotOffer } from '@reknit/consensus';
+import type { Index, NodeId, ReconfigurableInput, Round, SnapshotOffer } from '@reknit/consensus';
 import type { AppliedPosition } from '@reknit/mvcc';
 import { type EpochRecord, groupRecordOf } from '../configuration/group-record.js';
 import { PartKind } from '../peers/frames.js';
@@ -16,6 +16,8 @@ export interface InstallerCallbacks {
   roundIn(epoch: number): number;
   /** A peer wants the state, so it should be flushed soon. */
   flushSoon(): void;
+  /** Returns how far a peer's log reaches, if this member leads. */
+  matched(peer: NodeId): number | undefined;
   /** Everything derived from the old state is void. Returns the epoch in force at the new one. */
   replaced(position: AppliedPosition): EpochRecord;
   step(input: ReconfigurableInput): void;
@@ -46,6 +48,7 @@ export class SnapshotInstaller {
       roundIn: (epoch) => callbacks.roundIn(epoch),
       damaged: (damage) => host.damage.note(damage),
       flushSoon: () => callbacks.flushSoon(),
+      matched: (peer) => callbacks.matched(peer),
       request: (to, transfer, piece) => sender.send(to, PartKind.snapshotRequest, (bytes) => bytes.u32(transfer).u32(piece)),
       piece: (to, write) => sender.send(to, PartKind.snapshotPiece, write),
       acknowledge: (to, transfer, piece) => sender.send(to, PartKind.snapshotAck, (bytes) => bytes.u32(transfer).u32(piece)),

@@ -12,6 +12,7 @@ import { assert, type ByteReader, type ByteWriter, EMPTY_BYTES, type Millis } fr
 import type { NodeId } from '@reknit/consensus';
 import type { AppliedPosition, KeySpace, SnapshotSink, SnapshotSource } from '@reknit/mvcc';
 import { PartKind } from '../peers/frames.js';
+import { KeptLog, LOG_KEPT_FOR } from './kept-log.js';
 import { unlessDamaged } from './state-damage.js';
 
 /** A piece is large enough to amortise a frame, and small enough not to delay a heartbeat behind it. */
@@ -24,11 +25,6 @@ const UNWRITTEN_MAX = 32;
 const DISK_AWAITED_FOR: Millis = 120_000;
 /** A receiver asks again after this time, or after twice the time that the last piece took. Asking makes the sender repeat its window. */
 const ASK_AGAIN_AFTER: Millis = 1000;
-/**
- * The log after a snapshot is kept this long after the receiver's last progress, so that it can load the last piece and ask for
- * the next entry. Otherwise a busy group would outrun every snapshot. (etcd waits 30 s.)
- */
-const LOG_KEPT_FOR: Millis = 10_000;
 /** A receiver gives up after this long without a piece. That is enough to redial, and soon enough to try another sender. */
 const STALLED_AFTER: Millis = 5000;
 
@@ -78,6 +74,8 @@ export interface SnapshotCallbacks {
   roundIn(epoch: number): number;
   /** A peer wants the state, so it should be flushed soon. */
   flushSoon(): void;
+  /** Returns how far a peer's log reaches, if this member leads. */
+  readonly matched: (peer: NodeId) => number | undefined;
   /** This member's state cannot be sent. The receiver gives up after a while and turns to another member. */
   damaged(damage: string): void;
   /** Asks for the pieces from this one on. The request is lost if the peer cannot be reached now. */
@@ -100,8 +98,7 @@ export class Snapshots {
   readonly #space: KeySpace;
   readonly #callbacks: SnapshotCallbacks;
   readonly #sending = new Map<NodeId, Sending>();
-  /** The part of the log that each receiver needs after its snapshot. */
-  readonly #kept = new Map<NodeId, { readonly index: number; readonly until: Millis }>();
+  readonly #kept = new KeptLog();
   #receiving: Receiving | undefined;
   #nextTransfer = 1;
 
@@ -112,9 +109,7 @@ export class Snapshots {
 
   /** Recent receivers of a snapshot need the entries above this index. */
   get keptFrom(): number {
-    let index = Number.POSITIVE_INFINITY;
-    for (const kept of this.#kept.values()) index = Math.min(index, kept.index);
-    return index;
+    return this.#kept.from;
   }
 
   /** The loaded state is about to become current. Until that has succeeded or failed, anything applied would be lost. */
@@ -195,7 +190,8 @@ export class Snapshots {
     // The piece is asked for again after a while.
     if (begins && !this.#space.mayInstall) return;
     if (begins && receiving.expected > 0) this.#forget(receiving);
-    if (number > receiving.expected) return;
+    // No sender repeats a piece from before its window. Such a piece is of a new snapshot, whose first piece was lost.
+    if (number > receiving.expected || number < receiving.expected - WINDOW) return;
     // A repeated piece counts too, because on a slow link the next new one waits behind it.
     receiving.askAgainAfter = Math.max(ASK_AGAIN_AFTER, 2 * (now - receiving.progressAt));
     receiving.progressAt = now;
@@ -224,7 +220,7 @@ export class Snapshots {
     for (const sending of this.#sending.values()) {
       if (now - sending.progressAt > LOG_KEPT_FOR) this.#stopSending(sending.to);
     }
-    for (const [peer, { until }] of this.#kept) if (now > until) this.#kept.delete(peer);
+    this.#kept.tick(now, this.#space.applied.index, this.#callbacks.matched);
     const receiving = this.#receiving;
     if (receiving === undefined) return;
     this.#remind(receiving, now);
@@ -316,7 +312,7 @@ export class Snapshots {
   }
 
   #keep({ to, source, progressAt }: Sending): void {
-    this.#kept.set(to, { index: source.position.index, until: progressAt + LOG_KEPT_FOR });
+    this.#kept.keep(to, source.position.index, progressAt);
   }
 
   #stopSending(peer: NodeId): void {

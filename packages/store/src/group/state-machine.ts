@@ -61,6 +61,7 @@ export class StateMachine {
     this.installer = new SnapshotInstaller(host, options, parts.logWriter, parts.sender, {
       roundIn: (epoch) => (epoch === replica.epoch ? replica.status().round : 0),
       flushSoon: () => this.maintenance.flushSoon(),
+      matched: (peer) => replica.status().progress.find(({ id }) => id === peer)?.match,
       replaced: (position) => this.#onReplaced(position),
       step: (input) => replica.step(input),
     });
@@ -181,7 +182,7 @@ export class StateMachine {
       durableIndex: () => logWriter.durable.value,
       base: () => log.base.index,
       baseMax: () => (host.damage.needsWholeLog ? 0 : this.installer.snapshots.keptFrom),
-      logCrowded: () => logWriter.crowded,
+      oldThrough: (limit) => logWriter.oldThrough(limit),
       moveBase: (index) => logWriter.moveBase(index),
       flushed: (took) => {
         meters?.flush(took);

@@ -33,8 +33,8 @@ export interface MaintenanceCallbacks {
   base(): number;
   /** The base must not move beyond this index now, because the later entries are needed. */
   baseMax(): number;
-  /** The node's log has grown beyond its share: a group that is idle must not keep old segments alive. */
-  logCrowded(): boolean;
+  /** Returns the highest index, up to `limit`, through which the entries lie in segments that should go. */
+  oldThrough(limit: number): number;
   moveBase(index: number): void;
   /** A flush has freed memory. @param took its duration in ms */
   flushed(took: Millis): void;
@@ -89,7 +89,7 @@ export class StorageMaintenance {
     const { applied, flushed } = this.#space;
     if (applied.index !== this.#lastApplied.index) this.#lastApplied = { index: applied.index, at: now };
     if (this.#closed || this.#flushing || this.#space.midEntry) return;
-    if (this.#callbacks.base() < flushed.index && this.#callbacks.logCrowded()) this.#moveBase(flushed.index);
+    if (this.#callbacks.base() < flushed.index) this.#dropOldSegments(flushed.index);
     if (applied.index === flushed.index) return;
     if (applied.index > this.#callbacks.durableIndex()) return;
     if (this.#space.flushDue || now >= this.#flushAt) this.#flush(now);
@@ -154,6 +154,11 @@ export class StorageMaintenance {
     const flushed = this.#space.flushed.index;
     if (flushed - this.#callbacks.base() < this.#options.snapshotCount + this.#options.catchupEntries) return;
     this.#moveBase(flushed - this.#options.catchupEntries);
+  }
+
+  /** Large entries fill the disk long before `#shorten` has counted enough of them, and an idle group never has. */
+  #dropOldSegments(flushed: number): void {
+    this.#moveBase(this.#callbacks.oldThrough(Math.min(flushed, this.#callbacks.baseMax())));
   }
 
   #moveBase(index: number): void {
