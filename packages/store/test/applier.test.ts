@@ -1,7 +1,16 @@
 // Deletions of many keys, which are applied in slices: what comes before, between and behind the slices.
-import { createDeleteRangeRequest, createPutRequest, encodeDeleteRangeRequest, encodePutRequest } from '@reknit/etcd-api';
+import {
+  createCompare,
+  createDeleteRangeRequest,
+  createPutRequest,
+  createTxnRequest,
+  encodeDeleteRangeRequest,
+  encodePutRequest,
+  encodeTxnRequest,
+} from '@reknit/etcd-api';
 import type { DeleteRangeRequest, KeySpace } from '@reknit/mvcc';
 import { expect, it } from 'vitest';
+import { Writes } from '../src/group/writes.js';
 import { bytes, callsOf, type EtcdCalls } from './support/etcd-calls.js';
 import { TestCluster } from './support/test-cluster.js';
 
@@ -67,4 +76,31 @@ it('a member that is stopped within a deletion applies it again from its log', (
   member.start();
   cluster.until(() => member.ready, 'ready again');
   expect(callsOf(cluster, member).range({ ...ALL_OF_THEM, countOnly: true }).value!.count).toBe(0);
+});
+
+it('a flush can begin between long entries that follow each other without a gap', () => {
+  const cluster = new TestCluster(1).started();
+  const member = cluster.members[0]!;
+  const calls = callsOf(cluster, member);
+  fill(calls);
+  const { space } = member.member.group('default')!;
+  const requestPut = createPutRequest({ key: bytes('other') });
+  const compare = [createCompare({ ...ALL_OF_THEM, version: 1 })];
+  const request = encodeTxnRequest(createTxnRequest({ compare, success: [{ ...NO_OPERATION, requestPut }] }));
+  const end = space.end.bind(space);
+  let gaps = 0;
+  space.end = (position) => {
+    if (!space.midEntry) gaps++;
+    end(position);
+  };
+  const answers = Array.from({ length: 20 }, () => calls.raw('KV/Txn', request));
+  for (const answer of answers) expect(cluster.settle(answer).failure).toBeUndefined();
+  expect(gaps).toBe(20);
+});
+
+it('the open ranges of a transaction are closed if its client has given up meanwhile', () => {
+  let cancelled = false;
+  const rest = { cancel: () => (cancelled = true) };
+  new Writes('a', 7, {}).onApplied(7, 1, { kind: 'txn', outcome: { ok: true, value: { rest } } });
+  expect(cancelled).toBe(true);
 });

@@ -1,4 +1,4 @@
-// Applies decided entries to the key space, in order. An entry that would hold the event loop up (the deletion of many keys)
+// Applies decided entries to the key space, in order. An entry that would hold the event loop up (a deletion or transaction over many keys)
 // is applied in slices: later entries wait behind it, messages and small reads do not, for they see the state before it.
 
 import { MalformedBytesError } from '@reknit/base';
@@ -95,8 +95,10 @@ export class Applier {
     for (const entry of this.#waiting) {
       if (entry.index > index) break;
       this.#cutShort = bytesLeft <= 0;
+      const isLong = this.midEntry;
       if (this.#cutShort || !this.#apply(entry)) break;
-      bytesLeft -= entry.payload.length;
+      // A flush can begin only between two entries, so the next long one must not start in this turn.
+      bytesLeft = isLong ? 0 : bytesLeft - entry.payload.length;
       count++;
       if (entry.kind === 'stop-sign') break;
     }

@@ -147,7 +147,11 @@ export class Writes implements Schedulable {
   onApplied(origin: number, sequence: number, result: ApplyResult | Refused): void {
     if (origin !== this.#origin) return;
     const write = this.#pending.get(sequence);
-    if (write === undefined) return;
+    if (write === undefined) {
+      // The write was given up while it was applied in slices. Its open ranges would keep their view for ever.
+      if (result.kind === 'txn' && result.outcome.ok) result.outcome.value.rest?.cancel();
+      return;
+    }
     this.#settle(write);
     if (result.kind === 'refused') write.waiter.failed(result.failure);
     else write.waiter.applied(result);
