@@ -32,9 +32,10 @@ import { denial, writeFor } from './auth/identify.js';
 import type { ApiMember } from './context.js';
 import { clientTerm, decoded, groupFor, headerOf, isTooLarge, learnersRefusal, MALFORMED } from './context.js';
 import { GrowingAnswer } from './growing-answer.js';
+import { isLarge, largeAnswerJob } from './large-answer.js';
 import { RangeAnswerJob } from './range-answer.js';
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from './responses.js';
-import { type Served, serving, servingInSlices } from './serving.js';
+import { serving, servingInSlices } from './serving.js';
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from './validate.js';
 
 export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
@@ -47,7 +48,7 @@ export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
     operation: Operation,
     decode: (bytes: Uint8Array) => Request,
     check: (request: Request) => Failure | undefined,
-    call: (group: Group, reply: UnaryReply, request: Request) => WriteWaiter,
+    call: (group: Group, reply: UnaryReply, request: Request, context: CallContext) => WriteWaiter,
   ): UnaryHandler => {
     return (bytes, context, reply) => {
       const group = groupFor(member, context, reply);
@@ -56,7 +57,7 @@ export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
       if (request === undefined) return;
       const failure = check(request) ?? sizeRefusal(group, bytes);
       if (failure !== undefined) reply.fail(failure);
-      else writeFor(member, group, context, operation, bytes, call(group, reply, request));
+      else writeFor(member, group, context, operation, bytes, call(group, reply, request, context));
     };
   };
 
@@ -73,7 +74,7 @@ export function kvMethods(member: ApiMember): Record<string, UnaryHandler> {
       Operation.deleteRange,
       decodeDeleteRangeRequest,
       checkDeleteRange,
-      (group, reply) => new WriteCall(member, group, reply),
+      (group, reply, _request, context) => new DeleteCall(member, group, context, reply),
     ),
     Txn: (bytes, context, reply) => {
       const group = groupFor(member, context, reply);
@@ -164,10 +165,15 @@ interface TxnAnswer {
 /** Answers at once, or after the transaction's large ranges have been read in slices. */
 function answerTxn(member: ApiMember, { header, txn, tooLarge }: TxnAnswer, context: CallContext, reply: UnaryReply): void {
   const { rest } = txn;
-  const encode = (): Uint8Array => encodeTxnResponse(txnResponse(header, txn));
-  if (rest === undefined) return txn.isTooLarge() ? reply.fail(tooLarge) : reply.ok(encode());
-  const finish = (): Served => (txn.isTooLarge() ? { ok: false, failure: tooLarge } : { ok: true, response: encode() });
-  servingInSlices(member, { step: () => rest.step() && finish(), cancel: () => rest.cancel() }, context, reply);
+  const answer = (): 'later' => {
+    const result = { kind: 'txn', result: txn } as const;
+    if (txn.isTooLarge()) reply.fail(tooLarge);
+    else if (isLarge(result)) servingInSlices(member, largeAnswerJob(header, result), context, reply);
+    else reply.ok(encodeTxnResponse(txnResponse(header, txn)));
+    return 'later';
+  };
+  if (rest === undefined) answer();
+  else servingInSlices(member, { step: () => rest.step() && answer(), cancel: () => rest.cancel() }, context, reply);
 }
 
 const isReadOnly = (request: TxnRequest): boolean => [...request.success, ...request.failure].every(readsOnly);
@@ -207,9 +213,6 @@ class WriteCall implements WriteWaiter {
     if (isPlainResult(result)) return this.reply.ok(encodePutDone(this.member, this.group));
     const header = headerOf(this.member, this.group);
     if (result.kind === 'put' && result.outcome.ok) this.reply.ok(encodePutResponse(putResponse(header, result.outcome.value)));
-    else if (result.kind === 'delete' && result.outcome.ok && result.outcome.value.tooLarge) this.reply.fail(DELETION_TOO_LARGE);
-    else if (result.kind === 'delete' && result.outcome.ok)
-      this.reply.ok(encodeDeleteRangeResponse(deleteResponse(header, result.outcome.value)));
     else if (result.kind === 'compact') this.reply.ok(encodeCompactionResponse({ header }));
     else assert(false, 'a refused result was answered before', () => result.kind);
   }
@@ -228,6 +231,25 @@ function encodePutDone(member: ApiMember, group: Group): Uint8Array {
   doneHeader.revision = group.space.revision;
   doneHeader.raftTerm = clientTerm(group);
   return encodePutResponse(putDone);
+}
+
+class DeleteCall extends WriteCall {
+  readonly #context: CallContext;
+
+  constructor(member: ApiMember, group: Group, context: CallContext, reply: UnaryReply) {
+    super(member, group, reply);
+    this.#context = context;
+  }
+
+  protected override answer(applied: ApplyResult): void {
+    assert(applied.kind === 'delete' && applied.outcome.ok, 'a deletion is answered by its own entry', () => applied.kind);
+    const { member, reply } = this;
+    const header = headerOf(member, this.group);
+    const answer = { kind: 'delete', result: applied.outcome.value } as const;
+    if (answer.result.tooLarge) reply.fail(DELETION_TOO_LARGE);
+    else if (isLarge(answer)) servingInSlices(member, largeAnswerJob(header, answer), this.#context, reply);
+    else reply.ok(encodeDeleteRangeResponse(deleteResponse(header, answer.result)));
+  }
 }
 
 class TxnCall extends WriteCall {

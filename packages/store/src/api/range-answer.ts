@@ -14,9 +14,12 @@ const ANSWER_BYTES_MAX = 2 ** 31 - 1;
 /**
  * A piece is just smaller than the encoder's slab. Otherwise half of each slab would stay empty, yet be kept alive by its piece.
  */
-const PIECE_BYTES = 60 * 1024;
+export const PIECE_BYTES: number = 60 * 1024;
 /** This is the usual size of a record's tags, lengths and revisions. */
 const OVERHEAD_BYTES = 32;
+
+/** Returns about the size of a record once it is encoded. */
+export const sizeOf = ({ key, value }: KeyValue): number => key.length + value.length + OVERHEAD_BYTES;
 
 export class RangeAnswerJob implements GrowingJob {
   readonly #job: Job<Outcome<RangeResult>>;
@@ -61,7 +64,7 @@ export class RangeAnswerJob implements GrowingJob {
 
   #add(kvs: readonly KeyValue[]): void {
     for (const kv of kvs) {
-      const bytes = kv.key.length + kv.value.length + OVERHEAD_BYTES;
+      const bytes = sizeOf(kv);
       if (this.#gatheredBytes + bytes > PIECE_BYTES) this.#encode();
       this.#gathered.push(kv);
       this.#gatheredBytes += bytes;
