@@ -1,7 +1,7 @@
 // Reads the changes of a keyspace in revision order, first from the pages and then from the layers. The start must not lie below
 // the compact revision; above it every revision is present.
 //
-// A scan must be used within one turn, because it does not retain its read view. The events that it returns stay valid afterwards.
+// A scan retains its read view until it is closed. The events that it returns stay valid afterwards.
 import { copyOf, toBinaryString } from '@reknit/base';
 import type { Layer } from './layer.js';
 import { mainOfRecord, RECORDS, recordKey, subOfRecord } from './page-keys.js';
@@ -23,6 +23,7 @@ export class ChangeScan implements Changes {
   #inPages: boolean;
   #layer: Layer | undefined;
   #at = 0;
+  #open = true;
   #key = '';
   #head: Head | undefined;
   #record: Uint8Array = NO_BYTES;
@@ -39,6 +40,7 @@ export class ChangeScan implements Changes {
       this.#pages = readView.view.range(RECORDS, range);
     }
     this.#layers = [...readView.layers];
+    readView.retain();
   }
 
   get key(): string {
@@ -74,7 +76,10 @@ export class ChangeScan implements Changes {
   }
 
   close(): void {
+    if (!this.#open) return;
+    this.#open = false;
     this.#pages?.return?.();
+    this.#readView.release();
   }
 
   #nextInPages(): boolean {

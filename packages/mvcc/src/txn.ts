@@ -180,7 +180,9 @@ class TxnRun {
   }
 
   #put(request: PutRequest): PutResult {
+    const before = this.#writer.layerBytes;
     const result = this.#writer.put(request.prevKv && !this.#keepsPrevious ? { ...request, prevKv: false } : request);
+    this.#slice.charge(extraCost(this.#writer.layerBytes - before));
     if (result.prevKv === undefined) return result;
     this.#limit.count(result.prevKv);
     this.#slice.charge(extraCost(result.prevKv.value.length));

@@ -55,6 +55,11 @@ export class Writer {
     return this.#changes;
   }
 
+  /** It grows with each change by about its size. */
+  get layerBytes(): number {
+    return this.#layer.bytes;
+  }
+
   /** The change in the number of live keys. It is negative after deletions. */
   get keysAdded(): number {
     return this.#keysAdded;

@@ -5,6 +5,8 @@
 // The others take turns reading history in slices, each until it meets the one ahead. Every watcher thus sees the changes of its
 // keys from its start on, in order, exactly once, and never only part of a revision.
 //
+// A very large revision is read in slices too, so the watchers that were up to date fall behind by it.
+//
 // A cohort behind the compact revision is cancelled. A change that is compacted in the turn that wrote it is still published to
 // the watchers that are up to date.
 import { assert } from '@reknit/base';
@@ -12,17 +14,15 @@ import { CorruptRecordError } from '../errors.js';
 import { BYTES_PER_RECORD } from '../slicing.js';
 import type { Changes } from '../types.js';
 import { Cohort } from './cohort.js';
+import { Feed } from './feed.js';
 import type { Interest } from './interest.js';
 import { type Watcher, WatchStream } from './stream.js';
 import type { StreamSink, WatchStatistics } from './types.js';
 
-/** About a millisecond of work, then others have their turn. A revision is never cut, so one may exceed it. */
+/** About a millisecond of work, then others have their turn. */
 const RECORDS_PER_SLICE = 500;
-const BYTES_PER_SLICE: number = RECORDS_PER_SLICE * BYTES_PER_RECORD;
 /** The fixed cost of one cohort's turn. */
 const RECORDS_PER_COHORT = 20;
-/** A batch is closed at the end of the revision that reaches it: well below the 4 MiB that clients take by default. */
-const BATCH_BYTES = 512 * 1024;
 
 /** The part of a keyspace that is needed. */
 export interface WatchedSpace {
@@ -45,8 +45,8 @@ export class WatchHub {
   #nextFuture = Number.POSITIVE_INFINITY;
   /** While a cohort is being fed, no watcher may join a cohort that it would be merged with. */
   #advancing = false;
-  /** The bytes that the last call of `#feed` read. */
-  #fedBytes = 0;
+  /** The feeds that have paused within a revision. Their cohorts are in no other list, so nobody joins them. */
+  readonly #paused: Feed[] = [];
   #watchers = 0;
   #events = 0;
 
@@ -73,19 +73,25 @@ export class WatchHub {
     const { revision } = this.#space;
     const foremost = this.#foremost;
     if (foremost.next > revision) return;
-    if (foremost.size > 0) this.#advance(foremost, revision, Number.POSITIVE_INFINITY);
-    foremost.next = revision + 1;
+    if (foremost.size === 0 || this.#advance(this.#feedOf(foremost, revision, Number.POSITIVE_INFINITY)) === 'ended') {
+      foremost.next = revision + 1;
+    } else {
+      this.#foremost = new Cohort(revision + 1);
+      markBehind(foremost);
+      this.#wake();
+    }
     this.#settle();
   }
 
   /** Reads a slice of history for one cohort, or for several that need little. After 'more', call it again in another turn. */
   catchUp(): 'more' | 'done' {
     this.publish();
-    if (this.#behind.size === 0) return 'done';
+    if (this.#behind.size + this.#paused.length === 0) return 'done';
     let left = RECORDS_PER_SLICE;
     while (left > 0 && this.#behind.size > 0) left -= this.#catchUpFirst(left);
+    this.#resumeFirst();
     this.#settle();
-    return this.#behind.size > 0 ? 'more' : 'done';
+    return this.#behind.size + this.#paused.length > 0 ? 'more' : 'done';
   }
 
   /** Called after a snapshot has replaced the state. The skipped changes are read from it unless they are compacted. */
@@ -101,11 +107,13 @@ export class WatchHub {
   /** Ends all streams. */
   close(): void {
     this.#end([...this.#streams], 'closed');
+    for (const feed of this.#paused.splice(0)) feed.close();
   }
 
   statistics(): WatchStatistics {
     let slowWatchers = 0;
     for (const cohort of this.#behind.values()) slowWatchers += cohort.size;
+    for (const { cohort } of this.#paused) slowWatchers += cohort.size;
     for (const stream of this.#streams) slowWatchers += stream.parked;
     return { streams: this.#streams.size, watchers: this.#watchers, slowWatchers, events: this.#events };
   }
@@ -156,62 +164,49 @@ export class WatchHub {
     const [cohort] = this.#behind.values();
     assert(cohort !== undefined, 'a cohort is behind');
     const from = cohort.next;
-    this.#fedBytes = 0;
     this.#behind.delete(from);
-    if (from < this.#space.compactRevision) this.#cancelCompacted(cohort);
-    else {
-      this.#advance(cohort, this.revision, recordsMax);
-      this.#place(cohort);
+    if (from < this.#space.compactRevision) {
+      this.#cancelCompacted(cohort);
+      return RECORDS_PER_COHORT;
     }
-    return RECORDS_PER_COHORT + (cohort.next - from) + this.#fedBytes / BYTES_PER_RECORD;
+    const feed = this.#feedOf(cohort, this.revision, recordsMax);
+    if (this.#advance(feed) === 'paused') return recordsMax;
+    this.#place(cohort);
+    return RECORDS_PER_COHORT + (cohort.next - from) + feed.bytes / BYTES_PER_RECORD;
   }
 
-  /** Feeds the cohort its changes up to `to`. A slice ends earlier if it is full or reaches another cohort. */
-  #advance(cohort: Cohort<Watcher>, to: number, recordsMax: number): void {
+  #resumeFirst(): void {
+    const feed = this.#paused.shift();
+    if (feed === undefined) return;
+    if (feed.cohort.size === 0) feed.close();
+    else if (this.#advance(feed) === 'ended') this.#place(feed.cohort);
+  }
+
+  /** A slice of history ends early if it reaches another cohort. */
+  #feedOf(cohort: Cohort<Watcher>, to: number, recordsMax: number): Feed {
+    return new Feed(cohort, {
+      changesFrom: (revision) => this.#space.changesFrom(revision),
+      to,
+      recordsMax,
+      endsBefore: (revision) => recordsMax < Number.POSITIVE_INFINITY && this.#behind.has(revision),
+      deliver: (touched, revision, bytesMin) => this.#deliver(touched, revision, bytesMin),
+    });
+  }
+
+  #advance(feed: Feed): 'paused' | 'ended' {
     assert(!this.#advancing, 'one cohort is fed at a time');
     this.#advancing = true;
     try {
-      cohort.next = this.#feed(cohort, to, recordsMax);
+      const outcome = feed.run();
+      if (outcome === 'paused') this.#paused.push(feed);
+      return outcome;
     } catch (error) {
       if (!(error instanceof CorruptRecordError)) throw error;
-      this.#end([...new Set(Array.from(cohort.watchers(), ({ stream }) => stream))], 'damaged');
+      this.#end([...new Set(Array.from(feed.cohort.watchers(), ({ stream }) => stream))], 'damaged');
+      return 'ended';
     } finally {
       this.#advancing = false;
     }
-  }
-
-  /** @returns the revision that is next */
-  #feed(cohort: Cohort<Watcher>, to: number, recordsMax: number): number {
-    const sliced = recordsMax < Number.POSITIVE_INFINITY;
-    const bytesMax = sliced ? BYTES_PER_SLICE : Number.POSITIVE_INFINITY;
-    const changes = this.#space.changesFrom(cohort.next);
-    const touched: Interest<Watcher>[] = [];
-    let main = cohort.next - 1;
-    let records = 0;
-    let bytes = 0;
-    let largest = 0;
-    let next = to + 1;
-    try {
-      while (changes.next() && changes.main <= to) {
-        if (changes.main !== main) {
-          if (records >= recordsMax || bytes >= bytesMax || (sliced && this.#behind.has(changes.main))) {
-            next = changes.main;
-            break;
-          }
-          if (largest >= BATCH_BYTES) this.#deliver(touched, main, BATCH_BYTES);
-          largest = 0;
-          main = changes.main;
-        }
-        records++;
-        bytes += changes.bytes;
-        largest = Math.max(largest, cohort.collect(changes, touched));
-      }
-    } finally {
-      changes.close();
-    }
-    this.#fedBytes = bytes;
-    this.#deliver(touched, next - 1, 0);
-    return next;
   }
 
   /** @param bytesMin interests that have collected fewer bytes wait */
@@ -241,7 +236,7 @@ export class WatchHub {
   }
 
   #fellBehind(cohort: Cohort<Watcher>): void {
-    for (const watcher of cohort.watchers()) watcher.stream.mark(watcher, 'behind');
+    markBehind(cohort);
     this.#place(cohort);
     this.#wake();
   }
@@ -316,6 +311,10 @@ function cohortAt(cohorts: Map<number, Cohort<Watcher>>, next: number): Cohort<W
     cohorts.set(next, cohort);
   }
   return cohort;
+}
+
+function markBehind(cohort: Cohort<Watcher>): void {
+  for (const watcher of cohort.watchers()) watcher.stream.mark(watcher, 'behind');
 }
 
 function moveAll(from: Cohort<Watcher>, into: Cohort<Watcher>): void {

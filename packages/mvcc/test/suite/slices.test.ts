@@ -1,5 +1,5 @@
 // No step of a job may take time in proportion to the data, whether it finds keys or only skips them.
-import { type Job, type KeySpace, memoryPagesHome, openKeySpace, type RequestOp } from '@reknit/mvcc';
+import { type Job, type KeySpace, memoryPagesHome, openKeySpace, type RequestOp, WatchHub } from '@reknit/mvcc';
 import { describe, expect, test } from 'vitest';
 import {
   ALL,
@@ -101,6 +101,45 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     const job = space.txnJob(txnOf([opRange({ key: 'k19999' })], [everyKeyExists]));
     const { succeeded, responses } = granted(inSteps(job, () => space.deleteRange(deleteOf('k', 'l'))));
     expect([succeeded, responses[0]!.result.count, space.midEntry]).toEqual([true, 1, false]);
+    space.close();
+  });
+
+  test('in watches of a large revision, which still arrives whole and before the next', async () => {
+    const space = await filled();
+    const hub = new WatchHub(space, () => undefined);
+    const seen = { live: [], unrelated: [], replaying: [], joining: [], progress: [] };
+    const stream = hub.openStream({ progress: (revision) => seen.progress.push(revision) });
+    const watch = (batches: number[][], key: string, startRevision: number): void => {
+      const request = { ...deleteOf(key, '\0'), startRevision, filters: {}, previous: 'with-previous' };
+      stream.watch(request, { events: ({ events }) => batches.push([events[0]!.kv.modRevision, events.length]) > 0 });
+    };
+    watch(seen.live, 'k', 0);
+    watch(seen.unrelated, 'z', 0);
+    watch(seen.replaying, 'k', 3);
+    space.deleteRange(deleteOf('k', 'l'));
+    hub.publish();
+    put(space, 'z', 'next');
+    watch(seen.joining, 'k', 4);
+    stream.requestProgress();
+    expect([seen.live, seen.progress, hub.statistics().slowWatchers]).toEqual([[], [], 4]);
+    await flush(space);
+    inSteps({ step: () => (hub.catchUp() === 'done' ? true : undefined) });
+    const [created, deleted, next] = [
+      [3, KEYS],
+      [4, KEYS],
+      [5, 1],
+    ];
+    const whole = { live: [deleted, next], unrelated: [next], replaying: [created, deleted, next], joining: [deleted, next] };
+    expect(seen).toEqual({ ...whole, progress: [5] });
+    expect(hub.statistics().slowWatchers).toBe(0);
+    space.close();
+  });
+
+  test('in a transaction that copies large values', async () => {
+    const space = openKeySpace(newHome(), { branch: 'b' });
+    const keys = Array.from({ length: 12 }, (_, at) => `large${at}`);
+    for (const key of keys) put(space, key, 'x'.repeat(1024 * 1024));
+    granted(inSteps(space.txnJob(txnOf(keys.map((key) => opPut(key, '', { ignoreValue: true }))))));
     space.close();
   });
 

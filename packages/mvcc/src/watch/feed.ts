@@ -1,0 +1,94 @@
+// Reads the changes that one cohort needs next and hands them to its interests. A batch never holds part of a revision, so a feed
+// that meets a very large one pauses within it, and keeps its view and what it has collected until a later turn.
+import { BYTES_PER_RECORD } from '../slicing.js';
+import type { Changes } from '../types.js';
+import type { Cohort } from './cohort.js';
+import type { Interest } from './interest.js';
+import type { Watcher } from './stream.js';
+
+/** A batch is closed at the end of the revision that reaches it: well below the 4 MiB that clients take by default. */
+const BATCH_BYTES = 512 * 1024;
+/** So much of one revision is read before the first pause. Its watchers count as slow from then on, which must be rare. */
+const RECORDS_BEFORE_PAUSE = 5000;
+const RECORDS_BETWEEN_PAUSES = 500;
+
+export interface FeedOptions {
+  changesFrom(revision: number): Changes;
+  /** The last revision to read. */
+  readonly to: number;
+  /** The feed ends with the revision in which it has read so many records, or their worth in bytes. */
+  readonly recordsMax: number;
+  /** Tells whether the feed should end before this revision. */
+  endsBefore(revision: number): boolean;
+  /** @param bytesMin interests that have collected fewer bytes wait */
+  deliver(touched: readonly Interest<Watcher>[], revision: number, bytesMin: number): void;
+}
+
+export class Feed {
+  readonly cohort: Cohort<Watcher>;
+  readonly #options: FeedOptions;
+  readonly #touched: Interest<Watcher>[] = [];
+  #changes: Changes | undefined;
+  #main: number;
+  #records = 0;
+  /** The most bytes that one interest has collected. */
+  #largest = 0;
+  #paused = false;
+  /** The bytes that were read. */
+  bytes = 0;
+
+  constructor(cohort: Cohort<Watcher>, options: FeedOptions) {
+    this.cohort = cohort;
+    this.#options = options;
+    this.#main = cohort.next - 1;
+  }
+
+  /** Unless it pauses, it moves the cohort on and closes itself. */
+  run(): 'paused' | 'ended' {
+    let next: number | undefined = this.cohort.next;
+    try {
+      next = this.#read();
+    } finally {
+      if (next !== undefined) this.close();
+    }
+    if (next === undefined) return 'paused';
+    this.#options.deliver(this.#touched, next - 1, 0);
+    this.cohort.next = next;
+    return 'ended';
+  }
+
+  close(): void {
+    this.#changes?.close();
+  }
+
+  /** Returns the revision that is next, or undefined for a pause. */
+  #read(): number | undefined {
+    this.#changes ??= this.#options.changesFrom(this.cohort.next);
+    const changes = this.#changes;
+    const { to } = this.#options;
+    let left = RECORDS_BETWEEN_PAUSES;
+    while (changes.next() && changes.main <= to) {
+      if (changes.main !== this.#main) {
+        if (this.#endsBefore(changes.main)) return changes.main;
+        if (this.#largest >= BATCH_BYTES) this.#options.deliver(this.#touched, this.#main, BATCH_BYTES);
+        this.#largest = 0;
+        this.#main = changes.main;
+        left = RECORDS_BEFORE_PAUSE;
+      }
+      const before = this.#largest;
+      this.#largest = Math.max(before, this.cohort.collect(changes, this.#touched));
+      this.#records++;
+      this.bytes += changes.bytes;
+      left -= 1 + (this.#largest - before) / BYTES_PER_RECORD;
+      if (left > 0) continue;
+      this.#paused = true;
+      return undefined;
+    }
+    return to + 1;
+  }
+
+  #endsBefore(revision: number): boolean {
+    const { recordsMax, endsBefore } = this.#options;
+    return this.#paused || this.#records >= recordsMax || this.bytes >= recordsMax * BYTES_PER_RECORD || endsBefore(revision);
+  }
+}
