@@ -73,10 +73,12 @@ export class WatchHub {
     const { revision } = this.#space;
     const foremost = this.#foremost;
     if (foremost.next > revision) return;
-    if (foremost.size === 0 || this.#advance(this.#feedOf(foremost, revision, Number.POSITIVE_INFINITY)) === 'ended') {
+    const feed = foremost.size === 0 ? undefined : this.#feedOf(foremost, revision, Number.POSITIVE_INFINITY);
+    if (feed === undefined || this.#advance(feed) === 'ended') {
       foremost.next = revision + 1;
     } else {
       this.#foremost = new Cohort(revision + 1);
+      this.#paused.push(feed);
       markBehind(foremost);
       this.#wake();
     }
@@ -88,8 +90,9 @@ export class WatchHub {
     this.publish();
     if (this.#behind.size + this.#paused.length === 0) return 'done';
     let left = RECORDS_PER_SLICE;
-    while (left > 0 && this.#behind.size > 0) left -= this.#catchUpFirst(left);
-    this.#resumeFirst();
+    // A large revision is collected once at a time. The cohorts that wait meanwhile merge, and then share it.
+    if (this.#paused.length > 0) this.#resumeFirst();
+    else while (left > 0 && this.#behind.size > 0) left -= this.#catchUpFirst(left);
     this.#settle();
     return this.#behind.size + this.#paused.length > 0 ? 'more' : 'done';
   }
@@ -170,16 +173,20 @@ export class WatchHub {
       return RECORDS_PER_COHORT;
     }
     const feed = this.#feedOf(cohort, this.revision, recordsMax);
-    if (this.#advance(feed) === 'paused') return recordsMax;
+    if (this.#advance(feed) === 'paused') {
+      this.#paused.push(feed);
+      return recordsMax;
+    }
     this.#place(cohort);
     return RECORDS_PER_COHORT + (cohort.next - from) + feed.bytes / BYTES_PER_RECORD;
   }
 
   #resumeFirst(): void {
-    const feed = this.#paused.shift();
-    if (feed === undefined) return;
-    if (feed.cohort.size === 0) feed.close();
-    else if (this.#advance(feed) === 'ended') this.#place(feed.cohort);
+    const feed = this.#paused[0]!;
+    if (feed.cohort.size > 0 && this.#advance(feed) === 'paused') return;
+    feed.close();
+    this.#paused.shift();
+    this.#place(feed.cohort);
   }
 
   /** A slice of history ends early if it reaches another cohort. */
@@ -197,9 +204,7 @@ export class WatchHub {
     assert(!this.#advancing, 'one cohort is fed at a time');
     this.#advancing = true;
     try {
-      const outcome = feed.run();
-      if (outcome === 'paused') this.#paused.push(feed);
-      return outcome;
+      return feed.run();
     } catch (error) {
       if (!(error instanceof CorruptRecordError)) throw error;
       this.#end([...new Set(Array.from(feed.cohort.watchers(), ({ stream }) => stream))], 'damaged');

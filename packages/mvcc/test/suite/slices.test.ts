@@ -135,6 +135,20 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     space.close();
   });
 
+  test('in watches that begin one after the other, of which those that wait share the large revision', async () => {
+    const space = await filled();
+    const hub = new WatchHub(space, () => undefined);
+    const batches = [];
+    for (let watchers = 0; watchers < 5; watchers++) {
+      const request = { ...deleteOf('k', 'l'), startRevision: 3, filters: {}, previous: 'without-previous' };
+      hub.openStream({}).watch(request, { events: (batch) => batches.push(batch) > 0 });
+      hub.catchUp();
+    }
+    while (hub.catchUp() === 'more');
+    expect([batches.length, new Set(batches).size]).toEqual([5, 2]);
+    space.close();
+  });
+
   test('in a transaction that copies large values', async () => {
     const space = openKeySpace(newHome(), { branch: 'b' });
     const keys = Array.from({ length: 12 }, (_, at) => `large${at}`);
