@@ -82,7 +82,8 @@ export class Access {
     return this.checkUser(caller) ?? firstFailure(leases, (lease) => this.checkLease(caller, 'read', lease));
   }
 
-  checkPut(caller: Caller, { key, lease, prevKv }: PutRequest, leases: Leases): Failure | undefined {
+  /** @param leases returns undefined for a lease that does not exist or needs no check */
+  checkPut(caller: Caller, { key, lease, prevKv }: PutRequest, leases: Pick<Leases, 'get'>): Failure | undefined {
     return (
       this.checkKeys(caller, 'write', { key }) ??
       (lease === 0n ? undefined : this.checkLease(caller, 'write', leases.get(lease))) ??
@@ -95,7 +96,18 @@ export class Access {
   }
 
   /** Both branches are checked, so that a refusal reveals nothing about the comparisons. */
-  checkTxn(caller: Caller, { compare, success, failure }: TxnRequest, leases: Leases): Failure | undefined {
+  checkTxn(caller: Caller, request: TxnRequest, leases: Leases): Failure | undefined {
+    // Each check of a lease looks at all its keys, and many puts often share one.
+    const checked = new Set<bigint>();
+    const get = (id: bigint): Lease | undefined => {
+      if (checked.has(id)) return undefined;
+      checked.add(id);
+      return leases.get(id);
+    };
+    return this.#checkTxn(caller, request, { get });
+  }
+
+  #checkTxn(caller: Caller, { compare, success, failure }: TxnRequest, leases: Pick<Leases, 'get'>): Failure | undefined {
     const check = (operation: RequestOp): Failure | undefined => this.#checkOperation(caller, operation, leases);
     return (
       this.checkUser(caller) ??
@@ -105,13 +117,13 @@ export class Access {
     );
   }
 
-  #checkOperation(caller: Caller, operation: RequestOp, leases: Leases): Failure | undefined {
+  #checkOperation(caller: Caller, operation: RequestOp, leases: Pick<Leases, 'get'>): Failure | undefined {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
     return (
       (requestRange && this.checkKeys(caller, 'read', requestRange)) ??
       (requestPut && this.checkPut(caller, requestPut, leases)) ??
       (requestDeleteRange && this.checkDelete(caller, requestDeleteRange)) ??
-      (requestTxn && this.checkTxn(caller, requestTxn, leases))
+      (requestTxn && this.#checkTxn(caller, requestTxn, leases))
     );
   }
 
