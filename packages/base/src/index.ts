@@ -45,6 +45,7 @@ export {
   newestLevel,
   speaks,
 } from './levels.js';
+export { lowerBound } from './lower-bound.js';
 export { ownValue } from './own-value.js';
 export { escapedJson, printable, printableJson } from './printable.js';
 export { createRedactor, LEFT_OUT, type Redactor } from './redact.js';

@@ -2,6 +2,7 @@
 // most one chunk's worth of pointers. `snapshot` is O(chunks): both sides go on and copy only the chunks they change.
 //
 // A cursor survives changes made between its steps: it notices them by a counter and finds its place again by key.
+import { lowerBound } from '@reknit/base';
 
 /** Small enough that a splice stays within a few cache lines of pointers, large enough that the list of chunks is short. */
 const CHUNK_ENTRIES_MAX = 256;
@@ -183,17 +184,6 @@ export class SortedCursor<V> {
     this.#key = chunk?.keys[this.#at];
     this.#value = chunk?.values[this.#at];
   }
-}
-
-function lowerBound(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (keys[middle]! < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function insertAt<T>(items: T[], at: number, item: T): void {

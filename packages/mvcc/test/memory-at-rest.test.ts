@@ -57,3 +57,18 @@ test('a transaction that meets damage gives back its view', () => {
   space.close();
   expect(close).toHaveBeenCalledOnce();
 });
+
+test('a finished install is freed', async () => {
+  const [source, target] = [0, 1].map(() => openKeySpace(memoryPagesHome({ schedule: queueMicrotask }), { branch: 'b' }));
+  source.end({ branch: 'b', epoch: 1, index: 1, round: 1 });
+  await new Promise((resolve) => source.flush(resolve));
+  const install = async (): Promise<WeakRef<object>> => {
+    const sink = target.beginInstall(source.flushed);
+    sink.add(source.snapshot().next(2 ** 20)!);
+    expect(await new Promise((resolve) => sink.finish(resolve))).toBeUndefined();
+    return new WeakRef(sink);
+  };
+  const sink = await install();
+  await collectGarbage();
+  expect([sink.deref(), target.applied.index]).toEqual([undefined, 1]);
+});

@@ -1,6 +1,6 @@
 // Finds out whether a transaction could write a key twice, by the rules of etcd (v3rpc/key.go, checkIntervals). The two branches of
 // a nested transaction exclude each other, so they may share keys, but not with anything around them.
-import { toBinaryString } from '@reknit/base';
+import { lowerBound, toBinaryString } from '@reknit/base';
 import type { DeleteRangeRequest, RequestOp, TxnRequest } from '@reknit/etcd-api';
 
 /** The keys from `from` up to, not including, `to`. */
@@ -54,16 +54,5 @@ function clashes({ puts, deletes }: WriteSet, keys: readonly string[]): boolean 
   if (puts.size > 0 && keys.some((key) => puts.has(key))) return true;
   if (deletes.length === 0 || keys.length === 0) return false;
   const sorted = keys.toSorted();
-  return deletes.some(({ from, to }) => (firstFrom(sorted, from) ?? to) < to);
-}
-
-function firstFrom(sorted: readonly string[], from: string): string | undefined {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! < from) low = middle + 1;
-    else high = middle;
-  }
-  return sorted[low];
+  return deletes.some(({ from, to }) => (sorted[lowerBound(sorted, from)] ?? to) < to);
 }
