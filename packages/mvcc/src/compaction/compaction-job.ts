@@ -9,7 +9,7 @@ import { RECORDS } from '../page-keys.js';
 import type { PageWrite } from '../pages.js';
 import type { ReadView } from '../read-view.js';
 import type { Job, OperationCounts } from '../types.js';
-import { type RemovalScan, Removals } from './removals.js';
+import { collectedBytesFor, type RemovalScan, Removals } from './removals.js';
 import { isWorthScanningIndex, ScanByIndex } from './scan-by-index.js';
 import { ScanByRecords } from './scan-by-records.js';
 
@@ -54,6 +54,7 @@ type State =
 export class CompactionJob implements Job<true> {
   readonly #target: CompactionTarget;
   readonly #batchWritesMax: number;
+  readonly #collectedBytesMax: number;
   #scan: RemovalScan | undefined;
   #removals: Removals;
   #writing = false;
@@ -61,7 +62,8 @@ export class CompactionJob implements Job<true> {
 
   constructor(target: CompactionTarget) {
     this.#target = target;
-    this.#removals = new Removals(this.#target.collectedBytesMax);
+    this.#collectedBytesMax = target.collectedBytesMax ?? collectedBytesFor(target.keys);
+    this.#removals = new Removals(this.#collectedBytesMax);
     this.#batchWritesMax = Math.ceil(target.flushBytes / FLUSH_BYTES_PER_WRITE);
   }
 
@@ -101,7 +103,7 @@ export class CompactionJob implements Job<true> {
     if (outcome === 'full' || outcome === 'ended') this.#state = { kind: 'removing', scanEnded: outcome === 'ended' };
     if (outcome !== 'given-up') return;
     this.#scan = new ScanByRecords(from, to);
-    this.#removals = new Removals(this.#target.collectedBytesMax);
+    this.#removals = new Removals(this.#collectedBytesMax);
   }
 
   #writeNext(scanEnded: boolean): void {
@@ -126,7 +128,7 @@ export class CompactionJob implements Job<true> {
 
   #written(last: boolean): void {
     if (this.#removals.size === 0) {
-      this.#removals = new Removals(this.#target.collectedBytesMax);
+      this.#removals = new Removals(this.#collectedBytesMax);
       this.#state = { kind: last ? 'finished' : 'scanning' };
     }
     if (last) this.#target.finished();

@@ -15,8 +15,12 @@ import { SortedWrites } from '../sorted-writes.js';
 /** The phases within one depth. */
 const Phase = { supersededRecord: 0, supersededEntry: 1, tombstoneEntry: 2, tombstoneRecord: 3 } as const;
 const PHASES = 4;
-/** This holds the removals of about 400,000 versions. The more are sorted together, the fewer pages are written. */
-const COLLECTED_BYTES_MAX = 32 * 1024 * 1024;
+/** The removals of one version take about 80 bytes, so this is enough for a third as many versions as there are keys. */
+const COLLECTED = { bytesPerKey: 26, bytesMin: 32 * 1024 * 1024, bytesMax: 256 * 1024 * 1024 } as const;
+
+/** Each collection may rewrite every page. So a larger state needs larger ones, or the cost of a removal would grow with it. */
+export const collectedBytesFor = (keys: number): number =>
+  Math.min(Math.max(keys * COLLECTED.bytesPerKey, COLLECTED.bytesMin), COLLECTED.bytesMax);
 
 /** After 'full' the removals are written before the next step. After 'given-up' they must be dropped. */
 export type ScanOutcome = 'more' | 'full' | 'ended' | 'given-up';
@@ -31,7 +35,7 @@ export class Removals {
   readonly #writes = new SortedWrites();
   readonly #bytesMax: number;
 
-  constructor(bytesMax: number = COLLECTED_BYTES_MAX) {
+  constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
