@@ -74,6 +74,14 @@ export class Control implements MemberControl {
     if (status !== '0') throw new Error(`a snapshot ended with code ${status}`);
   }
 
+  /** Resolves when the member watches this key, which it does until the connection is closed. */
+  async watch(key: Uint8Array): Promise<void> {
+    const stream = this.#session.request({ ...GRPC_HEADERS, ':path': '/etcdserverpb.Watch/Watch' });
+    stream.on('error', () => {});
+    stream.write(framed(bytesField(1, bytesField(1, key))));
+    await once(stream, 'data', { signal: AbortSignal.timeout(DEADLINE_MS) });
+  }
+
   async leases(): Promise<number> {
     return countField(await this.call('/etcdserverpb.Lease/LeaseLeases', NO_MESSAGE), 2);
   }
@@ -106,9 +114,13 @@ export class Control implements MemberControl {
         if (status === '0') resolve(Buffer.concat(chunks).subarray(GRPC_PREFIX_BYTES));
         else reject(new Error(`${path}: ${status === undefined ? 'connection lost' : `code ${status}, ${text}`}`));
       });
-      const prefix = Buffer.alloc(GRPC_PREFIX_BYTES);
-      prefix.writeUInt32BE(message.length, 1);
-      stream.end(Buffer.concat([prefix, message]));
+      stream.end(framed(message));
     });
   }
+}
+
+function framed(message: Uint8Array): Buffer {
+  const prefix = Buffer.alloc(GRPC_PREFIX_BYTES);
+  prefix.writeUInt32BE(message.length, 1);
+  return Buffer.concat([prefix, message]);
 }

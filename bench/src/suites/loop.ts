@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, type MemberProcess } from '../cluster/cluster.js';
+import { Control } from '../cluster/control.js';
 import { stolenSeconds } from '../cluster/proc.js';
 import { bytesField, numberField } from '../cluster/protobuf.js';
 import type { System } from '../cluster/systems.js';
@@ -133,6 +134,13 @@ function worksOf(keys: number): readonly Work[] {
       name: 'range, compact and hash at once',
       run: async (place) => sum(await Promise.all([range(place.follower, [[]]), compact(place), hash(place)])),
     },
+    { name: 'a transaction that compares all', run: ({ leader }) => calls(leader, `${KV}/Txn`, [compareAllTxn()]) },
+    { name: 'a transaction that deletes half, beside a watcher', run: deleteHalf },
+    { name: 'the first key after the deleted ones', run: ({ leader }) => range(leader, [[numberField(3, 1)]]) },
+    {
+      name: 'delete the rest with previous values',
+      run: ({ leader }) => calls(leader, `${KV}/DeleteRange`, [Buffer.concat([between(0.5, 1), numberField(3, 1)])]),
+    },
   ];
 }
 
@@ -161,6 +169,17 @@ const range = (member: MemberProcess, fields: readonly (readonly Uint8Array[])[]
 async function compact({ cluster, leader }: Place): Promise<Outcome> {
   const revision = await cluster.with(leader, (control) => control.revision());
   return calls(leader, `${KV}/Compact`, [Buffer.concat([numberField(1, revision), numberField(2, 1)])]);
+}
+
+/** The watcher's key is not deleted, but its member has to look at every deletion. */
+async function deleteHalf({ leader }: Place): Promise<Outcome> {
+  const control = new Control(leader.place.clientPort);
+  try {
+    await control.watch(Buffer.from('/bench/watched'));
+    return await calls(leader, `${KV}/Txn`, [bytesField(2, bytesField(3, between(0, 0.5)))]);
+  } finally {
+    control.close();
+  }
 }
 
 async function hash({ cluster }: Place): Promise<Outcome> {
@@ -202,6 +221,10 @@ function rangeTxn(): Uint8Array {
   const one = bytesField(1, Buffer.concat([ALL, numberField(3, 1000)]));
   return Buffer.concat(Array.from({ length: TXN_RANGES }, () => bytesField(2, one)));
 }
+
+/** It asks whether the version of every key is greater than 0. */
+const compareAllTxn = (): Uint8Array =>
+  bytesField(1, Buffer.concat([numberField(1, 1), bytesField(3, Uint8Array.of(0)), bytesField(64, Uint8Array.of(0))]));
 
 function putTxns(keys: number): readonly Uint8Array[] {
   const putOf = (index: number): Uint8Array =>
