@@ -264,7 +264,7 @@ const RECORDS_PER_STEP = 100;
 
 export interface RangeJobOptions {
   readonly sink?: KeyValueSink | undefined;
-  readonly counts?: KeyCounts;
+  readonly counts?: KeyCounts | undefined;
 }
 
 /** Retains the read view until it is finished or cancelled. */

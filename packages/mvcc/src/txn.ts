@@ -202,7 +202,9 @@ class TxnRun {
     writer.counts.ranges++;
     const revision = request.revision > 0 ? request.revision : writer.readRevision;
     const kvs: KeyValue[] = [];
-    const job = new RangeJob(writer.readView, request, revision, { sink: (some) => this.#collect(some, kvs) });
+    // Blocks are counted only at a revision that is complete.
+    const counts = revision < writer.main ? writer.keyCounts : undefined;
+    const job = new RangeJob(writer.readView, request, revision, { sink: (some) => this.#collect(some, kvs), counts });
     const range = { response, job, kvs };
     const waiting = revision === writer.main ? this.#seeingOwn : this.#unfinished;
     waiting.push(range);

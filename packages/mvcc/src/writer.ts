@@ -13,7 +13,7 @@ import type { OperationCounts, PutRequest, PutResult } from './types.js';
 /** One writer is reused for all entries, so that a put allocates nothing but its version. */
 export class Writer {
   readonly counts: OperationCounts;
-  readonly #keyCounts: KeyCounts;
+  readonly keyCounts: KeyCounts;
   /** It sees every creation, because a keyspace has only one writer that writes. */
   readonly #filter = new KeyFilter();
   readView: ReadView;
@@ -33,7 +33,7 @@ export class Writer {
   };
 
   constructor(readView: ReadView, layer: Layer, leases: LeaseTable, counts: OperationCounts, keyCounts: KeyCounts) {
-    this.#keyCounts = keyCounts;
+    this.keyCounts = keyCounts;
     this.counts = counts;
     this.readView = readView;
     this.#layer = layer;
@@ -119,7 +119,7 @@ export class Writer {
 
   #count(key: string, hash: number, change: 1 | -1): void {
     this.#keysAdded += change;
-    this.#keyCounts.note(key, this.main, change);
+    this.keyCounts.note(key, this.main, change);
     if (change === 1) this.#filter.created(hash);
     else this.#filter.deleted();
   }

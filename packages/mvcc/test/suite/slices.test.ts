@@ -186,6 +186,22 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
   });
 });
 
+test('a transaction counts the keys behind a page by blocks, also before and after its own writes', async () => {
+  const space = openKeySpace(memoryPagesHome(), { branch: 'b' });
+  space.txn(txnOf(allPuts()));
+  const page = opRange({ ...ALL, limit: 1 });
+  const { rest } = granted(space.txn(txnOf([page])));
+  let steps = 1;
+  while (rest!.step() === undefined) steps++;
+  expect(steps).toBeLessThan(STEPS_MIN);
+  const mixed = granted(
+    space.txn(txnOf([page, opPut('a', ''), page, opDelete('k1', 'k2'), page, opRange({ ...ALL, limit: 1, revision: 2 })])),
+  );
+  await finish(mixed.rest!);
+  const counts = mixed.responses.flatMap(({ result }) => result.count ?? []);
+  expect(counts).toEqual([KEYS, KEYS + 1, 1, KEYS]);
+});
+
 test('a transaction reads no more values at once than its first slice needs', async () => {
   const home = memoryPagesHome();
   const pages = home.openCurrent();
