@@ -34,6 +34,7 @@ export interface OpenStateOptions {
 /** Throws StartError, and the disk errors for which `isRefusal` holds. */
 export function openState({ options, directory, log, name, branch, entries }: OpenStateOptions): KeySpace {
   const keySpaceOptions = { branch, level: () => levelOf(directory.configuration) };
+  if (name === 'default' && entries !== undefined) log.log('info', 'checking every page of the stored state');
   try {
     const home = options.pagesHome(name, `${directory.path}/keyspaces/${name}`);
     const space = openOrRenew(home, keySpaceOptions, entries, (error) => {
