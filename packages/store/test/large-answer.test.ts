@@ -1,5 +1,5 @@
 import { concatBytes } from '@reknit/base';
-import { createResponseHeader, decodeTxnResponse, encodeTxnResponse } from '@reknit/etcd-api';
+import { createResponseHeader, encodeTxnResponse } from '@reknit/etcd-api';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLarge, largeAnswerJob } from '../src/api/large-answer.js';
@@ -36,12 +36,10 @@ function encodedInSteps(answer) {
   }
 }
 
-test('the pieces of an answer mean what the whole would', () => {
-  const meansTheSame = (answer): boolean => {
-    const again = Buffer.from(encodeTxnResponse(decodeTxnResponse(encodedInSteps(answer).bytes)));
-    return again.equals(encodeTxnResponse(txnResponse(header, answer.result)));
-  };
-  fc.assert(fc.property(txn, meansTheSame));
+test('the pieces of an answer are the bytes of the whole', () => {
+  const isTheSame = (answer): boolean =>
+    Buffer.compare(encodedInSteps(answer).bytes, encodeTxnResponse(txnResponse(header, answer.result))) === 0;
+  fc.assert(fc.property(txn, isTheSame));
 });
 
 test('only a large answer is sliced, into steps of less than 64 KiB', () => {

@@ -2,11 +2,13 @@
 // pieces are messages of their own that are sent one after the other. A nested message gets its tag and length as a further piece.
 import { unreachable } from '@reknit/base';
 import {
+  createRangeResponse,
   createResponseHeader,
   encodeDeleteRangeResponse,
   encodePutResponse,
   encodeRangeResponse,
   encodeTxnResponse,
+  type RangeResponse,
   type ResponseHeader,
 } from '@reknit/etcd-api';
 import type { Job, KeyValue, OpResult } from '@reknit/mvcc';
@@ -53,10 +55,12 @@ function* piecesOf(header: ResponseHeader, answer: OpResult): Pieces {
     case 'put':
       return [encodePutResponse(putResponse(header, answer.result))];
     case 'range': {
-      const first = encodeRangeResponse({ ...answer.result, header, kvs: [] });
-      return yield* withKeys(first, answer.result.kvs, (kvs) =>
-        encodeRangeResponse({ header: undefined, kvs, more: false, count: 0 }),
-      );
+      // Fields stand in their order, which the gateway's JSON keeps.
+      const { kvs, more, count } = answer.result;
+      const encode = (some: Partial<RangeResponse>): Uint8Array => encodeRangeResponse(createRangeResponse(some));
+      const pieces = yield* withKeys(encode({ header }), kvs, (some) => encode({ kvs: some }));
+      pieces.push(encode({ more, count }));
+      return pieces;
     }
     case 'delete': {
       const first = encodeDeleteRangeResponse({ header, deleted: answer.result.deleted, prevKvs: [] });
