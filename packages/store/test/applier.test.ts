@@ -4,6 +4,7 @@ import {
   createDeleteRangeRequest,
   createPutRequest,
   createTxnRequest,
+  encodeCompactionRequest,
   encodeDeleteRangeRequest,
   encodePutRequest,
   encodeTxnRequest,
@@ -17,10 +18,10 @@ import { TestCluster } from './support/test-cluster.js';
 const KEYS = 2400;
 const ALL_OF_THEM = { key: bytes('key-'), rangeEnd: bytes('key.') };
 
-function fill(calls: EtcdCalls): void {
+function fill(calls: EtcdCalls, prefix = 'key-'): void {
   for (let at = 0; at < KEYS; at += 100) {
     const puts = Array.from({ length: 100 }, (_, next) =>
-      createPutRequest({ key: bytes(`key-${at + next}`), value: bytes('v') }),
+      createPutRequest({ key: bytes(`${prefix}${at + next}`), value: bytes('v') }),
     );
     const success = puts.map((requestPut) => ({ ...NO_OPERATION, requestPut }));
     expect(calls.txn({ success }).failure).toBeUndefined();
@@ -103,4 +104,26 @@ it('the open ranges of a transaction are closed if its client has given up meanw
   const rest = { cancel: () => (cancelled = true) };
   new Writes('a', 7, {}).onApplied(7, 1, { kind: 'txn', outcome: { ok: true, value: { rest } } });
   expect(cancelled).toBe(true);
+});
+
+it('a watcher that is up to date stays so during a large deletion, although a compaction follows at once', () => {
+  const cluster = new TestCluster(1).started();
+  const member = cluster.members[0]!;
+  const calls = callsOf(cluster, member);
+  for (const prefix of ['key-a', 'key-b', 'key-c', 'key-d']) fill(calls, prefix);
+  const { space, watches } = member.member.group('default')!;
+  const seen: unknown[] = [];
+  watches
+    .openStream({ ended: () => undefined })
+    .watch(
+      { key: bytes('other'), rangeEnd: bytes(''), startRevision: 0, filters: {}, previous: 'without-previous' },
+      { events: ({ events }) => seen.push(...events.map(({ kv }) => kv.version)) > 0, compacted: () => seen.push('compacted') },
+    );
+  const put = encodePutRequest(createPutRequest({ key: bytes('other') }));
+  const compaction = encodeCompactionRequest({ revision: space.revision + 3, physical: true });
+  calls.raw('KV/DeleteRange', encodeDeleteRangeRequest(createDeleteRangeRequest(ALL_OF_THEM)));
+  calls.raw('KV/Put', put);
+  calls.raw('KV/Put', put);
+  expect(cluster.settle(calls.raw('KV/Compact', compaction)).failure).toBeUndefined();
+  expect(seen).toEqual([1, 2]);
 });

@@ -8,7 +8,7 @@ import type { Watcher } from './stream.js';
 
 /** A batch is closed at the end of the revision that reaches it: well below the 4 MiB that clients take by default. */
 const BATCH_BYTES = 512 * 1024;
-/** So much of one revision is read before the first pause. Its watchers count as slow from then on, which must be rare. */
+/** So much of one revision is read before the first pause. A pause delays later entries, so it must be rare. */
 const RECORDS_BEFORE_PAUSE = 5000;
 const RECORDS_BETWEEN_PAUSES = 500;
 
@@ -33,7 +33,6 @@ export class Feed {
   #records = 0;
   /** The most bytes that one interest has collected. */
   #largest = 0;
-  #paused = false;
   /** The bytes that were read. */
   bytes = 0;
 
@@ -41,6 +40,11 @@ export class Feed {
     this.cohort = cohort;
     this.#options = options;
     this.#main = cohort.next - 1;
+  }
+
+  /** The revision that it is reading. */
+  get revision(): number {
+    return this.#main;
   }
 
   /** Unless it pauses, it moves the cohort on and closes itself. */
@@ -80,15 +84,13 @@ export class Feed {
       this.#records++;
       this.bytes += changes.bytes;
       left -= 1 + (this.#largest - before) / BYTES_PER_RECORD;
-      if (left > 0) continue;
-      this.#paused = true;
-      return undefined;
+      if (left <= 0) return undefined;
     }
     return to + 1;
   }
 
   #endsBefore(revision: number): boolean {
     const { recordsMax, endsBefore } = this.#options;
-    return this.#paused || this.#records >= recordsMax || this.bytes >= recordsMax * BYTES_PER_RECORD || endsBefore(revision);
+    return this.#records >= recordsMax || this.bytes >= recordsMax * BYTES_PER_RECORD || endsBefore(revision);
   }
 }

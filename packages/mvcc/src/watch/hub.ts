@@ -5,7 +5,7 @@
 // The others take turns reading history in slices, each until it meets the one ahead. Every watcher thus sees the changes of its
 // keys from its start on, in order, exactly once, and never only part of a revision.
 //
-// A very large revision is read in slices too, so the watchers that were up to date fall behind by it.
+// A very large revision is published in slices. Nothing is applied meanwhile, so the watchers that were up to date stay so.
 //
 // A cohort behind the compact revision is cancelled. A change that is compacted in the turn that wrote it is still published to
 // the watchers that are up to date.
@@ -45,8 +45,10 @@ export class WatchHub {
   #nextFuture = Number.POSITIVE_INFINITY;
   /** While a cohort is being fed, no watcher may join a cohort that it would be merged with. */
   #advancing = false;
-  /** The feeds that have paused within a revision. Their cohorts are in no other list, so nobody joins them. */
+  /** The feeds of history that have paused within a revision. Their cohorts are in no other list, so nobody joins them. */
   readonly #paused: Feed[] = [];
+  /** The foremost cohort's feed, while it is paused. No other cohort moves meanwhile, and nobody joins. */
+  #publishing: Feed | undefined;
   #watchers = 0;
   #events = 0;
 
@@ -68,31 +70,34 @@ export class WatchHub {
     return stream;
   }
 
+  /** A large revision is half published. Nothing may be applied until `catchUp` has finished it. */
+  get midRevision(): boolean {
+    return this.#publishing !== undefined;
+  }
+
   /** Sends the changes applied since the last call to the watchers that are up to date. */
   publish(): void {
     const { revision } = this.#space;
     const foremost = this.#foremost;
-    if (foremost.next > revision) return;
+    if (foremost.next > revision || this.midRevision) return;
     const feed = foremost.size === 0 ? undefined : this.#feedOf(foremost, revision, Number.POSITIVE_INFINITY);
     if (feed === undefined || this.#advance(feed) === 'ended') {
       foremost.next = revision + 1;
-    } else {
-      this.#foremost = new Cohort(revision + 1);
-      this.#paused.push(feed);
-      markBehind(foremost);
-      this.#wake();
+      return this.#settle();
     }
-    this.#settle();
+    this.#publishing = feed;
+    markAll(foremost, 'behind');
+    this.#wake();
   }
 
   /** Reads a slice of history for one cohort, or for several that need little. After 'more', call it again in another turn. */
   catchUp(): 'more' | 'done' {
+    if (this.#publishing !== undefined) this.#goOnPublishing(this.#publishing);
     this.publish();
+    if (this.midRevision) return 'more';
     if (this.#behind.size + this.#paused.length === 0) return 'done';
-    let left = RECORDS_PER_SLICE;
-    // A large revision is collected once at a time. The cohorts that wait meanwhile merge, and then share it.
-    if (this.#paused.length > 0) this.#resumeFirst();
-    else while (left > 0 && this.#behind.size > 0) left -= this.#catchUpFirst(left);
+    this.#resumeFirst();
+    for (let left = RECORDS_PER_SLICE; left > 0; ) left -= this.#catchUpFirst(left);
     this.#settle();
     return this.#behind.size + this.#paused.length > 0 ? 'more' : 'done';
   }
@@ -102,6 +107,7 @@ export class WatchHub {
     const { revision } = this.#space;
     const left = this.#foremost;
     if (left.next > revision) return;
+    if (this.#publishing !== undefined) return this.#leavePublishingBehind(this.#publishing);
     this.#foremost = new Cohort(revision + 1);
     this.#fellBehind(left);
     this.#settle();
@@ -111,6 +117,8 @@ export class WatchHub {
   close(): void {
     this.#end([...this.#streams], 'closed');
     for (const feed of this.#paused.splice(0)) feed.close();
+    this.#publishing?.close();
+    this.#publishing = undefined;
   }
 
   statistics(): WatchStatistics {
@@ -141,7 +149,7 @@ export class WatchHub {
   /** Puts a watcher into the cohort for its `next` revision. */
   enter(watcher: Watcher): void {
     const { next, stream } = watcher;
-    if (next === this.#foremost.next && !this.#advancing) return this.#foremost.add(watcher);
+    if (next === this.#foremost.next && !this.#advancing && !this.midRevision) return this.#foremost.add(watcher);
     if (next > this.#space.revision) return this.#enterFuture(watcher);
     stream.mark(watcher, 'behind');
     cohortAt(this.#behind, next).add(watcher);
@@ -162,10 +170,31 @@ export class WatchHub {
     this.#progressWanted.delete(stream);
   }
 
+  #goOnPublishing(feed: Feed): void {
+    if (this.#advance(feed) === 'paused') return;
+    this.#publishing = undefined;
+    markAll(feed.cohort, 'up-to-date');
+    this.#settle();
+  }
+
+  #leavePublishingBehind(feed: Feed): void {
+    this.#publishing = undefined;
+    this.#paused.push(feed);
+    this.#foremost = new Cohort(this.#space.revision + 1);
+    this.#settle();
+  }
+
+  /** A large revision is collected once at a time. The cohorts before it wait, so that they merge and then share it. */
+  #nextBehind(): Cohort<Watcher> | undefined {
+    const busy = this.#paused.at(-1)?.revision ?? 0;
+    for (const cohort of this.#behind.values()) if (cohort.next > busy) return cohort;
+    return undefined;
+  }
+
   /** @returns the cost in records */
   #catchUpFirst(recordsMax: number): number {
-    const [cohort] = this.#behind.values();
-    assert(cohort !== undefined, 'a cohort is behind');
+    const cohort = this.#nextBehind();
+    if (cohort === undefined) return recordsMax;
     const from = cohort.next;
     this.#behind.delete(from);
     if (from < this.#space.compactRevision) {
@@ -182,8 +211,8 @@ export class WatchHub {
   }
 
   #resumeFirst(): void {
-    const feed = this.#paused[0]!;
-    if (feed.cohort.size > 0 && this.#advance(feed) === 'paused') return;
+    const [feed] = this.#paused;
+    if (feed === undefined || (feed.cohort.size > 0 && this.#advance(feed) === 'paused')) return;
     feed.close();
     this.#paused.shift();
     this.#place(feed.cohort);
@@ -241,7 +270,7 @@ export class WatchHub {
   }
 
   #fellBehind(cohort: Cohort<Watcher>): void {
-    markBehind(cohort);
+    markAll(cohort, 'behind');
     this.#place(cohort);
     this.#wake();
   }
@@ -260,7 +289,7 @@ export class WatchHub {
   }
 
   #join(cohort: Cohort<Watcher>): void {
-    for (const watcher of cohort.watchers()) watcher.stream.mark(watcher, 'up-to-date');
+    markAll(cohort, 'up-to-date');
     moveAll(cohort, this.#foremost);
   }
 
@@ -318,8 +347,8 @@ function cohortAt(cohorts: Map<number, Cohort<Watcher>>, next: number): Cohort<W
   return cohort;
 }
 
-function markBehind(cohort: Cohort<Watcher>): void {
-  for (const watcher of cohort.watchers()) watcher.stream.mark(watcher, 'behind');
+function markAll(cohort: Cohort<Watcher>, standing: Watcher['standing']): void {
+  for (const watcher of cohort.watchers()) watcher.stream.mark(watcher, standing);
 }
 
 function moveAll(from: Cohort<Watcher>, into: Cohort<Watcher>): void {

@@ -121,7 +121,7 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     put(space, 'z', 'next');
     watch(seen.joining, 'k', 4);
     stream.requestProgress();
-    expect([seen.live, seen.progress, hub.statistics().slowWatchers]).toEqual([[], [], 4]);
+    expect([seen.live, seen.progress, hub.midRevision]).toEqual([[], [], true]);
     await flush(space);
     inSteps({ step: () => (hub.catchUp() === 'done' ? true : undefined) });
     const [created, deleted, next] = [
@@ -146,6 +146,25 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     }
     while (hub.catchUp() === 'more');
     expect([batches.length, new Set(batches).size]).toEqual([5, 2]);
+    space.close();
+  });
+
+  test('in a watch of a large revision, which neither holds up later watches nor is lost to a snapshot', async () => {
+    const space = await filled();
+    const hub = new WatchHub(space, () => undefined);
+    const seen: string[] = [];
+    const watch = (name: string, startRevision: number): void => {
+      const request = { ...deleteOf('k', '\0'), startRevision, filters: {}, previous: 'without-previous' };
+      hub.openStream({}).watch(request, { events: ({ events }) => seen.push(`${name} ${events.length}`) > 0 });
+    };
+    watch('live', 0);
+    space.deleteRange(deleteOf('k', 'l'));
+    hub.publish();
+    put(space, 'z', 'as if from a snapshot');
+    hub.onReplaced();
+    watch('later', 5);
+    while (hub.catchUp() === 'more');
+    expect(seen).toEqual(['later 1', `live ${KEYS}`, 'live 1']);
     space.close();
   });
 

@@ -112,6 +112,7 @@ export class StateMachine {
   readonly #applyDecided = (): void => {
     const { replica, logWriter, watches } = this.#parts;
     if (this.installer.snapshots.replacing || (this.maintenance.flushing && this.#space.overlayFull)) return;
+    if (watches.midRevision) return;
     const through = this.maintenance.flushWanted ? logWriter.durable.value : Number.POSITIVE_INFINITY;
     let applied = this.#applier.applyThrough(through);
     const advanced = applied !== undefined;
@@ -121,7 +122,7 @@ export class StateMachine {
       // Events are published before maintenance runs, so that a compaction cannot remove them first.
       watches.publish();
       replica.step({ kind: 'applied', index });
-      applied = applied.last.kind === 'stop-sign' ? this.#applier.applyThrough(through) : undefined;
+      applied = applied.last.kind === 'stop-sign' && !watches.midRevision ? this.#applier.applyThrough(through) : undefined;
     }
     if (this.#applier.hasMore) this.#host.wake();
     if (advanced) this.maintenance.tick(this.#host.runtime.clock.now());
