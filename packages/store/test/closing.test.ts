@@ -73,7 +73,7 @@ describe('a record that the disk has damaged', () => {
       throw new CorruptRecordError('records', new Uint8Array(1), 'a record with a wrong checksum');
     };
     const job = () => ({ step: damaged, cancel: () => undefined });
-    Object.assign(space, { range: damaged, txn: damaged, rangeJob: job, hashJob: job });
+    Object.assign(space, { range: damaged, txnJob: job, rangeJob: job, hashJob: job });
   };
 
   it('sends its readers to other members, and this one goes on', () => {
