@@ -1,4 +1,13 @@
-import { encodeLeaseGrantRequest } from '@reknit/etcd-api';
+import {
+  createDeleteRangeRequest,
+  createPutRequest,
+  createRequestOp,
+  createTxnRequest,
+  decodeLeaseTimeToLiveResponse,
+  encodeLeaseGrantRequest,
+  encodeLeaseTimeToLiveRequest,
+  encodeTxnRequest,
+} from '@reknit/etcd-api';
 import { Status } from '@reknit/grpc';
 import { expect, it } from 'vitest';
 import { keepAliveHandler } from '../../src/api/lease/keep-alive.js';
@@ -76,6 +85,32 @@ describeOverProtocols('LeaseRevoke', () => {
 });
 
 describeOverProtocols('LeaseTimeToLive', () => {
+  it.each(['leader', 'follower'] as const)('shows no half of a transaction at a %s', (role) => {
+    const cluster = new TestCluster(3).started();
+    const asked = cluster[role]();
+    const [writer, reader] = [callsOf(cluster, cluster.leader()), callsOf(cluster, asked)];
+    const putOf = (key: string, lease = 0n) => createRequestOp({ requestPut: createPutRequest({ key: bytes(key), lease }) });
+    writer.grant({ ID: 7n, TTL: 600 });
+    for (let first = 0; first < 3000; first += 100) {
+      writer.txn({ success: Array.from({ length: 100 }, (_, at) => putOf(`key-${first + at}`)) });
+    }
+    const before = cluster.leader().member.group('default')!.space.revision;
+    // A simulated slice takes no time, so no answer could arrive between two.
+    const { clock } = asked.member.runtime;
+    clock.soon = (task) => clock.after(1, task);
+    const calls = [];
+    const ask = () => calls.push(reader.raw('Lease/LeaseTimeToLive', encodeLeaseTimeToLiveRequest({ ID: 7n, keys: true })));
+    while (ask() < 20) cluster.run(1);
+    const all = createRequestOp({
+      requestDeleteRange: createDeleteRangeRequest({ key: bytes('key-'), rangeEnd: bytes('key.') }),
+    });
+    writer.raw('KV/Txn', encodeTxnRequest(createTxnRequest({ success: [putOf('a', 7n), all, putOf('z', 7n)] })));
+    cluster.until(() => ask() > 0 && asked.member.group('default')!.space.revision > before, 'applied');
+    const answers = calls.map((call) => decodeLeaseTimeToLiveResponse(cluster.settle(call).response!));
+    const seen = answers.map(({ header, keys }) => `${header!.revision - before}: ${keys.map(text)}`);
+    expect(new Set(seen)).toEqual(new Set(['0: ', '1: a,z']));
+  });
+
   it('tells what is left, what was granted, and the keys if asked, on every member', () => {
     const cluster = new TestCluster(3).started();
     const calls = callsOf(cluster, cluster.leader());

@@ -110,6 +110,8 @@ function timeToLive(
   const failed = (failure: Failure): void => reply.fail(failure);
   const answered = (seconds: number): void =>
     serving(member, reply, () => {
+      // A lease's keys have no revisions, so they would show half of an entry that is applied in slices.
+      if (request.keys && group.space.midEntry) return group.read({ ready: () => answered(seconds), failed });
       const shown = request.keys ? group.space.leases.get(id) : undefined;
       const denied = denial(member, group, context, (access, caller) => access.checkLease(caller, 'read', shown));
       if (denied !== undefined) reply.fail(denied);
