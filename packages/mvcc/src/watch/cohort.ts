@@ -3,7 +3,6 @@
 //
 // Its index finds the interests that match a key: single keys in a map, and ranges in a `RangeIndex`.
 
-import type { Changes } from '../types.js';
 import { Interest, type InterestSpec, type Selected, sameTerms } from './interest.js';
 import { RangeIndex } from './range-index.js';
 
@@ -49,34 +48,20 @@ export class Cohort<Watcher extends CohortWatcher<Watcher>> {
     if (interest.watchers.length === 0) this.#drop(interest);
   }
 
-  /**
-   * Passes a change to all interests that match its key.
-   * @param touched receives the interests for which this is the first change
-   * @returns the largest number of bytes that one of them has collected
-   */
-  collect(changes: Changes, touched: Interest<Watcher>[]): number {
-    let largest = 0;
-    for (const interest of this.#interestsIn(changes.key)) {
-      if (!interest.collect(changes)) continue;
-      if (interest.collected === 1) touched.push(interest);
-      if (interest.bytes > largest) largest = interest.bytes;
-    }
-    return largest;
-  }
-
-  *watchers(): Generator<Watcher> {
-    for (const interests of [this.#points, this.#rangesByName]) {
-      for (const alike of interests.values()) for (const { watchers } of alike) yield* watchers;
-    }
-  }
-
-  #interestsIn(key: string): readonly Interest<Watcher>[] {
+  /** The interests that select this key. The list is valid until the next call. */
+  interestsIn(key: string): readonly Interest<Watcher>[] {
     const found = this.#found;
     found.length = 0;
     const points = this.#points.get(key);
     if (points !== undefined) for (const interest of points) found.push(interest);
     this.#ranges.find(key, found);
     return found;
+  }
+
+  *watchers(): Generator<Watcher> {
+    for (const interests of [this.#points, this.#rangesByName]) {
+      for (const alike of interests.values()) for (const { watchers } of alike) yield* watchers;
+    }
   }
 
   #interestFor(spec: InterestSpec): Interest<Watcher> {

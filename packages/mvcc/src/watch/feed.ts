@@ -1,5 +1,7 @@
 // Reads the changes that one cohort needs next and hands them to its interests. A batch never holds part of a revision, so a feed
 // that meets a very large one pauses within it, and keeps its view and what it has collected until a later turn.
+//
+// Many distinct ranges that overlap multiply a revision's events. A feed then defers some of them to a later reading.
 import { BYTES_PER_RECORD } from '../slicing.js';
 import type { Changes } from '../types.js';
 import type { Cohort } from './cohort.js';
@@ -11,6 +13,10 @@ const BATCH_BYTES = 512 * 1024;
 /** So much of one revision is read before the first pause. A pause delays later entries, so it must be rare. */
 const RECORDS_BEFORE_PAUSE = 5000;
 const RECORDS_BETWEEN_PAUSES = 500;
+/** An event may go to so many interests at no charge. Each further one counts as a copy. */
+const FREE_INTERESTS = 8;
+/** Encoding so many copies takes some tens of milliseconds. */
+const COPIES_MAX = 100_000;
 
 export interface FeedOptions {
   changesFrom(revision: number): Changes;
@@ -22,6 +28,8 @@ export interface FeedOptions {
   endsBefore(revision: number): boolean;
   /** @param bytesMin interests that have collected fewer bytes wait */
   deliver(touched: readonly Interest<Watcher>[], revision: number, bytesMin: number): void;
+  /** Takes the interests' watchers out of the cohort. They read again what was collected for them. */
+  defer(interests: readonly Interest<Watcher>[]): void;
 }
 
 export class Feed {
@@ -33,8 +41,8 @@ export class Feed {
   #records = 0;
   /** The most bytes that one interest has collected. */
   #largest = 0;
-  /** The bytes that were read. */
-  bytes = 0;
+  #bytes = 0;
+  #copies = 0;
 
   constructor(cohort: Cohort<Watcher>, options: FeedOptions) {
     this.cohort = cohort;
@@ -45,6 +53,11 @@ export class Feed {
   /** The revision that it is reading. */
   get revision(): number {
     return this.#main;
+  }
+
+  /** The work so far, in records. */
+  get cost(): number {
+    return this.#bytes / BYTES_PER_RECORD + this.#copies / FREE_INTERESTS;
   }
 
   /** Unless it pauses, it moves the cohort on and closes itself. */
@@ -80,17 +93,37 @@ export class Feed {
         left = RECORDS_BEFORE_PAUSE;
       }
       const before = this.#largest;
-      this.#largest = Math.max(before, this.cohort.collect(changes, this.#touched));
-      this.#records++;
-      this.bytes += changes.bytes;
+      this.#collect(changes);
+      if (this.#copies > COPIES_MAX) {
+        this.#deferHalf(changes.key);
+        return undefined;
+      }
       left -= 1 + (this.#largest - before) / BYTES_PER_RECORD;
       if (left <= 0) return undefined;
     }
     return to + 1;
   }
 
+  #collect(changes: Changes): void {
+    const interests = this.cohort.interestsIn(changes.key);
+    for (const interest of interests) {
+      if (!interest.collect(changes)) continue;
+      if (interest.collected === 1) this.#touched.push(interest);
+      if (interest.bytes > this.#largest) this.#largest = interest.bytes;
+    }
+    this.#records++;
+    this.#bytes += changes.bytes;
+    this.#copies += Math.max(0, interests.length - FREE_INTERESTS);
+  }
+
+  #deferHalf(key: string): void {
+    const interests = this.cohort.interestsIn(key).filter(({ collected }) => collected > 0);
+    this.#options.defer(interests.slice(Math.ceil(interests.length / 2)));
+    this.#copies /= 2;
+  }
+
   #endsBefore(revision: number): boolean {
     const { recordsMax, endsBefore } = this.#options;
-    return this.#records >= recordsMax || this.bytes >= recordsMax * BYTES_PER_RECORD || endsBefore(revision);
+    return this.#records >= recordsMax || this.cost >= recordsMax || endsBefore(revision);
   }
 }

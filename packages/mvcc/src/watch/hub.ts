@@ -11,7 +11,6 @@
 // the watchers that are up to date.
 import { assert } from '@reknit/base';
 import { CorruptRecordError } from '../errors.js';
-import { BYTES_PER_RECORD } from '../slicing.js';
 import type { Changes } from '../types.js';
 import { Cohort } from './cohort.js';
 import { Feed } from './feed.js';
@@ -47,6 +46,8 @@ export class WatchHub {
   #advancing = false;
   /** The feeds of history that have paused within a revision. Their cohorts are in no other list, so nobody joins them. */
   readonly #paused: Feed[] = [];
+  /** The cohorts that a feed has split off. They would only be split again if they merged before they have moved on. */
+  readonly #deferred: Cohort<Watcher>[] = [];
   /** The foremost cohort's feed, while it is paused. No other cohort moves meanwhile, and nobody joins. */
   #publishing: Feed | undefined;
   #watchers = 0;
@@ -95,11 +96,12 @@ export class WatchHub {
     if (this.#publishing !== undefined) this.#goOnPublishing(this.#publishing);
     this.publish();
     if (this.midRevision) return 'more';
-    if (this.#behind.size + this.#paused.length === 0) return 'done';
-    this.#resumeFirst();
+    if (!this.#hasHistoryToRead) return 'done';
+    if (this.#paused.length > 0) this.#resumeFirst();
+    else if (this.#deferred.length > 0) this.#readHistory(this.#deferred.pop()!, RECORDS_PER_SLICE);
     for (let left = RECORDS_PER_SLICE; left > 0; ) left -= this.#catchUpFirst(left);
     this.#settle();
-    return this.#behind.size + this.#paused.length > 0 ? 'more' : 'done';
+    return this.#hasHistoryToRead ? 'more' : 'done';
   }
 
   /** Called after a snapshot has replaced the state. The skipped changes are read from it unless they are compacted. */
@@ -117,13 +119,14 @@ export class WatchHub {
   close(): void {
     this.#end([...this.#streams], 'closed');
     for (const feed of this.#paused.splice(0)) feed.close();
+    this.#deferred.length = 0;
     this.#publishing?.close();
     this.#publishing = undefined;
   }
 
   statistics(): WatchStatistics {
     let slowWatchers = 0;
-    for (const cohort of this.#behind.values()) slowWatchers += cohort.size;
+    for (const cohort of [...this.#behind.values(), ...this.#deferred]) slowWatchers += cohort.size;
     for (const { cohort } of this.#paused) slowWatchers += cohort.size;
     for (const stream of this.#streams) slowWatchers += stream.parked;
     return { streams: this.#streams.size, watchers: this.#watchers, slowWatchers, events: this.#events };
@@ -170,8 +173,13 @@ export class WatchHub {
     this.#progressWanted.delete(stream);
   }
 
+  get #hasHistoryToRead(): boolean {
+    return this.#behind.size + this.#paused.length + this.#deferred.length > 0;
+  }
+
   #goOnPublishing(feed: Feed): void {
-    if (this.#advance(feed) === 'paused') return;
+    if (feed.cohort.size > 0 && this.#advance(feed) === 'paused') return;
+    feed.close();
     this.#publishing = undefined;
     markAll(feed.cohort, 'up-to-date');
     this.#settle();
@@ -195,8 +203,13 @@ export class WatchHub {
   #catchUpFirst(recordsMax: number): number {
     const cohort = this.#nextBehind();
     if (cohort === undefined) return recordsMax;
+    this.#behind.delete(cohort.next);
+    return this.#readHistory(cohort, recordsMax);
+  }
+
+  /** @returns the cost in records */
+  #readHistory(cohort: Cohort<Watcher>, recordsMax: number): number {
     const from = cohort.next;
-    this.#behind.delete(from);
     if (from < this.#space.compactRevision) {
       this.#cancelCompacted(cohort);
       return RECORDS_PER_COHORT;
@@ -207,12 +220,12 @@ export class WatchHub {
       return recordsMax;
     }
     this.#place(cohort);
-    return RECORDS_PER_COHORT + (cohort.next - from) + feed.bytes / BYTES_PER_RECORD;
+    return RECORDS_PER_COHORT + (cohort.next - from) + feed.cost;
   }
 
   #resumeFirst(): void {
-    const [feed] = this.#paused;
-    if (feed === undefined || (feed.cohort.size > 0 && this.#advance(feed) === 'paused')) return;
+    const feed = this.#paused[0]!;
+    if (feed.cohort.size > 0 && this.#advance(feed) === 'paused') return;
     feed.close();
     this.#paused.shift();
     this.#place(feed.cohort);
@@ -226,6 +239,7 @@ export class WatchHub {
       recordsMax,
       endsBefore: (revision) => recordsMax < Number.POSITIVE_INFINITY && this.#behind.has(revision),
       deliver: (touched, revision, bytesMin) => this.#deliver(touched, revision, bytesMin),
+      defer: (interests) => this.#defer(interests),
     });
   }
 
@@ -261,6 +275,19 @@ export class WatchHub {
         if (!watcher.sink.events(batch)) stream.block();
       }
     }
+  }
+
+  #defer(interests: readonly Interest<Watcher>[]): void {
+    const cohorts = new Map<number, Cohort<Watcher>>();
+    for (const interest of interests) {
+      const into = cohortAt(cohorts, interest.take(0).events[0]!.kv.modRevision);
+      for (const watcher of interest.watchers.slice()) {
+        watcher.cohort!.remove(watcher);
+        into.add(watcher);
+        watcher.stream.mark(watcher, 'behind');
+      }
+    }
+    for (const cohort of cohorts.values()) this.#deferred.push(cohort);
   }
 
   #enterFuture(watcher: Watcher): void {

@@ -168,6 +168,52 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     space.close();
   });
 
+  test('in a large revision, which holds nothing up once its last watcher has gone', async () => {
+    const space = await filled();
+    const hub = new WatchHub(space, () => undefined);
+    const request = { ...deleteOf('k', 'l'), startRevision: 0, filters: {}, previous: 'without-previous' };
+    const watcher = hub.openStream({}).watch(request, { events: () => true });
+    space.deleteRange(deleteOf('k', 'l'));
+    hub.publish();
+    watcher.cancel();
+    expect([hub.midRevision, hub.catchUp(), hub.midRevision, hub.revision]).toEqual([true, 'done', false, space.revision]);
+    space.close();
+  });
+
+  test.each([
+    ['as it is written', 0],
+    ['from history', 4],
+  ])('in many overlapping watches of one revision, %s', async (_, startRevision) => {
+    const space = await filled();
+    const hub = new WatchHub(space, () => undefined);
+    const change = (): void => {
+      space.deleteRange(deleteOf('k', 'l'));
+      put(space, 'k19999', 'again');
+      hub.publish();
+    };
+    if (startRevision > 0) change();
+    let [inTurn, inTurnMax] = [0, 0];
+    const seen = Array.from({ length: 200 }, (_, at) => {
+      const counts = { 4: 0, 5: 0 };
+      const request = { ...deleteOf(`k${10_000 + at}`, 'l'), startRevision, filters: {}, previous: 'without-previous' };
+      const take = ({ events }) => {
+        for (const { kv } of events) counts[kv.modRevision]++;
+        inTurn += events.length;
+        inTurnMax = Math.max(inTurnMax, inTurn);
+        return true;
+      };
+      hub.openStream({}).watch(request, { events: take });
+      return counts;
+    });
+    if (startRevision === 0) change();
+    do inTurn = 0;
+    while (hub.catchUp() === 'more');
+    expect(seen).toEqual(seen.map((_, at) => ({ 4: KEYS - at, 5: 1 })));
+    expect(inTurnMax).toBeLessThan(30 * KEYS);
+    expect(hub.statistics().slowWatchers).toBe(0);
+    space.close();
+  });
+
   test('in a transaction that copies large values', async () => {
     const space = openKeySpace(newHome(), { branch: 'b' });
     const keys = Array.from({ length: 12 }, (_, at) => `large${at}`);
