@@ -1,14 +1,18 @@
 // Clients that ask for too much of a real member, or do not read what they asked for: they are told so, nothing is kept for
 // them, and others do not notice.
 
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import {
+  createDeleteRangeRequest,
   createPutRequest,
   createRangeRequest,
   createWatchCreateRequest,
   createWatchRequest,
   decodeRangeResponse,
   decodeWatchResponse,
+  encodeDeleteRangeRequest,
   encodePutRequest,
   encodeRangeRequest,
   encodeWatchRequest,
@@ -125,6 +129,30 @@ describe('a member under a flood of watches', () => {
     await greedy.until(() => greedy.eventCount === 1);
     await put(client, 'bystander', 'served');
     await other.until(() => other.eventCount === 1);
+  });
+
+  it('sends a revision that is encoded in parts whole, in fragments, and as JSON', async () => {
+    const client = connect();
+    const values = Array.from({ length: 35 }, (_, at) => `${at} `.padEnd(100_000, 'v'));
+    for (const [at, value] of values.entries()) await put(client, `parts/${10 + at}`, value);
+    const range = { key: bytes('parts/'), rangeEnd: bytes('parts0'), prevKv: true };
+    const [whole, fragments] = [new Watch(client), new Watch(client)];
+    whole.stream.write(create({ ...range, watchId: 7n }));
+    fragments.stream.write(create({ ...range, fragment: true }));
+    const body = JSON.stringify({ create_request: { key: btoa('parts/'), range_end: btoa('parts0'), prev_kv: true } });
+    const input = Readable.fromWeb((await fetch(`http://${cluster.endpoints}/v3/watch`, { method: 'POST', body })).body!);
+    const lines = createInterface({ input })[Symbol.asyncIterator]();
+    await Promise.all([lines.next(), ...[whole, fragments].map((watch) => watch.until(() => watch.answers.length === 1))]);
+    await unary(client, 'DeleteRange', encodeDeleteRangeRequest(createDeleteRangeRequest({ ...range, prevKv: false })), asBuffer);
+    for (const watch of [whole, fragments]) {
+      await watch.until(() => watch.eventCount === values.length);
+      expect(watch.answers.flatMap(({ events }) => events.map(({ prevKv }) => `${Buffer.from(prevKv!.value)}`))).toEqual(values);
+    }
+    expect(whole.answers.map(({ watchId }) => watchId)).toEqual([7n, 7n]);
+    expect(fragments.answers.map(({ fragment }) => fragment)).toEqual([false, true, true, false]);
+    const { result } = JSON.parse((await lines.next()).value);
+    expect(result.events.map(({ prev_kv }) => atob(prev_kv.value))).toEqual(values);
+    input.destroy();
   });
 
   it('keeps nothing for one that does not read, who finds everything in the history later', async () => {

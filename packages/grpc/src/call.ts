@@ -29,7 +29,7 @@ export interface CallWire {
   /** Sends the headers, the message, and trailers with status 0. */
   sendUnary(message: Uint8Array, more?: readonly Uint8Array[]): void;
   /** Sends headers before the first message. Returns false when the buffer is full; `Call.drained` is called later. */
-  sendMessage(message: Uint8Array): boolean;
+  sendMessage(message: Uint8Array, more?: readonly Uint8Array[]): boolean;
   /** Ends the response with this status, or with status 0 if there is no failure. */
   sendStatus(failure: Failure | undefined): void;
 }
@@ -194,11 +194,11 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
     this.#wire.sendUnary(response, more);
   }
 
-  send(response: Uint8Array): boolean {
+  send(response: Uint8Array, more?: readonly Uint8Array[]): boolean {
     assert(this.#phase !== 'replied', 'a service sends nothing after the end of its reply');
     if (this.#phase !== 'open') return false;
-    this.#counters?.countSent(response.length);
-    return this.#wire.sendMessage(response);
+    this.#counters?.countSent(more === undefined ? response.length : messageBytes(response, more));
+    return this.#wire.sendMessage(response, more);
   }
 
   end(): void {

@@ -1,9 +1,10 @@
 // What is shared between watchers must come out as if it were encoded for each.
-import { createWatchResponse, encodeWatchResponse } from '@reknit/etcd-api';
+import { concatBytes } from '@reknit/base';
+import { createWatchResponse, decodeWatchResponse, encodeWatchResponse } from '@reknit/etcd-api';
 import { WatchBatch, type WatchEvent } from '@reknit/mvcc';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { encodeBatch, markOf } from '../src/api/watch/answers.js';
+import { encodeBatch, encodeEvents, encodeFragments, markOf } from '../src/api/watch/answers.js';
 
 const keyValue = fc.record({
   key: fc.uint8Array({ minLength: 1, maxLength: 8 }),
@@ -33,5 +34,26 @@ it('a shared answer has the bytes of an answer of its own, field by field in ord
         }
       },
     ),
+  );
+});
+
+it('events that were encoded ahead give fragments that are full but not too large', () => {
+  const whole = (fields) => encodeWatchResponse(createWatchResponse({ header, watchId: 3n, ...fields }));
+  const parts = fc.array(fc.array(event, { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 4 });
+  fc.assert(
+    fc.property(parts, fc.integer({ min: 1, max: 3000 }), (ahead, bytesMax) => {
+      const events = ahead.flat();
+      const batch = new WatchBatch(events, 300, 0, ahead.map(encodeEvents));
+      const fragments = encodeFragments(batch, header, 3n, bytesMax).map(({ start, events }) => concatBytes([start, ...events]));
+      const answers = fragments.map((bytes) => decodeWatchResponse(bytes));
+      expect(whole({ events: answers.flatMap((answer) => answer.events) })).toEqual(whole({ events }));
+      answers.forEach((answer, at) => {
+        const next = answers[at + 1]?.events[0];
+        expect(fragments[at]).toEqual(whole({ events: answer.events, fragment: next !== undefined }));
+        if (answer.events.length !== 1) expect(fragments[at]!.length).toBeLessThan(bytesMax);
+        if (next !== undefined)
+          expect(whole({ events: [...answer.events, next], fragment: true }).length).toBeGreaterThanOrEqual(bytesMax);
+      });
+    }),
   );
 });

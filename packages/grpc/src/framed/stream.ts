@@ -117,14 +117,16 @@ export class FramedStream implements CallWire, HttpOutput {
     this.sendStatus(refusal);
   }
 
-  sendMessage(message: Uint8Array): boolean {
-    const refusal = this.#leavesAtOnce(message.length) ? undefined : this.#connection.backlog.refusal(message.length);
+  sendMessage(message: Uint8Array, more?: readonly Uint8Array[]): boolean {
+    const length = more === undefined ? message.length : messageBytes(message, more);
+    const refusal = this.#leavesAtOnce(length) ? undefined : this.#connection.backlog.refusal(length);
     if (refusal !== undefined && this.receiver?.ended !== undefined) {
       this.receiver.ended({ ...refusal, code: Status.unavailable });
       return false;
     }
     if (!this.#headersSent) this.#sendHeaders();
-    this.#queueMessage(message);
+    if (more === undefined) this.#queueMessage(message);
+    else this.#queuePieces(length, message, more);
     return this.#hasRoom();
   }
 

@@ -213,9 +213,10 @@ class GatewayCall implements CallWire, GatewayReceiver {
     this.sendStatus(refusal && { ...refusal, code: undecidedOf(method)?.code ?? refusal.code });
   }
 
-  sendMessage(message: Uint8Array): boolean {
-    const refusal = this.#request.backlog.refusal(message.length);
-    if (refusal === undefined) return this.#send([message], message.length);
+  sendMessage(message: Uint8Array, more: readonly Uint8Array[] = []): boolean {
+    const bytes = messageBytes(message, more);
+    const refusal = this.#request.backlog.refusal(bytes);
+    if (refusal === undefined) return this.#send([message, ...more], bytes);
     this.#call.ended({ ...refusal, code: Status.unavailable });
     return false;
   }

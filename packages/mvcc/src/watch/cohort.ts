@@ -5,10 +5,12 @@
 
 import { Interest, type InterestSpec, type Selected, sameTerms } from './interest.js';
 import { RangeIndex } from './range-index.js';
+import type { WatcherSink } from './types.js';
 
 /** The fields of a watcher that its cohort uses. */
 export interface CohortWatcher<Watcher extends CohortWatcher<Watcher>> {
   readonly spec: InterestSpec;
+  readonly sink: WatcherSink;
   cohort: Cohort<Watcher> | undefined;
   interest: Interest<Watcher> | undefined;
   place: number;

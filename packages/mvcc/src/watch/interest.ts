@@ -1,7 +1,7 @@
 // An interest holds the watchers of one cohort that made the same request. They share the collected events and the batch.
 import type { KeySelection } from '../interval.js';
 import type { Changes, WatchEvent } from '../types.js';
-import { WatchBatch, type WatchFilters } from './types.js';
+import { WatchBatch, type WatcherSink, type WatchFilters } from './types.js';
 
 export type Selected = Exclude<KeySelection, { readonly kind: 'nothing' }>;
 
@@ -17,12 +17,16 @@ export const sameTerms = (left: InterestSpec, right: InterestSpec): boolean =>
   left.filters.noPut === right.filters.noPut &&
   left.filters.noDelete === right.filters.noDelete;
 
-export class Interest<Watcher extends { place: number }> {
+/** Only a large revision reaches this size. Encoding all of it in the turn of its delivery would take seconds. */
+const ENCODED_AHEAD_BYTES = 1024 * 1024;
+
+export class Interest<Watcher extends { place: number; readonly sink: WatcherSink }> {
   readonly spec: InterestSpec;
   readonly #withPrevious: boolean;
   readonly #watchers: Watcher[] = [];
   #events: WatchEvent[] = [];
   #bytes = 0;
+  #ahead: { events: number; bytes: number; readonly parts: Uint8Array[] } | undefined;
 
   constructor(spec: InterestSpec) {
     this.spec = spec;
@@ -62,14 +66,26 @@ export class Interest<Watcher extends { place: number }> {
     const event = this.#withPrevious ? changes.eventWithPrevious : changes.event;
     this.#events.push(event);
     this.#bytes += changes.bytes + (event.prevKv?.value.length ?? 0);
+    if (this.#bytes - (this.#ahead?.bytes ?? 0) >= ENCODED_AHEAD_BYTES) this.#encodeAhead();
     return true;
   }
 
   /** Returns the collected events as a batch with this revision. */
   take(revision: number): WatchBatch {
-    const batch = new WatchBatch(this.#events, revision, this.#bytes);
+    if (this.#ahead !== undefined && this.#ahead.events < this.#events.length) this.#encodeAhead();
+    const parts = this.#ahead?.events === this.#events.length ? this.#ahead.parts : undefined;
+    const batch = new WatchBatch(this.#events, revision, this.#bytes, parts);
     this.#events = [];
     this.#bytes = 0;
+    this.#ahead = undefined;
     return batch;
+  }
+
+  #encodeAhead(): void {
+    const part = this.#watchers[0]?.sink.encodeAhead?.(this.#events.slice(this.#ahead?.events ?? 0));
+    if (part === undefined) return;
+    const parts = this.#ahead?.parts ?? [];
+    parts.push(part);
+    this.#ahead = { events: this.#events.length, bytes: this.#bytes, parts };
   }
 }

@@ -33,20 +33,25 @@ export class WatchBatch {
   readonly revision: number;
   /** The approximate size of the events. */
   readonly bytes: number;
+  /** The events of a large batch, as a sink has encoded them while they were collected. */
+  readonly parts: readonly Uint8Array[] | undefined;
   /** The transport caches its encoding here, so that a shared batch is encoded once. */
   encoded: BatchEncoding | undefined;
 
-  constructor(events: readonly WatchEvent[], revision: number, bytes: number) {
+  constructor(events: readonly WatchEvent[], revision: number, bytes: number, parts?: readonly Uint8Array[]) {
     this.events = events;
     this.revision = revision;
     this.bytes = bytes;
+    this.parts = parts;
   }
 }
 
-/** One watcher's receiver. Neither call may block; both may cancel any watcher. */
+/** One watcher's receiver. No call may block; `events` and `compacted` may cancel any watcher. */
 export interface WatcherSink {
   /** The batch is always taken. False means that there is no room for more until the stream's `resume`. */
   events(batch: WatchBatch): boolean;
+  /** Encodes a part of a large batch, for all watchers that will share it. */
+  encodeAhead?(events: readonly WatchEvent[]): Uint8Array;
   /** The watcher was cancelled because revisions that it needs are compacted. */
   compacted(compactRevision: number): void;
 }

@@ -214,6 +214,23 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     space.close();
   });
 
+  test('in the encoding of a large revision for its watchers', () => {
+    const space = openKeySpace(newHome(), { branch: 'b' });
+    space.txn(txnOf(Array.from({ length: 4000 }, (_, at) => opPut(`k${at}`, 'v'.repeat(2000)))));
+    const hub = new WatchHub(space, () => undefined);
+    const [encoded, batches] = [[], []];
+    const request = { ...deleteOf('k', 'l'), startRevision: 0, filters: {}, previous: 'with-previous' };
+    const encodeAhead = (events) => Uint8Array.of(encoded.push(events));
+    hub.openStream({}).watch(request, { encodeAhead, events: (batch) => batches.push(batch) > 0 });
+    space.deleteRange(deleteOf('k', 'l'));
+    while (hub.catchUp() === 'more');
+    const [{ events, parts }] = batches;
+    expect(parts).toEqual(encoded.map((_, at) => Uint8Array.of(at + 1)));
+    expect(encoded.flat()).toEqual(events);
+    expect(Math.max(...encoded.map(({ length }) => length))).toBeLessThan(600);
+    space.close();
+  });
+
   test('in a transaction that copies large values', async () => {
     const space = openKeySpace(newHome(), { branch: 'b' });
     const keys = Array.from({ length: 12 }, (_, at) => `large${at}`);

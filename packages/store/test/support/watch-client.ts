@@ -51,8 +51,8 @@ export class WatchClient {
         },
       },
       {
-        send: (bytes) => {
-          this.answers.push(decodeWatchResponse(bytes));
+        send: (bytes, more = []) => {
+          this.answers.push(decodeWatchResponse(Buffer.concat([bytes, ...more])));
           return this.reads;
         },
         onDrain: (callback) => {

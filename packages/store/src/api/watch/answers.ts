@@ -1,14 +1,7 @@
 // WatchResponses as bytes. What all receivers of a batch have in common is encoded once and kept with the batch; an id other
 // than 0 is put in where it belongs, between header and events. Fields stand in their order, as etcd's do.
 import { concatBytes } from '@reknit/base';
-import {
-  createWatchResponse,
-  type Event,
-  encodeEvent,
-  encodeWatchResponse,
-  type ResponseHeader,
-  type WatchResponse,
-} from '@reknit/etcd-api';
+import { createWatchResponse, type Event, encodeWatchResponse, type ResponseHeader, type WatchResponse } from '@reknit/etcd-api';
 import type { BatchEncoding, WatchBatch } from '@reknit/mvcc';
 
 export const encodeAnswer = (answer: Partial<WatchResponse>): Uint8Array => encodeWatchResponse(createWatchResponse(answer));
@@ -37,23 +30,42 @@ export function encodeBatch(batch: WatchBatch, header: () => ResponseHeader, { f
   return marked[place];
 }
 
-/**
- * Splits an answer as etcd does. Each piece stays below `bytesMax` unless one event exceeds it, and all but the last are marked.
- */
-export function encodeFragments(batch: WatchBatch, header: ResponseHeader, watchId: bigint, bytesMax: number): Uint8Array[] {
+/** An answer whose encoded events follow its other fields. They are not joined, because they may be hundreds of megabytes. */
+export interface AnswerInParts {
+  readonly start: Uint8Array;
+  readonly events: readonly Uint8Array[];
+}
+
+/** Splits an answer as etcd does. Each fragment stays below `bytesMax` unless one event exceeds it, and all but the last are marked. */
+export function encodeFragments(batch: WatchBatch, header: ResponseHeader, watchId: bigint, bytesMax: number): AnswerInParts[] {
   const around = encodeAnswer({ header, watchId, fragment: true }).length;
-  const groups: Event[][] = [];
+  const groups: Uint8Array[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
-  for (const event of batch.events) {
-    const length = encodeEvent(event).length + EVENT_FRAME_BYTES;
-    if (bytes + length >= bytesMax) {
-      groups.push([]);
-      bytes = around;
+  for (const part of batch.parts ?? [encodeEvents(batch.events)]) {
+    let from = 0;
+    for (let at = 0; at < part.length; ) {
+      const length = fieldBytesAt(part, at);
+      if (bytes + length >= bytesMax) {
+        if (at > from) groups.at(-1)!.push(part.subarray(from, at));
+        groups.push([]);
+        [from, bytes] = [at, around];
+      }
+      bytes += length;
+      at += length;
     }
-    groups.at(-1)!.push(event);
-    bytes += length;
+    groups.at(-1)!.push(part.subarray(from));
   }
-  return groups.map((events, at) => encodeAnswer({ header, watchId, fragment: at < groups.length - 1, events }));
+  return groups.map((events, at) => ({ start: encodeAnswer({ header, watchId, fragment: at < groups.length - 1 }), events }));
+}
+
+/** A repeated field may be encoded piece by piece. */
+export const encodeEvents = (events: readonly Event[]): Uint8Array => encodeAnswer({ events });
+
+/** The field has a tag of one byte, a length as a varint, and the content. */
+function fieldBytesAt(bytes: Uint8Array, start: number): number {
+  let [at, length, scale] = [start + 1, 0, 1];
+  for (; bytes[at]! >= 0x80; at++, scale *= 0x80) length += (bytes[at]! - 0x80) * scale;
+  return at + 1 - start + length + bytes[at]! * scale;
 }
 
 const encodeShared = (header: ResponseHeader, events: readonly Event[]): BatchEncoding => ({
@@ -64,6 +76,3 @@ const encodeShared = (header: ResponseHeader, events: readonly Event[]): BatchEn
 
 const withMark = ({ bytes, gap }: BatchEncoding, field: Uint8Array): Uint8Array =>
   concatBytes([bytes.subarray(0, gap), field, bytes.subarray(gap)]);
-
-/** The tag and length of an embedded message take at most this many bytes. */
-const EVENT_FRAME_BYTES = 6;

@@ -1,14 +1,14 @@
 // One watcher of a client. It encodes the watcher's events as etcd's messages.
 import { assert } from '@reknit/base';
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from '@reknit/etcd-api';
-import type { WatchBatch, Watcher, WatcherSink, WatchRequest, WatchStream } from '@reknit/mvcc';
-import { type AnswerMark, encodeBatch, encodeFragments, markOf } from './answers.js';
+import type { WatchBatch, WatchEvent, Watcher, WatcherSink, WatchRequest, WatchStream } from '@reknit/mvcc';
+import { type AnswerMark, encodeAnswer, encodeBatch, encodeEvents, encodeFragments, markOf } from './answers.js';
 
 /** The stream that carries a watcher's answers. */
 export interface WatcherOwner {
   readonly fragmentBytesMax: number;
   header(revision: number): ResponseHeader;
-  send(answer: Uint8Array): boolean;
+  send(answer: Uint8Array, more?: readonly Uint8Array[]): boolean;
   answer(answer: Partial<WatchResponse>): void;
   drop(watcher: ClientWatcher): void;
 }
@@ -47,13 +47,19 @@ export class ClientWatcher implements WatcherSink {
 
   events(batch: WatchBatch): boolean {
     this.#quiet = false;
-    const whole = encodeBatch(batch, () => this.#call.header(batch.revision), this.#mark);
+    const header = (): ResponseHeader => this.#call.header(batch.revision);
     const bytesMax = this.#call.fragmentBytesMax;
-    if (!this.#fragments || whole.length < bytesMax || batch.events.length === 1) return this.#call.send(whole);
+    if (batch.parts === undefined) {
+      const whole = encodeBatch(batch, header, this.#mark);
+      if (!this.#fragments || whole.length < bytesMax) return this.#call.send(whole);
+    } else if (!this.#fragments) return this.#call.send(encodeAnswer({ header: header(), watchId: this.id }), batch.parts);
     let room = true;
-    const header = this.#call.header(batch.revision);
-    for (const piece of encodeFragments(batch, header, this.id, bytesMax)) room = this.#call.send(piece);
+    for (const { start, events } of encodeFragments(batch, header(), this.id, bytesMax)) room = this.#call.send(start, events);
     return room;
+  }
+
+  encodeAhead(events: readonly WatchEvent[]): Uint8Array {
+    return encodeEvents(events);
   }
 
   /** etcd's answer has no revision in its header. */

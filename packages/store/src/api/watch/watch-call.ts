@@ -107,8 +107,8 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
   }
 
   /** Returns false if no more events may be sent until the stream has drained. */
-  send(answer: Uint8Array): boolean {
-    return this.#reply.send(answer);
+  send(answer: Uint8Array, more?: readonly Uint8Array[]): boolean {
+    return this.#reply.send(answer, more);
   }
 
   /** Queues the answer to a request. A client that keeps asking without reading loses its stream. */
