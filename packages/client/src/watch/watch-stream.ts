@@ -1,6 +1,6 @@
 // One gRPC stream that carries many watches, and is opened again on another endpoint when it breaks. The server answers requests to
 // create a watch in their order and gives each an id, by which all later messages are routed.
-import { MalformedBytesError } from '@reknit/base';
+import { Fifo, MalformedBytesError } from '@reknit/base';
 import {
   createWatchCancelRequest,
   createWatchProgressRequest,
@@ -47,7 +47,7 @@ interface OpenState {
   readonly endpoint: string;
   readonly token: string | undefined;
   readonly stream: OpenStream;
-  readonly unconfirmed: Registration[];
+  readonly unconfirmed: Fifo<Registration>;
   readonly confirmed: Map<bigint, Registration>;
 }
 
@@ -152,7 +152,7 @@ export class WatchStream {
       if (!(error instanceof EtcdError)) throw error;
       return this.#fail(error);
     }
-    const open: OpenState = { kind: 'open', endpoint, token, stream, unconfirmed: [], confirmed: new Map() };
+    const open: OpenState = { kind: 'open', endpoint, token, stream, unconfirmed: new Fifo(), confirmed: new Map() };
     this.#state = open;
     if (this.#paused) stream.pause();
     for (const registration of this.#watches.values()) create(open, registration);

@@ -1,5 +1,6 @@
 // A watch as an async iterator. Batches that arrive faster than they are read wait here up to a limit. Then the subscription
 // is paused and the server has to wait.
+import { Fifo } from '@reknit/base';
 import { onAbort } from '../abort.js';
 import { abortedError, closedError, type EtcdError } from '../errors.js';
 import type { WatchBatch, WatchInput } from './events.js';
@@ -43,7 +44,7 @@ export interface Watch extends AsyncIterableIterator<WatchBatch, undefined>, Asy
 export class BufferedWatch implements Watch {
   readonly ready: Promise<number>;
   readonly #subscription: Subscription;
-  readonly #batches: WatchBatch[] = [];
+  readonly #batches = new Fifo<WatchBatch>();
   #bufferedBytes = 0;
   #waiters: Waiter[] = [];
   #end: End | undefined;
@@ -90,7 +91,7 @@ export class BufferedWatch implements Watch {
   }
 
   close(): void {
-    this.#batches.length = 0;
+    this.#batches.drain();
     this.#finish({ kind: 'done' });
   }
 

@@ -1,7 +1,7 @@
 // A stream is the wire of one call. It controls the flow of the response and ends both directions. What fits into the windows is
 // written at once, and the rest waits here in order until the client makes room.
 
-import { copyOf, utf8Encode } from '@reknit/base';
+import { copyOf, Fifo, utf8Encode } from '@reknit/base';
 import type { CallWire } from '../call.js';
 import { CONTENT_TYPE, encodeStatusMessage } from '../headers.js';
 import type { HttpOutput, HttpReceiver } from '../http-exchange.js';
@@ -61,7 +61,7 @@ export class FramedStream implements CallWire, HttpOutput {
   #bodyBytes = 0;
   #headersSent = false;
   /** The queue is created on demand, because most responses leave at once. */
-  #queue: Uint8Array[] | undefined;
+  #queue: Fifo<Uint8Array> | undefined;
   #queuedBytes = 0;
   /** How the response ends once the queue is empty. */
   #ending: 'not-yet' | 'status' | 'http' | 'sent' = 'not-yet';
@@ -234,7 +234,7 @@ export class FramedStream implements CallWire, HttpOutput {
 
   #enqueue(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    this.#queue ??= [];
+    this.#queue ??= new Fifo();
     this.#queue.push(bytes);
     this.#countQueued(bytes.length);
   }
@@ -255,14 +255,14 @@ export class FramedStream implements CallWire, HttpOutput {
   /** Returns false if there is no room. */
   #sendFrame(): boolean {
     const room = this.#connection.scheduler.room(this.spent);
-    const next = this.#queue?.[0];
+    const next = this.#queue?.first;
     if (room <= 0 || next === undefined) return false;
     const piece = next.length <= room ? next : next.subarray(0, room);
     this.#spend(piece.length);
     this.#countQueued(-piece.length);
     this.#connection.writer.data(this.id, piece);
     if (piece.length === next.length) this.#queue!.shift();
-    else this.#queue![0] = next.subarray(room);
+    else this.#queue!.replaceFirst(next.subarray(room));
     return true;
   }
 

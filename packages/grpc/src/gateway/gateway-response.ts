@@ -1,6 +1,7 @@
 // This file writes the response of a gateway call as grpc-gateway does. A unary response is one JSON object. A stream has one
 // line for each message, `{"result":…}`, and a last line `{"error":…}` if it fails. Messages wait here in their binary form, and
 // become text a part at a time, as fast as the client reads.
+import { Fifo } from '@reknit/base';
 import type { Backlog } from '../framed/backlog.js';
 import type { HttpOutput } from '../http-exchange.js';
 import type { Failure, HttpResponse, JsonText } from '../server.js';
@@ -41,7 +42,7 @@ interface Queued {
 
 export class GatewayResponse {
   readonly #context: ResponseContext;
-  readonly #queue: Queued[] = [];
+  readonly #queue = new Fifo<Queued>();
   #state: 'unbegun' | 'begun' | 'ended' = 'unbegun';
   #waitsFor: 'nothing' | 'client' | 'turn' = 'nothing';
   /** How the response ends once the queue is empty. */
@@ -82,11 +83,11 @@ export class GatewayResponse {
   }
 
   #dropQueue(): void {
-    for (const { bytes } of this.#queue.splice(0)) this.#context.backlog.add(-bytes);
+    for (const { bytes } of this.#queue.drain()) this.#context.backlog.add(-bytes);
   }
 
   #flush(): void {
-    while (this.#waitsFor === 'nothing' && this.#queue.length > 0) this.#writePart(this.#queue[0]!);
+    while (this.#waitsFor === 'nothing' && this.#queue.length > 0) this.#writePart(this.#queue.first!);
     if (this.#queue.length === 0 && this.#ending !== undefined && this.#state !== 'ended') this.#finish(this.#ending.failure);
   }
 
