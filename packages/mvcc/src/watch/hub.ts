@@ -35,6 +35,8 @@ export class WatchHub {
   readonly #wake: () => void;
   readonly #streams = new Set<WatchStream>();
   readonly #progressWanted = new Set<WatchStream>();
+  /** The streams that have room, and watchers that are still parked. */
+  readonly #unparking = new Set<WatchStream>();
   #foremost: Cohort<Watcher>;
   /** The cohorts that read history, by their next revision. The first one has the next turn. */
   readonly #behind = new Map<number, Cohort<Watcher>>();
@@ -96,6 +98,7 @@ export class WatchHub {
     if (this.#publishing !== undefined) this.#goOnPublishing(this.#publishing);
     this.publish();
     if (this.midRevision) return 'more';
+    for (const stream of this.#unparking) if (!stream.unpark()) this.#unparking.delete(stream);
     if (!this.#hasHistoryToRead) return 'done';
     if (this.#paused.length > 0) this.#resumeFirst();
     else if (this.#deferred.length > 0) this.#readHistory(this.#deferred.pop()!, RECORDS_PER_SLICE);
@@ -164,7 +167,11 @@ export class WatchHub {
     this.#giveProgress();
   }
 
-  resumed(): void {
+  resumed(stream: WatchStream): void {
+    if (stream.unpark()) {
+      this.#unparking.add(stream);
+      this.#wake();
+    }
     this.#giveProgress();
   }
 
@@ -174,7 +181,7 @@ export class WatchHub {
   }
 
   get #hasHistoryToRead(): boolean {
-    return this.#behind.size + this.#paused.length + this.#deferred.length > 0;
+    return this.#behind.size + this.#paused.length + this.#deferred.length + this.#unparking.size > 0;
   }
 
   #goOnPublishing(feed: Feed): void {

@@ -14,9 +14,12 @@ export interface StreamHub {
   left(cohort: Cohort<Watcher> | undefined): void;
   enter(watcher: Watcher): void;
   progressWanted(stream: WatchStream): void;
-  resumed(): void;
+  resumed(stream: WatchStream): void;
   forget(stream: WatchStream): void;
 }
+
+/** The buffer may be full again after one batch, and the others would then have entered in vain. */
+const UNPARKED_AT_ONCE = 500;
 
 export class WatchStream {
   readonly sink: StreamSink;
@@ -80,10 +83,7 @@ export class WatchStream {
   resume(): void {
     if (!this.#blocked) return;
     this.#blocked = false;
-    const parked = [...this.#parked];
-    this.#parked.clear();
-    for (const watcher of parked) this.#hub.enter(watcher);
-    this.#hub.resumed();
+    this.#hub.resumed(this);
   }
 
   /** Cancels all watchers. It is idempotent. */
@@ -101,6 +101,18 @@ export class WatchStream {
     this.#parked.delete(watcher);
     cohort?.remove(watcher);
     this.#hub.left(cohort);
+  }
+
+  /** Lets the watchers that have waited longest read on. Returns true if more can follow. */
+  unpark(): boolean {
+    if (this.#blocked) return false;
+    let left = UNPARKED_AT_ONCE;
+    for (const watcher of this.#parked) {
+      if (left-- === 0) return true;
+      this.#parked.delete(watcher);
+      this.#hub.enter(watcher);
+    }
+    return false;
   }
 
   /** @param missed the first revision that it was not given */

@@ -214,6 +214,23 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     space.close();
   });
 
+  test('in the return of many watchers whose stream has room again', () => {
+    const space = openKeySpace(newHome(), { branch: 'b' });
+    const hub = new WatchHub(space, () => undefined);
+    const stream = hub.openStream({});
+    const request = { ...deleteOf('k', 'l'), startRevision: 0, filters: {}, previous: 'without-previous' };
+    const served = [];
+    for (let at = 0; at < 3000; at++) stream.watch(request, { events: () => served.push(at) > 0 });
+    stream.block();
+    put(space, 'k', 'v');
+    hub.publish();
+    stream.resume();
+    expect(stream.parked).toBeGreaterThanOrEqual(2000);
+    while (hub.catchUp() === 'more');
+    expect([served.length, new Set(served).size, stream.upToDate]).toEqual([3000, 3000, true]);
+    space.close();
+  });
+
   test('in the encoding of a large revision for its watchers', () => {
     const space = openKeySpace(newHome(), { branch: 'b' });
     space.txn(txnOf(Array.from({ length: 4000 }, (_, at) => opPut(`k${at}`, 'v'.repeat(2000)))));
