@@ -4,6 +4,7 @@ export { openKeySpace } from './key-space.js';
 export { type LoadOutcome, type LoadSource, loadKeySpace } from './load.js';
 export { type MemoryPagesHome, type MemoryPagesHomeOptions, memoryPagesHome } from './memory-pages.js';
 export type * from './pages.js';
+export { SlicedSort } from './sliced-sort.js';
 export type * from './types.js';
 export { type WatchedSpace, WatchHub } from './watch/hub.js';
 export type { Watcher, WatchStream } from './watch/stream.js';

@@ -136,6 +136,8 @@ export interface Lease {
   readonly keyCount: number;
   /** Returns the attached keys in order, in a new array. */
   keys(): readonly Uint8Array[];
+  /** Returns them unordered and as binary strings, in a new array. That is much faster. */
+  attachedKeys(): string[];
 }
 
 export interface LeaseGrant {

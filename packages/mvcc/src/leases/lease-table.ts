@@ -108,7 +108,6 @@ export class HeldLease implements Lease {
     return (this.#key === undefined ? 0 : 1) + (this.#others?.size ?? 0);
   }
 
-  /** Returns a new, unordered array. */
   attachedKeys(): string[] {
     const keys = [...(this.#others?.keys() ?? [])];
     if (this.#key !== undefined) keys.push(this.#key);

@@ -1,6 +1,6 @@
 // Decides what a caller may do at one auth revision. Each check returns the failure for the client, or undefined if the caller may
 // go on. The checks are pure, because the apply step uses them too.
-import { EMPTY_BYTES } from '@reknit/base';
+import { EMPTY_BYTES, fromBinaryString } from '@reknit/base';
 import { type DeleteRangeRequest, PermissionType, type PutRequest, type RequestOp, type TxnRequest } from '@reknit/etcd-api';
 import type { Failure } from '@reknit/grpc';
 import type { KeySpace, Lease, Leases } from '@reknit/mvcc';
@@ -74,7 +74,7 @@ export class Access {
   /** Whoever ends or prolongs a lease changes all its keys. @param lease undefined if it does not exist */
   checkLease(caller: Caller, use: KeyUse, lease: Lease | undefined): Failure | undefined {
     if (lease === undefined || lease.keyCount === 0 || this.checkRoot(caller) === undefined) return this.checkUser(caller);
-    return firstFailure(lease.keys(), (key) => this.checkKeys(caller, use, { key }));
+    return firstFailure(lease.attachedKeys(), (key) => this.checkKeys(caller, use, { key: fromBinaryString(key) }));
   }
 
   checkAllLeases(caller: Caller, leases: Leases): Failure | undefined {

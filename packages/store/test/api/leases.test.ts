@@ -167,6 +167,18 @@ describeOverProtocols('the list of very many leases', () => {
   });
 });
 
+it('the list of very many keys of a lease is whole and in order', () => {
+  const cluster = new TestCluster(1).started();
+  const calls = callsOf(cluster, cluster.leader());
+  calls.grant({ ID: 7n, TTL: 600 });
+  const keys = Array.from({ length: 5100 }, (_, at) => `key-${at}`);
+  const putOf = (key: string) => createRequestOp({ requestPut: createPutRequest({ key: bytes(key), lease: 7n }) });
+  for (let first = 0; first < keys.length; first += 100) calls.txn({ success: keys.slice(first, first + 100).map(putOf) });
+  const call = calls.raw('Lease/LeaseTimeToLive', encodeLeaseTimeToLiveRequest({ ID: 7n, keys: true }));
+  const answer = decodeLeaseTimeToLiveResponse(cluster.settle(call).response!);
+  expect([answer.grantedTTL, answer.keys.map(text)]).toEqual([600, keys.toSorted()]);
+});
+
 describeOverProtocols('a stream of keep-alives', () => {
   it('has one answer for each request, in order, with 0 for a lease that is unknown; on every member', () => {
     const cluster = new TestCluster(3).started();

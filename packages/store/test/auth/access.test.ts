@@ -9,7 +9,7 @@ const READ_AND_WRITE = 2;
 test('a transaction has each of its leases checked, and only once', () => {
   const permissions = [{ type: READ_AND_WRITE, key: 'a', rangeEnd: 'b' }];
   const access = new Access({ enabled: true, users: [{ name: 'u', roles: ['r'] }], roles: [{ name: 'r', permissions }] });
-  const get = vi.fn((id: bigint) => ({ keyCount: 1, keys: () => [bytes(id === 1n ? 'allowed' : 'forbidden')] }));
+  const get = vi.fn((id: bigint) => ({ keyCount: 1, attachedKeys: () => [id === 1n ? 'allowed' : 'forbidden'] }));
   const check = (...leases: bigint[]) => {
     const success = leases.map((lease) => createRequestOp({ requestPut: createPutRequest({ key: bytes('a'), lease }) }));
     return access.checkTxn({ kind: 'user', name: 'u', tokenRevision: 0 }, createTxnRequest({ success }), { get });

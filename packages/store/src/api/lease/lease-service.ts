@@ -29,6 +29,7 @@ import { denial, writeFor } from '../auth/identify.js';
 import type { ApiMember } from '../context.js';
 import { decoded, groupFor, headerOf, MALFORMED } from '../context.js';
 import { type Served, serving, servingInSlices } from '../serving.js';
+import { LeaseKeysJob } from './lease-keys-job.js';
 
 export function leaseMethods(member: ApiMember): Record<string, UnaryHandler> {
   /**
@@ -114,8 +115,10 @@ function timeToLive(
       if (request.keys && group.space.midEntry) return group.read({ ready: () => answered(seconds), failed });
       const shown = request.keys ? group.space.leases.get(id) : undefined;
       const denied = denial(member, group, context, (access, caller) => access.checkLease(caller, 'read', shown));
-      if (denied !== undefined) reply.fail(denied);
-      else reply.ok(timeToLiveResponse(member, group, request, seconds));
+      if (denied !== undefined) return reply.fail(denied);
+      const response = timeToLiveResponse(member, group, id, seconds);
+      if (shown === undefined || shown.keyCount === 0 || seconds === NO_LEASE) reply.ok(response);
+      else servingInSlices(member, new LeaseKeysJob(response, shown.attachedKeys()), context, reply);
     });
   group.read({
     ready: () => {
@@ -127,13 +130,13 @@ function timeToLive(
   });
 }
 
-function timeToLiveResponse(member: ApiMember, group: Group, { ID, keys }: LeaseTimeToLiveRequest, seconds: number): Uint8Array {
+/** It has no keys. */
+function timeToLiveResponse(member: ApiMember, group: Group, ID: bigint, seconds: number): Uint8Array {
   const header = headerOf(member, group);
   const lease = group.space.leases.get(ID);
   if (lease === undefined || seconds === NO_LEASE)
     return encodeLeaseTimeToLiveResponse({ header, ID, TTL: -1, grantedTTL: 0, keys: [] });
-  const attached = keys ? lease.keys() : [];
-  return encodeLeaseTimeToLiveResponse({ header, ID, TTL: seconds, grantedTTL: lease.ttl, keys: attached });
+  return encodeLeaseTimeToLiveResponse({ header, ID, TTL: seconds, grantedTTL: lease.ttl, keys: [] });
 }
 
 /** Ids are positive, as in etcd, because many clients store them in a signed number. */
