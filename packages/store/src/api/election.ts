@@ -15,16 +15,9 @@ import type { CallContext, ServerStreamHandler, UnaryHandler, UnaryReply } from 
 import type { Caller } from '../auth/caller.js';
 import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
+import { oldest, search } from './concurrency/candidate-search.js';
 import { Contender } from './concurrency/contender.js';
-import {
-  callerFor,
-  changeIfCreatedAt,
-  confirmed,
-  deleting,
-  firstCandidate,
-  putting,
-  unknown,
-} from './concurrency/inner-calls.js';
+import { callerFor, changeIfCreatedAt, confirmed, deleting, putting, unknown } from './concurrency/inner-calls.js';
 import { ObserveCall } from './concurrency/observe-call.js';
 import type { OpenCalls } from './concurrency/open-calls.js';
 import type { ApiMember } from './context.js';
@@ -115,9 +108,14 @@ function leader(member: ApiMember, bytes: Uint8Array, context: CallContext, repl
   if (group === undefined || request === undefined) return;
   const answer = (): void => {
     if (callerFor(member, group, context, reply, request.name) === undefined) return;
-    const kv = firstCandidate(group, request.name);
-    if (kv === undefined) reply.fail(unknown(NO_LEADER));
-    else reply.ok(encodeLeaderResponse({ header: headerOf(member, group), kv }));
+    search(member, group, oldest(request.name), {
+      wanted: () => context.open,
+      found: ({ kv, revision }) =>
+        kv === undefined
+          ? reply.fail(unknown(NO_LEADER))
+          : reply.ok(encodeLeaderResponse({ header: headerOf(member, group, revision), kv })),
+      failed: (failure) => reply.fail(failure),
+    });
   };
   confirmed(group, answer, (failure) => reply.fail(failure));
 }

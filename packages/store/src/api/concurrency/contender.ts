@@ -16,13 +16,13 @@ import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
 import type { ApiMember } from '../context.js';
 import { freeId } from '../lease/lease-service.js';
+import { type Finding, newestBefore, search } from './candidate-search.js';
 import {
   candidateKey,
   changeIfCreatedAt,
   confirmed,
   deleteIfWrittenAt,
   get,
-  lastCandidateBefore,
   putting,
   touching,
   unknown,
@@ -108,20 +108,33 @@ export class Contender implements SessionWaiter {
     assert(kv !== undefined, 'a candidate stands once its entry is applied');
     const { createRevision, modRevision } = kv;
     const own = { key, lease, createRevision, modRevision, revision: this.group.space.revision };
-    if (this.#state.kind !== 'over') return this.#wait(own);
-    // If the key already existed at the head of the queue, another call of the session may have won with it.
-    const wasThere = createRevision !== modRevision;
-    if (!wasThere || lastCandidateBefore(this.group, this.#options.name, createRevision) !== undefined) this.#withdraw(own);
+    // The call stays 'entering' meanwhile, because only the finding tells whether a call that gives up may delete the key.
+    search(this.#member, this.group, newestBefore(this.#options.name, createRevision), {
+      wanted: () => true,
+      found: (predecessor) => this.#placed(own, predecessor),
+      failed: (failure) => {
+        if (createRevision === modRevision) this.#withdraw(own);
+        this.#fail(failure);
+      },
+    });
   }
 
-  #wait(own: QueuePosition): void {
-    const predecessors = new Predecessors(this.group, this.#options.name, own.createRevision, {
-      gone: (when) => (when === 'at-once' ? this.#win(own) : this.#confirm()),
+  #placed(own: QueuePosition, predecessor: Finding): void {
+    const isFirst = predecessor.kv === undefined;
+    if (this.#state.kind !== 'over') return isFirst ? this.#win(own) : this.#wait(own, predecessor);
+    // If the key already existed at the head of the queue, another call of the session may have won with it.
+    const wasThere = own.createRevision !== own.modRevision;
+    if (!wasThere || !isFirst) this.#withdraw(own);
+  }
+
+  #wait(own: QueuePosition, predecessor: Finding): void {
+    const predecessors = new Predecessors(this.#member, this.group, newestBefore(this.#options.name, own.createRevision), {
+      gone: () => this.#confirm(),
       failed: (failure) => this.#fail(failure),
     });
     this.#state = { kind: 'waiting', own, predecessors };
     this.#open.waiters.add(own.key, this);
-    predecessors.begin();
+    predecessors.begin(predecessor);
   }
 
   /** The lease may have ended while it waited, and this member may not know it yet. */

@@ -10,7 +10,6 @@ import {
   createTxnRequest,
   encodeDeleteRangeRequest,
   encodeTxnRequest,
-  type RangeRequest,
   type RequestOp,
 } from '@reknit/etcd-api';
 import { type CallContext, type Failure, Status, type UnaryReply } from '@reknit/grpc';
@@ -53,9 +52,6 @@ export interface Outcome {
   failed(failure: Failure): void;
 }
 
-const ASCENDING = 1;
-const DESCENDING = 2;
-const BY_CREATE_REVISION = 2;
 /** These are the targets of a comparison. */
 const CREATE_TARGET = 1;
 const MOD_TARGET = 2;
@@ -128,26 +124,8 @@ export function confirmed(group: Group, read: () => void, failed: (failure: Fail
 }
 
 /** Reads from the local state, without a barrier. */
-export const get = (group: Group, key: Uint8Array): KeyValue | undefined => one(group, { key });
-
-/** Returns the oldest candidate, which is the leader. */
-export const firstCandidate = (group: Group, name: Uint8Array): KeyValue | undefined =>
-  one(group, { ...candidatesOf(name), limit: 1, sortOrder: ASCENDING, sortTarget: BY_CREATE_REVISION });
-
-/** Returns the newest candidate that was created before this revision. */
-export const lastCandidateBefore = (group: Group, name: Uint8Array, createRevision: number): KeyValue | undefined =>
-  createRevision <= 1
-    ? undefined
-    : one(group, {
-        ...candidatesOf(name),
-        limit: 1,
-        sortOrder: DESCENDING,
-        sortTarget: BY_CREATE_REVISION,
-        maxCreateRevision: createRevision - 1,
-      });
-
-function one(group: Group, request: Partial<RangeRequest>): KeyValue | undefined {
-  const outcome = group.space.range(createRangeRequest(request));
+export function get(group: Group, key: Uint8Array): KeyValue | undefined {
+  const outcome = group.space.range(createRangeRequest({ key }));
   assert(outcome.ok, 'the newest revision can be read');
   return outcome.value.kvs[0];
 }

@@ -9,7 +9,8 @@ import type { Group } from '../../group/group.js';
 import { failWhenEnabled } from '../auth/identify.js';
 import type { ApiMember } from '../context.js';
 import { headerOf } from '../context.js';
-import { candidatesOf, confirmed, firstCandidate, undamaged } from './inner-calls.js';
+import { oldest, search } from './candidate-search.js';
+import { candidatesOf, confirmed } from './inner-calls.js';
 import type { OpenCalls } from './open-calls.js';
 
 const PUT = 0;
@@ -88,21 +89,18 @@ export class ObserveCall implements StreamSink, WatcherSink {
   }
 
   #look(): void {
-    undamaged(
-      this.#group,
-      () => {
-        const kv = firstCandidate(this.#group, this.#name);
-        if (kv === undefined) this.#awaitFirst();
-        else this.#follow(kv, this.#group.space.revision);
-      },
-      (failure) => this.#fail(failure),
-    );
+    this.#watched?.cancel();
+    search(this.#member, this.#group, oldest(this.#name), {
+      wanted: () => !this.#ended,
+      found: ({ kv, revision }) => (kv === undefined ? this.#awaitFirst(revision) : this.#follow(kv, revision)),
+      failed: (failure) => this.#fail(failure),
+    });
   }
 
-  #awaitFirst(): void {
+  #awaitFirst(revision: number): void {
     this.#awaited = 'first-candidate';
     const { key, rangeEnd } = candidatesOf(this.#name);
-    this.#watch({ key, rangeEnd, startRevision: 0, filters: ONLY_PUTS });
+    this.#watch({ key, rangeEnd, startRevision: revision + 1, filters: ONLY_PUTS });
   }
 
   #follow(kv: KeyValue, revision: number): void {

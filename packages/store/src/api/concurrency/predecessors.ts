@@ -1,43 +1,45 @@
 // Waits until all candidates older than a revision are gone. It watches only the newest of them at a time, so a deletion wakes
 // one waiter instead of all.
+import type { RangeRequest } from '@reknit/etcd-api';
 import type { Failure } from '@reknit/grpc';
 import type { StreamSink, WatchBatch, Watcher, WatcherSink, WatchStream } from '@reknit/mvcc';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
-import { lastCandidateBefore, undamaged } from './inner-calls.js';
+import type { ApiMember } from '../context.js';
+import { type Finding, search } from './candidate-search.js';
 
 export interface PredecessorsCallbacks {
-  /** 'at-once' means that there was no predecessor at the first look. */
-  gone(when: 'at-once' | 'later'): void;
+  gone(): void;
   failed(failure: Failure): void;
 }
 
 const ONLY_DELETIONS = { noPut: true, noDelete: false };
 
 export class Predecessors implements StreamSink, WatcherSink {
+  readonly #member: ApiMember;
   readonly #group: Group;
-  readonly #name: Uint8Array;
-  readonly #createRevision: number;
+  readonly #request: RangeRequest;
   readonly #callbacks: PredecessorsCallbacks;
   readonly #stream: WatchStream;
   #watched: Watcher | undefined;
-  #waited = false;
+  #cancelled = false;
 
-  /** No callback runs before `begin`. @param createRevision the create revision of the waiting candidate */
-  constructor(group: Group, name: Uint8Array, createRevision: number, callbacks: PredecessorsCallbacks) {
+  /** No callback runs before `begin`. @param request selects the newest predecessor */
+  constructor(member: ApiMember, group: Group, request: RangeRequest, callbacks: PredecessorsCallbacks) {
+    this.#member = member;
     this.#group = group;
-    this.#name = name;
-    this.#createRevision = createRevision;
+    this.#request = request;
     this.#callbacks = callbacks;
     this.#stream = group.watches.openStream(this);
   }
 
-  begin(): void {
-    this.#look();
+  begin(first: Finding): void {
+    this.#found(first);
   }
 
   /** No callback runs after this. Calling it twice does no harm. */
   cancel(): void {
+    this.#cancelled = true;
     this.#stream.close();
   }
 
@@ -54,31 +56,30 @@ export class Predecessors implements StreamSink, WatcherSink {
   progress(): void {}
 
   ended(cause: 'closed' | 'damaged'): void {
-    this.#callbacks.failed(cause === 'closed' ? EtcdErrors.stopped : EtcdErrors.damagedHere);
+    this.#fail(cause === 'closed' ? EtcdErrors.stopped : EtcdErrors.damagedHere);
   }
 
-  /** The read and the watch use the same revision, so no deletion falls between them. */
   #look(): void {
-    undamaged(
-      this.#group,
-      () => this.#lookNow(),
-      (failure) => {
-        this.cancel();
-        this.#callbacks.failed(failure);
-      },
-    );
+    this.#watched?.cancel();
+    search(this.#member, this.#group, this.#request, {
+      wanted: () => !this.#cancelled,
+      found: (finding) => this.#found(finding),
+      failed: (failure) => this.#fail(failure),
+    });
   }
 
-  #lookNow(): void {
-    this.#watched?.cancel();
-    const before = lastCandidateBefore(this.#group, this.#name, this.#createRevision);
-    if (before === undefined) {
+  #found({ kv, revision }: Finding): void {
+    if (kv === undefined) {
       this.cancel();
-      return this.#callbacks.gone(this.#waited ? 'later' : 'at-once');
+      return this.#callbacks.gone();
     }
-    this.#waited = true;
-    const request = { key: before.key, rangeEnd: NOTHING, startRevision: 0, filters: ONLY_DELETIONS } as const;
+    const request = { key: kv.key, rangeEnd: NOTHING, startRevision: revision + 1, filters: ONLY_DELETIONS };
     this.#watched = this.#stream.watch({ ...request, previous: 'without-previous' }, this);
+  }
+
+  #fail(failure: Failure): void {
+    this.cancel();
+    this.#callbacks.failed(failure);
   }
 }
 

@@ -1,0 +1,66 @@
+// Finds one candidate of a lock or an election by its age. That reads all keys under the name, also those that are deleted but not
+// compacted, and thousands may ask at once. So it runs in slices, on the state as it was at the start.
+import { assert } from '@reknit/base';
+import { createRangeRequest, type RangeRequest } from '@reknit/etcd-api';
+import type { Failure } from '@reknit/grpc';
+import type { Job, KeyValue, Outcome, RangeResult } from '@reknit/mvcc';
+import { EtcdErrors } from '../../errors.js';
+import type { Group } from '../../group/group.js';
+import type { ApiMember } from '../context.js';
+import { candidatesOf, undamaged } from './inner-calls.js';
+
+const ASCENDING = 1;
+const DESCENDING = 2;
+const BY_CREATE_REVISION = 2;
+
+export interface Finding {
+  readonly kv: KeyValue | undefined;
+  /** The revision at which it is true. A watch from the next one misses nothing. */
+  readonly revision: number;
+}
+
+/** Once `wanted` returns false, nothing else is called. Otherwise one of the others is, perhaps before `search` returns. */
+export interface SearchCallbacks {
+  wanted(): boolean;
+  found(finding: Finding): void;
+  failed(failure: Failure): void;
+}
+
+/** Selects the oldest candidate, which is the leader. */
+export const oldest = (name: Uint8Array): RangeRequest =>
+  createRangeRequest({ ...candidatesOf(name), limit: 1, sortOrder: ASCENDING, sortTarget: BY_CREATE_REVISION });
+
+/** Selects the newest candidate that was created before this revision, which is 2 or more. */
+export const newestBefore = (name: Uint8Array, createRevision: number): RangeRequest => ({
+  ...oldest(name),
+  sortOrder: DESCENDING,
+  maxCreateRevision: createRevision - 1,
+});
+
+export function search(member: ApiMember, group: Group, request: RangeRequest, callbacks: SearchCallbacks): void {
+  const { revision } = group.space;
+  let job: Job<Outcome<RangeResult>> | undefined;
+  let state: 'more' | 'done' = 'more';
+  const fail = (failure: Failure): void => {
+    state = 'done';
+    job?.cancel();
+    if (callbacks.wanted()) callbacks.failed(failure);
+  };
+  const slice = (): void => {
+    if (member.closed || !callbacks.wanted()) return fail(EtcdErrors.stopped);
+    const outcome = job!.step();
+    if (outcome === undefined) return;
+    assert(outcome.ok, 'the newest revision can be read');
+    state = 'done';
+    callbacks.found({ kv: outcome.value.kvs[0], revision });
+  };
+  const step = (): 'more' | 'done' => {
+    undamaged(group, slice, fail);
+    return state;
+  };
+  const begin = (): void => {
+    job = group.space.rangeJob(request);
+    member.slices.add({ step });
+  };
+  undamaged(group, begin, fail);
+}

@@ -1,0 +1,60 @@
+// A search for a candidate takes several turns, and the queue may change between them.
+import { createLockRequest, decodeLeaderResponse, encodeLeaderRequest, encodeLockRequest } from '@reknit/etcd-api';
+import { expect, it } from 'vitest';
+import { bytes, callsOf } from '../support/etcd-calls.js';
+import { OpenCall } from '../support/open-call.js';
+import { TestCluster } from '../support/test-cluster.js';
+
+/** Searches wait until the test lets them go on. */
+function withHeldSearches() {
+  const cluster = new TestCluster(1).started();
+  const member = cluster.leader();
+  const kv = callsOf(cluster, member);
+  for (const ID of [1n, 2n]) kv.grant({ ID, TTL: 1000 });
+  const held = [];
+  member.member.slices.add = (work) => void held.push(work);
+  const begun = (path: string, request: Uint8Array): OpenCall => {
+    const call = new OpenCall(member, path, request);
+    cluster.run(100);
+    return call;
+  };
+  return {
+    kv,
+    lock: (lease: bigint) => begun('/v3lockpb.Lock/Lock', encodeLockRequest(createLockRequest({ name: bytes('l'), lease }))),
+    observe: () => begun('/v3electionpb.Election/Observe', encodeLeaderRequest({ name: bytes('l') })),
+    exists: (key: string) => kv.range({ key: bytes(key) }).value!.count === 1,
+    finishSearches: (): void => {
+      for (const work of held.splice(0)) while (work.step() === 'more');
+      cluster.run(100);
+    },
+  };
+}
+
+it('a waiter notices a predecessor that goes during its search', () => {
+  const { kv, lock, finishSearches } = withHeldSearches();
+  const [holder, waiter] = [lock(1n), lock(2n)];
+  expect(holder.settled).toBe(false);
+  kv.revoke(1n);
+  finishSearches();
+  expect([holder.answers.length, waiter.settled]).toEqual([1, false]);
+  finishSearches();
+  expect(waiter.answers).toHaveLength(1);
+});
+
+it('a call that gives up during its search leaves the key with which its session has won, and removes another', () => {
+  const { lock, exists, finishSearches } = withHeldSearches();
+  const winner = lock(1n);
+  finishSearches();
+  for (const lease of [1n, 2n]) lock(lease).giveUp();
+  finishSearches();
+  expect([winner.answers.length, exists('l/1'), exists('l/2')]).toEqual([1, true, false]);
+});
+
+it('an observer notices a first candidate that comes during its search', () => {
+  const { lock, observe, finishSearches } = withHeldSearches();
+  const observer = observe();
+  lock(1n);
+  expect(observer.settled).toBe(false);
+  finishSearches();
+  expect(observer.answers.map((answer) => decodeLeaderResponse(answer).kv!.lease)).toEqual([1n]);
+});
