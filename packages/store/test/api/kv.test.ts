@@ -12,7 +12,8 @@ import {
   type RequestOp,
   type TxnRequest,
 } from '@reknit/etcd-api';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ReadLimit } from '../../../mvcc/src/read-limit.js';
 import { ALL, bytes, callsOf, type EtcdCalls } from '../support/etcd-calls.js';
 import { TestCluster } from '../support/test-cluster.js';
 
@@ -296,4 +297,15 @@ it('transactions that compare and delete thousands of keys are answered', () => 
   const { header, responses } = kv.txn({ compare, success: [remove] }).value!;
   expect([header!.revision, responses[0]!.responseDeleteRange!.prevKvs.length]).toEqual([32, 3000]);
   expect(kv.txn({ compare, success: [get('k0/0')] }).value!.succeeded).toBe(false);
+});
+
+it('a deletion whose previous values are too large is applied, and says so', () => {
+  const cluster = new TestCluster(1).started();
+  const kv = callsOf(cluster, cluster.leader());
+  for (const key of ['a', 'b']) kv.put({ key: bytes(key) });
+  const exceeded = vi.spyOn(ReadLimit.prototype, 'exceeded', 'get').mockReturnValue(true);
+  onTestFinished(() => exceeded.mockRestore());
+  const { failure } = kv.remove({ key: ALL, rangeEnd: ALL, prevKv: true });
+  expect(failure).toMatchObject({ code: 2, message: expect.stringContaining('the keys were deleted, but') });
+  expect(kv.range({ key: ALL, rangeEnd: ALL }).value!.count).toBe(0);
 });
