@@ -20,6 +20,7 @@ function withHeldSearches() {
   };
   return {
     kv,
+    held,
     lock: (lease: bigint) => begun('/v3lockpb.Lock/Lock', encodeLockRequest(createLockRequest({ name: bytes('l'), lease }))),
     observe: () => begun('/v3electionpb.Election/Observe', encodeLeaderRequest({ name: bytes('l') })),
     exists: (key: string) => kv.range({ key: bytes(key) }).value!.count === 1,
@@ -30,13 +31,13 @@ function withHeldSearches() {
   };
 }
 
-it('a waiter notices a predecessor that goes during its search', () => {
+it('a lease that ends during the searches does not win, and its successor notices', () => {
   const { kv, lock, finishSearches } = withHeldSearches();
   const [holder, waiter] = [lock(1n), lock(2n)];
   expect(holder.settled).toBe(false);
   kv.revoke(1n);
   finishSearches();
-  expect([holder.answers.length, waiter.settled]).toEqual([1, false]);
+  expect([holder.failure?.message, waiter.settled]).toEqual(['mutex: session is expired', false]);
   finishSearches();
   expect(waiter.answers).toHaveLength(1);
 });
@@ -46,6 +47,7 @@ it('a call that gives up during its search leaves the key with which its session
   const winner = lock(1n);
   finishSearches();
   for (const lease of [1n, 2n]) lock(lease).giveUp();
+  expect(exists('l/1')).toBe(true);
   finishSearches();
   expect([winner.answers.length, exists('l/1'), exists('l/2')]).toEqual([1, true, false]);
 });
@@ -57,4 +59,17 @@ it('an observer notices a first candidate that comes during its search', () => {
   expect(observer.settled).toBe(false);
   finishSearches();
   expect(observer.answers.map((answer) => decodeLeaderResponse(answer).kv!.lease)).toEqual([1n]);
+});
+
+it('a call and its retry that both give up during their searches leave no key', () => {
+  const { lock, exists, finishSearches } = withHeldSearches();
+  for (const _ of ['call', 'retry']) lock(1n).giveUp();
+  finishSearches();
+  expect(exists('l/1')).toBe(false);
+});
+
+it('the searches under one name take one place among the slices', () => {
+  const { observe, held } = withHeldSearches();
+  for (let count = 0; count < 5; count++) observe();
+  expect(held).toHaveLength(1);
 });

@@ -1,11 +1,12 @@
 // Finds one candidate of a lock or an election by its age. That reads all keys under the name, also those that are deleted but not
 // compacted, and thousands may ask at once. So it runs in slices, on the state as it was at the start.
-import { assert } from '@reknit/base';
+import { assert, Fifo, toBinaryString } from '@reknit/base';
 import { createRangeRequest, type RangeRequest } from '@reknit/etcd-api';
 import type { Failure } from '@reknit/grpc';
 import type { Job, KeyValue, Outcome, RangeResult } from '@reknit/mvcc';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
+import type { SlicedWork } from '../../slices.js';
 import type { ApiMember } from '../context.js';
 import { candidatesOf, undamaged } from './inner-calls.js';
 
@@ -60,7 +61,25 @@ export function search(member: ApiMember, group: Group, request: RangeRequest, c
   };
   const begin = (): void => {
     job = group.space.rangeJob(request);
-    member.slices.add({ step });
+    enqueue(member, group, toBinaryString(request.key), { step });
   };
   undamaged(group, begin, fail);
+}
+
+/** The searches under one name run one after the other. That bounds their memory, and they share one place among the slices. */
+const queues = new WeakMap<Group, Map<string, Fifo<SlicedWork>>>();
+
+function enqueue(member: ApiMember, group: Group, name: string, work: SlicedWork): void {
+  const byName = queues.get(group) ?? new Map<string, Fifo<SlicedWork>>();
+  const queue = byName.get(name) ?? new Fifo();
+  queues.set(group, byName.set(name, queue));
+  queue.push(work);
+  if (queue.length > 1) return;
+  const step = (): 'more' | 'done' => {
+    if (queue.first!.step() === 'done') queue.shift();
+    if (queue.length > 0) return 'more';
+    byName.delete(name);
+    return 'done';
+  };
+  member.slices.add({ step });
 }

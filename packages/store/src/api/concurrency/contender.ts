@@ -53,6 +53,7 @@ export interface ContenderOptions {
 
 type State =
   | { readonly kind: 'entering' }
+  | { readonly kind: 'searching'; readonly own: QueuePosition }
   | { readonly kind: 'waiting'; readonly own: QueuePosition; readonly predecessors: Predecessors }
   | { readonly kind: 'over' };
 
@@ -108,23 +109,23 @@ export class Contender implements SessionWaiter {
     assert(kv !== undefined, 'a candidate stands once its entry is applied');
     const { createRevision, modRevision } = kv;
     const own = { key, lease, createRevision, modRevision, revision: this.group.space.revision };
-    // The call stays 'entering' meanwhile, because only the finding tells whether a call that gives up may delete the key.
+    if (this.#state.kind !== 'over') this.#state = { kind: 'searching', own };
+    else if (isNew(own)) return this.#withdraw(own);
     search(this.#member, this.group, newestBefore(this.#options.name, createRevision), {
-      wanted: () => true,
+      wanted: () => this.#state.kind !== 'over' || !isNew(own),
       found: (predecessor) => this.#placed(own, predecessor),
-      failed: (failure) => {
-        if (createRevision === modRevision) this.#withdraw(own);
-        this.#fail(failure);
-      },
+      failed: (failure) => this.#fail(failure),
     });
   }
 
   #placed(own: QueuePosition, predecessor: Finding): void {
     const isFirst = predecessor.kv === undefined;
-    if (this.#state.kind !== 'over') return isFirst ? this.#win(own) : this.#wait(own, predecessor);
     // If the key already existed at the head of the queue, another call of the session may have won with it.
-    const wasThere = own.createRevision !== own.modRevision;
-    if (!wasThere || !isFirst) this.#withdraw(own);
+    if (this.#state.kind === 'over') return isFirst ? undefined : this.#withdraw(own);
+    if (!isFirst) return this.#wait(own, predecessor);
+    // The key may have gone during the search.
+    if (get(this.group, own.key)?.createRevision === own.createRevision) this.#win(own);
+    else this.#enterAgain(own);
   }
 
   #wait(own: QueuePosition, predecessor: Finding): void {
@@ -145,12 +146,16 @@ export class Contender implements SessionWaiter {
       const { own } = state;
       const { space } = this.group;
       if (get(this.group, own.key)?.modRevision === own.modRevision) return this.#win({ ...own, revision: space.revision });
-      if (!space.leases.has(own.lease)) return this.#fail(unknown(this.#options.expired));
-      this.#open.waiters.delete(own.key, this);
-      this.#state = { kind: 'entering' };
-      this.#enter(own.lease, 'once-more');
+      this.#enterAgain(own);
     };
     confirmed(this.group, check, (failure) => this.#fail(failure));
+  }
+
+  #enterAgain(own: QueuePosition): void {
+    if (!this.group.space.leases.has(own.lease)) return this.#fail(unknown(this.#options.expired));
+    if (this.#state.kind === 'waiting') this.#open.waiters.delete(own.key, this);
+    this.#state = { kind: 'entering' };
+    this.#enter(own.lease, 'once-more');
   }
 
   #win(own: QueuePosition): void {
@@ -168,9 +173,8 @@ export class Contender implements SessionWaiter {
     const state = this.#state;
     if (state.kind === 'over') return;
     this.#end();
-    if (state.kind === 'entering') return;
-    state.predecessors.cancel();
-    this.#withdraw(state.own);
+    if (state.kind === 'waiting') state.predecessors.cancel();
+    if (state.kind === 'waiting' || (state.kind === 'searching' && isNew(state.own))) this.#withdraw(state.own);
   }
 
   #end(): void {
@@ -184,3 +188,6 @@ export class Contender implements SessionWaiter {
     if (!this.#member.closed && !this.#open.waiters.passOn(own, this.group)) deleteIfWrittenAt(this.group, own);
   }
 }
+
+/** This call has created the key, so no other call of its session has won with it. */
+const isNew = ({ createRevision, modRevision }: QueuePosition): boolean => createRevision === modRevision;
