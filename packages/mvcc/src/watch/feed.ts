@@ -2,7 +2,7 @@
 // that meets a very large one pauses within it, and keeps its view and what it has collected until a later turn.
 //
 // Many distinct ranges that overlap multiply a revision's events. A feed then defers some of them to a later reading.
-import { BYTES_PER_RECORD } from '../slicing.js';
+import { BYTES_PER_RECORD, extraCost } from '../slicing.js';
 import type { Changes } from '../types.js';
 import type { Cohort } from './cohort.js';
 import type { Interest } from './interest.js';
@@ -106,14 +106,19 @@ export class Feed {
 
   #collect(changes: Changes): void {
     const interests = this.cohort.interestsIn(changes.key);
+    const copies = Math.max(0, interests.length - FREE_INTERESTS);
+    let added = 0;
     for (const interest of interests) {
+      const before = interest.bytes;
       if (!interest.collect(changes)) continue;
+      added = Math.max(added, interest.bytes - before);
+      if (copies === 0) interest.encodeIfLarge();
       if (interest.collected === 1) this.#touched.push(interest);
       if (interest.bytes > this.#largest) this.#largest = interest.bytes;
     }
     this.#records++;
     this.#bytes += changes.bytes;
-    this.#copies += Math.max(0, interests.length - FREE_INTERESTS);
+    this.#copies += copies * (1 + extraCost(added));
   }
 
   #deferHalf(key: string): void {

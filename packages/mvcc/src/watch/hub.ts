@@ -101,7 +101,7 @@ export class WatchHub {
     for (const stream of this.#unparking) if (!stream.unpark()) this.#unparking.delete(stream);
     if (!this.#hasHistoryToRead) return 'done';
     if (this.#paused.length > 0) this.#resumeFirst();
-    else if (this.#deferred.length > 0) this.#readHistory(this.#deferred.pop()!, RECORDS_PER_SLICE);
+    if (this.#paused.length === 0 && this.#deferred.length > 0) this.#readHistory(this.#deferred.shift()!, RECORDS_PER_SLICE);
     for (let left = RECORDS_PER_SLICE; left > 0; ) left -= this.#catchUpFirst(left);
     this.#settle();
     return this.#hasHistoryToRead ? 'more' : 'done';
@@ -164,7 +164,7 @@ export class WatchHub {
 
   progressWanted(stream: WatchStream): void {
     this.#progressWanted.add(stream);
-    this.#giveProgress();
+    this.#giveProgressTo(stream);
   }
 
   resumed(stream: WatchStream): void {
@@ -172,7 +172,7 @@ export class WatchHub {
       this.#unparking.add(stream);
       this.#wake();
     }
-    this.#giveProgress();
+    if (this.#progressWanted.has(stream)) this.#giveProgressTo(stream);
   }
 
   forget(stream: WatchStream): void {
@@ -339,7 +339,7 @@ export class WatchHub {
   /** Called after any cohort has moved. */
   #settle(): void {
     if (this.#nextFuture <= this.#foremost.next) this.#takeFuture();
-    this.#giveProgress();
+    for (const stream of this.#progressWanted) this.#giveProgressTo(stream);
   }
 
   #takeFuture(): void {
@@ -355,13 +355,10 @@ export class WatchHub {
     }
   }
 
-  #giveProgress(): void {
-    if (this.#advancing) return;
-    for (const stream of this.#progressWanted) {
-      if (!stream.upToDate) continue;
-      this.#progressWanted.delete(stream);
-      stream.sink.progress(this.revision);
-    }
+  #giveProgressTo(stream: WatchStream): void {
+    if (this.#advancing || !stream.upToDate) return;
+    this.#progressWanted.delete(stream);
+    stream.sink.progress(this.revision);
   }
 
   #end(streams: readonly WatchStream[], cause: 'closed' | 'damaged'): void {

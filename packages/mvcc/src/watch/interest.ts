@@ -66,8 +66,12 @@ export class Interest<Watcher extends { place: number; readonly sink: WatcherSin
     const event = this.#withPrevious ? changes.eventWithPrevious : changes.event;
     this.#events.push(event);
     this.#bytes += changes.bytes + (event.prevKv?.value.length ?? 0);
-    if (this.#bytes - (this.#ahead?.bytes ?? 0) >= ENCODED_AHEAD_BYTES) this.#encodeAhead();
     return true;
+  }
+
+  /** Lets a sink encode what was collected, if that is much. */
+  encodeIfLarge(): void {
+    if (this.#bytes - (this.#ahead?.bytes ?? 0) >= ENCODED_AHEAD_BYTES) this.#encodeAhead();
   }
 
   /** Returns the collected events as a batch with this revision. */

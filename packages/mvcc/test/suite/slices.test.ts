@@ -214,6 +214,20 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     space.close();
   });
 
+  test('in a large value for many overlapping watches, which is not encoded for each before their stream is full', () => {
+    const space = openKeySpace(newHome(), { branch: 'b' });
+    const hub = new WatchHub(space, () => undefined);
+    const stream = hub.openStream({});
+    let encodings = 0;
+    const sink = { encodeAhead: () => Uint8Array.of(++encodings), events: () => false };
+    const terms = { startRevision: 0, filters: {}, previous: 'without-previous' };
+    for (let at = 0; at < 100; at++) stream.watch({ ...deleteOf(`a${at}`, 'l'), ...terms }, sink);
+    put(space, 'k', 'v'.repeat(1024 * 1024));
+    while (hub.catchUp() === 'more');
+    expect([encodings, stream.parked]).toEqual([0, 99]);
+    space.close();
+  });
+
   test('in the return of many watchers whose stream has room again', () => {
     const space = openKeySpace(newHome(), { branch: 'b' });
     const hub = new WatchHub(space, () => undefined);

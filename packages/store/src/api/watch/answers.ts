@@ -39,6 +39,16 @@ export interface AnswerInParts {
 /** Splits an answer as etcd does. Each fragment stays below `bytesMax` unless one event exceeds it, and all but the last are marked. */
 export function encodeFragments(batch: WatchBatch, header: ResponseHeader, watchId: bigint, bytesMax: number): AnswerInParts[] {
   const around = encodeAnswer({ header, watchId, fragment: true }).length;
+  const known = splits.get(batch) ?? new Map<number, Uint8Array[][]>();
+  const groups = known.get(bytesMax - around) ?? split(batch, bytesMax - around);
+  splits.set(batch, known.set(bytesMax - around, groups));
+  return groups.map((events, at) => ({ start: encodeAnswer({ header, watchId, fragment: at < groups.length - 1 }), events }));
+}
+
+/** The watchers of a batch share its splits, by the room that their ids leave. */
+const splits = new WeakMap<WatchBatch, Map<number, Uint8Array[][]>>();
+
+function split(batch: WatchBatch, bytesMax: number): Uint8Array[][] {
   const groups: Uint8Array[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const part of batch.parts ?? [encodeEvents(batch.events)]) {
@@ -48,14 +58,14 @@ export function encodeFragments(batch: WatchBatch, header: ResponseHeader, watch
       if (bytes + length >= bytesMax) {
         if (at > from) groups.at(-1)!.push(part.subarray(from, at));
         groups.push([]);
-        [from, bytes] = [at, around];
+        [from, bytes] = [at, 0];
       }
       bytes += length;
       at += length;
     }
     groups.at(-1)!.push(part.subarray(from));
   }
-  return groups.map((events, at) => ({ start: encodeAnswer({ header, watchId, fragment: at < groups.length - 1 }), events }));
+  return groups;
 }
 
 /** A repeated field may be encoded piece by piece. */
