@@ -138,6 +138,8 @@ export interface Lease {
   keys(): readonly Uint8Array[];
   /** Returns them unordered and as binary strings, in a new array. That is much faster. */
   attachedKeys(): string[];
+  /** No attached key lies outside these binary strings. It may be undefined for a lease with few keys. */
+  readonly span: { readonly lowest: string; readonly highest: string } | undefined;
 }
 
 export interface LeaseGrant {

@@ -97,6 +97,7 @@ export class HeldLease implements Lease {
   /** Maps each further key to the ordinal of its row. An ordinal is not reused while a row with it may still be stored. */
   #others: Map<string, number> | undefined;
   #lastOrdinal = LEASE_ITSELF;
+  span: { lowest: string; highest: string } | undefined;
 
   constructor(id: bigint, granted: number, ttl: number) {
     this.id = id;
@@ -134,6 +135,9 @@ export class HeldLease implements Lease {
 
   restore(key: string, ordinal: number): void {
     this.#lastOrdinal = Math.max(this.#lastOrdinal, ordinal);
+    if (this.#key !== undefined) this.span ??= { lowest: this.#key, highest: this.#key };
+    if (this.span !== undefined && key < this.span.lowest) this.span.lowest = key;
+    if (this.span !== undefined && key > this.span.highest) this.span.highest = key;
     if (this.#key === undefined) {
       this.#key = key;
       this.#ordinal = ordinal;

@@ -74,6 +74,9 @@ export class Access {
   /** Whoever ends or prolongs a lease changes all its keys. @param lease undefined if it does not exist */
   checkLease(caller: Caller, use: KeyUse, lease: Lease | undefined): Failure | undefined {
     if (lease === undefined || lease.keyCount === 0 || this.checkRoot(caller) === undefined) return this.checkUser(caller);
+    // One permission usually covers them all, and a look at each would make filling a lease quadratic.
+    const all = lease.span && { key: fromBinaryString(lease.span.lowest), rangeEnd: fromBinaryString(`${lease.span.highest}\0`) };
+    if (all !== undefined && this.checkKeys(caller, use, all) === undefined) return undefined;
     return firstFailure(lease.attachedKeys(), (key) => this.checkKeys(caller, use, { key: fromBinaryString(key) }));
   }
 
