@@ -9,8 +9,10 @@ import {
   encodePutRequest,
   encodeTxnRequest,
 } from '@reknit/etcd-api';
-import type { DeleteRangeRequest, KeySpace } from '@reknit/mvcc';
+import { type DeleteRangeRequest, type KeySpace, memoryPagesHome, openKeySpace } from '@reknit/mvcc';
 import { expect, it } from 'vitest';
+import { Applier } from '../src/group/applier.js';
+import { EnvelopeSealer, Operation } from '../src/group/envelope.js';
 import { Writes } from '../src/group/writes.js';
 import { bytes, callsOf, type EtcdCalls } from './support/etcd-calls.js';
 import { TestCluster } from './support/test-cluster.js';
@@ -126,4 +128,20 @@ it('a watcher that is up to date stays so during a large deletion, although a co
   calls.raw('KV/Put', put);
   expect(cluster.settle(calls.raw('KV/Compact', compaction)).failure).toBeUndefined();
   expect(seen).toEqual([1, 2]);
+});
+
+it('small entries that take long are applied over several turns', () => {
+  let applied = 0;
+  const callbacks = { now: () => 5 * applied, begins: () => undefined, results: () => 'unread', applied: () => void applied++ };
+  const applier = new Applier(openKeySpace(memoryPagesHome(), { branch: 'b' }), 1, undefined, callbacks);
+  const payload = new EnvelopeSealer(1).seal(
+    Operation.deleteRange,
+    1,
+    encodeDeleteRangeRequest(createDeleteRangeRequest(ALL_OF_THEM)),
+  );
+  applier.add(Array.from({ length: 100 }, (_, at) => ({ kind: 'normal', index: at + 1, round: 1, payload })));
+  applier.applyThrough(100);
+  expect([applied < 10, applier.hasMore]).toEqual([true, true]);
+  while (applier.hasMore) applier.applyThrough(100);
+  expect(applied).toBe(100);
 });

@@ -8,7 +8,10 @@ const at = (index: number): Index => index as Index;
 function setUp() {
   const tokens: number[] = [];
   const answers: string[] = [];
-  const reads = new Reads((token) => void tokens.push(token));
+  const reads = new Reads(
+    (token) => void tokens.push(token),
+    () => 0,
+  );
   const submit = (name: string, deadline = 1000): void =>
     reads.submit(deadline, {
       ready: () => void answers.push(name),
@@ -112,4 +115,18 @@ describe('reads that wait for a barrier', () => {
     submit('next');
     expect(answers).toHaveLength(READS_WAITING_MAX + 1);
   });
+});
+
+it('many confirmed reads are served over several turns, each once and in order', () => {
+  const served: number[] = [];
+  const reads = new Reads(
+    () => undefined,
+    () => served.length,
+  );
+  for (let at = 0; at < 500; at++) reads.submit(1000, { ready: () => void served.push(at), failed: () => undefined });
+  reads.dispatch(0, true);
+  reads.onOutcome({ ok: true, token: 1, index: 3 });
+  expect([reads.release(3), served.length < 50]).toEqual(['more', true]);
+  while (reads.release(3) === 'more');
+  expect(served).toEqual(Array.from({ length: 500 }, (_, at) => at));
 });

@@ -1,7 +1,7 @@
 // Applies decided entries to the key space, in order. An entry that would hold the event loop up (a deletion or transaction over many keys)
 // is applied in slices: later entries wait behind it, messages and small reads do not, for they see the state before it.
 
-import { MalformedBytesError } from '@reknit/base';
+import { MalformedBytesError, type Millis } from '@reknit/base';
 import type { Entry } from '@reknit/consensus';
 import type { KeySpace, TxnResults } from '@reknit/mvcc';
 import type { Logger } from '@reknit/runtime';
@@ -10,7 +10,7 @@ import { needsCaller, type Refused, refused } from '../auth/apply-auth.js';
 import { AuthErrors } from '../auth/errors.js';
 import { type ApplyResult, applyEnvelope, type UnfinishedEntry } from './apply.js';
 import type { DecidedAt } from './apply-lease.js';
-import { Envelope } from './envelope.js';
+import { Envelope, Operation } from './envelope.js';
 
 /** A long entry gets this many slices in one turn, which take a few milliseconds. */
 const SLICES_PER_TURN = 3;
@@ -23,9 +23,13 @@ const BACKLOG_BYTES_PER_TURN = 512 * 1024;
 /** More than this is decided at once only when the log is replayed, so the rest counts as backlog. */
 const ADDED_BYTES_MAX = 2 * 1024 * 1024;
 
+/** An entry of a few bytes may delete hundreds of keys or rewrite all users. So time ends a turn too. */
+const TURN_MAX: Millis = 20;
+
 const NO_CALLER = refused(AuthErrors.userEmpty);
 
 export interface ApplierCallbacks {
+  now(): Millis;
   /** This is called before any of the entry is applied. */
   begins(entry: Entry): void;
   /** Tells whether a client of this member waits for the result. */
@@ -92,6 +96,7 @@ export class Applier {
     let count = 0;
     let bytesLeft = Math.min(this.#addedBytes, ADDED_BYTES_MAX) + BACKLOG_BYTES_PER_TURN;
     this.#cutShort = false;
+    const endsBy = this.#callbacks.now() + TURN_MAX;
     for (const entry of this.#waiting) {
       if (entry.index > index) break;
       this.#cutShort = bytesLeft <= 0;
@@ -99,6 +104,7 @@ export class Applier {
       if (this.#cutShort || !this.#apply(entry)) break;
       // A flush can begin only between two entries, so the next long one must not start in this turn.
       bytesLeft = isLong ? 0 : bytesLeft - entry.payload.length;
+      if (this.#envelope.operation !== Operation.put && this.#callbacks.now() >= endsBy) bytesLeft = 0;
       count++;
       if (entry.kind === 'stop-sign') break;
     }

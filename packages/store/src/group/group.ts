@@ -113,7 +113,10 @@ export class Group implements Timed {
       forward: (leader, payloads) => sender.forward(leader, payloads),
       refuse: (origin, sequences) => sender.refuse(origin, sequences),
     });
-    this.#reads = new Reads((token) => replica.step({ kind: 'read', token }));
+    this.#reads = new Reads(
+      (token) => replica.step({ kind: 'read', token }),
+      () => host.runtime.clock.now(),
+    );
     this.leases = new GroupLeases(space, {
       self: host.self,
       origin: host.origin,
@@ -239,7 +242,7 @@ export class Group implements Timed {
     if (this.watches.catchUp() === 'more') this.#host.wake();
     if (this.#machine.apply(effects.commit) === 'halted') return;
     for (const outcome of effects.reads) this.#reads.onOutcome(outcome);
-    this.#reads.release(this.space.applied.index as Index);
+    if (this.#reads.release(this.space.applied.index as Index) === 'more') this.#host.wake();
     if (effects.install !== undefined) this.#machine.installer.begin(effects.install);
     this.#machine.reportUnreadable(effects.unreadable);
     this.#observeLeadership();

@@ -18,6 +18,10 @@ export interface ReadWaiter {
 /** With more waiting reads in one group, clients are told to slow down. */
 export const READS_WAITING_MAX: number = 1 << 17;
 
+/** Reads pile up during an election. One turn serves them for so long, with a look at the clock after every few. */
+const RELEASE_MAX: Millis = 20;
+const READS_PER_LOOK = 16;
+
 interface PendingRead extends Retried {
   readonly waiter: ReadWaiter;
   readonly deadline: Millis;
@@ -44,14 +48,16 @@ export class Reads implements Schedulable {
   /** `slow` counts the barriers that went unanswered for too long, and `failed` the reads that timed out. */
   readonly counts: { slow: number; failed: number } = { slow: 0, failed: 0 };
   readonly #ask: (token: number) => void;
+  readonly #now: () => Millis;
   readonly #barriers = new RisingIdMap<Barrier>();
   #waiting: PendingRead[] = [];
   #confirmed: Confirmed[] = [];
   #nextToken = 1;
   #count = 0;
 
-  constructor(ask: (token: number) => void) {
+  constructor(ask: (token: number) => void, now: () => Millis) {
     this.#ask = ask;
+    this.#now = now;
   }
 
   hasWork(): boolean {
@@ -85,14 +91,23 @@ export class Reads implements Schedulable {
     else if (!barrier.repeated) this.#waiting = this.#waiting.concat(barrier.reads);
   }
 
-  /** Serves what the state machine has caught up with. */
-  release(applied: Index): void {
-    if (this.#confirmed.length === 0) return;
+  /** Serves what the state machine has caught up with. After 'more', call it again in another turn. */
+  release(applied: Index): 'more' | 'done' {
+    if (this.#confirmed.length === 0) return 'done';
     const ready = this.#confirmed.filter((confirmed) => confirmed.index <= applied);
-    if (ready.length === 0) return;
+    if (ready.length === 0) return 'done';
     this.passedOnce = true;
     this.#confirmed = this.#confirmed.filter((confirmed) => confirmed.index > applied);
-    for (const { reads } of ready) for (const read of reads) this.#take(read)?.ready();
+    const reads = ready.length === 1 ? ready[0]!.reads : ready.flatMap(({ reads }) => reads);
+    const endsBy = this.#now() + RELEASE_MAX;
+    for (let at = 0; at < reads.length; at++) {
+      if (at % READS_PER_LOOK === READS_PER_LOOK - 1 && this.#now() >= endsBy) {
+        this.#confirmed.unshift({ reads: reads.slice(at), index: applied });
+        return 'more';
+      }
+      this.#take(reads[at]!)?.ready();
+    }
+    return 'done';
   }
 
   expire(now: Millis): void {

@@ -52,6 +52,7 @@ export class StateMachine {
     this.#space = space;
     this.#epoch = at.applied;
     this.#applier = new Applier(space, at.applied.stage.epoch, host.runtime.log, {
+      now: () => host.runtime.clock.now(),
       begins: (entry) => host.options.observer?.applied(name, entry),
       results: (origin, sequence) => (writes.awaits(origin, sequence) ? 'read' : 'unread'),
       applied: (origin, sequence, result) => this.#onApplied(origin, sequence, result),

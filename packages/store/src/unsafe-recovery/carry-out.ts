@@ -123,6 +123,7 @@ function catchUp({ space, log, first }: OpenKeyspace, logger: Logger, done: () =
   };
   const nothing = (): void => undefined;
   const applier = new Applier(space, stage.stage.epoch, logger, {
+    now: () => 0,
     begins: nothing,
     results: () => 'unread',
     applied: nothing,
