@@ -51,6 +51,7 @@ export function planMoves(question: MovesQuestion): readonly PlannedMove[] {
   const carry = (host: string): void => void load.set(host, (load.get(host) ?? 0) + 1);
   for (const { where } of question.places) carry(where.kind === 'ordered' ? where.to : where.kind === 'at' ? where.host : '');
   return question.places.flatMap((place) => {
+    if (isSettled(place, question)) return [];
     const open = hostsFor(place, askerOf(place), question);
     const from = hostToLeave(place, { ...question, open });
     const to =
@@ -65,6 +66,7 @@ export function planMoves(question: MovesQuestion): readonly PlannedMove[] {
 export function strandedAmong(question: MovesQuestion): readonly Stranded[] {
   const { places, open, restraints = [], declarations = new Map() } = question;
   return places.flatMap((place) => {
+    if (isSettled(place, question)) return [];
     const from = hostToLeave(place, question);
     const reasons = place.hosts
       .filter((host) => open.has(host))
@@ -76,6 +78,9 @@ export function strandedAmong(question: MovesQuestion): readonly Stranded[] {
     return isStranded && (from !== undefined || place.where.kind === 'given-up') ? [{ place, differing }] : [];
   });
 }
+
+/** Nearly all places are, and asking every host about each would take a second in a large fleet. */
+const isSettled = ({ where }: Place, { held }: MovesQuestion): boolean => where.kind === 'at' && held.has(where.host);
 
 /** Returns the hosts that would start it. */
 function hostsFor(

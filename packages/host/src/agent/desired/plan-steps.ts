@@ -47,9 +47,10 @@ export function planSteps({ before, after, changes, drift, unwell }: Situation):
 
 /** A port cannot pass from an instance that stays to another one, because both would need it at the same time. */
 export function findPortConflict(drift: readonly InstanceDrift[]): string | undefined {
+  const holders = new Map(drift.filter(({ presence }) => presence === 'kept').map((kept) => [kept.port, kept]));
   for (const { subject, nextPort, port } of drift) {
     if (nextPort === undefined || nextPort === port) continue;
-    const holder = drift.find((other) => other.presence === 'kept' && other.port === nextPort);
+    const holder = holders.get(nextPort);
     if (holder !== undefined) return `port ${nextPort} would pass from ${holder.subject} to ${subject}`;
   }
   return undefined;
