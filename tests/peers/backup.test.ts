@@ -8,6 +8,7 @@ import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { chunksOf, collect } from '../../packages/backup/src/storage/storage.js';
 import { keysOfCluster, keysOfSnapshot, Load } from '../support/backup-load.js';
+import { FILE_TOOL } from '../support/etcd-process.js';
 import { startEtcd } from '../support/etcd-server.js';
 import { freePorts } from '../support/ports.js';
 import { Workbench } from '../support/reknit-command.js';
@@ -109,7 +110,7 @@ test('the encrypted backup of an etcd outlasts the death of the S3 server, and e
     `--initial-cluster=back=${peerUrl}`,
     `--initial-advertise-peer-urls=${peerUrl}`,
   ];
-  execFileSync('etcdctl', ['snapshot', 'restore', file, ...member], { stdio: 'pipe' });
+  execFileSync(FILE_TOOL, ['snapshot', 'restore', file, ...member], { stdio: 'pipe' });
   bench.startProgram(
     'etcd',
     ...member,

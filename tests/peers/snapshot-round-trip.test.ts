@@ -1,10 +1,11 @@
 // Data go from Reknit to a real etcd and back, by the tools that operators use.
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { createClient } from '@reknit/client';
 import { saveSnapshotStream, verifySnapshotFile } from '@reknit/etcd-snapshot/node';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { FILE_TOOL } from '../support/etcd-process.js';
 import { killNodeProcesses, NodeProcess } from '../support/node-process.js';
 import { freePorts } from '../support/ports.js';
 import { Workbench } from '../support/reknit-command.js';
@@ -12,8 +13,6 @@ import { Workbench } from '../support/reknit-command.js';
 const ENVIRONMENT = { env: { ...process.env, ETCDCTL_API: '3' }, maxBuffer: 2 ** 26 };
 const run = async (program: string, ...words: string[]): Promise<string> =>
   (await promisify(execFile)(program, words, ENVIRONMENT)).stdout;
-/** Since etcd 3.6 only etcdutl works on files. */
-const FILE_TOOL = spawnSync('etcdutl', ['version']).status === 0 ? 'etcdutl' : 'etcdctl';
 const ROOT = { user: 'root', password: 'secret' };
 
 async function place(bench: Workbench, name: string) {

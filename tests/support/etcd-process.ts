@@ -1,8 +1,11 @@
 // One member of etcd that a test can kill, start again on the same ports, and start from a snapshot file.
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { freePorts } from './ports.js';
+
+/** Since etcd 3.6 only etcdutl works on files. What an older etcdctl has restored makes such an etcd panic. */
+export const FILE_TOOL = spawnSync('etcdutl', ['version']).status === 0 ? 'etcdutl' : 'etcdctl';
 
 export class EtcdProcess {
   readonly endpoint: string;
@@ -42,7 +45,7 @@ export class EtcdProcess {
   /** Replaces the data directory. */
   restore(file: string): void {
     this.erase();
-    execFileSync('etcdctl', ['snapshot', 'restore', file, ...this.#identity()], { stdio: 'pipe' });
+    execFileSync(FILE_TOOL, ['snapshot', 'restore', file, ...this.#identity()], { stdio: 'pipe' });
   }
 
   erase(): void {
