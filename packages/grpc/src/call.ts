@@ -194,7 +194,11 @@ export class Call implements CallContext, UnaryReply, StreamReply, MessageSink, 
     this.#wire.sendUnary(response, more);
   }
 
-  send(response: Uint8Array, more?: readonly Uint8Array[]): boolean {
+  send(response: Uint8Array): boolean {
+    return this.sendParts(response);
+  }
+
+  sendParts(response: Uint8Array, more?: readonly Uint8Array[]): boolean {
     assert(this.#phase !== 'replied', 'a service sends nothing after the end of its reply');
     if (this.#phase !== 'open') return false;
     this.#counters?.countSent(more === undefined ? response.length : messageBytes(response, more));

@@ -55,8 +55,10 @@ export interface UnaryReply {
 export type UnaryHandler = (request: Uint8Array, context: CallContext, reply: UnaryReply) => void;
 
 export interface StreamReply {
-  /** Never drops the message. Returns false when the client reads too slowly; then wait for `onDrain`. `more` is as in `ok`. */
-  send(response: Uint8Array, more?: readonly Uint8Array[]): boolean;
+  /** Never drops the message. Returns false when the client reads too slowly; then wait for `onDrain`. */
+  send(response: Uint8Array): boolean;
+  /** Sends one message without joining its parts in memory. Where this is missing, a service joins them and uses `send`. */
+  sendParts?(response: Uint8Array, more: readonly Uint8Array[]): boolean;
   /** Sets the one callback that runs each time there is room again after `send` returned false. */
   onDrain(callback: () => void): void;
   end(): void;

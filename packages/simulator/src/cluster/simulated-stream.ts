@@ -1,7 +1,7 @@
 // This is a bidirectional call between a client outside the simulated network and a member's process. Messages keep their order
 // in each direction and have latency. A client that reads slowly fills the window, and the server is told to wait. When the
 // process ends, what it had sent still arrives, and then the stream breaks.
-import { concatBytes, type Millis } from '@reknit/base';
+import type { Millis } from '@reknit/base';
 import type { BidirectionalHandler, CallContext, Failure, RequestStream, StreamReply } from '@reknit/grpc';
 import type { Machine, Prng, World } from '@reknit/runtime/simulated';
 import type { ClientStream, StreamClient } from '../workloads/channel.js';
@@ -86,8 +86,8 @@ export class SimulatedStream implements ClientStream {
 
   #reply(): StreamReply {
     return {
-      send: (response, more = []) => {
-        if (!this.#closedThere) this.#deliver(concatBytes([response, ...more]));
+      send: (response) => {
+        if (!this.#closedThere) this.#deliver(response);
         return !this.#full;
       },
       onDrain: (callback) => void (this.#onDrain = callback),

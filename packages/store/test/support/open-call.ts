@@ -35,8 +35,8 @@ export class OpenCall {
       return;
     }
     method.handle(request, this.#context(metadata), {
-      send: (answer, more) => {
-        this.answers.push(more === undefined ? answer : Buffer.concat([answer, ...more]));
+      send: (answer) => {
+        this.answers.push(answer);
         return this.reads;
       },
       onDrain: (callback) => {

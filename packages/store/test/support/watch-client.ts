@@ -51,8 +51,8 @@ export class WatchClient {
         },
       },
       {
-        send: (bytes, more = []) => {
-          this.answers.push(decodeWatchResponse(Buffer.concat([bytes, ...more])));
+        send: (bytes) => {
+          this.answers.push(decodeWatchResponse(bytes));
           return this.reads;
         },
         onDrain: (callback) => {

@@ -3,7 +3,7 @@
 //
 // Nothing but answers to requests is ever queued for a client that does not read; events it reads from the history later.
 
-import { EMPTY_BYTES, MalformedBytesError } from '@reknit/base';
+import { concatBytes, EMPTY_BYTES, MalformedBytesError } from '@reknit/base';
 import {
   decodeWatchRequest,
   type ResponseHeader,
@@ -108,7 +108,8 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
 
   /** Returns false if no more events may be sent until the stream has drained. */
   send(answer: Uint8Array, more?: readonly Uint8Array[]): boolean {
-    return this.#reply.send(answer, more);
+    if (more === undefined) return this.#reply.send(answer);
+    return this.#reply.sendParts?.(answer, more) ?? this.#reply.send(concatBytes([answer, ...more]));
   }
 
   /** Queues the answer to a request. A client that keeps asking without reading loses its stream. */
