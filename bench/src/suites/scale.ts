@@ -36,7 +36,7 @@ const QUOTA = `--quota-backend-bytes=${64 * 1024 ** 3}`;
 /** Every member has flushed what it was given after this time. */
 const SETTLE_MS = 8000;
 const EXIT_NOTICED_WITHIN_MS = 1000;
-/** After this many puts, both systems have dropped the log that a stopped member needs. */
+/** This is more than the catch-up entries of both systems. Only beside a large state does Reknit keep the log for longer. */
 const PUTS_BEHIND = 20_000;
 /** A member has this long to catch up, and more for much data. */
 const CATCH_UP_WITHIN_MS = 20_000;
@@ -62,6 +62,7 @@ const PARTS: Readonly<Record<ScalePart, (trial: Trial) => Promise<void>>> = {
   behind: async (trial) => {
     await load(trial);
     await catchUp(trial, 'small', trial.keys);
+    await refill(trial, 'small', trial.keys + PUTS_BEHIND);
   },
   large,
   leases,
@@ -173,11 +174,11 @@ async function catchUp(trial: Trial, values: 'small' | 'large', keys: number): P
   const job = { ...puts, ports: [leader.place.clientPort], connections: 4, pace: { inFlight: 100 } };
   expectStored(PUTS_BEHIND - (await spawnLoad('unary', job)).refused, PUTS_BEHIND, 'accepted puts');
   await sleep(SETTLE_MS);
-  await timeStart(trial, `catch up by snapshot, ${values} values`, follower, keys + PUTS_BEHIND);
+  await timeStart(trial, `catch up ${whole(PUTS_BEHIND)} puts, ${values} values`, follower, keys + PUTS_BEHIND);
 }
 
 /** Replaces a follower by an empty member at the same address, in the way that etcd asks for. */
-async function refill(trial: Trial, keys: number): Promise<void> {
+async function refill(trial: Trial, values: 'small' | 'large', keys: number): Promise<void> {
   const { cluster, calls } = trial;
   const leader = await cluster.whole();
   const follower = cluster.members.find((member) => member !== leader)!;
@@ -192,7 +193,7 @@ async function refill(trial: Trial, keys: number): Promise<void> {
   await calls.call(leader, `${CLUSTER}/MemberAdd`, bytesField(1, Buffer.from(`http://127.0.0.1:${follower.place.peerPort}`)));
   // The new member may ask either of the others for its id, so both must know of it.
   for (const member of cluster.members) if (member !== follower) await cluster.serves(member);
-  await timeStart(trial, 'fill an emptied member, large values', follower, keys, ['--initial-cluster-state=existing']);
+  await timeStart(trial, `fill an emptied member, ${values} values`, follower, keys, ['--initial-cluster-state=existing']);
 }
 
 async function timeStart(
@@ -240,7 +241,7 @@ async function large(trial: Trial): Promise<void> {
   const { cpu } = await costOf(cluster, () => calls.repeat(count, 16, put).then(() => sleep(SETTLE_MS)));
   note(`put ${whole(count)} values of 100 KiB: CPU s/GiB`, (cpu * 2 ** 30) / (count * LARGE_VALUE_BYTES));
   await catchUp(trial, 'large', count);
-  await refill(trial, count + PUTS_BEHIND);
+  await refill(trial, 'large', count + PUTS_BEHIND);
   for (const member of cluster.members) {
     const stored = await cluster.with(member, (control) => control.get(keyAt(count - 1)));
     if (stored === undefined || Buffer.compare(stored, value) !== 0) throw new Error('a large value did not read back');

@@ -12,6 +12,8 @@ import { splitAppend } from './split-append.js';
 
 /** Followers that are a little behind catch up from this many segments. Older ones go, however few entries they hold. */
 const SEGMENTS_KEPT = 4;
+/** Applying a byte of the log costs about as much as installing two of a snapshot. */
+const LOG_SHARE_OF_STATE_MAX = 0.5;
 /** The log refuses appends of a quarter of a segment. Half of that leaves space for the framing around the entries. */
 const APPENDS_PER_SEGMENT_MIN = 8;
 
@@ -20,12 +22,14 @@ export class LogWriter {
   readonly installNotes: InstallNotes;
   readonly #host: GroupHost;
   readonly #options: GroupOptions;
+  readonly #segmentBytes: number;
   readonly #appendBytesMax: number;
 
   constructor(host: GroupHost, options: GroupOptions) {
     this.#host = host;
     this.#options = options;
-    this.#appendBytesMax = (host.options.segmentBytes ?? DEFAULT_SEGMENT_BYTES) / APPENDS_PER_SEGMENT_MIN;
+    this.#segmentBytes = host.options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
+    this.#appendBytesMax = this.#segmentBytes / APPENDS_PER_SEGMENT_MIN;
     this.durable = new DurableIndex(options.log);
     this.installNotes = new InstallNotes(host.runtime, host.directory.path, options.name);
   }
@@ -33,6 +37,20 @@ export class LogWriter {
   /** Returns the highest index, up to `limit`, through which this group's entries keep old segments of the shared log alive. */
   oldThrough(limit: number): number {
     return this.#host.wal.oldThrough(this.#options.log.identity.group, SEGMENTS_KEPT, limit);
+  }
+
+  /**
+   * Returns how far the base should move, up to `limit`. A busy group writes more than its catch-up entries while a member restarts,
+   * so the log that a member lacks is kept for as long as it is cheaper than a snapshot.
+   * @param matches how far the members' logs reach, or 0 where this leader has not heard that yet
+   */
+  sparingLaggards(limit: number, matches: readonly number[]): number {
+    const { log, space } = this.#options;
+    const cheaperBytes = LOG_SHARE_OF_STATE_MAX * space.statistics().inUseBytes;
+    const segments = Math.min(SEGMENTS_KEPT, Math.floor(cheaperBytes / this.#segmentBytes));
+    if (segments === 0) return limit;
+    const old = this.#host.wal.oldThrough(log.identity.group, segments, limit);
+    return Math.min(limit, ...matches.map((match) => match || old).filter((match) => match >= old));
   }
 
   /** Prepares the appends for one effect. The member writes them in one batch with those of its other groups. */

@@ -177,7 +177,8 @@ export class StateMachine {
   #createMaintenance(): StorageMaintenance {
     const host = this.#host;
     const { name, log, space } = this.#options;
-    const { logWriter } = this.#parts;
+    const { logWriter, replica } = this.#parts;
+    const matches = (): number[] => replica.status().progress.map(({ match }) => match);
     const { snapshotCount, catchupEntries, meters } = host.options;
     const options = { snapshotCount, catchupEntries, random: () => host.runtime.random.next() };
     return new StorageMaintenance(space, host.runtime.clock, options, {
@@ -185,6 +186,7 @@ export class StateMachine {
       base: () => log.base.index,
       baseMax: () => (host.damage.needsWholeLog ? 0 : this.installer.snapshots.keptFrom),
       oldThrough: (limit) => logWriter.oldThrough(limit),
+      sparingLaggards: (index) => logWriter.sparingLaggards(index, matches()),
       moveBase: (index) => logWriter.moveBase(index),
       flushed: (took) => {
         meters?.flush(took);

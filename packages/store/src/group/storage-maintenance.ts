@@ -35,6 +35,8 @@ export interface MaintenanceCallbacks {
   baseMax(): number;
   /** Returns the highest index, up to `limit`, through which the entries lie in segments that should go. */
   oldThrough(limit: number): number;
+  /** Returns `index`, or a lower one if a member that is behind is better served by the log than by a snapshot. */
+  sparingLaggards?(index: number): number;
   moveBase(index: number): void;
   /** A flush has freed memory. @param took its duration in ms */
   flushed(took: Millis): void;
@@ -153,7 +155,8 @@ export class StorageMaintenance {
   #shorten(): void {
     const flushed = this.#space.flushed.index;
     if (flushed - this.#callbacks.base() < this.#options.snapshotCount + this.#options.catchupEntries) return;
-    this.#moveBase(flushed - this.#options.catchupEntries);
+    const index = flushed - this.#options.catchupEntries;
+    this.#moveBase(this.#callbacks.sparingLaggards?.(index) ?? index);
   }
 
   /** Large entries fill the disk long before `#shorten` has counted enough of them, and an idle group never has. */
