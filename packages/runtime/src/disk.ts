@@ -19,8 +19,11 @@ export class DiskError extends Error {
 export interface DiskFile {
   readonly path: string;
   size(): number;
-  /** Returns up to `length` bytes from `offset`, fewer at the end of the file. The caller owns the result. */
-  read(offset: number, length: number): Uint8Array;
+  /**
+   * Returns up to `length` bytes from `offset`, fewer at the end of the file. The caller owns the result.
+   * @param spare memory that the caller no longer needs, and that the result may use
+   */
+  read(offset: number, length: number, spare?: Uint8Array): Uint8Array;
   /** Writes to the page cache. A crash may lose the data until `sync` returns. */
   write(offset: number, data: Uint8Array): void;
   /** The data is durable when this returns. If it throws DiskError, the file must not be used again. */

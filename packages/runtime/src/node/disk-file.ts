@@ -4,7 +4,7 @@
 // 0.19-0.23 ms for batches of 300 bytes to 64 KiB. The first descriptor serves reads and writes to the page cache.
 // A failed sync poisons the file: the kernel may have dropped the dirty pages and would report success next time.
 import fs from 'node:fs';
-import { assert } from '@reknit/base';
+import { assert, copyOf } from '@reknit/base';
 import type { DiskError, DiskFile } from '../disk.js';
 import { mapErrors, toDiskError } from './disk-error.js';
 
@@ -59,9 +59,10 @@ class NodeFile implements DiskFile {
     return mapErrors(this.path, () => fs.fstatSync(this.#descriptor).size);
   }
 
-  read(offset: number, length: number): Uint8Array {
+  read(offset: number, length: number, spare?: Uint8Array): Uint8Array {
     this.#assertUsable();
-    return mapErrors(this.path, () => readUpTo(this.#descriptor, offset, length));
+    const bytes = spare !== undefined && spare.length >= length ? spare.subarray(0, length) : new Uint8Array(length);
+    return mapErrors(this.path, () => readUpTo(this.#descriptor, offset, bytes));
   }
 
   write(offset: number, data: Uint8Array): void {
@@ -154,12 +155,12 @@ function closeInBackground(descriptor: number): void {
   closing = closing.then(() => new Promise((resolve) => fs.close(descriptor, () => resolve())));
 }
 
-function readUpTo(descriptor: number, offset: number, length: number): Uint8Array {
-  const bytes = new Uint8Array(length);
+function readUpTo(descriptor: number, offset: number, bytes: Uint8Array): Uint8Array {
+  const { length } = bytes;
   let filled = 0;
   while (filled < length) {
     const count = fs.readSync(descriptor, bytes, filled, length - filled, offset + filled);
-    if (count === 0) return bytes.slice(0, filled);
+    if (count === 0) return copyOf(bytes.subarray(0, filled));
     filled += count;
   }
   return bytes;

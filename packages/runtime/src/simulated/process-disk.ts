@@ -89,8 +89,10 @@ class SimulatedFile implements DiskFile {
     return this.inode.size;
   }
 
-  read(offset: number, length: number): Uint8Array {
+  /** Spare memory is spoiled, so that a caller who still needs it is found out. */
+  read(offset: number, length: number, spare?: Uint8Array): Uint8Array {
     this.#assertUsable();
+    spare?.fill(0xa5);
     return this.inode.read(offset, length);
   }
 

@@ -97,8 +97,8 @@ function refuse(segment: string, kind: LogDamage['kind'], detail: string, hint: 
 }
 
 /** Reads the bytes that count. Bytes beyond the end of a truncated file read as zeroes. */
-export function readSegmentBytes({ file, limit }: ChainSegment): Uint8Array {
-  const bytes = file.read(0, limit);
+export function readSegmentBytes({ file, limit }: ChainSegment, spare?: Uint8Array): Uint8Array {
+  const bytes = file.read(0, limit, spare);
   if (bytes.length === limit) return bytes;
   const whole = new Uint8Array(limit);
   whole.set(bytes);

@@ -136,9 +136,14 @@ class StepReader {
 
   segment(segment: ChainSegment): Uint8Array {
     const { file } = segment;
-    const held = this.#held.find((each) => each.file === file) ?? { file, bytes: readSegmentBytes(segment) };
+    const held = this.#held.find((each) => each.file === file) ?? { file, bytes: readSegmentBytes(segment, this.#spare()) };
     if (held !== this.#held.at(-1)) this.#held = [...this.#held.filter((each) => each !== held), held].slice(-HELD_SEGMENTS_MAX);
     return held.bytes;
+  }
+
+  /** Fresh memory costs more than reading into it, so the next segment takes that of the one that it displaces. */
+  #spare(): Uint8Array | undefined {
+    return this.#held.length < HELD_SEGMENTS_MAX ? undefined : this.#held[0]!.bytes;
   }
 
   body({ segment, header }: ReplayStep): Uint8Array {
