@@ -1,5 +1,4 @@
 // The life of a member process, from its settings to its exit: check, open, listen, announce, stop.
-import { setFlagsFromString } from 'node:v8';
 import type { GrpcServer } from '@reknit/grpc';
 import type { Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -35,6 +34,7 @@ import { openLogger } from './logger.js';
 import { memberOptions } from './member-options.js';
 import { MemberMetrics } from './metrics/member-metrics.js';
 import { stopMember, withStopSignal } from './shutdown.js';
+import { tuneHeap } from './tune-heap.js';
 
 /** Resolves to the exit code. Rejects with FlagError or StartError if the member cannot start or cannot go on. */
 export async function serveMember(settings: MemberSettings, warnings: FlagWarning[], release: string): Promise<number> {
@@ -145,11 +145,3 @@ async function listen(member: StoreMember, server: GrpcServer, { listeners }: Me
 
 const completion = (start: (done: (error: StartError | undefined) => void) => void): Promise<void> =>
   new Promise((resolve, reject) => start((error) => (error === undefined ? resolve() : reject(error))));
-
-/** V8's defaults favour throughput, but a member needs short pauses for its heartbeats. Call this before much is allocated. */
-function tuneHeap(): void {
-  // On busy processors the event loop would wait tens of milliseconds for helper threads, where it needs a few on its own.
-  setFlagsFromString('--no-parallel-scavenge');
-  // Answers under construction count as growth. With the default, every nine megabytes of them caused a full collection.
-  setFlagsFromString('--heap-growing-percent=300');
-}
