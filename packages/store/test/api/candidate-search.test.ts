@@ -6,9 +6,9 @@ import { OpenCall } from '../support/open-call.js';
 import { TestCluster } from '../support/test-cluster.js';
 
 /** Searches wait until the test lets them go on. */
-function withHeldSearches() {
-  const cluster = new TestCluster(1).started();
-  const member = cluster.leader();
+function withHeldSearches(size = 1) {
+  const cluster = new TestCluster(size).started();
+  const member = size === 1 ? cluster.leader() : cluster.follower();
   const kv = callsOf(cluster, member);
   for (const ID of [1n, 2n]) kv.grant({ ID, TTL: 1000 });
   const held = [];
@@ -19,6 +19,8 @@ function withHeldSearches() {
     return call;
   };
   return {
+    cluster,
+    member,
     kv,
     held,
     lock: (lease: bigint) => begun('/v3lockpb.Lock/Lock', encodeLockRequest(createLockRequest({ name: bytes('l'), lease }))),
@@ -52,7 +54,7 @@ it('a call that gives up during its search leaves the key with which its session
   expect([winner.answers.length, exists('l/1'), exists('l/2')]).toEqual([1, true, false]);
 });
 
-it('an observer notices a first candidate that comes during its search', () => {
+it('an observer notices a first candidate that comes while its search waits', () => {
   const { lock, observe, finishSearches } = withHeldSearches();
   const observer = observe();
   lock(1n);
@@ -72,4 +74,34 @@ it('the searches under one name take one place among the slices', () => {
   const { observe, held } = withHeldSearches();
   for (let count = 0; count < 5; count++) observe();
   expect(held).toHaveLength(1);
+});
+
+it('a member that is cut off during a search does not grant what the others have taken away', () => {
+  const { cluster, member, lock, finishSearches } = withHeldSearches(3);
+  const late = lock(1n);
+  const others = cluster.members.filter((each) => each !== member);
+  cluster.world.partition([[member.name], others.map(({ name }) => name)]);
+  expect(callsOf(cluster, cluster.leader()).revoke(1n).failure).toBeUndefined();
+  finishSearches();
+  cluster.until(() => late.settled, 'the call ends');
+  expect(late.answers).toEqual([]);
+});
+
+it('searches that wait hold no state, and those of calls that were given up and retried are skipped', () => {
+  const { member, lock, observe, finishSearches } = withHeldSearches();
+  lock(1n);
+  finishSearches();
+  const { space } = member.member.group('default');
+  const rangeJob = space.rangeJob.bind(space);
+  const jobs = { opened: 0, run: 0 };
+  space.rangeJob = (request) => {
+    const job = rangeJob(request);
+    jobs.opened++;
+    return { cancel: () => job.cancel(), step: () => ++jobs.run && job.step() };
+  };
+  observe().giveUp();
+  expect(jobs.opened).toBe(0);
+  for (let retry = 0; retry < 5; retry++) lock(1n).giveUp();
+  finishSearches();
+  expect(jobs.run).toBe(1);
 });

@@ -1,5 +1,5 @@
 // Finds one candidate of a lock or an election by its age. That reads all keys under the name, also those that are deleted but not
-// compacted, and thousands may ask at once. So it runs in slices, on the state as it was at the start.
+// compacted, and thousands may ask at once. So it runs in slices, on one state.
 import { assert, Fifo, toBinaryString } from '@reknit/base';
 import { createRangeRequest, type RangeRequest } from '@reknit/etcd-api';
 import type { Failure } from '@reknit/grpc';
@@ -38,18 +38,36 @@ export const newestBefore = (name: Uint8Array, createRevision: number): RangeReq
   maxCreateRevision: createRevision - 1,
 });
 
-export function search(member: ApiMember, group: Group, request: RangeRequest, callbacks: SearchCallbacks): void {
-  const { revision } = group.space;
+export interface SearchOptions {
+  /** Searches the present state, which stays in memory while the search waits for its turn. By default it is the state then. */
+  readonly now?: boolean;
+  /** Tells that the result could no longer change anything, so that the search may fail. It may read the state. */
+  isMoot?(): boolean;
+}
+
+export function search(
+  member: ApiMember,
+  group: Group,
+  request: RangeRequest,
+  callbacks: SearchCallbacks,
+  { now = false, isMoot }: SearchOptions = {},
+): void {
+  let revision = 0;
   let job: Job<Outcome<RangeResult>> | undefined;
   let state: 'more' | 'done' = 'more';
+  const open = (): Job<Outcome<RangeResult>> => {
+    revision = group.space.revision;
+    job = group.space.rangeJob(request);
+    return job;
+  };
   const fail = (failure: Failure): void => {
     state = 'done';
     job?.cancel();
     if (callbacks.wanted()) callbacks.failed(failure);
   };
   const slice = (): void => {
-    if (member.closed || !callbacks.wanted()) return fail(EtcdErrors.stopped);
-    const outcome = job!.step();
+    if (member.closed || !callbacks.wanted() || isMoot?.() === true) return fail(EtcdErrors.stopped);
+    const outcome = (job ?? open()).step();
     if (outcome === undefined) return;
     assert(outcome.ok, 'the newest revision can be read');
     state = 'done';
@@ -60,7 +78,7 @@ export function search(member: ApiMember, group: Group, request: RangeRequest, c
     return state;
   };
   const begin = (): void => {
-    job = group.space.rangeJob(request);
+    if (now) open();
     enqueue(member, group, toBinaryString(request.key), { step });
   };
   undamaged(group, begin, fail);

@@ -16,7 +16,7 @@ import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
 import type { ApiMember } from '../context.js';
 import { freeId } from '../lease/lease-service.js';
-import { type Finding, newestBefore, search } from './candidate-search.js';
+import { type Finding, newestBefore, type SearchCallbacks, search } from './candidate-search.js';
 import {
   candidateKey,
   changeIfCreatedAt,
@@ -111,21 +111,32 @@ export class Contender implements SessionWaiter {
     const own = { key, lease, createRevision, modRevision, revision: this.group.space.revision };
     if (this.#state.kind !== 'over') this.#state = { kind: 'searching', own };
     else if (isNew(own)) return this.#withdraw(own);
-    search(this.#member, this.group, newestBefore(this.#options.name, createRevision), {
+    let isLate = false;
+    const callbacks: SearchCallbacks = {
       wanted: () => this.#state.kind !== 'over' || !isNew(own),
-      found: (predecessor) => this.#placed(own, predecessor),
+      found: (predecessor) => this.#placed(own, predecessor, isLate),
       failed: (failure) => this.#fail(failure),
-    });
+    };
+    // A call that has given up only wants to withdraw, which it cannot once a retry owns the key.
+    const isMoot = (): boolean => this.#state.kind === 'over' && get(this.group, key)?.modRevision !== modRevision;
+    // At a later state the call might no longer own the key, and its owner could delete it after the win.
+    search(this.#member, this.group, newestBefore(this.#options.name, createRevision), callbacks, { now: true, isMoot });
+    isLate = true;
   }
 
-  #placed(own: QueuePosition, predecessor: Finding): void {
+  /** @param isLate the search has outlasted the turn of the call's entry, so the key may have gone without this member knowing */
+  #placed(own: QueuePosition, predecessor: Finding, isLate: boolean): void {
     const isFirst = predecessor.kv === undefined;
     // If the key already existed at the head of the queue, another call of the session may have won with it.
     if (this.#state.kind === 'over') return isFirst ? undefined : this.#withdraw(own);
     if (!isFirst) return this.#wait(own, predecessor);
-    // The key may have gone during the search.
-    if (get(this.group, own.key)?.createRevision === own.createRevision) this.#win(own);
-    else this.#enterAgain(own);
+    if (!isLate) return this.#win(own);
+    const check = (): void => {
+      if (this.#state.kind === 'over') return;
+      if (get(this.group, own.key)?.createRevision === own.createRevision) this.#win(own);
+      else this.#enterAgain(own);
+    };
+    confirmed(this.group, check, (failure) => this.#fail(failure));
   }
 
   #wait(own: QueuePosition, predecessor: Finding): void {
