@@ -112,7 +112,8 @@ export class Feed {
       const before = interest.bytes;
       if (!interest.collect(changes)) continue;
       added = Math.max(added, interest.bytes - before);
-      if (copies === 0) interest.encodeIfLarge();
+      // With more copies, deferring bounds the work of a delivery.
+      if (copies < FREE_INTERESTS) interest.encodeIfLarge();
       if (interest.collected === 1) this.#touched.push(interest);
       if (interest.bytes > this.#largest) this.#largest = interest.bytes;
     }

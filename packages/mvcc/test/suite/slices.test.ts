@@ -245,7 +245,7 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     space.close();
   });
 
-  test('in the encoding of a large revision for its watchers', () => {
+  test.each([0, 8, 14])('in the encoding of a large revision for its watcher, beside %i that overlap', (others) => {
     const space = openKeySpace(newHome(), { branch: 'b' });
     space.txn(txnOf(Array.from({ length: 4000 }, (_, at) => opPut(`k${at}`, 'v'.repeat(2000)))));
     const hub = new WatchHub(space, () => undefined);
@@ -253,6 +253,8 @@ describe.each(backEnds())('work is sliced, on $name', ({ newHome }) => {
     const request = { ...deleteOf('k', 'l'), startRevision: 0, filters: {}, previous: 'with-previous' };
     const encodeAhead = (events) => Uint8Array.of(encoded.push(events));
     hub.openStream({}).watch(request, { encodeAhead, events: (batch) => batches.push(batch) > 0 });
+    for (let at = 0; at < others; at++)
+      hub.openStream({}).watch({ ...request, ...deleteOf(`a${at}`, 'l') }, { events: () => true });
     space.deleteRange(deleteOf('k', 'l'));
     while (hub.catchUp() === 'more');
     const [{ events, parts }] = batches;
