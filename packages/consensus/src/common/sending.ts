@@ -1,5 +1,5 @@
 // The rules that all protocols share for what a leader sends at the end of a turn.
-import { preceding } from '../index-arithmetic.js';
+import { lower, preceding, shift } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
 import type { LogReader } from '../replica.js';
 import type { Entry, Index } from '../types.js';
@@ -20,14 +20,26 @@ export function occasionOf(state: Barriers, leader: Leading, readiness: 'ready' 
   return occasion;
 }
 
+/**
+ * A follower that lacks decided entries may lack a great many, and they come from the disk. It gets few messages at a time, and few
+ * entries in each, or reading them would silence the leader.
+ */
+const BEHIND = { inFlightMax: 4, entriesMax: 2048 } as const;
+
+export function mayCarryEntries({ commit, limits }: Pick<Core, 'commit' | 'limits'>, progress: Progress): boolean {
+  const { inFlightMax } = limits;
+  return progress.mayCarryEntries(progress.next <= commit ? Math.min(inFlightMax, BEHIND.inFlightMax) : inFlightMax);
+}
+
 /** If the next entry is damaged, this records the fact and returns nothing. The entry is never skipped or treated as missing. */
 export function readNext(
-  { log, limits }: Pick<Core, 'limits'> & { readonly log: Pick<LogReader, 'read'> },
+  { log, limits, commit }: Pick<Core, 'limits' | 'commit'> & { readonly log: Pick<LogReader, 'read'> },
   leader: Leading,
   { next }: Progress,
   through: Index,
 ): readonly Entry[] {
-  const entries = log.read(next, through, limits.messageBytesMax);
+  const last = next <= commit ? lower(through, shift(next, BEHIND.entriesMax - 1)) : through;
+  const entries = log.read(next, last, limits.messageBytesMax);
   if (entries.length === 0) leader.unreadable = true;
   return entries;
 }

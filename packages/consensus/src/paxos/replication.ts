@@ -4,7 +4,7 @@
 import { assert } from '@reknit/base';
 import { heardFrom } from '../common/leadership.js';
 import { confirmBarriers } from '../common/reads.js';
-import { announces, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
+import { announces, mayCarryEntries, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
 import { offerSnapshot, passGap } from '../common/snapshots.js';
 import { following, lower, preceding } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
@@ -68,10 +68,10 @@ function probeAnew(state: PaxosState, leader: Leader, peer: NodeId, reach: 'reac
 
 /** Sends an acceptor whatever is new to it, at the end of a turn. */
 export function sendTo(state: PaxosState, leader: Leader, progress: Progress, occasion: Occasion): void {
-  const { log, limits } = state;
+  const { log } = state;
   let sent = false;
   offerWhatIsGone(state, progress);
-  while (progress.next <= log.last && progress.mayCarryEntries(limits.inFlightMax)) {
+  while (progress.next <= log.last && mayCarryEntries(state, progress)) {
     const slots = readNext(state, leader, progress, log.last);
     if (slots.length === 0) break;
     sendAccept(state, leader, progress, preceding(progress.next), slots);

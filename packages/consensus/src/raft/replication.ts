@@ -4,7 +4,7 @@
 import { assert } from '@reknit/base';
 import { heardFrom } from '../common/leadership.js';
 import { confirmBarriers } from '../common/reads.js';
-import { announces, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
+import { announces, mayCarryEntries, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
 import { passGap } from '../common/snapshots.js';
 import { following, lower, preceding } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
@@ -50,10 +50,10 @@ function probeAnew(state: RaftState, leader: Leader, peer: NodeId, reach: 'reach
 
 /** Sends a follower whatever is new to it, at the end of a turn. */
 export function sendTo(state: RaftState, leader: Leader, progress: Progress, occasion: Occasion): void {
-  const { log, limits } = state;
+  const { log } = state;
   let sent = false;
   offerWhatIsGone(state, progress);
-  while (progress.next <= log.last && progress.mayCarryEntries(limits.inFlightMax)) {
+  while (progress.next <= log.last && mayCarryEntries(state, progress)) {
     const entries = readNext(state, leader, progress, log.last);
     if (entries.length === 0) break;
     sendEntries(state, progress, entries);

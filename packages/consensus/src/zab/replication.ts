@@ -7,7 +7,7 @@
 import { assert } from '@reknit/base';
 import { heardFrom } from '../common/leadership.js';
 import { confirmBarriers } from '../common/reads.js';
-import { announces, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
+import { announces, mayCarryEntries, type Occasion, offerWhatIsGone, readNext } from '../common/sending.js';
 import { higher, preceding } from '../index-arithmetic.js';
 import type { Progress } from '../progress.js';
 import { type Entry, type Index, type NodeId, noIndex, type Round } from '../types.js';
@@ -94,9 +94,8 @@ function beginSession(
 }
 
 function stream(state: ZabState, leader: Leader, progress: Progress, session: Session): 'something' | 'nothing' {
-  const { inFlightMax } = state.limits;
   let sent: 'something' | 'nothing' = 'nothing';
-  while (session.stage.kind === 'synchronization' && flows(progress, inFlightMax)) {
+  while (session.stage.kind === 'synchronization' && flows(state, progress)) {
     const { through } = session.stage;
     const entries = progress.next <= through ? readNext(state, leader, progress, through) : NO_ENTRIES;
     if (leader.unreadable) return sent;
@@ -104,7 +103,7 @@ function stream(state: ZabState, leader: Leader, progress: Progress, session: Se
     sent = 'something';
   }
   if (leader.phase !== 'broadcast' || session.stage.kind !== 'broadcast') return sent;
-  while (progress.next <= state.log.last && flows(progress, inFlightMax)) {
+  while (progress.next <= state.log.last && flows(state, progress)) {
     const entries = readNext(state, leader, progress, state.log.last);
     if (entries.length === 0) break;
     sendProposal(state, progress, session, entries);
@@ -113,8 +112,8 @@ function stream(state: ZabState, leader: Leader, progress: Progress, session: Se
   return sent;
 }
 
-const flows = (progress: Progress, inFlightMax: number): boolean =>
-  progress.flow.kind === 'replicate' && progress.mayCarryEntries(inFlightMax);
+const flows = (state: ZabState, progress: Progress): boolean =>
+  progress.flow.kind === 'replicate' && mayCarryEntries(state, progress);
 
 function sendHistory(
   state: ZabState,
