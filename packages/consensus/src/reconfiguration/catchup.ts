@@ -142,7 +142,7 @@ const BEYOND = (commit: Index): HardState => ({ round: noRound, vote: undefined,
 
 function ask(state: ReconfigurableState, ids: readonly NodeId[], send: typeof sendFetch): void {
   const others = ids.filter((id) => id !== state.self && !state.lost.has(id));
-  const asked = others[state.turns++ % others.length];
+  const asked = others[state.turns.rest++ % others.length];
   if (asked !== undefined) send(state, asked);
 }
 

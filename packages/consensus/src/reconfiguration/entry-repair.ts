@@ -33,7 +33,7 @@ export function askForCopy(state: ReconfigurableState): void {
   if (unreadable === undefined || installing !== undefined) return;
   const epoch = options.log.epochAt(unreadable);
   const others = [...stage.voters, ...stage.learners].filter((id) => id !== self && !lost.has(id));
-  const asked = others[state.turns++ % others.length];
+  const asked = others[state.turns.copy++ % others.length];
   if (epoch !== undefined && asked !== undefined) sendControl(state, asked, { kind: 'mend', epoch, from: unreadable });
 }
 

@@ -63,8 +63,8 @@ export interface ReconfigurableState {
   heardAt: Millis;
   /** When messages that may have been lost are repeated. */
   repeatAt: Millis;
-  /** A counter that selects the member to ask next. */
-  turns: number;
+  /** These select the member to ask next. With one counter for both, each kind could always fall on the same member. */
+  readonly turns: { rest: number; copy: number };
   /** The last fetch, unless its peer was lost since. */
   fetching: Fetching | undefined;
   /** The links that are known to be broken. The next epoch's replica is told of them. */
@@ -134,7 +134,7 @@ export function createState(options: ReconfigurableReplicaOptions): Reconfigurab
     now: undefined,
     heardAt: 0,
     repeatAt: 0,
-    turns: 0,
+    turns: { rest: 0, copy: 0 },
     fetching: undefined,
     lost: new Set(),
     delivered: options.applied,
