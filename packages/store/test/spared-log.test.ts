@@ -12,9 +12,9 @@ const FLUSHED_WITHIN = 8000;
 
 const groupOf = ({ member }) => member.group('default');
 
-function write(cluster, values) {
+function write(cluster, values, value = VALUE) {
   const calls = callsOf(cluster, cluster.leader());
-  for (let at = 0; at < values; at++) calls.put({ key: bytes(`key${at}`), value: VALUE });
+  for (let at = 0; at < values; at++) calls.put({ key: bytes(`key${at}`), value });
   cluster.run(FLUSHED_WITHIN);
 }
 
@@ -58,6 +58,21 @@ describeOverProtocols('a member that misses more than the catch-up entries', () 
   it('gets a snapshot if the state is small', () => {
     const { cluster, absent } = withAbsentMember(1);
     write(cluster, 1.6 * SEGMENT);
+    expect(bringBack(cluster, absent)).toBe(1);
+  });
+
+  it('gets a snapshot if they are small but very many', () => {
+    const { cluster, absent } = withAbsentMember(10 * SEGMENT);
+    write(cluster, 690, bytes('v'));
+    expect(bringBack(cluster, absent)).toBe(1);
+  });
+
+  it('gets a snapshot if the disk of the leader has no room for them, and no write is refused', () => {
+    const { cluster, absent } = withAbsentMember(10 * SEGMENT);
+    const { disk } = cluster.leader().machine;
+    disk.capacityBytes = disk.usedBytes() + 2.5 * OPTIONS.segmentBytes;
+    for (let round = 0; round < 3; round++) write(cluster, SEGMENT);
+    expect(groupOf(cluster.leader()).alarms.raised).toEqual([]);
     expect(bringBack(cluster, absent)).toBe(1);
   });
 

@@ -65,6 +65,15 @@ test('many chunks, more than the kernel takes at once, arrive in order', async (
   file.close();
 });
 
+test('a read uses spare memory if that is large enough, and shows none of its old bytes', () => {
+  const file = disk.open(`${directory}/f`, 'create');
+  file.write(0, Uint8Array.of(1, 2, 3));
+  const spare = new Uint8Array(4).fill(9);
+  expect(file.read(1, 2, spare).buffer).toBe(spare.buffer);
+  for (const length of [4, 5]) expect(file.read(1, length, spare)).toEqual(Uint8Array.of(2, 3));
+  file.close();
+});
+
 test('a lock is refused while its holder lives, even stopped, and free as soon as it was killed', async () => {
   const lock = `${directory}/lock`;
   const holder = runScript(LOCKER, lock);

@@ -21,8 +21,8 @@ export interface GroupHost {
   readonly origin: number;
   readonly directory: DataDirectory;
   readonly wal: Wal;
-  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo'>;
-  readonly diskSpace: Pick<DiskSpace, 'admits' | 'takes'>;
+  readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush'>;
+  readonly diskSpace: Pick<DiskSpace, 'admits' | 'takes' | 'spareBytes'>;
   readonly damage: DamageReports;
   /** Returns the clock minus the time in which this member did not run. Time-outs use it, so that a stall expires nothing. */
   ownTime(): Millis;

@@ -12,8 +12,13 @@ import { splitAppend } from './split-append.js';
 
 /** Followers that are a little behind catch up from this many segments. Older ones go, however few entries they hold. */
 const SEGMENTS_KEPT = 4;
-/** Applying a byte of the log costs about as much as installing two of a snapshot. */
-const LOG_SHARE_OF_STATE_MAX = 0.5;
+/**
+ * Within these limits, the log that a member lacks is not much slower to apply than a snapshot of the state. The number of entries
+ * also bounds the memory of that member.
+ */
+const SPARED = { shareOfState: 0.5, stateBytesPerEntry: 4096, entriesMax: 250_000 } as const;
+/** Nothing is spared unless so many segments are free. That is well before the disk counts as scarce, which stops writes. */
+const SEGMENTS_FREE_MIN = 3;
 /** The log refuses appends of a quarter of a segment. Half of that leaves space for the framing around the entries. */
 const APPENDS_PER_SEGMENT_MIN = 8;
 
@@ -46,10 +51,12 @@ export class LogWriter {
    */
   sparingLaggards(limit: number, matches: readonly number[]): number {
     const { log, space } = this.#options;
-    const cheaperBytes = LOG_SHARE_OF_STATE_MAX * space.statistics().inUseBytes;
-    const segments = Math.min(SEGMENTS_KEPT, Math.floor(cheaperBytes / this.#segmentBytes));
-    if (segments === 0) return limit;
-    const old = this.#host.wal.oldThrough(log.identity.group, segments, limit);
+    const { inUseBytes } = space.statistics();
+    const segments = Math.min(SEGMENTS_KEPT, Math.floor((SPARED.shareOfState * inUseBytes) / this.#segmentBytes));
+    const entries = Math.min(SPARED.entriesMax, Math.floor(inUseBytes / SPARED.stateBytesPerEntry));
+    const { wal, diskSpace } = this.#host;
+    if (segments === 0 || diskSpace.spareBytes() < SEGMENTS_FREE_MIN * this.#segmentBytes) return limit;
+    const old = Math.max(wal.oldThrough(log.identity.group, segments, limit), limit - entries);
     return Math.min(limit, ...matches.map((match) => match || old).filter((match) => match >= old));
   }
 

@@ -61,7 +61,7 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
       'heartbeat-interval': number('how often a leader sends heartbeats', MEMBER_DEFAULTS.heartbeatInterval, [10, 10_000], 'ms'),
       'election-timeout': number('how long a leader may be silent', MEMBER_DEFAULTS.electionTimeout, [50, 60_000], 'ms'),
       'snapshot-count': number('how often the log is shortened', MEMBER_DEFAULTS.snapshotCount, [0, 1e9], 'entries'),
-      'snapshot-catchup-entries': number('the log kept for slow followers', MEMBER_DEFAULTS.catchupEntries, [0, 1e9], 'entries'),
+      'snapshot-catchup-entries': number('the least log kept for followers', MEMBER_DEFAULTS.catchupEntries, [0, 1e9], 'entries'),
       'max-request-bytes': number('the largest request, 6 MiB at most', MEMBER_DEFAULTS.requestBytesMax, [1024, ANY], 'bytes'),
       'max-txn-ops': number('the largest transaction', MEMBER_DEFAULTS.transactionOperationsMax, [1, 100_000], 'operations'),
       'watch-progress-notify-interval': duration('how often idle watchers can get a progress report; 100ms at least', '10m'),
