@@ -5,7 +5,7 @@ import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
 import type { GroupId } from '@reknit/wal';
 import { expect, it } from 'vitest';
 import { GroupSender } from '../src/group/group-messages.js';
-import { bytes } from './support/etcd-calls.js';
+import { bytes, callsOf } from './support/etcd-calls.js';
 import { TestCluster } from './support/test-cluster.js';
 
 it('writes are not forwarded while much waits for the leader: behind them would wait what it is acknowledged', () => {
@@ -43,3 +43,27 @@ it.each(['raft', 'paxos', 'zab'] as const)(
     cluster.until(serves, 'somebody serves', 30_000);
   },
 );
+
+it('each piece of a snapshot leaves before the next is read, so that both members work at the same time', () => {
+  const cluster = new TestCluster(3, { snapshotCount: 20, catchupEntries: 5 }).started();
+  const [leader, absent] = [cluster.leader(), cluster.follower()];
+  absent.machine.kill();
+  const calls = callsOf(cluster, leader);
+  for (let at = 0; at < 200; at++) calls.put({ key: bytes(`k${at}`), value: new Uint8Array(10_000) });
+  cluster.run(8000);
+  const { space } = leader.member.group('default');
+  const snapshot = space.snapshot.bind(space);
+  const sentBeforeReads = [];
+  space.snapshot = () => {
+    const source = snapshot();
+    const next = source.next.bind(source);
+    source.next = (bytesMax) => {
+      sentBeforeReads.push(leader.member.peerTraffic.reduce((sum, { sentBytes }) => sum + sentBytes, 0));
+      return next(bytesMax);
+    };
+    return source;
+  };
+  absent.start();
+  cluster.until(() => sentBeforeReads.length >= 6, 'six pieces are read');
+  for (let at = 1; at < 6; at++) expect(sentBeforeReads[at] - sentBeforeReads[at - 1]).toBeGreaterThan(250_000);
+});

@@ -56,6 +56,11 @@ export class GroupSender {
     endPart(writer, lengthAt);
     return true;
   }
+
+  /** Sends a part without waiting for the end of the turn, so that the peer can work while this member goes on. */
+  sendAtOnce(to: NodeId, kind: number, write: (writer: ByteWriter) => void): void {
+    if (this.send(to, kind, write)) this.#links.flush();
+  }
 }
 
 interface Request {

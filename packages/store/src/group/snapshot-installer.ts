@@ -50,8 +50,9 @@ export class SnapshotInstaller {
       flushSoon: () => callbacks.flushSoon(),
       matched: (peer) => callbacks.matched(peer),
       request: (to, transfer, piece) => sender.send(to, PartKind.snapshotRequest, (bytes) => bytes.u32(transfer).u32(piece)),
-      piece: (to, write) => sender.send(to, PartKind.snapshotPiece, write),
-      acknowledge: (to, transfer, piece) => sender.send(to, PartKind.snapshotAck, (bytes) => bytes.u32(transfer).u32(piece)),
+      piece: (to, write) => sender.sendAtOnce(to, PartKind.snapshotPiece, write),
+      acknowledge: (to, transfer, piece) =>
+        sender.sendAtOnce(to, PartKind.snapshotAck, (bytes) => bytes.u32(transfer).u32(piece)),
       beforeInstall: (position) => writer.installNotes.begin(position, space.flushed),
       installed: (position, heard) => this.#onInstalled(position, heard as Round),
       failed: (cause) => this.#onFailed(cause),
