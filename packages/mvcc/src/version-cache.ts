@@ -1,6 +1,6 @@
 // Remembers the newest stored version of keys that were lately flushed or read, which spares a read its search in the index.
 //
-// A key has one slot, and every flush of the key replaces what is there. So a slot that names a version of a key names its newest in
+// A key has one of two neighbouring slots, and every flush of the key replaces what is there. So a slot that names a version of a key names its newest in
 // the pages, or one that is on its way there.
 // Slots hold no keys: whoever follows one must compare the key in the record, and otherwise ask the index.
 import type { Version } from './record-codec.js';
@@ -67,7 +67,13 @@ export class VersionCache {
     }
   }
 
+  /** Returns the slot that has this hash, or else the one that it would take. So no hash ever has two. */
   #slotOf(hash: number): number {
-    return (hash & (this.#slots - 1)) * SLOT_WORDS;
+    const words = this.#words;
+    const own = (hash & (this.#slots - 1)) * SLOT_WORDS;
+    const other = ((hash ^ 1) & (this.#slots - 1)) * SLOT_WORDS;
+    if (words[own + Slot.hash] === hash) return own;
+    if (words[other + Slot.hash] === hash) return other;
+    return words[own + Slot.mainLow] !== 0 && words[other + Slot.mainLow] === 0 ? other : own;
   }
 }

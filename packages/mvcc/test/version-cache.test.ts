@@ -143,3 +143,21 @@ test('the cache grows, and keeps most of a hundred thousand keys', () => {
   for (const [at, hash] of hashes.entries()) cache.flushing(hash, at + 1, 0);
   expect(hashes.filter((hash, at) => cache.get(hash)?.main === at + 1).length).toBeGreaterThan(85_000);
 });
+
+test('two hashes that fall on one slot are both kept, and none ever shows an older version', () => {
+  const cache = new VersionCache();
+  const newest = new Map();
+  const flush = (hash) => {
+    const main = 1 + Math.max(0, ...newest.values());
+    cache.flushing(hash, main, 0);
+    newest.set(hash, main);
+  };
+  const hashes = [1 << 20, 2 << 20, 3 << 20, 0, 1, (1 << 20) + 1];
+  for (const hash of hashes.slice(0, 2)) flush(hash);
+  expect(hashes.slice(0, 2).map((hash) => cache.get(hash)?.main)).toEqual([1, 2]);
+  const property = fc.property(fc.constantFrom(...hashes), (flushed) => {
+    flush(flushed);
+    for (const hash of hashes) expect([undefined, newest.get(hash)]).toContain(cache.get(hash)?.main);
+  });
+  fc.assert(property, { numRuns: 500 });
+});
