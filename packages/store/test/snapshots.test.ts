@@ -21,7 +21,7 @@ function receiver(): { readonly space: KeySpace; readonly snapshots: Snapshots; 
     acknowledge: () => void seen.push('acknowledged'),
     beforeInstall: () => void seen.push('installing'),
     installed: () => void seen.push('installed'),
-    failed: () => void seen.push('failed'),
+    failed: (_cause, isUsual) => void seen.push(isUsual ? 'too early' : 'failed'),
   });
   snapshots.fetch(SENDER, 8, 0);
   return { space, snapshots, seen };
@@ -37,14 +37,14 @@ function firstPiece(branch: string, index: number, last?: 'and last'): ByteReade
 
 describe('a snapshot', () => {
   it.each([
-    ['of another branch', '00000000000000ff', 9],
-    ['that is behind the state here', '0000000000000001', 4],
-    ['that is where the state here is', '0000000000000001', 5],
-    ['that is older than was offered', '0000000000000001', 7],
-  ])('%s is not begun', (_, branch, index) => {
+    ['of another branch', '00000000000000ff', 9, 'failed'],
+    ['that is behind the state here', '0000000000000001', 4, 'too early'],
+    ['that is where the state here is', '0000000000000001', 5, 'too early'],
+    ['that is older than was offered', '0000000000000001', 7, 'too early'],
+  ])('%s is not begun', (_, branch, index, outcome) => {
     const { space, snapshots, seen } = receiver();
     snapshots.onPiece(SENDER, firstPiece(branch, index, 'and last'), 0);
-    expect(seen).toEqual(['failed']);
+    expect(seen).toEqual([outcome]);
     expect(space.applied.index).toBe(5);
   });
 

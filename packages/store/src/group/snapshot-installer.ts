@@ -55,7 +55,7 @@ export class SnapshotInstaller {
         sender.sendAtOnce(to, PartKind.snapshotAck, (bytes) => bytes.u32(transfer).u32(piece)),
       beforeInstall: (position) => writer.installNotes.begin(position, space.flushed),
       installed: (position, heard) => this.#onInstalled(position, heard as Round),
-      failed: (cause) => this.#onFailed(cause),
+      failed: (cause, isUsual) => this.#onFailed(cause, isUsual ? 'info' : 'warn'),
       sent: (took) => host.options.meters?.snapshotSent?.(took),
     });
   }
@@ -96,12 +96,12 @@ export class SnapshotInstaller {
     this.#host.wake();
   }
 
-  #onFailed(cause: string): void {
+  #onFailed(cause: string, level: 'info' | 'warn'): void {
     const offer = this.#offer;
     this.#offer = undefined;
     this.#host.wake();
     if (offer === undefined) return;
-    this.#host.runtime.log.log('warn', 'a snapshot could not be fetched', { keyspace: this.#options.name, cause });
+    this.#host.runtime.log.log(level, 'a snapshot could not be fetched', { keyspace: this.#options.name, cause });
     this.#writer.installNotes.giveUp(this.#options.space.flushed);
     this.#callbacks.step({ kind: 'install-failed', index: offer.index });
   }

@@ -86,7 +86,8 @@ export interface SnapshotCallbacks {
   beforeInstall(position: AppliedPosition): void;
   /** @param heard the sender's round, from its `roundIn` */
   installed(position: AppliedPosition, heard: number): void;
-  failed(cause: string): void;
+  /** @param isUsual the sender has not flushed what it offered yet, and soon will */
+  failed(cause: string, isUsual?: boolean): void;
   /** A peer has acknowledged the last piece. */
   sent?(took: Millis): void;
 }
@@ -199,8 +200,7 @@ export class Snapshots {
     if (number < receiving.expected) return this.#acknowledgeAgain(receiving);
     receiving.expected++;
     receiving.remindedAt = now;
-    if (begins && !this.#begin(receiving, reader))
-      return this.#giveUp('it is of another history, or older than this state or the offer');
+    if (begins && !this.#begin(receiving, reader)) return;
     const last = reader.bool();
     const bytes = reader.bytesView();
     assert(receiving.sink !== undefined, 'the first piece opens the sink');
@@ -320,12 +320,16 @@ export class Snapshots {
     this.#sending.delete(peer);
   }
 
-  /** Returns false for a snapshot that would take this state backwards, whatever the sender believes. */
+  /** Gives up, and returns false, for a snapshot that would take this state backwards, whatever the sender believes. */
   #begin(receiving: Receiving, reader: ByteReader): boolean {
     const position = readPosition(reader);
     const heard = reader.u64();
     const { branch, index } = this.#space.applied;
-    if (position.branch !== branch || position.index <= index || position.index < receiving.least) return false;
+    const isOwn = position.branch === branch;
+    if (!isOwn || position.index <= index || position.index < receiving.least) {
+      this.#giveUp(isOwn ? 'it is older than this state or the offer' : 'it is of another history', isOwn);
+      return false;
+    }
     receiving.position = position;
     receiving.heard = heard;
     receiving.sink = this.#space.beginInstall(position);
@@ -352,9 +356,9 @@ export class Snapshots {
     });
   }
 
-  #giveUp(cause: string): void {
+  #giveUp(cause: string, isUsual = false): void {
     this.#stopReceiving();
-    this.#callbacks.failed(cause);
+    this.#callbacks.failed(cause, isUsual);
   }
 
   #stopReceiving(): void {
