@@ -111,6 +111,20 @@ test('a server stream arrives in order and ends', async () => {
   expect(received).toEqual(Array.from({ length: 500 }, (_, index) => String(index)));
 });
 
+test.each([3, 100_000])('a message of a stream in parts of %i bytes arrives whole, and before the next', async (size) => {
+  const parts = [1, 2, 3].map((filler) => Buffer.alloc(size, filler));
+  const client = await start({
+    kind: 'server-stream',
+    handle: (_request, _context, reply) => {
+      reply.sendParts(parts[0], parts.slice(1));
+      reply.send(Buffer.from('next'));
+      reply.end();
+    },
+  });
+  const received = await serverStream(client, PATH, '').toArray();
+  expect(received.map((message) => message.toString('latin1'))).toEqual([Buffer.concat(parts).toString('latin1'), 'next']);
+});
+
 test('a server stream may end with a failure after messages', async () => {
   const client = await start({
     kind: 'server-stream',
