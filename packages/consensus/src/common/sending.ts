@@ -21,14 +21,14 @@ export function occasionOf(state: Barriers, leader: Leading, readiness: 'ready' 
 }
 
 /**
- * A follower that lacks decided entries may lack a great many, and they come from the disk. It gets few messages at a time, and few
- * entries in each, or reading them would silence the leader.
+ * A follower that lacks decided entries may lack a great many, and they come from the disk. Reading a whole window of them in one
+ * turn would silence the leader. The follower's answers cause the turns that send the rest.
  */
-const BEHIND = { inFlightMax: 4, entriesMax: 2048 } as const;
+const BEHIND = { messagesPerTurn: 4, entriesMax: 2048 } as const;
 
-export function mayCarryEntries({ commit, limits }: Pick<Core, 'commit' | 'limits'>, progress: Progress): boolean {
-  const { inFlightMax } = limits;
-  return progress.mayCarryEntries(progress.next <= commit ? Math.min(inFlightMax, BEHIND.inFlightMax) : inFlightMax);
+/** @param sent the messages with entries that the follower has got in this turn */
+export function mayCarryEntries({ commit, limits }: Pick<Core, 'commit' | 'limits'>, progress: Progress, sent: number): boolean {
+  return (sent < BEHIND.messagesPerTurn || progress.next > commit) && progress.mayCarryEntries(limits.inFlightMax);
 }
 
 /** If the next entry is damaged, this records the fact and returns nothing. The entry is never skipped or treated as missing. */

@@ -69,16 +69,16 @@ function probeAnew(state: PaxosState, leader: Leader, peer: NodeId, reach: 'reac
 /** Sends an acceptor whatever is new to it, at the end of a turn. */
 export function sendTo(state: PaxosState, leader: Leader, progress: Progress, occasion: Occasion): void {
   const { log } = state;
-  let sent = false;
+  let sent = 0;
   offerWhatIsGone(state, progress);
-  while (progress.next <= log.last && mayCarryEntries(state, progress)) {
+  while (progress.next <= log.last && mayCarryEntries(state, progress, sent)) {
     const slots = readNext(state, leader, progress, log.last);
     if (slots.length === 0) break;
     sendAccept(state, leader, progress, preceding(progress.next), slots);
     progress.sentEntries(slots.at(-1)!.index);
-    sent = true;
+    sent++;
   }
-  if (!sent && (occasion === 'heartbeat' || announces(state, progress))) sendEmpty(state, leader, progress);
+  if (sent === 0 && (occasion === 'heartbeat' || announces(state, progress))) sendEmpty(state, leader, progress);
 }
 
 /** A heartbeat, or the news that more is decided. It names the last slot sent, so that a loss comes to light. */

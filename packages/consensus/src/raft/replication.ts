@@ -51,15 +51,15 @@ function probeAnew(state: RaftState, leader: Leader, peer: NodeId, reach: 'reach
 /** Sends a follower whatever is new to it, at the end of a turn. */
 export function sendTo(state: RaftState, leader: Leader, progress: Progress, occasion: Occasion): void {
   const { log } = state;
-  let sent = false;
+  let sent = 0;
   offerWhatIsGone(state, progress);
-  while (progress.next <= log.last && mayCarryEntries(state, progress)) {
+  while (progress.next <= log.last && mayCarryEntries(state, progress, sent)) {
     const entries = readNext(state, leader, progress, log.last);
     if (entries.length === 0) break;
     sendEntries(state, progress, entries);
-    sent = true;
+    sent++;
   }
-  if (!sent && (occasion === 'heartbeat' || announces(state, progress))) sendEmpty(state, progress);
+  if (sent === 0 && (occasion === 'heartbeat' || announces(state, progress))) sendEmpty(state, progress);
 }
 
 function sendEntries(state: RaftState, progress: Progress, entries: readonly Entry[]): void {

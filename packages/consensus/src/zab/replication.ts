@@ -77,7 +77,7 @@ export function sendTo(state: ZabState, leader: Leader, progress: Progress, occa
   const sent = stream(state, leader, progress, session);
   // A follower that still receives its history learns the commit index from NEWLEADER.
   const isOwed = session.stage.kind === 'broadcast' && announces(state, progress);
-  if (sent === 'nothing' && (occasion === 'heartbeat' || isOwed)) sendCommit(state, progress, session);
+  if (sent === 0 && (occasion === 'heartbeat' || isOwed)) sendCommit(state, progress, session);
 }
 
 /** Each heartbeat repeats this until ACKEPOCH has arrived. */
@@ -93,27 +93,28 @@ function beginSession(
   outbox.send(peer, { kind: 'leader-info', round, session: id });
 }
 
-function stream(state: ZabState, leader: Leader, progress: Progress, session: Session): 'something' | 'nothing' {
-  let sent: 'something' | 'nothing' = 'nothing';
-  while (session.stage.kind === 'synchronization' && flows(state, progress)) {
+/** Returns the number of messages. */
+function stream(state: ZabState, leader: Leader, progress: Progress, session: Session): number {
+  let sent = 0;
+  while (session.stage.kind === 'synchronization' && flows(state, progress, sent)) {
     const { through } = session.stage;
     const entries = progress.next <= through ? readNext(state, leader, progress, through) : NO_ENTRIES;
     if (leader.unreadable) return sent;
     sendHistory(state, progress, session, session.stage, entries);
-    sent = 'something';
+    sent++;
   }
   if (leader.phase !== 'broadcast' || session.stage.kind !== 'broadcast') return sent;
-  while (progress.next <= state.log.last && flows(state, progress)) {
+  while (progress.next <= state.log.last && flows(state, progress, sent)) {
     const entries = readNext(state, leader, progress, state.log.last);
     if (entries.length === 0) break;
     sendProposal(state, progress, session, entries);
-    sent = 'something';
+    sent++;
   }
   return sent;
 }
 
-const flows = (state: ZabState, progress: Progress): boolean =>
-  progress.flow.kind === 'replicate' && mayCarryEntries(state, progress);
+const flows = (state: ZabState, progress: Progress, sent: number): boolean =>
+  progress.flow.kind === 'replicate' && mayCarryEntries(state, progress, sent);
 
 function sendHistory(
   state: ZabState,
