@@ -157,7 +157,7 @@ test('a batch that may take its time goes in small pieces, and hurries once it m
     }
   }
   /** The largest number of writes that were taken between two questions whether there is time. */
-  const largestPiece = (count: number, mayTakeTime: () => boolean, follower?: IterableIterator<PageWrite>): Promise<number> =>
+  const largestPiece = (count: number, mayTakeTime: () => boolean): Promise<number> =>
     new Promise((resolve, reject) => {
       let [largest, before] = [0, (taken = 0)];
       const asked = (): boolean => {
@@ -166,7 +166,6 @@ test('a batch that may take its time goes in small pieces, and hurries once it m
         return mayTakeTime();
       };
       pages.write(writes(count), (error) => (error === undefined ? resolve(largest) : reject(error)), asked);
-      if (follower !== undefined) pages.write(follower, () => {});
     });
   const small = await largestPiece(1000, () => true);
   expect(small).toBeLessThan(200);
@@ -175,8 +174,11 @@ test('a batch that may take its time goes in small pieces, and hurries once it m
   expect(await largestPiece(4000, () => true)).toBe(3 * small);
   let asked = 0;
   expect(await largestPiece(3000, () => asked++ < 4)).toBeGreaterThan(2 * small);
-  await largestPiece(1000, () => true, writes(1));
-  // Nobody asked whether there was time: another batch was waiting from the start.
-  expect(taken).toBe(1001);
+  const hurried = largestPiece(1000, () => ++asked > 0);
+  const follower = new Promise((done) => pages.write(writes(1), done));
+  // Once another batch waits, nobody asks whether there is time.
+  asked = 0;
+  await Promise.all([hurried, follower]);
+  expect([asked, taken]).toEqual([0, 1001]);
   pages.close();
 });
