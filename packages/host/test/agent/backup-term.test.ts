@@ -115,14 +115,14 @@ describe('the agent that runs the backup', () => {
     await clock.advance(MINUTE);
     expect([...host.open]).toEqual([]);
     await clock.advance(MINUTE);
-    expect(host.duty.report()?.problems).toEqual([{ kind: 'old', text: expect.stringContaining('behind the cluster') }]);
+    expect(host.duty.report()?.problems).toMatchObject([{ kind: 'old', text: expect.stringContaining('behind the cluster') }]);
   });
 
   it('reports verifications that keep being missed as old', async () => {
     const { host, clock } = await running();
     host.verifying = failure('cluster-away');
     await clock.advance(37 * MINUTE);
-    expect(host.duty.report()?.problems).toEqual([{ kind: 'old', text: expect.stringContaining('a verification is due') }]);
+    expect(host.duty.report()?.problems).toMatchObject([{ kind: 'old', text: expect.stringContaining('a verification is due') }]);
   });
 
   it.each(['crashes', 'hangs'] as const)('starts a process that %s again, with back-off', async (how) => {
@@ -176,12 +176,30 @@ describe('a second agent', () => {
     const { host, clock, world } = await running(true);
     const other = new Host(world, 'b', true);
     await clock.advance(3000);
-    expect(other.duty.report()).toMatchObject({ runner: 'a', runsHere: false, lostSeconds: 5, verified: { revision: 7 } });
+    expect(other.duty.report()).toMatchObject({ runner: 'a', runsHere: false, verified: { revision: 7 } });
+    expect(other.duty.report()?.lostSeconds).toBeLessThanOrEqual(16);
+    expect(other.duty.report()?.confirmedAt).toBeGreaterThan(clock.wall() - 12_000);
     expect(other.tasks).toEqual([]);
     world.cutOff.add('a');
     await clock.advance(15_000);
     expect([host.running, other.duty.report()?.runsHere]).toEqual([0, true]);
     expect(host.duty.report()).toMatchObject({ runner: null, lostSeconds: null });
+  });
+
+  it('shows the text of a problem before it has an incident, and stops confirming when it is cut off', async () => {
+    const { host, clock, world } = await running(true);
+    const other = new Host(world, 'b', true);
+    await clock.advance(3000);
+    world.cutOff.add('b');
+    await clock.advance(2000);
+    const confirmedAt = other.duty.report()?.confirmedAt;
+    await clock.advance(5000);
+    expect(other.duty.report()?.confirmedAt).toBe(confirmedAt);
+    world.cutOff.delete('b');
+    host.storing = failure('storage-away');
+    await clock.advance(6000);
+    const suspected = [{ kind: 'storage-away', text: 'it is storage-away', next: 'reknit backup list' }];
+    for (const { duty } of [host, other]) expect(duty.report()).toMatchObject({ problems: [], suspected });
   });
 
   it('takes over from one that cannot store, whose incident then closes', async () => {

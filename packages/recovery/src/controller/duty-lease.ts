@@ -62,6 +62,11 @@ export class DutyLease<Report> {
       : undefined;
   }
 
+  /** The longest time that may have passed since the other agent last renewed its lease, and so stood by its report. */
+  otherSilentForMsMax(): Millis {
+    return LEASE_MS + this.#options.clock.now() - (this.#other?.seenAt ?? Number.NEGATIVE_INFINITY);
+  }
+
   /** Leaves the duty to another agent. If none takes it, this one does again. */
   resign(): void {
     this.#standsBackUntil = this.#options.clock.now() + STAND_BACK_MS;

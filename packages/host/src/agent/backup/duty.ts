@@ -4,7 +4,7 @@ import type { Millis } from '@reknit/base';
 import { BACKUP_KEY, DutyLease, type Engine, type StoreClient } from '@reknit/recovery';
 import type { Clock, Logger, Timer } from '@reknit/runtime';
 import type { BackupPoint } from './messages.js';
-import type { BackupProblem, ProblemKind } from './problems.js';
+import { type BackupProblem, type ProblemKind, problemOf } from './problems.js';
 import type { BackupSettings } from './settings.js';
 import { type Launch, Term } from './term.js';
 
@@ -21,7 +21,12 @@ export interface BackupReport {
   readonly snapshot: BackupPoint | null;
   /** The newest revision that was restored into a scratch member, and when. */
   readonly verified: BackupPoint | null;
+  /** The problems that have an incident. */
   readonly problems: readonly BackupProblem[];
+  /** All current problems, also those that are too young for an incident. */
+  readonly suspected: readonly BackupProblem[];
+  /** This host's wall-clock time of the newest evidence that the place is the declared one, the key opens it and the chain is whole. */
+  readonly confirmedAt: number | null;
 }
 
 /** The runner's report to the other agents. It changes seldom, because each change is a write to `_system`. */
@@ -32,6 +37,10 @@ interface SharedReport extends Pick<BackupReport, 'to' | 'encrypted' | 'snapshot
   /** The kinds of all problems, and of those that have an incident. */
   readonly suspected: readonly ProblemKind[];
   readonly lasting: readonly ProblemKind[];
+  /** All problems with their texts. Earlier versions send neither this field nor the next. */
+  readonly details?: readonly BackupProblem[];
+  /** A wall-clock time, or `now` while the evidence is at most `CONFIRMED_MS` old. */
+  readonly confirmedAt?: number | 'now' | null;
 }
 
 export interface BackupDutyOptions {
@@ -46,6 +55,10 @@ export interface BackupDutyOptions {
 
 const STEP_EVERY_MS: Millis = 500;
 const KEEPS_UP_MS: Millis = 5000;
+/** The storage is checked more often than this. */
+const CONFIRMED_MS: Millis = 25_000;
+/** The text of a problem may change with each retry, so the other agents get a new one only this often. */
+const DETAILS_EVERY_MS: Millis = 60_000;
 /** The cause may lie in this host, such as a missing mount or key file, so another one gets its turn. */
 const HAND_OVER_AFTER_MS: Millis = 60_000;
 const NO_PROBLEMS: ReturnType<Term['step']> = { all: [], lasting: [] };
@@ -61,6 +74,7 @@ export class BackupDuty {
   #lease: DutyLease<SharedReport> | undefined;
   #term: Term | undefined;
   #problems: ReturnType<Term['step']> = NO_PROBLEMS;
+  #details: { readonly problems: readonly BackupProblem[]; readonly at: Millis } = { problems: [], at: 0 };
   #timer: Timer | undefined;
   /** The processes and the lease that are being ended. */
   #ending: Promise<unknown> = Promise.resolve();
@@ -80,21 +94,37 @@ export class BackupDuty {
     if (this.#declared === undefined) return undefined;
     const { clock, agentId } = this.#options;
     const other = this.#term === undefined ? this.#lease?.other() : undefined;
-    const { to, encrypted, snapshot, verified, storedUntil, lasting } = other?.report ?? this.#shared();
+    const shared = other?.report ?? this.#shared();
+    const { to, encrypted, snapshot, verified, storedUntil, confirmedAt = null } = shared;
     const common = { to, encrypted, snapshot, verified };
     if (this.#term !== undefined) {
-      const { lagMs, storedRevision = null } = this.#term;
-      const problems = this.#problems.lasting;
-      return { ...common, runner: agentId, runsHere: true, lostSeconds: secondsOf(lagMs), storedRevision, problems };
+      const { lagMs, confirmedAgoMs, storedRevision = null } = this.#term;
+      return {
+        ...common,
+        runner: agentId,
+        runsHere: true,
+        lostSeconds: secondsOf(lagMs),
+        storedRevision,
+        problems: this.#problems.lasting,
+        suspected: this.#problems.all,
+        confirmedAt: confirmedAgoMs === undefined ? null : Math.floor(clock.wall() - confirmedAgoMs),
+      };
     }
-    const lagMs = typeof storedUntil === 'number' ? Math.max(KEEPS_UP_MS, clock.wall() - storedUntil) : KEEPS_UP_MS;
+    // The record of a runner that has died stays until its lease expires, so `now` means the last renewal.
+    const silentMs = this.#lease?.otherSilentForMsMax() ?? 0;
+    const lagMs = typeof storedUntil === 'number' ? Math.max(KEEPS_UP_MS, clock.wall() - storedUntil) : KEEPS_UP_MS + silentMs;
+    const described = (kind: ProblemKind): BackupProblem =>
+      shared.details?.find((each) => each.kind === kind) ??
+      problemOf(kind, `the ${other?.agentId} reports it; see  reknit incidents`);
     return {
       ...common,
       runner: other?.agentId ?? null,
       runsHere: false,
       lostSeconds: storedUntil === null ? null : secondsOf(lagMs),
       storedRevision: null,
-      problems: lasting.map((kind) => ({ kind, text: `the ${other?.agentId} reports it; see  reknit incidents` })),
+      problems: shared.lasting.map(described),
+      suspected: shared.suspected.map(described),
+      confirmedAt: confirmedAt === 'now' ? Math.floor(clock.wall() - silentMs) : confirmedAt,
     };
   }
 
@@ -130,8 +160,16 @@ export class BackupDuty {
     if (isRunner) this.#term ??= new Term({ ...declared, clock, launch });
     else this.#endTerm();
     this.#problems = this.#term?.step() ?? NO_PROBLEMS;
+    this.#updateDetails();
     const { isSettled, suspected } = (isRunner ? undefined : lease.other()?.report) ?? this.#shared();
     engine.reportBackup(this.#problems.lasting, (kind) => !isSettled || suspected.some((each) => each === kind));
+  }
+
+  #updateDetails(): void {
+    const now = this.#options.clock.now();
+    const kindsOf = (problems: readonly BackupProblem[]): string => problems.map(({ kind }) => kind).join();
+    if (kindsOf(this.#problems.all) !== kindsOf(this.#details.problems) || now - this.#details.at >= DETAILS_EVERY_MS)
+      this.#details = { problems: this.#problems.all, at: now };
   }
 
   #endTerm(): void {
@@ -142,7 +180,7 @@ export class BackupDuty {
 
   #shared(): SharedReport {
     const { to = '', keyFile } = this.#declared?.settings ?? {};
-    const { lagMs, snapshot = null, verified = null, isSettled = false } = this.#term ?? {};
+    const { lagMs, confirmedAgoMs, snapshot = null, verified = null, isSettled = false } = this.#term ?? {};
     const roundedUntil = (lag: Millis): number => Math.floor((this.#options.clock.wall() - lag) / KEEPS_UP_MS) * KEEPS_UP_MS;
     return {
       to,
@@ -153,6 +191,8 @@ export class BackupDuty {
       isSettled,
       suspected: this.#problems.all.map(({ kind }) => kind),
       lasting: this.#problems.lasting.map(({ kind }) => kind),
+      details: this.#details.problems,
+      confirmedAt: confirmedAgoMs === undefined ? null : confirmedAgoMs <= CONFIRMED_MS ? 'now' : roundedUntil(confirmedAgoMs),
     };
   }
 }

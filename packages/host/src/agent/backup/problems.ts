@@ -21,6 +21,8 @@ export type ProblemKind = (typeof PROBLEM_KINDS)[number];
 export interface BackupProblem {
   readonly kind: ProblemKind;
   readonly text: string;
+  /** The command to type next. */
+  readonly next?: string;
 }
 
 /** The log is stored every second, so a minute is far beyond any load. */
@@ -49,6 +51,20 @@ const KINDS: Readonly<Record<string, ProblemKind>> = {
   'bad-setting': 'bad-setting',
 };
 
+const NEXT: Partial<Record<ProblemKind, string>> = {
+  foreign: 'reknit backup list',
+  undecryptable: 'reknit backup list',
+  'storage-away': 'reknit backup list',
+  'storage-refused': 'reknit backup list',
+  'storage-full': 'reknit backup prune --dry-run',
+};
+
+export const problemOf = (kind: ProblemKind, text: string): BackupProblem => ({
+  kind,
+  text,
+  next: NEXT[kind] ?? 'reknit backup verify',
+});
+
 export const kindOf = ({ fault }: Failure): ProblemKind => KINDS[fault] ?? 'failed';
 
 /** Each age is undefined while it is not known. */
@@ -65,12 +81,12 @@ export interface BackupFacts {
 export function problemsOf(facts: BackupFacts, settings: BackupSettings): readonly BackupProblem[] {
   const found = facts.failures
     .filter(({ fault }) => fault !== 'cluster-away')
-    .map((failure) => ({ kind: kindOf(failure), text: failure.message }))
+    .map((failure) => problemOf(kindOf(failure), failure.message))
     .filter(({ kind }, at, all) => all.findIndex((each) => each.kind === kind) === at);
   const old = found.length === 0 ? whyOld(facts, settings) : undefined;
   if (old === undefined) return found;
   const cause = facts.failures[0]?.message ?? `check that ${settings.to} and this host are fast enough`;
-  return [{ kind: 'old', text: `${old}; ${cause}` }];
+  return [problemOf('old', `${old}; ${cause}`)];
 }
 
 function whyOld(facts: BackupFacts, { everyMs, verifyEveryMs }: BackupSettings): string | undefined {

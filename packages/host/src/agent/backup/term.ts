@@ -75,6 +75,11 @@ export class Term {
     return this.#storedUntil === undefined ? undefined : this.#options.clock.now() - this.#storedUntil;
   }
 
+  /** The age of the newest evidence that the place is the declared one, that the key opens it and that the chain is whole. */
+  get confirmedAgoMs(): Millis | undefined {
+    return this.lagMs;
+  }
+
   /** Whether this term has both stored and verified, so that the absence of a problem means something. */
   get isSettled(): boolean {
     return this.#storedUntil !== undefined && this.#hasVerdict;
