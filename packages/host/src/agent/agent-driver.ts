@@ -8,11 +8,13 @@ import {
   createInstruments,
   createNodeDriver,
   createNodePlatform,
+  type NodePlatform,
   ownerMark,
   ProcessDriver,
+  type ProcessPlatform,
   provingPlatform,
 } from '@reknit/drivers';
-import { Detectors, type Driver, type FencingWatchdog } from '@reknit/recovery';
+import { Detectors, type Driver, type FencingWatchdog, type Instruments } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
@@ -42,18 +44,20 @@ export interface AgentDriverContext {
   readonly tls: AgentTls | undefined;
   /** Tells whether a subject that can move runs on this host. If it does not, another agent speaks for it. */
   readonly runsHere: (subject: string) => boolean;
+  /** What the drivers need of the machine beyond `Runtime`. The default is the real machine. */
+  readonly machine?: { readonly instruments: Instruments; readonly nodes: NodePlatform; readonly processes: ProcessPlatform };
 }
 
 /** @throws AgentError if the gossip address cannot be bound */
 export async function createAgentDriver(
   config: AgentConfig,
-  { runtime, secret, tls, runsHere }: AgentDriverContext,
+  { runtime, secret, tls, runsHere, machine }: AgentDriverContext,
 ): Promise<AgentDriver> {
   const { nodes, components = [], dataDir } = config;
-  const instruments = createInstruments();
+  const instruments = machine?.instruments ?? createInstruments();
   const otherClocks = (): Gossip['clocks'] => gossip?.clocks ?? [];
   const lastResort = lastResortOf(secret);
-  const platform = provingPlatform(createNodePlatform(tls), secret);
+  const platform = machine?.nodes ?? provingPlatform(createNodePlatform(tls), secret);
   const nodeDrivers =
     nodes.length === 0
       ? []
@@ -65,7 +69,8 @@ export async function createAgentDriver(
   const processDriver = (): ProcessDriver => {
     if (programs === undefined) {
       const detectors = new Detectors({ runtime, instruments });
-      programs = { detectors, driver: new ProcessDriver({ runtime, components, surplus, directory, instruments, detectors }) };
+      const options = { runtime, components, surplus, directory, instruments, detectors };
+      programs = { detectors, driver: new ProcessDriver({ ...options, ...(machine && { platform: machine.processes }) }) };
       drivers.push(programs.driver);
     }
     return programs.driver;
