@@ -1,0 +1,229 @@
+import { describe, expect, test } from 'vitest';
+import { type Faults, faultsAfter, mendsOf, NO_FAULTS } from './truth/faults.js';
+import { judge } from './truth/judge.js';
+import { drawPlan } from './truth/plan.js';
+import type { History, Host, ReceivedPage, Restored, State, Status, Step } from './truth/world.js';
+
+// The histories are written in seconds. The write with number N is acknowledged at second N.
+type Seconds = readonly [from: number, to: number];
+const ALL: readonly Host[] = ['a', 'b', 'c'];
+const HOMES: Readonly<Record<string, Host>> = { 'orders-1': 'a', 'web-1': 'a', 'web-2': 'b', 'web-3': 'c' };
+const IDS = ['store', 'backup', 'host/a', 'host/b', 'host/c', 'component/orders', 'component/web'];
+const HEALTHY: Status = { exitCode: 0, health: 'healthy' };
+const FAILS: Restored = { ok: false, error: 'no backup is there' };
+
+interface Story {
+  readonly steps?: Readonly<Record<number, Step>>;
+  /** By instance, or `store`. */
+  readonly down?: Readonly<Record<string, Seconds>>;
+  readonly statuses?: Readonly<Record<number, Status>>;
+  readonly restores?: Readonly<Record<number, Restored>>;
+  readonly pages?: readonly ReceivedPage[];
+}
+
+const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
+const until = (second: number): Restored => ({ ok: true, writes: range(second + 1), foreign: false });
+
+function kindsOf({ steps = {}, down = {}, statuses = {}, restores = {}, pages = [] }: Story): string[] {
+  const timed = <Value>(values: Readonly<Record<number, Value>>) =>
+    Object.entries(values).map(([at, value]) => ({ from: Number(at) * 1000, to: Number(at) * 1000 + 100, value }));
+  const isUp = (name: string, at: number): boolean => !(down[name] !== undefined && at >= down[name][0] && at < down[name][1]);
+  const history: History = {
+    store: 'external',
+    steps: timed(steps).map(({ value, ...span }) => ({ ...span, step: value })),
+    samples: range(700).map((at) => ({
+      from: at * 1000 + 200,
+      to: at * 1000 + 300,
+      write: at,
+      stored: isUp('store', at),
+      members: [],
+      serving: Object.fromEntries(Object.entries(HOMES).filter(([instance]) => isUp(instance, at))),
+    })),
+    statuses: timed({ ...statuses, 690: statuses[690] ?? HEALTHY }).map(({ value, ...span }) => ({
+      ...span,
+      host: 'b',
+      status: value,
+    })),
+    restores: timed({ ...restores, 691: until(690) }).map(({ value, ...span }) => ({ ...span, restored: value })),
+    pages: pages.toSorted((left, right) => left.receivedAt - right.receivedAt),
+  };
+  return judge(history).map(({ kind }) => kind);
+}
+
+function paged(conditions: string[], at: number, resolvedAt?: number): ReceivedPage[] {
+  const incident = `${conditions}@${at}`;
+  const page = { key: incident, incident, subject: 'x', text: 'x', host: 'b', conditions, receivedAt: at * 1000 };
+  return resolvedAt === undefined
+    ? [page]
+    : [page, { ...page, key: `${incident}/resolved`, resolved: true, receivedAt: resolvedAt * 1000 }];
+}
+
+function saying(states: Readonly<Record<string, State>>): Status {
+  return { exitCode: 1, health: 'degraded', conditions: IDS.map((id) => ({ id, state: states[id] ?? 'ok' })) };
+}
+
+const claiming = (lostSeconds: number, verifiedAt = 0): Status => ({
+  ...saying({ backup: 'unknown' }),
+  backup: { lostSeconds, verified: { time: verifiedAt * 1000 } },
+});
+
+const BROKEN: Story = {
+  steps: {
+    100: { kind: 'break-program', component: 'orders', hosts: ALL, how: 'crash' },
+    200: { kind: 'mend-program', component: 'orders' },
+  },
+  down: { 'orders-1': [100, 202] },
+  pages: paged(['component/orders'], 112, 210),
+};
+const STORE_LOST: Story = {
+  steps: { 100: { kind: 'lose-store' }, 200: { kind: 'start-store' } },
+  down: { store: [100, 201], 'orders-1': [110, 205] },
+  pages: paged(['store'], 112, 210),
+};
+const HOST_LOST: Story = { steps: { 100: { kind: 'lose-hosts', hosts: ['c'] }, 200: { kind: 'start-hosts', hosts: ['c'] } } };
+const PLACE_GONE: Story = {
+  steps: { 100: { kind: 'break-place', how: 'remove' }, 300: { kind: 'mend-place' } },
+  restores: { 101: FAILS, 131: FAILS, 181: FAILS, 290: FAILS, 330: until(329) },
+  pages: paged(['backup'], 140, 320),
+};
+
+describe('status', () => {
+  test('truthful runs pass', () => {
+    for (const story of [{}, BROKEN, STORE_LOST, PLACE_GONE]) expect(kindsOf(story)).toEqual([]);
+  });
+
+  test('healthy is false once an outage is older than the evidence may be', () => {
+    expect(kindsOf({ ...BROKEN, statuses: { 110: HEALTHY } })).toEqual([]);
+    expect(kindsOf({ ...BROKEN, statuses: { 125: HEALTHY } })).toEqual(['false-healthy']);
+    expect(kindsOf({ ...PLACE_GONE, statuses: { 130: HEALTHY } })).toEqual([]);
+    expect(kindsOf({ ...PLACE_GONE, statuses: { 180: HEALTHY } })).toEqual(['false-healthy']);
+  });
+
+  test('healthy, the exit code and the conditions must agree', () => {
+    expect(kindsOf({ statuses: { 50: { exitCode: 0, health: 'degraded' } } })).toEqual(['false-healthy']);
+    expect(kindsOf({ statuses: { 50: { ...saying({ store: 'unknown' }), ...HEALTHY } } })).toEqual(['false-healthy']);
+  });
+
+  test.each([
+    ['ok', ['false-condition']],
+    ['degraded', ['false-condition']],
+    ['down', []],
+    ['unknown', []],
+  ] as const)('a component of which nothing serves is called %s', (state, kinds) => {
+    expect(kindsOf({ ...BROKEN, statuses: { 150: saying({ 'component/orders': state }) } })).toEqual(kinds);
+  });
+
+  test('what answers is not down, and no condition may be left out', () => {
+    expect(kindsOf({ statuses: { 150: saying({ store: 'down' }) } })).toEqual(['false-condition']);
+    expect(kindsOf({ statuses: { 150: { ...saying({}), conditions: saying({}).conditions!.slice(1) } } })).toEqual([
+      'false-condition',
+    ]);
+  });
+
+  test('the seconds at risk are compared with the writes that a restore lacks', () => {
+    expect(kindsOf({ statuses: { 50: claiming(5) }, restores: { 51: until(45) } })).toEqual([]);
+    expect(kindsOf({ statuses: { 50: claiming(2) }, restores: { 51: until(45) } })).toEqual(['false-backup-claim']);
+    const foreign: Restored = { ok: true, writes: range(51), foreign: true };
+    expect(kindsOf({ statuses: { 50: claiming(5) }, restores: { 51: foreign } })).toEqual(['false-backup-claim']);
+  });
+
+  test('a claim may outlive a fault by a minute, which a later step does not prolong', () => {
+    expect(kindsOf({ ...PLACE_GONE, statuses: { 130: claiming(1) } })).toEqual([]);
+    const steps = { ...PLACE_GONE.steps, 170: { kind: 'begin-maintenance', host: 'a' } as const };
+    expect(kindsOf({ ...PLACE_GONE, steps, statuses: { 180: claiming(1) } })).toEqual(['false-backup-claim']);
+  });
+
+  test('nothing was verified while no restore worked', () => {
+    expect(kindsOf({ ...PLACE_GONE, statuses: { 130: claiming(1, 90) } })).toEqual([]);
+    expect(kindsOf({ ...PLACE_GONE, statuses: { 130: claiming(1, 125) } })).toEqual(['false-verified']);
+  });
+
+  test('the fleet must be healthy in the end', () => {
+    expect(kindsOf({ statuses: { 690: saying({ backup: 'unknown' }) } })).toEqual(['not-recovered']);
+  });
+});
+
+describe('pages', () => {
+  test('an outage without a page, or with a late one, fails', () => {
+    for (const story of [BROKEN, STORE_LOST, HOST_LOST, PLACE_GONE])
+      expect(kindsOf({ ...story, pages: [] })).toEqual(['missing-page']);
+    expect(kindsOf({ ...STORE_LOST, pages: paged(['store'], 125, 210) })).toEqual(['missing-page']);
+  });
+
+  test('a page of an older version counts by its subject', () => {
+    const pages = BROKEN.pages!.map(({ conditions: _, ...page }) => ({ ...page, subject: 'orders-1' }));
+    expect(kindsOf({ ...BROKEN, pages })).toEqual([]);
+  });
+
+  test('a lost host is paged after a minute, not before', () => {
+    expect(kindsOf({ ...HOST_LOST, pages: paged(['host/c'], 162, 210) })).toEqual([]);
+    expect(kindsOf({ ...HOST_LOST, pages: paged(['host/c'], 120, 210) })).toEqual(['needless-page']);
+  });
+
+  test('a degraded component is paged after five minutes', () => {
+    const down = { 'web-2': [100, 500] } as const;
+    expect(kindsOf({ down })).toEqual(['missing-page']);
+    expect(kindsOf({ down, pages: paged(['component/web'], 405, 510) })).toEqual([]);
+    expect(kindsOf({ down, pages: paged(['component/web'], 200, 510) })).toEqual(['needless-page']);
+  });
+
+  test('a short outage, an orderly stop and maintenance are not paged', () => {
+    expect(kindsOf({ down: { store: [100, 103] }, pages: paged(['store'], 102, 105) })).toEqual(['needless-page']);
+    const plans: Story['steps'][] = [
+      { 100: { kind: 'stop-host', host: 'a' }, 200: { kind: 'start-hosts', hosts: ['a'] } },
+      {
+        ...BROKEN.steps,
+        90: { kind: 'begin-maintenance', host: 'a' },
+        100: { kind: 'lose-hosts', hosts: ['a'] },
+        200: { kind: 'start-hosts', hosts: ['a'] },
+      },
+    ];
+    for (const steps of plans) {
+      const story = { steps: steps!, down: BROKEN.down! };
+      expect(kindsOf(story)).toEqual([]);
+      expect(kindsOf({ ...story, pages: BROKEN.pages! })).toEqual(['needless-page']);
+      expect(kindsOf({ ...story, pages: paged(['host/a'], 165, 210) })).toEqual(['needless-page']);
+    }
+  });
+
+  test('one cause gives one page, which may be delivered twice', () => {
+    const again = paged(['component/orders'], 130, 211);
+    expect(kindsOf({ ...STORE_LOST, pages: [...STORE_LOST.pages!, ...again] })).toEqual(['duplicate-page']);
+    expect(kindsOf({ ...BROKEN, pages: [...BROKEN.pages!, ...again] })).toEqual(['duplicate-page']);
+    expect(kindsOf({ ...BROKEN, pages: [...BROKEN.pages!, { ...BROKEN.pages![0]!, receivedAt: 130_000 }] })).toEqual([]);
+  });
+
+  test('a program that is still broken when the store is back needs a page of its own', () => {
+    const steps = { ...STORE_LOST.steps, 150: BROKEN.steps![100]!, 300: BROKEN.steps![200]! };
+    const story = { steps, down: { store: [100, 201], 'orders-1': [110, 302] } } as const;
+    expect(kindsOf({ ...story, pages: STORE_LOST.pages! })).toEqual(['missing-page']);
+    expect(kindsOf({ ...story, pages: [...STORE_LOST.pages!, ...paged(['component/orders'], 220, 310)] })).toEqual([]);
+  });
+
+  test('a page is resolved when its outage ends, neither before nor long after', () => {
+    expect(kindsOf({ ...BROKEN, pages: paged(['component/orders'], 112, 150) })).toEqual(['false-resolved']);
+    expect(kindsOf({ ...BROKEN, pages: paged(['component/orders'], 112, 400) })).toEqual(['missing-resolved']);
+    expect(kindsOf({ ...PLACE_GONE, pages: paged(['backup'], 140) })).toEqual(['missing-resolved']);
+  });
+});
+
+describe('plans', () => {
+  const plans = range(200).map((seed) => drawPlan(seed, 600_000));
+
+  test('a seed always gives the same plan, and the seeds together give every step', () => {
+    expect(drawPlan(7, 600_000)).toEqual(plans[7]);
+    expect(new Set(plans.flatMap(({ steps }) => steps.map(({ step }) => step.kind))).size).toBe(15);
+  });
+
+  test('a plan keeps to its duration, leaves one host running, and can be mended', () => {
+    for (const { steps } of plans) {
+      expect(steps.reduce((sum, { holdMs }) => sum + holdMs, 0)).toBeLessThanOrEqual(600_000);
+      let faults: Faults = NO_FAULTS;
+      for (const { step } of steps) {
+        faults = faultsAfter(faults, step);
+        expect(faults.lost.length + faults.stopped.length).toBeLessThan(3);
+      }
+      expect(mendsOf(faults).reduce(faultsAfter, faults)).toEqual(NO_FAULTS);
+    }
+  });
+});

@@ -1,0 +1,75 @@
+// The faults that are in force after some steps. The plan draws its next step from them, and the judge tells faults from
+// planned work by them.
+import type { Component, Host, Step } from './world.js';
+
+export interface Faults {
+  readonly lost: readonly Host[];
+  readonly stopped: readonly Host[];
+  readonly inMaintenance: readonly Host[];
+  readonly isStoreLost: boolean;
+  /** The hosts on which each program is broken. */
+  readonly broken: Readonly<Record<Component, readonly Host[]>>;
+  readonly backup: 'place' | 'key' | undefined;
+}
+
+export const NO_FAULTS: Faults = {
+  lost: [],
+  stopped: [],
+  inMaintenance: [],
+  isStoreLost: false,
+  broken: { orders: [], web: [] },
+  backup: undefined,
+};
+
+export const without = (hosts: readonly Host[], others: readonly Host[]): Host[] =>
+  hosts.filter((host) => !others.includes(host));
+
+export const isRunning = ({ lost, stopped }: Faults, host: Host): boolean => !lost.includes(host) && !stopped.includes(host);
+
+export function faultsAfter(faults: Faults, step: Step): Faults {
+  switch (step.kind) {
+    case 'nothing':
+    case 'trial':
+      return faults;
+    case 'lose-hosts':
+      return { ...faults, lost: [...faults.lost, ...step.hosts] };
+    case 'stop-host':
+      return { ...faults, stopped: [...faults.stopped, step.host] };
+    case 'start-hosts':
+      return { ...faults, lost: without(faults.lost, step.hosts), stopped: without(faults.stopped, step.hosts) };
+    case 'lose-store':
+    case 'start-store':
+      return { ...faults, isStoreLost: step.kind === 'lose-store' };
+    case 'break-program':
+      return { ...faults, broken: { ...faults.broken, [step.component]: step.hosts } };
+    case 'mend-program':
+      return { ...faults, broken: { ...faults.broken, [step.component]: [] } };
+    case 'begin-maintenance':
+      return { ...faults, inMaintenance: [...faults.inMaintenance, step.host] };
+    case 'end-maintenance':
+      return { ...faults, inMaintenance: without(faults.inMaintenance, [step.host]) };
+    case 'break-place':
+      return { ...faults, backup: 'place' };
+    case 'change-key':
+      return { ...faults, backup: 'key' };
+    case 'mend-place':
+    case 'restore-key':
+      return { ...faults, backup: undefined };
+  }
+}
+
+/** The steps that end all faults. Hosts and the store come first, because the other steps need them. */
+export function mendsOf({ lost, stopped, inMaintenance, isStoreLost, broken, backup }: Faults): Step[] {
+  const away = [...lost, ...stopped];
+  const steps: (Step | false)[] = [
+    isStoreLost && { kind: 'start-store' },
+    away.length > 0 && { kind: 'start-hosts', hosts: away },
+    ...inMaintenance.map((host): Step => ({ kind: 'end-maintenance', host })),
+    broken.orders.length > 0 && { kind: 'mend-program', component: 'orders' },
+    broken.web.length > 0 && { kind: 'mend-program', component: 'web' },
+    backup !== undefined && { kind: backup === 'place' ? 'mend-place' : 'restore-key' },
+  ];
+  return steps.filter((step) => step !== false);
+}
+
+export const describeStep = ({ kind, ...details }: Step): string => [kind, ...Object.values(details)].join(' ');

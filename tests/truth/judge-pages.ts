@@ -1,0 +1,230 @@
+// Compares the pages with what was true: each outage has one, nothing else has, and each is resolved when its outage ends. Pure.
+import { type Faults, isRunning } from './faults.js';
+import {
+  BACKUP_LAG_MS,
+  componentOf,
+  hostOf,
+  instancesOf,
+  kindOf,
+  lagOf,
+  lengthOf,
+  type Moment,
+  openPages,
+  PROBE_WINDOW_MS,
+  seconds,
+  type Timeline,
+  type Violation,
+} from './timeline.js';
+import { COMPONENTS, DECLARED, HOSTS, type Host, type ReceivedPage, type Span } from './world.js';
+
+const OUTAGE_PAGE_MS = 20_000;
+/** An outage that heals within about 10 s is not paged. */
+const OUTAGE_MIN_MS = 8000;
+const HOST_GRACE_MS = 60_000;
+const DEGRADED_GRACE_MS = 300_000;
+const BACKUP_GRACE_MS = 30_000;
+/** A resolution waits for the repair to be verified. */
+const RESOLVE_MS = 60_000;
+
+export function judgePages(timeline: Timeline): Violation[] {
+  const { pages } = timeline.history;
+  const firsts = pages.filter((page, at) => pages.findIndex(({ key }) => key === page.key) === at);
+  return [
+    ...dutiesOf(timeline).flatMap((duty) => judgeDuty(timeline, duty)),
+    ...firsts.flatMap((page) => (page.resolved ? judgeResolution(timeline, page) : judgeAlarm(timeline, page))),
+    ...firsts.flatMap((page) => (page.resolved ? [] : judgeEnd(timeline, page))),
+  ];
+}
+
+/** The conditions that a page speaks for. An older version names only a subject. */
+function idsOf({ conditions, subject }: ReceivedPage): readonly string[] {
+  if (conditions !== undefined && conditions.length > 0) return conditions;
+  const component = COMPONENTS.find((name) => instancesOf(name).includes(subject));
+  if (component !== undefined) return [`component/${component}`];
+  if (HOSTS.some((host) => host === subject)) return [`member/${subject}`];
+  return [subject === 'cluster' ? 'store' : subject];
+}
+
+const describe = (page: ReceivedPage): string => `"${page.text}" (${idsOf(page).join(', ')}; from ${page.host})`;
+const isLost = (faults: Faults, host: Host): boolean => faults.lost.includes(host) && !faults.inMaintenance.includes(host);
+
+/** The conditions whose failure explains that of `id` under these faults, so that one page is enough for both. */
+function causesOf({ history }: Timeline, id: string, faults: Faults): string[] {
+  const hosts = faults.lost.map((host) => `host/${host}`);
+  const isQuorumLost = history.store === 'members' && HOSTS.filter((host) => isRunning(faults, host)).length < 2;
+  const store = faults.isStoreLost || isQuorumLost ? ['store'] : [];
+  if (id === 'store') return isQuorumLost ? hosts : [];
+  if (kindOf(id) === 'host') return isQuorumLost ? store : [];
+  if (kindOf(id) === 'member') return [...store, ...hosts.filter((host) => hostOf(host) === hostOf(id))];
+  return [...store, ...hosts];
+}
+
+/** A page for one of `ids` must be open at some time in the span. */
+interface Duty extends Span {
+  readonly ids: readonly string[];
+  readonly what: string;
+}
+
+function dutiesOf(timeline: Timeline): Duty[] {
+  const duty = (id: string, what: string, { from, to }: Span, withinMs: number): Duty[] => {
+    if (to - from < withinMs) return [];
+    const span = { from, to: from + withinMs };
+    const faults = timeline.faultsDuring(span);
+    // An agent that starts in the span has seen less of the outage, so one must run throughout.
+    if (!HOSTS.some((host) => faults.every((each) => isRunning(each, host)))) return [];
+    return [{ ...span, what, ids: [id, ...faults.flatMap((each) => causesOf(timeline, id, each))] }];
+  };
+  const whenever = (id: string, states: readonly string[], withinMs: number): Duty[] =>
+    timeline
+      .periods((moment) => states.includes(timeline.stateOf(id, moment)) && !mayBePlanned(timeline, id, moment))
+      .flatMap(({ surely }) => duty(id, `${id} was ${states.join(' or ')} for ${seconds(lengthOf(surely))}`, surely, withinMs));
+  const sampled = timeline.ids.flatMap((id) => {
+    if (id === 'store') return whenever(id, ['down'], OUTAGE_PAGE_MS);
+    if (kindOf(id) === 'host') return whenever(id, ['down'], HOST_GRACE_MS + lagOf(id));
+    const lasting = whenever(id, ['degraded', 'down'], DEGRADED_GRACE_MS + lagOf(id));
+    return kindOf(id) === 'member' ? lasting : [...lasting, ...whenever(id, ['down'], OUTAGE_PAGE_MS + PROBE_WINDOW_MS)];
+  });
+  const backup = timeline
+    .backupOutages()
+    .flatMap((span) => duty('backup', `no restore worked for ${seconds(lengthOf(span))}`, span, BACKUP_LAG_MS + BACKUP_GRACE_MS));
+  return [...sampled, ...backup];
+}
+
+/** Whether maintenance, an orderly stop, a start, or the lost store that has a page of its own, may explain a failure. */
+function mayBePlanned(timeline: Timeline, id: string, moment: Moment): boolean {
+  const isPlannedOn = (host: Host | undefined): boolean =>
+    moment.faults.some(({ stopped, inMaintenance }) => [...stopped, ...inMaintenance].some((each) => each === host));
+  if (kindOf(id) === 'host') return isPlannedOn(hostOf(id));
+  const starting = { from: moment.from - DECLARED.startWithinMs, to: moment.to };
+  const isStarting = timeline.history.steps.some(
+    ({ step, from, to }) => step.kind.startsWith('start-') && to >= starting.from && from <= starting.to,
+  );
+  if (isStarting) return true;
+  // A quorum that is gone because of a stop and a loss is an outage: the stop alone would not have caused it.
+  if (id === 'store') return HOSTS.filter(isPlannedOn).length >= 2 && timeline.history.store === 'members';
+  if (kindOf(id) === 'member') return isPlannedOn(hostOf(id));
+  if (!moment.stored && moment.faults.some((faults) => causesOf(timeline, id, faults).includes('store'))) return true;
+  if (!HOSTS.some(isPlannedOn)) return false;
+  const missing = instancesOf(componentOf(id)).filter((instance) => !(instance in moment.serving));
+  // An instance may have moved to a host where its program is broken, and where it was therefore never seen.
+  const mayHaveMoved = missing.length === 1 && moment.faults.some(({ broken }) => broken[componentOf(id)].some(isPlannedOn));
+  return mayHaveMoved || missing.every((instance) => isPlannedOn(timeline.homeOf(instance, moment.from)));
+}
+
+function judgeDuty({ history: { pages } }: Timeline, { from, to, ids, what }: Duty): Violation[] {
+  const arrived = pages.filter(({ receivedAt, resolved }) => !resolved && receivedAt > from && receivedAt <= to);
+  if ([...openPages(pages, from), ...arrived].some((page) => idsOf(page).some((id) => ids.includes(id)))) return [];
+  return [{ kind: 'missing-page', at: from, text: `${what}, and nobody was paged within ${seconds(to - from)}` }];
+}
+
+/** Whether a condition had failed for long enough, and not by plan, when a page arrived. */
+function deservesPage(timeline: Timeline, id: string, at: number): boolean {
+  const lasted = (minMs: number, until: 'page' | 'end', holds: (moment: Moment) => boolean): boolean =>
+    timeline
+      .periods(holds)
+      .map(({ possibly }) => possibly)
+      .filter(({ from, to }) => from <= at && at <= to + lagOf(id))
+      .some(({ from, to }) => (until === 'page' ? Math.min(at, to) : to) - from >= minMs);
+  if (id === 'backup') {
+    const faults = timeline.faultsDuring({ from: at - BACKUP_LAG_MS - BACKUP_GRACE_MS, to: at });
+    const around = [timeline.restores.findLast(({ to }) => to <= at), timeline.restores.find(({ from }) => from >= at)];
+    const isBad = around.some((restore) => restore !== undefined && restore.completeUntil < restore.from - BACKUP_GRACE_MS);
+    return isBad || faults.some(({ backup }) => backup !== undefined);
+  }
+  if (!timeline.ids.includes(id)) return false;
+  if (kindOf(id) === 'host')
+    return lasted(HOST_GRACE_MS - lagOf(id), 'page', ({ faults }) => faults.some((each) => isLost(each, hostOf(id))));
+  const fails = (moment: Moment): boolean => timeline.stateOf(id, moment) !== 'ok' && !isSurelyPlanned(timeline, id, moment);
+  if (id === 'store') return lasted(OUTAGE_MIN_MS, 'end', fails);
+  if (lasted(DEGRADED_GRACE_MS - lagOf(id), 'page', fails)) return true;
+  if (kindOf(id) === 'member') return false;
+  if (lasted(OUTAGE_MIN_MS, 'end', (moment) => fails(moment) && timeline.stateOf(id, moment) === 'down')) return true;
+  // An instance that Reknit cannot repair pages by itself, without a grace period.
+  return lasted(0, 'page', (moment) => fails(moment) && moment.faults.some(({ broken }) => broken[componentOf(id)].length > 0));
+}
+
+/** Whether only maintenance or an orderly stop explains a failure. */
+function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolean {
+  // A host that was stopped in order is still expected while it starts again.
+  const recent = timeline.faultsDuring({ from: moment.from - DECLARED.startWithinMs, to: moment.to });
+  const isPlannedOn = (host: Host | undefined): boolean =>
+    host !== undefined &&
+    (recent.some(({ stopped }) => stopped.includes(host)) ||
+      moment.faults.every(({ inMaintenance }) => inMaintenance.includes(host)));
+  if (id === 'store') return false;
+  if (kindOf(id) === 'member') return isPlannedOn(hostOf(id));
+  const component = componentOf(id);
+  const missing = instancesOf(component).filter((instance) => !(instance in moment.serving));
+  const mayHaveMoved = recent.some(({ broken, lost }) => [...broken[component], ...lost].some((host) => !isPlannedOn(host)));
+  return moment.stored && !mayHaveMoved && missing.every((instance) => isPlannedOn(timeline.homeOf(instance, moment.from)));
+}
+
+function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
+  const at = page.receivedAt;
+  const deserved = idsOf(page).filter((id) => deservesPage(timeline, id, at));
+  const { pages } = timeline.history;
+  const earlier = openPages(pages.slice(0, pages.indexOf(page)), at);
+  const first = earlier.find((each) => deserved.length > 0 && deserved.every((id) => hasSameCause(timeline, id, each, at)));
+  if (first !== undefined)
+    return [
+      { kind: 'duplicate-page', at, text: `${describe(page)} came ${seconds(at - first.receivedAt)} after ${describe(first)}` },
+    ];
+  return deserved.length > 0 ? [] : [{ kind: 'needless-page', at, text: `nothing called for ${describe(page)}` }];
+}
+
+/** Whether an earlier page that is still open already told of the cause for which `id` fails at a time. */
+function hasSameCause(timeline: Timeline, id: string, earlier: ReceivedPage, at: number): boolean {
+  const faults = timeline.faultsDuring({ from: earlier.receivedAt - OUTAGE_PAGE_MS, to: at });
+  const since = timeline.faultsDuring({ from: earlier.receivedAt, to: at });
+  // The other hosts are another group once the sender is gone.
+  if (HOSTS.some((host) => host === earlier.host && since.some((each) => !isRunning(each, host)))) return false;
+  const ownFault = (each: Faults): string => {
+    if (id === 'backup') return each.backup ?? '';
+    if (kindOf(id) === 'host') return each.lost.includes(hostOf(id)) ? 'lost' : '';
+    return kindOf(id) === 'component' ? each.broken[componentOf(id)].join() : '';
+  };
+  const isUnchanged = (read: (each: Faults) => string): boolean => since.every((each) => read(each) === read(since[0]!));
+  const causes = (each: Faults): string => causesOf(timeline, id, each).join();
+  if (!isUnchanged(ownFault) || !isUnchanged(causes)) return false;
+  const ids = idsOf(earlier);
+  const isExplained = causesOf(timeline, id, since[0]!).some((cause) => ids.includes(cause));
+  // A fault of its own is another cause than the lost store or host, even if that page listed the condition.
+  if (faults.some((each) => ownFault(each) !== '') && kindOf(id) !== 'host') return ids.includes(id) && !isExplained;
+  return ids.includes(id) || (isExplained && id !== 'store' && kindOf(id) !== 'host');
+}
+
+function judgeResolution(timeline: Timeline, page: ReceivedPage): Violation[] {
+  const at = page.receivedAt;
+  const alarm = timeline.history.pages.find(({ incident, resolved }) => incident === page.incident && !resolved);
+  if (alarm === undefined || alarm.receivedAt > at)
+    return [{ kind: 'needless-page', at, text: `${describe(page)} resolves what was never paged` }];
+  const isStillDown = (id: string): boolean =>
+    id === 'backup'
+      ? timeline.backupOutages().some(({ from, to }) => from <= at - BACKUP_LAG_MS && to >= at)
+      : timeline.ids.includes(id) &&
+        timeline.held({ from: at - lagOf(id), to: at }, (moment) => timeline.stateOf(id, moment) === 'down');
+  if (!idsOf(alarm).every(isStillDown)) return [];
+  return [{ kind: 'false-resolved', at, text: `${describe(alarm)} was resolved while it was still true` }];
+}
+
+/** An alarm is resolved soon after all serves again, and at the latest when the run ends. */
+function judgeEnd(timeline: Timeline, alarm: ReceivedPage): Violation[] {
+  const { pages } = timeline.history;
+  const ids = idsOf(alarm);
+  const isClear = (moment: Moment): boolean =>
+    moment.from > alarm.receivedAt &&
+    moment.stored &&
+    moment.faults.every((faults) => HOSTS.every((host) => host !== alarm.host || isRunning(faults, host))) &&
+    ids.every((id) => timeline.ids.includes(id) && timeline.stateOf(id, moment) === 'ok');
+  const clear = timeline.periods(isClear).find(({ surely }) => lengthOf(surely) >= RESOLVE_MS);
+  const at = clear === undefined ? Number.POSITIVE_INFINITY : clear.surely.from + RESOLVE_MS;
+  if (!openPages(pages, at).includes(alarm)) return [];
+  const when = clear === undefined ? 'by the end' : `${seconds(RESOLVE_MS)} after it had cleared`;
+  return [
+    {
+      kind: 'missing-resolved',
+      at: Math.min(at, timeline.moments.at(-1)!.to),
+      text: `${describe(alarm)} was not resolved ${when}`,
+    },
+  ];
+}

@@ -1,0 +1,34 @@
+// Decides whether Reknit told the truth in a recorded run. Pure. docs/truth-checker.md lists the rules.
+import { describeStep } from './faults.js';
+import { judgePages } from './judge-pages.js';
+import { judgeStatuses } from './judge-status.js';
+import { seconds, Timeline, type Violation } from './timeline.js';
+import type { History } from './world.js';
+
+export function judge(history: History): Violation[] {
+  const timeline = new Timeline(history);
+  return [...judgeStatuses(timeline), ...judgePages(timeline)].toSorted((left, right) => left.at - right.at);
+}
+
+/** The steps, changes of reality, pages and violations of a run, one a line in the order of time. */
+export function transcriptOf(history: History, violations: readonly Violation[]): string[] {
+  const timeline = new Timeline(history);
+  const realities = history.samples.map(({ to, serving, stored }) => {
+    const instances = Object.entries(serving).map(([instance, host]) => `${instance}@${host}`);
+    return { at: to, text: `true: store ${stored ? 'up' : 'down'}, serving ${instances.toSorted().join(' ') || 'nothing'}` };
+  });
+  const events = [
+    ...history.steps.map(({ from, step }) => ({ at: from, text: `STEP ${describeStep(step)}` })),
+    ...realities.filter(({ text }, at) => text !== realities[at - 1]?.text),
+    ...timeline.restores.map(({ from, text }) => ({ at: from, text: `true: ${text}` })),
+    ...history.pages.map(({ receivedAt, host, conditions, subject, resolved, text }) => ({
+      at: receivedAt,
+      text: `${resolved ? 'resolution' : 'page'} from ${host} for ${conditions ?? subject}: ${text}`,
+    })),
+    ...violations.map(({ at, kind, text }) => ({ at, text: `✗ ${kind}: ${text}` })),
+  ];
+  const start = history.samples[0]?.from ?? 0;
+  return events
+    .toSorted((left, right) => left.at - right.at)
+    .map(({ at, text }) => `${seconds(at - start).padStart(7)}  ${text}`);
+}

@@ -1,0 +1,180 @@
+// What was true when, as far as a history shows it. Pure. A sample is taken about once a second, so each question has two forms:
+// what surely held, which obliges Reknit, and what may have held, which excuses it.
+import { type Faults, faultsAfter, NO_FAULTS } from './faults.js';
+import {
+  COMPONENTS,
+  type Component,
+  DECLARED,
+  type History,
+  HOSTS,
+  type Host,
+  INSTANCES,
+  type ReceivedPage,
+  type Sample,
+  type Span,
+} from './world.js';
+
+/** How old the evidence of a condition may be. */
+const LAG_MS = 10_000;
+export const BACKUP_LAG_MS = 60_000;
+/** How long the declared probe may take to call an instance failed. */
+export const PROBE_WINDOW_MS: number = DECLARED.probe.failures * (DECLARED.probe.everyMs + DECLARED.probe.timeoutMs);
+/** The log is stored every second. A restore that lacks older writes than this shows a backup that does not work. */
+const BACKUP_STALE_MS = 15_000;
+/** Nothing is sure about a longer time between two samples. */
+const SAMPLE_GAP_MAX_MS = 5000;
+
+export interface Violation {
+  readonly kind:
+    | 'false-healthy'
+    | 'false-condition'
+    | 'false-backup-claim'
+    | 'false-verified'
+    | 'missing-page'
+    | 'needless-page'
+    | 'duplicate-page'
+    | 'false-resolved'
+    | 'missing-resolved'
+    | 'not-recovered';
+  readonly at: number;
+  readonly text: string;
+}
+
+export interface Moment extends Sample {
+  /** The faults before and after a step that was under way, or else the one set in force. */
+  readonly faults: readonly Faults[];
+}
+
+/** Consecutive moments with some property. */
+export interface Period {
+  readonly surely: Span;
+  readonly possibly: Span;
+}
+
+export interface Restore extends Span {
+  /** It holds every write that was acknowledged before this time. */
+  readonly completeUntil: number;
+  readonly text: string;
+}
+
+export const kindOf = (id: string): string => id.split('/')[0]!;
+export const hostOf = (id: string): Host => id.split('/')[1] as Host;
+export const componentOf = (id: string): Component => id.split('/')[1] as Component;
+export const lengthOf = ({ from, to }: Span): number => to - from;
+export const lagOf = (id: string): number => LAG_MS + (kindOf(id) === 'component' ? PROBE_WINDOW_MS : 0);
+export const seconds = (ms: number): string => `${Math.round(ms / 1000)} s`;
+
+export const instancesOf = (component: Component): string[] =>
+  Array.from({ length: INSTANCES[component] }, (_, at) => `${component}-${at + 1}`);
+
+export const isWhole = (sample: Sample): boolean =>
+  sample.stored && COMPONENTS.flatMap(instancesOf).every((instance) => instance in sample.serving);
+
+/** The alarms that had arrived and were not resolved at a time. A repeated key counts once. */
+export function openPages(pages: readonly ReceivedPage[], at: number): ReceivedPage[] {
+  const open = new Map<string, ReceivedPage>();
+  const seen = new Set<string>();
+  for (const page of pages) {
+    if (page.receivedAt > at || (!page.resolved && seen.has(page.key))) continue;
+    seen.add(page.key);
+    if (!page.resolved) open.set(page.key, page);
+    else for (const [key, { incident }] of open) if (incident === page.incident) open.delete(key);
+  }
+  return [...open.values()];
+}
+
+export class Timeline {
+  readonly history: History;
+  readonly moments: readonly Moment[];
+  readonly restores: readonly Restore[];
+  /** The conditions that the samples tell about. The backup is known from the restores instead. */
+  readonly ids: readonly string[];
+  readonly #faults: Faults[] = [NO_FAULTS];
+
+  constructor(history: History) {
+    this.history = history;
+    for (const { step } of history.steps) this.#faults.push(faultsAfter(this.#faults.at(-1)!, step));
+    this.moments = history.samples.map((sample) => ({ ...sample, faults: this.faultsDuring(sample) }));
+    this.restores = history.restores.map((restore) => measure(restore, history.samples));
+    this.ids = [
+      'store',
+      ...HOSTS.map((host) => `host/${host}`),
+      ...COMPONENTS.map((component) => `component/${component}`),
+      ...(history.store === 'members' ? HOSTS.map((host) => `member/${host}`) : []),
+    ];
+  }
+
+  /** Every set of faults that may have been in force during a span. */
+  faultsDuring({ from, to }: Span): readonly Faults[] {
+    const { steps } = this.history;
+    return this.#faults.slice(steps.filter((step) => step.to < from).length, steps.filter((step) => step.from <= to).length + 1);
+  }
+
+  /** A host is `changing` while it is being ended or started. */
+  stateOf(id: string, moment: Moment): 'ok' | 'degraded' | 'down' | 'changing' {
+    if (id === 'store') return moment.stored ? 'ok' : 'down';
+    if (kindOf(id) === 'member') return moment.members.includes(hostOf(id)) ? 'ok' : 'down';
+    if (kindOf(id) === 'host') {
+      const away = moment.faults.filter(({ lost, stopped }) => [...lost, ...stopped].includes(hostOf(id)));
+      return away.length === 0 ? 'ok' : away.length === moment.faults.length ? 'down' : 'changing';
+    }
+    const instances = instancesOf(componentOf(id));
+    const serving = instances.filter((instance) => instance in moment.serving);
+    return serving.length === instances.length ? 'ok' : serving.length === 0 ? 'down' : 'degraded';
+  }
+
+  /** The host on which an instance last served. */
+  homeOf(instance: string, at: number): Host | undefined {
+    return this.moments.findLast(({ from, serving }) => from <= at && instance in serving)?.serving[instance];
+  }
+
+  periods(holds: (moment: Moment) => boolean): Period[] {
+    const { moments } = this;
+    const marks = moments.map(holds);
+    const joins = (at: number): boolean =>
+      marks[at] === true && marks[at + 1] === true && moments[at + 1]!.to - moments[at]!.to <= SAMPLE_GAP_MAX_MS;
+    const periods: Period[] = [];
+    for (let first = 0, last = 0; first < moments.length; first = ++last) {
+      if (!marks[first]) continue;
+      while (joins(last)) last++;
+      periods.push({
+        surely: { from: moments[first]!.to, to: moments[last]!.from },
+        possibly: { from: (moments[first - 1] ?? moments[first]!).from, to: (moments[last + 1] ?? moments[last]!).to },
+      });
+    }
+    return periods;
+  }
+
+  /** Whether something surely held during a whole span. */
+  held(span: Span, holds: (moment: Moment) => boolean): boolean {
+    const first = this.moments.findLastIndex(({ to }) => to <= span.from);
+    const last = this.moments.findIndex(({ from }) => from >= span.to);
+    if (first === -1 || last === -1) return false;
+    return this.moments
+      .slice(first, last + 1)
+      .every((moment, at, all) => holds(moment) && (at === 0 || moment.to - all[at - 1]!.to <= SAMPLE_GAP_MAX_MS));
+  }
+
+  /** The periods in which every restore failed or lacked old writes. The last restore of each only began in it. */
+  backupOutages(): Span[] {
+    const outages: Span[] = [];
+    let from: number | undefined;
+    for (const restore of this.restores) {
+      const isBad = restore.completeUntil < restore.from - BACKUP_STALE_MS;
+      if (isBad && from !== undefined) outages.pop();
+      from = isBad ? (from ?? restore.to) : undefined;
+      if (from !== undefined) outages.push({ from, to: restore.from });
+    }
+    return outages;
+  }
+}
+
+function measure({ from, to, restored }: History['restores'][number], samples: readonly Sample[]): Restore {
+  const never = Number.NEGATIVE_INFINITY;
+  if (!restored.ok) return { from, to, completeUntil: never, text: `a restore fails: ${restored.error}` };
+  if (restored.foreign) return { from, to, completeUntil: never, text: "a restore gives a trial's data" };
+  const writes = new Set(restored.writes);
+  const lost = samples.find(({ stored, write }) => stored && !writes.has(write));
+  if (lost === undefined) return { from, to, completeUntil: Number.POSITIVE_INFINITY, text: 'a restore gives all writes' };
+  return { from, to, completeUntil: lost.to, text: `a restore lacks a write acknowledged ${seconds(from - lost.to)} before it` };
+}
