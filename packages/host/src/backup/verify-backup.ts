@@ -1,8 +1,9 @@
 // Proves a backup by restoring it: the newest snapshot and its log become a plain file, the file becomes a member, and what that member
 // serves is compared with the cluster. Only then is the backup marked as verified.
 import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import {
+  type BackupClock,
   BackupError,
   demandRoom,
   explainCluster,
@@ -11,6 +12,7 @@ import {
   markVerified,
   materialize,
   type Repository,
+  systemClock,
 } from '@reknit/backup';
 import type { Client } from '@reknit/client';
 import { SnapshotFileError } from '@reknit/etcd-snapshot';
@@ -29,7 +31,17 @@ export interface VerifyOptions extends Repository {
   readonly live?: Client | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((text: string) => void) | undefined;
+  readonly clock?: BackupClock | undefined;
+  /** The default is a member in this process, with its data beside the file. */
+  readonly restoreMember?: RestoreMember | undefined;
 }
+
+/** Makes a member of a snapshot file, and lends its client and the number of keys in the file. It may remove the file. Returns that number. */
+export type RestoreMember = (
+  file: string,
+  signal: AbortSignal,
+  work: (client: Client, keys: number) => Promise<void>,
+) => Promise<number>;
 
 export interface Verification extends Pick<Materialized, 'branch' | 'revision' | 'snapshot' | 'logFiles'> {
   readonly keys: number;
@@ -51,7 +63,7 @@ export async function verifyBackup(options: VerifyOptions): Promise<Verification
     await removeAbandoned(scratchDirectory);
     folder = await mkdtemp(join(scratchDirectory, `${FOLDER_PREFIX}${process.pid}-`));
     const { made, keys, comparison } = await restoreAndCompare(options, folder);
-    const verifiedAt = Date.now();
+    const verifiedAt = (options.clock ?? systemClock).wall();
     await markVerified(storage, made, verifiedAt);
     return {
       branch: made.branch,
@@ -70,10 +82,12 @@ export async function verifyBackup(options: VerifyOptions): Promise<Verification
 }
 
 async function restoreAndCompare(
-  { storage, key, live, reserveBytes, onProgress, signal = new AbortController().signal }: VerifyOptions,
+  options: VerifyOptions,
   folder: string,
 ): Promise<{ made: Materialized; keys: number; comparison: Comparison }> {
-  const [file, dataDirectory] = [join(folder, 'snapshot.db'), join(folder, 'member')];
+  const { storage, key, live, reserveBytes, onProgress } = options;
+  const { restoreMember = restoreScratchMember, signal = new AbortController().signal } = options;
+  const file = join(folder, 'snapshot.db');
   const made = await materialize({ storage, key, file, reserveBytes, signal, onProgress });
   // An older file has stood in for a damaged one, so the newest backup is not what was restored.
   if (made.warnings[0] !== undefined) throw made.warnings[0];
@@ -85,12 +99,20 @@ async function restoreAndCompare(
     live === undefined ? { kind: 'none', reason: 'no cluster was asked' } : await askCluster(live, identity, signal);
   await demandRoom({ scratchDirectory: folder, reserveBytes }, made.bytes * MEMBER_GROWTH);
   onProgress?.('restoring into a scratch member');
-  const { keys } = (await restoreDataDirectory({ ...SCRATCH_CLUSTER, file, dataDirectory, revisions: 'keep', signal })).summary;
-  await rm(file);
-  onProgress?.('comparing');
-  await withScratchMember(dataDirectory, signal, (scratch) => compareRestored(scratch, { ...identity, keys }, expected, signal));
+  const keys = await restoreMember(file, signal, (scratch, count) => {
+    onProgress?.('comparing');
+    return compareRestored(scratch, { ...identity, keys: count }, expected, signal);
+  });
   return { made, keys, comparison: expected.kind === 'none' ? expected : { kind: expected.kind } };
 }
+
+const restoreScratchMember: RestoreMember = async (file, signal, work) => {
+  const dataDirectory = join(dirname(file), 'member');
+  const { keys } = (await restoreDataDirectory({ ...SCRATCH_CLUSTER, file, dataDirectory, revisions: 'keep', signal })).summary;
+  await rm(file);
+  await withScratchMember(dataDirectory, signal, (client) => work(client, keys));
+  return keys;
+};
 
 function explained(error: unknown, scratchDirectory: string): unknown {
   if (error instanceof SnapshotFileError)
