@@ -1,7 +1,10 @@
 // Backups with a real S3 server, and of a real etcd.
 import { execFileSync } from 'node:child_process';
 import { createSecretKey, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
+import { createServer, request as forward, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { type BackupStatus, materialize, openStorage, prune, readCatalogue, runBackup } from '@reknit/backup';
 import { type Client, createClient } from '@reknit/client';
 import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
@@ -63,6 +66,40 @@ test('an upload that breaks off leaves no object', async () => {
   }
   await expect(storage.write('b/f', broken())).rejects.toThrow('the source broke');
   expect(await storage.list()).toEqual([]);
+});
+
+/** A proxy before the S3 server that spoils the first request of each method and path, and returns the server's refusals. */
+async function startBadProxy(): Promise<{ readonly endpoint: string; readonly refusals: readonly string[] }> {
+  const seen = new Set<string>();
+  const refusals: string[] = [];
+  const proxy = createServer(async (request, response) => {
+    const { method, url, headers } = request;
+    const isFirst = seen.size < seen.add(`${method} ${url}`).size;
+    const sent = await collect(request);
+    if (isFirst && method === 'PUT') sent[0]! ^= 1;
+    const [answer] = (await once(forward(s3.endpoint + url, { method, headers }).end(sent), 'response')) as [IncomingMessage];
+    const body = await collect(answer);
+    if (answer.statusCode! >= 400) refusals.push(/<Code>(\w+)/.exec(String(body))?.[1] ?? '');
+    if (isFirst && method === 'POST') return void response.destroy();
+    response.writeHead(answer.statusCode!, answer.headers);
+    if (isFirst && method === 'GET') response.write(body.subarray(0, body.length / 2), () => response.socket?.end());
+    else response.end(body);
+  }).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  onTestFinished(() => void proxy.close().closeAllConnections());
+  return { endpoint: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, refusals };
+}
+
+test('flipped bits are refused by the server, and lost answers and broken downloads change nothing', async () => {
+  const { endpoint, refusals } = await startBadProxy();
+  const to = "s3://backups/it's (ü)*";
+  const storage = await openStorage({ to, endpoint }, { ...S3_CREDENTIALS, AWS_SESSION_TOKEN: 'a/token+=' });
+  for (const bytes of [randomBytes(1000), randomBytes(9 * 2 ** 20)]) {
+    await storage.write(`b/${bytes.length}`, chunksOf(bytes));
+    expect((await collect(storage.read(`b/${bytes.length}`))).equals(bytes)).toBe(true);
+  }
+  expect(await storage.list()).toHaveLength(2);
+  expect(refusals).toEqual(['BadDigest', 'BadDigest', 'BadDigest', 'NoSuchUpload']);
 });
 
 test('wrong credentials and a wrong bucket are named', async () => {

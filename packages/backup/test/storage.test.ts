@@ -1,4 +1,4 @@
-// The folder, the settings, and S3 servers that misbehave. tests/peers/backup.test.ts uses a real one.
+// The folder and the settings. s3.test.ts has S3 servers that misbehave.
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { openStorage, readKeyFile } from '../src/index.js';
 import { chunksOf, collect } from '../src/storage/storage.js';
-import { systemClock } from '../src/time.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'reknit-storage-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -62,7 +61,7 @@ test.each([
   [{ to: 's3://bucket', endpoint: 'http://user:hidden@127.0.0.1' }, credentials, /without user or path/],
   [{ to: 's3://bucket', region: 'a/b' }, credentials, /is no region/],
   [{ to: 's3://bucket' }, {}, /no other place is searched/],
-  [{ to: 's3://bucket' }, { ...credentials, AWS_SESSION_TOKEN: 'hidden' }, /Temporary credentials/],
+  [{ to: 's3://bucket' }, { ...credentials, AWS_SESSION_TOKEN: 'hidden\ntoken' }, /unusual character/],
   [{ to: 's3://bucket', envFile: join(directory, 'absent') }, credentials, /cannot be read/],
   [{ to: 's3://bucket', envFile: fileWith('# keys\nhidden\n') }, credentials, /Line 2 /],
 ])('the settings %j are refused without quoting a secret', async (settings, environment, message) => {
@@ -81,47 +80,6 @@ test('a named file replaces the credentials of the environment, however an edito
   for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le')])
     await (await openStorage({ to: 's3://bucket//a/', endpoint, envFile: fileWith(bytes) }, credentials)).write('f', some());
   expect(seen).toEqual(['/bucket/a/f filed', '/bucket/a/f filed']);
-});
-
-test.each([
-  [403, 'SignatureDoesNotMatch', 'storage-denied'],
-  [507, 'XMinioStorageFull', 'storage-full'],
-  [403, 'QuotaExceeded', 'storage-full'],
-  [503, 'SlowDown', 'storage-away'],
-  [404, 'NoSuchBucket', 'storage-away'],
-  [307, 'TemporaryRedirect', 'storage-away'],
-])('the answer %i %s is the fault %s, and leads nowhere else', async (status, code, fault) => {
-  let strays = 0;
-  const location = await serve((_, response) => void response.end(String(strays++)));
-  const endpoint = await serve(
-    (_, response) => void response.writeHead(status, { location }).end(`<Error><Code>${code}</Code></Error>`),
-  );
-  const storage = await openStorage({ to: 's3://bucket', endpoint }, credentials);
-  await expect(storage.write('f', some())).rejects.toMatchObject({ fault });
-  await expect(storage.list()).rejects.toMatchObject({ fault });
-  expect(strays).toBe(0);
-});
-
-test('a server that falls silent, before or within its answer, is given up', async () => {
-  const endpoint = await serve((request, response) => void (request.method === 'GET' && response.write('half')));
-  const hasty = { ...systemClock, after: (delay: number, callback: () => void) => systemClock.after(delay / 200, callback) };
-  const storage = await openStorage({ to: 's3://bucket', endpoint }, credentials, hasty);
-  const silent = { fault: 'storage-away', message: expect.stringContaining('no answer within') };
-  await expect(storage.write('f', some())).rejects.toMatchObject(silent);
-  await expect(collect(storage.read('f'))).rejects.toMatchObject(silent);
-});
-
-test('an upload in parts that fails behind the status 200 is not taken for stored, and is cancelled', async () => {
-  const methods: string[] = [];
-  const endpoint = await serve((request, response) => {
-    methods.push(request.method!);
-    const begun = '<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>';
-    const body = request.url!.includes('?uploads') ? begun : '<Error><Code>InternalError</Code></Error>';
-    request.resume().on('end', () => response.writeHead(200, { etag: 'e' }).end(request.method === 'POST' ? body : ''));
-  });
-  const storage = await openStorage({ to: 's3://bucket', endpoint }, credentials);
-  await expect(storage.write('f', chunksOf(Buffer.alloc(9 * 2 ** 20)))).rejects.toMatchObject({ fault: 'storage-away' });
-  expect(methods).toEqual(['POST', 'PUT', 'PUT', 'POST', 'DELETE']);
 });
 
 test('a key is the same with any end of line, and a short one is refused', async () => {

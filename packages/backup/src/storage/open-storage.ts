@@ -4,6 +4,8 @@ import { resolve } from 'node:path';
 import { BackupError, messageOf } from '../errors.js';
 import { type BackupClock, systemClock } from '../time.js';
 import { folderStorage } from './folder.js';
+import type { S3Settings } from './s3.js';
+import type { S3Credentials } from './s3-signature.js';
 import type { Storage } from './storage.js';
 
 export interface StorageSettings {
@@ -12,7 +14,7 @@ export interface StorageSettings {
   /** The URL of an S3-compatible server. The default is AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon's for the region. */
   readonly endpoint?: string | undefined;
   readonly region?: string | undefined;
-  /** A file with lines of `NAME=value`, which is used instead of the environment. */
+  /** A file with lines of `NAME=value`, which is used instead of the environment. Each request reads its credentials again. */
   readonly envFile?: string | undefined;
 }
 
@@ -20,7 +22,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const refuse = (message: string): BackupError => new BackupError('bad-setting', message);
 
-/** It does not contact the storage yet. The S3 library is loaded only for an `s3://` place. */
+/** It does not contact the storage yet. The S3 client is loaded only for an `s3://` place. */
 export async function openStorage(
   settings: StorageSettings,
   environment: Environment = process.env,
@@ -32,39 +34,47 @@ export async function openStorage(
   const folders = path.split('/').filter((part) => part !== '');
   if (bucket === undefined || folders.some((part) => /^\.\.?$/.test(part)))
     throw refuse('The place of a backup must be a folder or s3://BUCKET/PREFIX. Give the URL of an S3 server as its endpoint.');
-  const env = envFile === undefined ? environment : await readEnvFile(envFile);
-  const region = settings.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || 'us-east-1';
-  if (!/^[\w-]+$/.test(region)) throw refuse(`"${region}" is no region. Give one such as eu-west-1.`);
-  const url = bucketUrl(settings.endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL, bucket, region);
-  const credentials = credentialsIn(env, envFile ?? 'the environment');
+  const readEnvironment = async (): Promise<Environment> => (envFile === undefined ? environment : await readEnvFile(envFile));
+  const env = await readEnvironment();
+  const endpoint = settings.endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL;
+  const address = bucketAddress({ bucket, endpoint, region: settings.region || env.AWS_REGION || env.AWS_DEFAULT_REGION });
+  const source = envFile ?? 'the environment';
+  credentialsIn(env, source);
+  const credentials = async (): Promise<S3Credentials> => credentialsIn(await readEnvironment(), source);
   const { s3Storage } = await import('./s3.js');
-  return s3Storage({ place: to, url, prefix: folders.map((part) => `${part}/`).join(''), region, clock, ...credentials });
+  return s3Storage({ place: to, ...address, prefix: folders.map((part) => `${part}/`).join(''), clock, credentials });
 }
 
-function bucketUrl(endpoint: string | undefined, bucket: string, region: string): string {
-  // Amazon's certificate does not cover a host name with more dots.
-  if (!endpoint)
-    return `https://${bucket.includes('.') ? `s3.${region}.amazonaws.com/${bucket}` : `${bucket}.s3.${region}.amazonaws.com`}`;
-  const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol) || url.href !== `${url.origin}/`)
+const AMAZON_HOST = /(?:^|\.)s3(?:-fips)?(?:\.dualstack)?[.-]([a-z]{2}(?:-[a-z]+)+-\d+)\.(?:vpce\.)?amazonaws\.com(?:\.cn)?$/;
+
+/** Returns the URL of a bucket and the region to sign for. The default region is the one in Amazon's endpoint. Pure. */
+export function bucketAddress({
+  bucket,
+  endpoint,
+  region: given,
+}: Pick<StorageSettings, 'endpoint' | 'region'> & { readonly bucket: string }): Pick<S3Settings, 'url' | 'region'> {
+  const url = endpoint && URL.canParse(endpoint) ? new URL(endpoint) : undefined;
+  if (endpoint && (url === undefined || !/^https?:$/.test(url.protocol) || url.href !== `${url.origin}/`))
     throw refuse('The S3 endpoint must be a URL without user or path, such as https://s3.example.com:9000.');
-  return `${url.origin}/${bucket}`;
+  const region = given || AMAZON_HOST.exec(url?.hostname ?? '')?.[1] || 'us-east-1';
+  if (!/^[\w-]+$/.test(region)) throw refuse(`"${region}" is no region. Give one such as eu-west-1.`);
+  if (url !== undefined) return { url: `${url.origin}/${bucket}`, region };
+  const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  // Amazon's certificate does not cover a host name with more dots, and the name of an old bucket may be no host name.
+  return { url: /^[a-z\d-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`, region };
 }
 
-function credentialsIn(env: Environment, source: string): { accessKeyId: string; secretAccessKey: string } {
+function credentialsIn(env: Environment, source: string): S3Credentials {
   const accessKeyId = env.AWS_ACCESS_KEY_ID?.trim();
   const secretAccessKey = env.AWS_SECRET_ACCESS_KEY?.trim();
+  const sessionToken = env.AWS_SESSION_TOKEN?.trim() || undefined;
   if (!accessKeyId || !secretAccessKey)
     throw refuse(
       `S3 needs credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in ${source}; no other place is searched.`,
     );
-  if (/[^!-~]/.test(accessKeyId + secretAccessKey))
+  if (/[^!-~]/.test(accessKeyId + secretAccessKey + (sessionToken ?? '')))
     throw refuse(`The S3 credentials in ${source} contain a space or an unusual character. Copy them again.`);
-  if (env.AWS_SESSION_TOKEN)
-    throw refuse(
-      `Temporary credentials are not supported. Remove AWS_SESSION_TOKEN from ${source}, and use a lasting access key.`,
-    );
-  return { accessKeyId, secretAccessKey };
+  return { accessKeyId, secretAccessKey, sessionToken };
 }
 
 /** Errors name only the number of a line, because the line may hold a secret. */

@@ -1,143 +1,199 @@
-// Storage in a bucket of an S3-compatible server. The client library gets its credentials from us and has no search for others.
-// Redirects are not followed, so no request goes to another host than the endpoint.
-import type { Millis } from '@reknit/base';
-import type { Timer } from '@reknit/runtime';
-import { S3mini, S3ServiceError, type UploadPart } from 's3mini';
-import { BackupError, messageOf } from '../errors.js';
-import type { BackupClock } from '../time.js';
+// Storage in a bucket of an S3-compatible server. Each request is retried on its own, so a transient failure repeats one page of
+// a listing, one part of an upload or the rest of a download.
+import { randomUUID } from 'node:crypto';
+import { BackupError } from '../errors.js';
+import { type OpenAnswer, type S3Answer, S3Client, type S3ClientSettings, type S3Request } from './s3-client.js';
+import { S3Failure } from './s3-failure.js';
+import { completionOf, elementsOf, rootOf, textOf } from './s3-xml.js';
 import type { Chunks, Storage, StoredFile } from './storage.js';
 
-export interface S3Settings {
+export interface S3Settings extends S3ClientSettings {
   readonly place: string;
-  /** The URL of the bucket. */
-  readonly url: string;
   /** It is empty, or ends with a slash. */
   readonly prefix: string;
-  readonly region: string;
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly clock: BackupClock;
 }
+
+type Target = Pick<S3Request, 'key' | 'signal'>;
 
 /** S3 demands 5 MiB for all parts but the last, and allows 10,000 parts. One part is in memory at a time. */
 const PART_BYTES = 8 * 1024 * 1024;
-/** A request, or the next chunk of an answer, may take this long. For a part that is 140 kB/s. */
-const SILENCE_MS = 60_000 as Millis;
-
-/** The requests of one operation, which end when the caller aborts or the server is silent. */
-class Operation {
-  readonly client: S3mini;
-  readonly #settings: S3Settings;
-  readonly #signal: AbortSignal | undefined;
-  readonly #ended = new AbortController();
-  #timer: Timer | undefined;
-
-  constructor(settings: S3Settings, signal: AbortSignal | undefined) {
-    this.#settings = settings;
-    this.#signal = signal;
-    const { accessKeyId, secretAccessKey, region, url } = settings;
-    const send: typeof fetch = async (input, init) => {
-      this.#restartTimer();
-      const response = await fetch(input, { ...init, redirect: 'manual', signal: this.#ended.signal });
-      if (!response.ok || !String(input).endsWith('?uploads=')) return response;
-      // rclone's server names the root of this answer differently, and the library accepts only Amazon's name.
-      return new Response((await response.text()).replace(/(<\/?InitiateMultipartUpload)\b/g, '$1Result'));
-    };
-    this.client = new S3mini({ accessKeyId, secretAccessKey, region, endpoint: url, fetch: send });
-  }
-
-  async step<T>(work: (client: S3mini) => Promise<T>): Promise<T> {
-    this.#signal?.throwIfAborted();
-    const abort = (): void => this.end();
-    this.#signal?.addEventListener('abort', abort);
-    this.#restartTimer();
-    try {
-      return await work(this.client);
-    } catch (error) {
-      this.#signal?.throwIfAborted();
-      throw explain(this.#settings, error);
-    } finally {
-      this.#timer?.cancel();
-      this.#signal?.removeEventListener('abort', abort);
-    }
-  }
-
-  end(): void {
-    this.#ended.abort();
-  }
-
-  #restartTimer(): void {
-    this.#timer?.cancel();
-    const silent = (): void => this.#ended.abort(new Error(`no answer within ${SILENCE_MS / 1000} s`));
-    this.#timer = this.#settings.clock.after(SILENCE_MS, silent);
-  }
-}
+/** This header tells the object of one upload in parts from an earlier object with the same key. */
+const UPLOAD_MARK = 'x-amz-meta-reknit-upload';
+const BINARY = { 'content-type': 'application/octet-stream' };
 
 export function s3Storage(settings: S3Settings): Storage {
   const { prefix, place } = settings;
+  const client = new S3Client(settings);
   return {
     place,
-    async list(signal): Promise<StoredFile[]> {
-      const objects = await new Operation(settings, signal).step((client) => client.listObjects('/', prefix));
-      if (objects === null) throw noBucket(settings);
-      return objects.map(({ Key, Size }) => ({ name: String(Key).slice(prefix.length), bytes: Number(Size) }));
-    },
-    read: (name, signal) => read(new Operation(settings, signal), prefix, name),
-    write: (name, chunks, signal) => write(settings, prefix + name, chunks, signal),
-    async remove(name, signal) {
-      await new Operation(settings, signal).step((client) => client.deleteObject(prefix + name).catch(unlessNoSuchKey));
-    },
+    list: (signal) => list(client, prefix, signal),
+    read: (name, signal) => read(client, { key: prefix + name, signal }, name),
+    write: (name, chunks, signal) => write(client, { key: prefix + name, signal }, chunks),
+    remove: (name, signal) =>
+      client
+        .call({ method: 'DELETE', key: prefix + name, signal }, () => undefined)
+        .catch((error: unknown) => (hasCode(error, 'NoSuchKey') ? undefined : Promise.reject(error))),
   };
 }
 
-/** The library reads the body only for one exact content type. */
-const serviceCodeOf = ({ body = '' }: S3ServiceError): string => /<Code>([\w.]{1,60})<\/Code>/.exec(body)?.[1] ?? '';
+const hasCode = (error: unknown, code: string): boolean => error instanceof S3Failure && error.details.code === code;
 
-function unlessNoSuchKey(error: unknown): void {
-  if (!(error instanceof S3ServiceError && serviceCodeOf(error) === 'NoSuchKey')) throw error;
+async function list(client: S3Client, prefix: string, signal: AbortSignal | undefined): Promise<readonly StoredFile[]> {
+  const files: StoredFile[] = [];
+  const tokens = new Set<string>();
+  let token: string | undefined;
+  do {
+    const query = { 'list-type': '2', ...(prefix && { prefix }), ...(token && { 'continuation-token': token }) };
+    token = await client.call({ method: 'GET', key: '', query, signal }, ({ body }) => {
+      // Any other answer would read as an empty bucket.
+      if (!rootOf(body)?.startsWith('ListBucket')) throw client.badAnswer('sends something else than a listing');
+      const next = textOf(body, 'IsTruncated') === 'true' ? (textOf(body, 'NextContinuationToken') ?? '') : undefined;
+      if (next === '' || (next !== undefined && tokens.has(next))) throw client.badAnswer('does not continue its listing');
+      if (next !== undefined) tokens.add(next);
+      for (const entry of elementsOf(body, 'Contents'))
+        files.push({ name: (textOf(entry, 'Key') ?? '').slice(prefix.length), bytes: Number(textOf(entry, 'Size')) });
+      return next;
+    });
+  } while (token !== undefined);
+  return files;
 }
 
-async function* read(operation: Operation, prefix: string, name: string): Chunks {
-  try {
-    const response = await operation.step((client) => client.getObjectResponse(prefix + name));
-    if (response === null) throw new BackupError('missing', `${name} is missing.`);
-    const reader = response.body?.getReader();
-    while (reader !== undefined) {
-      const { done, value } = await operation.step(() => reader.read());
-      if (done) return;
-      yield value;
+interface Download {
+  readonly name: string;
+  /** The bytes that the reader has got. */
+  delivered: number;
+  /** What the first answer has said of the object. */
+  object?: { readonly etag: string | null; readonly bytes: number | undefined };
+}
+
+/** A broken download continues at the first byte that is missing. Progress renews its attempts. */
+async function* read(client: S3Client, target: Target, name: string): Chunks {
+  const download: Download = { name, delivered: 0 };
+  let attempts = client.attempts(target.signal);
+  do {
+    const before = download.delivered;
+    try {
+      return yield* readRest(client, target, download);
+    } catch (error) {
+      if (isMissing(error)) throw new BackupError('missing', `${name} is missing.`);
+      if (download.delivered > before) attempts = client.attempts(target.signal);
+      await attempts.pauseAfter(error);
     }
+  } while (download.delivered !== download.object?.bytes);
+}
+
+async function* readRest(client: S3Client, target: Target, download: Download): Chunks {
+  const { name, delivered: from } = download;
+  const answer = await client.open({ ...target, method: 'GET', headers: from === 0 ? {} : { range: `bytes=${from}-` } });
+  try {
+    const [etag, length] = [answer.headers.get('etag'), answer.headers.get('content-length')];
+    if (from === 0) download.object = { etag, bytes: length === null ? undefined : Number(length) };
+    if (etag !== download.object?.etag)
+      throw new BackupError('storage-away', `${name} was replaced while it was read. Try again.`);
+    for await (const chunk of skip(answer.body, from - offsetOf(client, answer, from))) {
+      download.delivered += chunk.length;
+      yield chunk;
+    }
+    if (download.delivered < (download.object.bytes ?? 0))
+      throw client.badAnswer(`ends ${name} after ${download.delivered} bytes`);
   } finally {
-    operation.end();
+    answer.close();
   }
 }
 
-async function write(settings: S3Settings, key: string, chunks: Chunks, signal: AbortSignal | undefined): Promise<number> {
-  const operation = new Operation(settings, signal);
-  const parts: UploadPart[] = [];
-  let upload: string | undefined;
+const isMissing = (error: unknown): boolean =>
+  error instanceof S3Failure && error.details.status === 404 && !hasCode(error, 'NoSuchBucket');
+
+/** Returns where the body begins in the object. A server may ignore the range, and rclone's sends it with the status 200. */
+function offsetOf(client: S3Client, { status, headers }: OpenAnswer, wanted: number): number {
+  const range = headers.get('content-range');
+  if (status === 200 && range === null) return 0;
+  if (range?.startsWith(`bytes ${wanted}-`)) return wanted;
+  throw client.badAnswer(`sends other bytes than those from ${wanted} on`);
+}
+
+async function* skip(chunks: Chunks, bytes: number): Chunks {
+  let left = bytes;
+  for await (const chunk of chunks) {
+    if (chunk.length > left) yield chunk.subarray(left);
+    left = Math.max(0, left - chunk.length);
+  }
+}
+
+async function write(client: S3Client, target: Target, chunks: Chunks): Promise<number> {
+  let upload: Upload | undefined;
   let bytes = 0;
   try {
-    for await (const part of partsOf(chunks)) {
-      bytes += part.length;
-      if (bytes < PART_BYTES) {
-        await operation.step(async (client) => (await client.putObject(key, part)).arrayBuffer());
-        return bytes;
-      }
-      const id = (upload ??= await operation.step((client) => client.getMultipartUploadId(key)));
-      if (part.length > 0) parts.push(await operation.step((client) => client.uploadPart(key, id, part, parts.length + 1)));
+    for await (const body of partsOf(chunks)) {
+      bytes += body.length;
+      if (bytes < PART_BYTES) await client.call({ ...target, method: 'PUT', headers: BINARY, body }, () => undefined);
+      else if (body.length > 0) await (upload ??= await Upload.start(client, target)).add(body);
     }
-    await operation.step(async (client) => {
-      // S3 may report the failure of this request in the body of an answer with status 200.
-      const result = await client.completeMultipartUpload(key, upload!, parts);
-      if (!result.etag) throw new Error('it did not confirm the upload');
-    });
+    await upload?.complete();
     return bytes;
   } catch (error) {
-    const id = upload;
-    if (id !== undefined)
-      await new Operation(settings, undefined).step((client) => client.abortMultipartUpload(key, id)).catch(() => undefined);
+    await upload?.abort();
     throw error;
+  }
+}
+
+/** An upload in parts. */
+class Upload {
+  readonly #client: S3Client;
+  readonly #target: Target;
+  readonly #uploadId: string;
+  readonly #mark: string;
+  readonly #etags: string[] = [];
+
+  constructor(client: S3Client, target: Target, { uploadId, mark }: Readonly<Record<'uploadId' | 'mark', string>>) {
+    this.#client = client;
+    this.#target = target;
+    this.#uploadId = uploadId;
+    this.#mark = mark;
+  }
+
+  static start(client: S3Client, target: Target): Promise<Upload> {
+    const mark = randomUUID();
+    const headers = { ...BINARY, [UPLOAD_MARK]: mark };
+    return client.call({ ...target, method: 'POST', query: { uploads: '' }, headers }, ({ body }) => {
+      const uploadId = textOf(body, 'UploadId');
+      if (!uploadId) throw client.badAnswer('does not start the upload');
+      return new Upload(client, target, { uploadId, mark });
+    });
+  }
+
+  async add(body: Uint8Array): Promise<void> {
+    const query = { uploadId: this.#uploadId, partNumber: String(this.#etags.length + 1) };
+    await this.#client.call({ ...this.#target, method: 'PUT', query, body }, ({ headers }) => {
+      const etag = headers.get('etag');
+      if (!etag) throw this.#client.badAnswer('does not confirm a part of the upload');
+      this.#etags.push(etag);
+    });
+  }
+
+  async complete(): Promise<void> {
+    const request = { ...this.#target, query: { uploadId: this.#uploadId }, headers: { 'content-type': 'application/xml' } };
+    const confirm = ({ body }: S3Answer<string>): void => {
+      if (!textOf(body, 'ETag')) throw this.#client.badAnswer('does not confirm the upload');
+    };
+    try {
+      await this.#client.call({ ...request, method: 'POST', body: Buffer.from(completionOf(this.#etags)) }, confirm);
+    } catch (error) {
+      // The upload is also unknown if an earlier attempt has completed it and only its answer was lost.
+      if (!hasCode(error, 'NoSuchUpload') || !(await this.#isStored())) throw error;
+    }
+  }
+
+  /** It makes one attempt, because the caller has failed or is stopping. */
+  async abort(): Promise<void> {
+    const request = { method: 'DELETE', key: this.#target.key, query: { uploadId: this.#uploadId } } as const;
+    await this.#client.callOnce(request).catch(() => undefined);
+  }
+
+  #isStored(): Promise<boolean> {
+    return this.#client
+      .call({ ...this.#target, method: 'HEAD' }, ({ headers }) => headers.get(UPLOAD_MARK) === this.#mark)
+      .catch(() => false);
   }
 }
 
@@ -154,30 +210,4 @@ async function* partsOf(chunks: Chunks): AsyncIterable<Buffer> {
     }
   }
   yield Buffer.concat(held);
-}
-
-const noBucket = ({ url }: S3Settings): BackupError =>
-  new BackupError('storage-away', `The bucket ${url} does not exist. Create it, or correct its name.`);
-
-function explain(settings: S3Settings, error: unknown): BackupError {
-  const fail = (fault: BackupError['fault'], text: string): BackupError =>
-    new BackupError(fault, `The S3 server of ${settings.url} ${text}`, { cause: error });
-  if (!(error instanceof S3ServiceError)) {
-    let cause = error;
-    while (cause instanceof Error && cause.cause instanceof Error) cause = cause.cause;
-    return fail('storage-away', `cannot be reached: ${messageOf(cause)}. Check the endpoint and the network.`);
-  }
-  const code = serviceCodeOf(error);
-  const answer = `${error.status} ${code}`.trim();
-  if (code === 'NoSuchBucket') return noBucket(settings);
-  if (error.status === 507 || /quota|storagefull|capexceeded/i.test(code))
-    return fail('storage-full', `is full (${answer}). Make room there, or keep backups for a shorter time.`);
-  if (error.status === 401 || error.status === 403 || /AccessKey|Signature|Authorization/.test(code))
-    return fail(
-      'storage-denied',
-      `refuses the credentials (${answer}). Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, their rights, the region and this machine's clock.`,
-    );
-  if (error.status < 400)
-    return fail('storage-away', `redirects to another address (${answer}). Give the bucket's own region and endpoint.`);
-  return fail('storage-away', `answers ${answer}. Check the endpoint and the server's log.`);
 }
