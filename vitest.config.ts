@@ -7,12 +7,17 @@ import { threadsFromSources } from './tests/support/threads-from-sources.js';
 
 type Options = NonNullable<ViteUserConfig['test']>;
 
+const PURE_PACKAGES = ['base', 'consensus', 'etcd-api', 'failure-detector', 'hashring', 'mvcc', 'recovery', 'store', 'wal'];
+
 /** Their tests keep to their own memory and files: test files share processes, and so what they import. A browser needs real time. */
 const PURE = [
-  'packages/{base,consensus,etcd-api,failure-detector,hashring,mvcc,recovery,store,wal}/test/**/*.test.ts',
+  `packages/{${PURE_PACKAGES.join()}}/test/**/*.test.ts`,
   'packages/simulator/test/*.test.ts',
   'packages/simulator/test/!(browser)/**/*.test.ts',
 ];
+
+/** The unit tests that are not in `PURE`. */
+const IMPURE = [`packages/!(${PURE_PACKAGES.join('|')}|simulator)/**`, 'packages/simulator/test/browser/**', '{bench,tests}/**'];
 
 const UNIT = ['packages/*/test/**/*.test.ts', 'tests/*.test.ts', 'bench/test/**/*.test.ts'];
 
@@ -48,11 +53,17 @@ const SLOW = [
   'packages/store/test/{reconfiguration/members,reconfiguration/random,reconfiguration/rules,reconfiguration/withdrawal}.test.ts',
   'packages/store/test/{restore/restored-cluster,unsafe-recovery,watch-answers}.test.ts',
   'packages/wal/test/{crash,damage}.test.ts',
-  'tests/{linear-parsers,node-start,run-tests}.test.ts',
+  'tests/{gate,linear-parsers,node-start,run-tests}.test.ts',
 ];
 
 /** `npm test` has time for these main paths of tests/e2e. */
 const SMOKE = 'tests/e2e/{demo,pipes,simulate}.test.ts';
+
+/** These judge how a busy cluster reacts to faults, or load both processors, so no other file runs beside them. */
+const E2E_ALONE = 'tests/e2e/{apply,drill,operating,reconfiguration,soak,watch-flood}.test.ts';
+
+/** A test with real processes mostly waits for one process at a time. Each worker has its own ports (tests/support/ports.ts). */
+const REAL_AT_ONCE = 2;
 
 /** These wait for minutes and do little. */
 const WAITING_AT_ONCE = 3;
@@ -64,9 +75,9 @@ const patternOf = (glob: string): RegExp =>
   );
 
 /** A long file that starts last keeps one processor busy while the others idle. */
-class SweepsFirst extends BaseSequencer {
+class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const patterns = [...SWEEPS, ...SLOW, '*'].map(patternOf);
+    const patterns = [...SWEEPS, ...SLOW, 'tests/e2e/{install,tarball}.test.ts', '*'].map(patternOf);
     const rank = ({ moduleId }: TestSpecification): number => patterns.findIndex((pattern) => pattern.test(moduleId));
     return (await super.sort(files)).toSorted((left, right) => rank(left) - rank(right));
   }
@@ -74,8 +85,8 @@ class SweepsFirst extends BaseSequencer {
 
 const SEEDED: Options = { setupFiles: ['tests/support/fixed-seed.ts'] };
 
-/** Searches go to their end. */
-const FULL: Options = { maxWorkers: '100%', env: { REKNIT_TESTS: 'long' }, sequence: { sequencer: SweepsFirst } };
+/** The unit tests that `npm test` leaves out. */
+const SLOW_TESTS: Options = { include: [...SWEEPS, ...SLOW], maxWorkers: '100%', sequence: { sequencer: LongestFirst } };
 
 /** The gate runs the pure tests with the lowest priority, so they may get a small share of a processor for minutes. */
 const STARVED_TIMEOUT_MS = 1_800_000;
@@ -92,22 +103,37 @@ const unitTestsWithout = (exclude: string[]): Options => ({
 const suites: Readonly<Record<string, () => Options>> = {
   test: () => unitTestsWithout(SWEEPS),
   unit: () => unitTestsWithout([...SWEEPS, ...SLOW]),
-  long: () => ({ ...FULL, include: [...SWEEPS, ...SLOW, ...searching()] }),
-  // These two are `unit` and `long` together, each file once: the gate runs them at different times.
-  pure: () => ({
-    ...FULL,
+  long: () => ({ ...SLOW_TESTS, include: [...SWEEPS, ...SLOW, ...searching()], env: { REKNIT_TESTS: 'long' } }),
+  // The gate runs these two side by side.
+  'slow-pure': () => ({
+    ...SLOW_TESTS,
     ...SEEDED,
-    include: PURE,
+    exclude: IMPURE,
     isolate: false,
     testTimeout: STARVED_TIMEOUT_MS,
     hookTimeout: STARVED_TIMEOUT_MS,
   }),
-  other: () => ({ ...FULL, ...SEEDED, include: UNIT, exclude: PURE }),
+  'slow-other': () => ({ ...SLOW_TESTS, ...SEEDED, exclude: PURE }),
   docs: () => ({ include: ['tests/docs/**/*.test.ts'], maxConcurrency: 2 }),
   smoke: () => ({ include: [SMOKE], fileParallelism: false }),
-  e2e: () => ({ include: ['tests/e2e/**/*.test.ts'], exclude: [SMOKE], fileParallelism: false }),
+  e2e: () => ({
+    sequence: { sequencer: LongestFirst },
+    projects: [
+      { extends: true, test: { name: 'alone', include: [E2E_ALONE], maxWorkers: 1, sequence: { groupOrder: 1 } } },
+      {
+        extends: true,
+        test: {
+          name: 'paired',
+          include: ['tests/e2e/**/*.test.ts'],
+          exclude: [SMOKE, E2E_ALONE],
+          maxWorkers: REAL_AT_ONCE,
+          sequence: { groupOrder: 2 },
+        },
+      },
+    ],
+  }),
   waiting: () => ({ include: ['tests/waiting/**/*.test.ts'], maxWorkers: WAITING_AT_ONCE }),
-  peers: () => ({ include: ['tests/peers/**/*.test.ts'] }),
+  peers: () => ({ include: ['tests/peers/**/*.test.ts'], maxWorkers: REAL_AT_ONCE }),
   conformance: () => ({ include: ['tests/conformance/*.test.ts'] }),
 };
 

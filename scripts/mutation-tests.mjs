@@ -9,10 +9,11 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
 
-const USAGE = `npm run test:mutation -- [--quick | --sample | --list] [--only A,B] [--repeats 5] [--workers N] [--json FILE]
+const USAGE = `npm run test:mutation -- [--quick | --sample | --rest | --list] [--only A,B] [--repeats 5] [--workers N] [--json FILE]
 
   --quick        search for each mutant once instead of five times
   --sample       search once for one mutant of each part, and skip the unchanged sources (a few seconds)
+  --rest         do what --quick does and --sample leaves out
   --list         print the mutants with their description and source, and run nothing
   --only A,B     use only these mutants
   --repeats N    search for each mutant N times, and print the median (also accepted as --hunts)
@@ -154,6 +155,7 @@ async function main() {
   const options = {
     quick: { type: 'boolean', default: false },
     sample: { type: 'boolean', default: false },
+    rest: { type: 'boolean', default: false },
     only: { type: 'string' },
     repeats: { type: 'string' },
     hunts: { type: 'string' },
@@ -176,12 +178,12 @@ async function main() {
   const unknown = names?.find((name) => !MUTANTS.some((mutant) => mutant.name === name));
   if (unknown !== undefined)
     throw new Error(`no mutant is called ${unknown}; they are ${MUTANTS.map(({ name }) => name).join(', ')}`);
-  const mutants = MUTANTS.filter(({ name }) => names?.includes(name) ?? true);
+  const mutants = MUTANTS.filter(({ name }) => names?.includes(name) ?? !(values.rest && SAMPLE.includes(name)));
   if (values.list) {
     console.log(mutants.map(listEntry).join('\n\n'));
     return 0;
   }
-  const repeats = Number(values.repeats ?? values.hunts ?? (values.quick || values.sample ? 1 : 5));
+  const repeats = Number(values.repeats ?? values.hunts ?? (values.quick || values.sample || values.rest ? 1 : 5));
   const results = await runAll(mutants, repeats, Number(values.workers), names === undefined);
   const failed = results.filter(({ passed }) => !passed);
   writeResults(values, results);

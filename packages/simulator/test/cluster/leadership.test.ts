@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { searchSize } from '../../../../tests/support/search-size.js';
 import { Cluster } from './cluster.js';
 
 const DIRECTIONS = ['both', 'a-to-b', 'b-to-a'] as const;
@@ -23,7 +24,7 @@ describe('a live leader', () => {
   it.each([
     { seed: 1, load: 'idle' },
     { seed: 2, load: 'loaded' },
-    { seed: 3, load: 'loaded' },
+    ...searchSize({ short: [], long: [{ seed: 3, load: 'loaded' }] }),
   ])('is not deposed by the loss of any one link, however long (seed $seed, $load)', ({ seed, load }) => {
     const cluster = new Cluster(seed);
     if (load === 'loaded') cluster.load();
@@ -45,7 +46,7 @@ describe('a live leader', () => {
     const cluster = new Cluster(4);
     cluster.load();
     const before = cluster.offices();
-    for (let round = 0; round < 15; round++) {
+    for (let round = 0; round < searchSize({ short: 5, long: 15 }); round++) {
       for (const { a, b, direction } of cuts(cluster)) {
         cluster.world.cut(a, b, { direction });
         cluster.world.run(cluster.world.now + cluster.prng.tail(400));

@@ -1,11 +1,12 @@
 // The recovery engine over whole simulated machines. CI kills agents at some of their effects; `npm run soak:healing` at all.
 import { HEALING_FAULT_KINDS, type HealingFaultKind, type HealingOptions, runHealing } from '@reknit/simulator/healing';
 import { describe, expect, test } from 'vitest';
+import { searchSize } from '../../../../tests/support/search-size.js';
 
 /** Coprime to nothing in particular: over the protocols and faults every part of a recovery is met. */
-const STRIDE = 11;
+const STRIDE = searchSize({ short: 33, long: 11 });
 /** Of recoveries with many effects. */
-const LONG_STRIDE = 41;
+const LONG_STRIDE = searchSize({ short: 123, long: 41 });
 const PROTOCOLS = ['raft', 'paxos', 'zab'] as const;
 
 /** One life of the agent that mends ends before each of these effects; then it is back at once, or after its work was taken. */
