@@ -12,6 +12,15 @@ export {
   utf8Decode,
   utf8Encode,
 } from './bytes.js';
+export {
+  type CertificateDefect,
+  type CertificateNeeds,
+  type CertificateSet,
+  type CertificateUsage,
+  certificateDefects,
+  certificationPath,
+  renewalDefect,
+} from './certificate-defects.js';
 export { checkOptions, type OptionRule, type OptionRules, optionRule } from './check-options.js';
 export {
   acceptedSecrets,
@@ -52,3 +61,4 @@ export { escapedJson, printable, printableJson } from './printable.js';
 export { createRedactor, LEFT_OUT, type Redactor } from './redact.js';
 export { RisingIdMap } from './rising-id-map.js';
 export { sharedLookup } from './shared-lookup.js';
+export { shellWord } from './shell-word.js';

@@ -63,6 +63,7 @@ function secureSocket(address: ParsedEndpoint['address'], tls: TlsSettings): Soc
   // first byte of data. This listener runs before the session's, which passes the error on.
   socket.once('connect', () =>
     socket.prependOnceListener('error', (error: Error) => {
+      tls.noteFailure(error);
       if (socket.bytesRead === 0) error.message = describeHandshakeFailure(error);
     }),
   );

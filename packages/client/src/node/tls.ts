@@ -1,8 +1,9 @@
 // The certificates of a client, and the reasons why a handshake fails. Files are read again for each new connection, so a renewed
-// certificate is used without a restart.
+// certificate is used without a restart. One that a server would refuse leaves the working one in use.
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext, type SecureContext } from 'node:tls';
+import { type CertificateSet, renewalDefect } from '@reknit/base';
 
 /** Each of `ca`, `cert` and `key` is PEM as text or bytes, or the path of a file. */
 export interface TlsOptions {
@@ -19,10 +20,23 @@ export interface TlsOptions {
 
 type Pems = { readonly [Name in 'ca' | 'cert' | 'key']: string | undefined };
 
+const UNKNOWN_AUTHORITY = /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|CERT_SIGNATURE/;
+
+const settingsByOptions = new WeakMap<TlsOptions, TlsSettings>();
+
+/** Clients that are given the same object share its working certificate, so one that is created after a bad renewal still connects. */
+export function tlsSettingsOf(options: TlsOptions): TlsSettings {
+  const settings = settingsByOptions.get(options) ?? new TlsSettings(options);
+  settingsByOptions.set(options, settings);
+  return settings;
+}
+
 export class TlsSettings {
   readonly #options: TlsOptions;
   #pems: Pems;
   #context: SecureContext;
+  /** Files whose only known defect is that `ca` has not signed `cert`. */
+  #unsigned: { readonly pems: Pems; readonly context: SecureContext } | undefined;
 
   /** Throws a TypeError that names the option which cannot be used. */
   constructor(options: TlsOptions) {
@@ -45,11 +59,23 @@ export class TlsSettings {
     };
   }
 
+  /** A server that the working authorities do not know has changed its authority, and may still accept our certificate. */
+  noteFailure({ code = '' }: NodeJS.ErrnoException): void {
+    if (this.#unsigned === undefined || !UNKNOWN_AUTHORITY.test(code)) return;
+    ({ pems: this.#pems, context: this.#context } = this.#unsigned);
+  }
+
   #reload(): void {
+    this.#unsigned = undefined;
     try {
       const pems = readPems(this.#options);
       if (pems.ca === this.#pems.ca && pems.cert === this.#pems.cert && pems.key === this.#pems.key) return;
-      this.#context = contextOf(pems);
+      const context = contextOf(pems);
+      const sets = { working: certificatesOf(this.#pems), renewed: certificatesOf(pems) };
+      const defect = renewalDefect(sets, { usages: ['clientAuth'] }, Date.now());
+      if (defect?.kind === 'untrusted') this.#unsigned = { pems, context };
+      if (defect !== undefined) return;
+      this.#context = context;
       this.#pems = pems;
     } catch (error) {
       // While files are being replaced, one may be missing or not match the other. The last good set stays in use.
@@ -63,6 +89,18 @@ const readPems = ({ ca, cert, key }: TlsOptions): Pems => ({
   cert: readPem('cert', cert),
   key: readPem('key', key),
 });
+
+const certificatesOf = ({ ca, cert = '' }: Pems): CertificateSet<X509Certificate> => ({
+  chain: certificatesIn(cert),
+  authorities: ca === undefined ? undefined : certificatesIn(ca),
+});
+
+/** A block that has begun and not ended is an error, as in a file that is still being written. */
+const certificatesIn = (pem: string): readonly X509Certificate[] =>
+  pem
+    .split(/(?=-----BEGIN )/)
+    .filter((block) => /^-----BEGIN (TRUSTED )?CERTIFICATE/.test(block))
+    .map((block) => naming('a certificate is incomplete', () => new X509Certificate(block)));
 
 /** A longer string is more likely a key in another encoding than a path, and must not appear in a message. */
 const SHOWN_PATH_LENGTH_MAX = 160;
@@ -102,7 +140,7 @@ const reasonOf = (error: Error & { readonly reason?: string }): string => error.
 
 const CURES: readonly (readonly [code: RegExp, cure: string])[] = [
   [/ALTNAME/, 'connect by a name in the certificate, or set tls.servername'],
-  [/SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|CERT_SIGNATURE/, "set tls.ca to the authority of the server's certificate"],
+  [UNKNOWN_AUTHORITY, "set tls.ca to the authority of the server's certificate"],
   [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, "renew the server's certificate, or correct this machine's clock"],
   [/ALERT.*(CERTIFICATE|UNKNOWN_CA|DECRYPT)/, 'set tls.cert and tls.key to a valid certificate that the server trusts'],
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|ECONNRESET/, 'if the server does not use TLS, connect with http://'],

@@ -4,7 +4,7 @@ import type { ConnectionEvent, Transport } from '../transport.js';
 import { connect } from './connect.js';
 import { Connection, type WhenSilent } from './connection.js';
 import { after } from './timer.js';
-import { type TlsOptions, TlsSettings } from './tls.js';
+import { type TlsOptions, tlsSettingsOf } from './tls.js';
 
 /**
  * Throws a TypeError if the certificates cannot be used.
@@ -16,7 +16,7 @@ export function createNodeTransport(
   whenSilent: WhenSilent = 'redial',
   tls?: TlsOptions,
 ): Transport {
-  const settings = tls === undefined ? undefined : new TlsSettings(tls);
+  const settings = tls === undefined ? undefined : tlsSettingsOf(tls);
   const connections = new Map<string, Connection>();
   const listeners = new Set<(event: ConnectionEvent) => void>();
   const connectionTo = (endpoint: string): Connection => {

@@ -5,21 +5,23 @@ import type { Logger, Network } from '@reknit/runtime';
 import { createNodeNetwork, createTls, type Tls, TlsError } from '@reknit/runtime/node';
 import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
+import { ownHosts } from './certificate-check.js';
 
 export interface AgentTls extends ClusterTls {
   readonly endpoint: Tls;
 }
 
 /** @throws TlsError if the files cannot be used */
-export const openClusterTls = (files: TlsFiles, log: Logger): AgentTls => ({
+export const openClusterTls = (files: TlsFiles, log: Logger, hosts?: readonly string[]): AgentTls => ({
   files,
-  endpoint: createTls({ trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key }, { log, endpoint: 'agent' }),
+  endpoint: createTls({ trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key }, { log, endpoint: 'agent', hosts }),
 });
 
 /** @throws AgentError if the files cannot be used */
-export function openAgentTls({ tls }: AgentConfig, log: Logger): AgentTls | undefined {
+export function openAgentTls(config: AgentConfig, log: Logger): AgentTls | undefined {
+  const { tls } = config;
   try {
-    return tls === undefined ? undefined : openClusterTls(tls, log);
+    return tls === undefined ? undefined : openClusterTls(tls, log, ownHosts(config, tls));
   } catch (error) {
     throw error instanceof TlsError ? new AgentError('bad-config', `tls: ${error.message}`) : error;
   }

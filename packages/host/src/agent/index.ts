@@ -1,4 +1,5 @@
 export { exposedSecretWarning, followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
+export { judgeCertificateFiles } from '../tls/judge-files.js';
 export { runAgentCommand } from './agent-command.js';
 export { type AgentConfig, type GossipConfig, parseAgentConfig } from './agent-config.js';
 export { AgentError, type AgentErrorCode } from './agent-error.js';
@@ -7,6 +8,7 @@ export { openClusterTls } from './agent-tls.js';
 export type { BackupReport } from './backup/duty.js';
 export { backupCredentials } from './backup/secrets.js';
 export { type BackupSettings, isInS3 } from './backup/settings.js';
+export { type CertificateCheck, type CertificateProblem, checkCertificates } from './certificate-check.js';
 export { type AgentConnection, connectAgent, type ModeSetting, type PauseScope } from './connect-agent.js';
 export type { AgentStatus } from './control-protocol.js';
 export { agentConfigPath, writeConfigFile } from './desired/config-file.js';

@@ -14,6 +14,8 @@ export interface EndpointTlsSettings {
   readonly auto: boolean;
   /** The URLs that the endpoint listens on. */
   readonly urls: readonly string[];
+  /** The URLs at which others reach it, if they differ. */
+  readonly advertisedUrls?: readonly string[] | undefined;
 }
 
 export interface MemberTlsSettings {
@@ -46,7 +48,7 @@ export async function openMemberTls(options: MemberTlsOptions): Promise<MemberTl
 }
 
 async function openSide(side: Side, options: MemberTlsOptions): Promise<Tls | undefined> {
-  const { settings, auto, urls } = options[side];
+  const { settings, auto, urls, advertisedUrls = [] } = options[side];
   const { log } = options;
   checkTlsSettings(settings);
   const flag = side === 'peer' ? '--peer-' : '--';
@@ -62,7 +64,7 @@ async function openSide(side: Side, options: MemberTlsOptions): Promise<Tls | un
   if (secure === undefined)
     log.log('warn', 'TLS flags are given, but no URL begins with https://, so it listens without TLS', { urls });
   const effective = auto && !hasCertificate ? await withSelfSigned(side, options) : settings;
-  return createTls(effective, { log, endpoint: side });
+  return createTls(effective, { log, endpoint: side, hosts: hostsIn([...urls, ...advertisedUrls].filter(isSecure)) });
 }
 
 const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);

@@ -12,7 +12,10 @@ const TOKEN_TTL_MS = 300_000;
 const BCRYPT_COST = { min: 4, max: 31, fallback: 10 };
 const JWT_OPTIONS: readonly string[] = ['sign-method', 'priv-key', 'pub-key', 'ttl'];
 
-export function readTlsSettings(flags: Flags, { listeners, membership }: NetworkSettings): MemberTlsSettings {
+export function readTlsSettings(
+  flags: Flags,
+  { listeners, membership, advertiseClientUrls }: NetworkSettings,
+): MemberTlsSettings {
   /** Maps each field to the text of its flag, and leaves out the empty ones. */
   const texts = <Field extends string>(flagsByField: Record<Field, string>): Partial<Record<Field, string>> =>
     Object.fromEntries(
@@ -37,6 +40,7 @@ export function readTlsSettings(flags: Flags, { listeners, membership }: Network
       },
       auto: flags.boolean('auto-tls'),
       urls: [...listeners.clientUrls, ...listeners.httpUrls, ...listeners.metricsUrls],
+      advertisedUrls: advertiseClientUrls,
     },
     peer: {
       settings: {
@@ -56,6 +60,7 @@ export function readTlsSettings(flags: Flags, { listeners, membership }: Network
       },
       auto: flags.boolean('peer-auto-tls'),
       urls: membership.listenPeerUrls,
+      advertisedUrls: membership.initial.advertisePeerUrls,
     },
     selfSignedValidityYears: flags.number('self-signed-cert-validity'),
   };

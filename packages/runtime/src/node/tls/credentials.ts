@@ -1,66 +1,33 @@
-// Reads certificates, keys and revocation lists, and reads them again when their files have changed. Files that cannot be used,
-// such as a new certificate beside the old key, leave the last good ones in force. No message quotes a file's content.
+// Reads certificates, keys and revocation lists. No message quotes a file's content.
 import { constants, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import type { Logger } from '../../logger.js';
+import type { CertificateSet } from '@reknit/base';
 import { revokedSerials } from './revocation-list.js';
 import { printablePath, protocolOptions, TlsError, type TlsSettings } from './settings.js';
 
-/** A value that is made from files. Each `current()` costs one `stat` for each file. */
-export class Reloading<T> {
-  readonly #files: readonly string[];
-  readonly #load: () => T;
-  readonly #log: Logger;
-  #version: string;
-  #value: T;
-
-  /** Throws TlsError if the files cannot be used now. */
-  constructor(files: readonly (string | undefined)[], load: () => T, log: Logger) {
-    this.#files = files.filter((file) => file !== undefined);
-    this.#load = load;
-    this.#log = log;
-    this.#version = this.#files.map(versionOf).join();
-    this.#value = load();
-  }
-
-  current(): T {
-    const version = this.#files.map(versionOf).join();
-    if (version === this.#version) return this.#value;
-    this.#version = version;
-    try {
-      this.#value = this.#load();
-      this.#log.log('info', 'reloaded TLS files', { files: this.#files });
-    } catch (error) {
-      if (!(error instanceof TlsError)) throw error;
-      // A lack of descriptors passes without a change of the files, so the next handshake tries again.
-      if (/EMFILE|ENFILE/.test(error.problem)) this.#version = '';
-      this.#log.log('warn', 'changed TLS files cannot be used; the previous ones stay in force', { error: error.message });
-    }
-    return this.#value;
-  }
-}
-
-function versionOf(file: string): string {
-  try {
-    const { ino, size, ctimeMs } = statSync(file);
-    return `${ino}:${size}:${ctimeMs}`;
-  } catch {
-    return 'missing';
-  }
+export interface Credentials extends CertificateSet<X509Certificate> {
+  readonly context: SecureContext;
 }
 
 /** Sessions are never resumed or renegotiated, so that every connection is checked against the files of its own time. */
 const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
 /** Throws TlsError. */
-export function loadContext(settings: TlsSettings, log: Logger): SecureContext {
+export function loadCredentials(settings: TlsSettings): Credentials {
   const { certFile, keyFile, trustedCaFile } = settings;
-  const pair = certFile === undefined || keyFile === undefined ? {} : readPair(certFile, keyFile, log);
-  const authorities = trustedCaFile === undefined ? {} : { ca: readCertificates(trustedCaFile).map(String) };
+  const { chain = [], key } = certFile === undefined || keyFile === undefined ? {} : readPair(certFile, keyFile);
+  const authorities = trustedCaFile === undefined ? undefined : readCertificates(trustedCaFile);
   try {
-    const fixed = { secureOptions: SECURE_OPTIONS, sessionIdContext: 'reknit', honorCipherOrder: true };
-    return createSecureContext({ ...pair, ...authorities, ...protocolOptions(settings), ...fixed });
+    const context = createSecureContext({
+      ...(key === undefined ? {} : { cert: chain.join(''), key }),
+      ...(authorities === undefined ? {} : { ca: authorities.map(String) }),
+      ...protocolOptions(settings),
+      secureOptions: SECURE_OPTIONS,
+      sessionIdContext: 'reknit',
+      honorCipherOrder: true,
+    });
+    return { context, chain, authorities };
   } catch (error) {
     throw new TlsError(
       `OpenSSL refuses ${certFile ?? 'the settings'}: ${opensslReason(error)}`,
@@ -69,15 +36,16 @@ export function loadContext(settings: TlsSettings, log: Logger): SecureContext {
   }
 }
 
-function readPair(certFile: string, keyFile: string, log: Logger): { readonly cert: string; readonly key: string | Buffer } {
+function readPair(
+  certFile: string,
+  keyFile: string,
+): { readonly chain: readonly X509Certificate[]; readonly key: string | Buffer } {
   const chain = readCertificates(certFile);
   const key = readKey(keyFile);
   const own = chain[0]!;
   if (!own.checkPrivateKey(key))
     throw new TlsError(`the key ${keyFile} does not belong to the certificate ${certFile}`, 'give the two files of one pair');
-  if (Date.parse(own.validTo) < Date.now())
-    log.log('warn', 'the certificate has expired, and others will refuse it; renew it', { certFile, notAfter: own.validTo });
-  return { cert: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }) };
+  return { chain, key: key.export({ type: 'pkcs8', format: 'pem' }) };
 }
 
 /** Returns the certificates of a PEM file, of which there is at least one. Throws TlsError. */

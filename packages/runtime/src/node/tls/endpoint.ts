@@ -2,14 +2,15 @@
 // passed every check. A failure is logged here, and the other side is told the reason.
 import { isIP, type Socket } from 'node:net';
 import { connect, type SecureContext, TLSSocket } from 'node:tls';
-import type { Millis } from '@reknit/base';
+import type { CertificateUsage, Millis } from '@reknit/base';
 import type { Logger } from '../../logger.js';
 import { remoteAddressOf } from '../session.js';
 import { coversAddress, judgeCertificate, UNVERIFIED, type Verdict } from './certificate-checks.js';
-import { loadContext, loadRevoked, opensslReason, Reloading } from './credentials.js';
+import { type Credentials, loadRevoked, opensslReason } from './credentials.js';
 import { FailureLog } from './failure-log.js';
 import { HandshakeQueue, type PacedHandshake } from './handshake-queue.js';
 import { HandshakeTimer } from './handshake-timer.js';
+import { followCredentials, Reloading } from './reloading.js';
 import { checkTlsSettings, type TlsSettings } from './settings.js';
 import { endWith, http1Refusal, readSessionVerdict, refuseHttp2, sessionVerdict } from './verdicts.js';
 
@@ -17,6 +18,8 @@ export interface TlsOptions {
   readonly log: Logger;
   /** The endpoint's name in log lines. */
   readonly endpoint: 'client' | 'peer' | 'metrics' | 'agent';
+  /** The names and addresses at which others reach it. A renewed certificate that drops one of them is refused. */
+  readonly hosts?: readonly string[] | undefined;
 }
 
 export interface TlsPeer {
@@ -82,21 +85,25 @@ interface Handshake {
 class TlsEndpoint implements Tls {
   readonly #settings: TlsSettings;
   readonly #name: string;
-  readonly #serving: Reloading<SecureContext>;
-  readonly #dialling: Reloading<SecureContext>;
+  readonly #serving: Reloading<Credentials>;
+  readonly #dialling: Reloading<Credentials>;
   readonly #revoked: Reloading<ReadonlySet<bigint>> | undefined;
   readonly #failures: FailureLog;
   readonly #queue = new HandshakeQueue();
 
-  constructor(settings: TlsSettings, { log, endpoint }: TlsOptions) {
+  constructor(settings: TlsSettings, { log, endpoint, hosts }: TlsOptions) {
     checkTlsSettings(settings);
-    const { trustedCaFile, clientCertFile, clientKeyFile, crlFile } = settings;
-    const context = (certFile: string | undefined, keyFile: string | undefined): Reloading<SecureContext> =>
-      new Reloading([certFile, keyFile, trustedCaFile], () => loadContext({ ...settings, certFile, keyFile }, log), log);
+    const { clientCertFile, clientKeyFile, crlFile } = settings;
+    const dialsWithIt = clientCertFile === undefined && (endpoint === 'peer' || endpoint === 'agent');
+    const usages: readonly CertificateUsage[] = dialsWithIt ? ['serverAuth', 'clientAuth'] : ['serverAuth'];
+    // Peers have the same list of allowed names, and apply it to us.
+    const commonNames = endpoint === 'peer' ? settings.allowedCommonNames : undefined;
+    const forDialling = { ...settings, certFile: clientCertFile, keyFile: clientKeyFile };
     this.#settings = settings;
     this.#name = endpoint;
-    this.#serving = context(settings.certFile, settings.keyFile);
-    this.#dialling = clientCertFile === undefined ? this.#serving : context(clientCertFile, clientKeyFile);
+    this.#serving = followCredentials(settings, { usages, hosts, commonNames }, log);
+    this.#dialling =
+      clientCertFile === undefined ? this.#serving : followCredentials(forDialling, { usages: ['clientAuth'], commonNames }, log);
     this.#revoked = crlFile === undefined ? undefined : new Reloading([crlFile], () => loadRevoked(crlFile), log);
     this.#failures = new FailureLog(log);
   }
@@ -113,7 +120,7 @@ class TlsEndpoint implements Tls {
     const name = isIP(host) === 0 ? { servername: host } : {};
     // The certificate is judged below, so that the server can be told the reason. Nothing else is sent before that.
     const options = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
-    const secured = connect({ socket, secureContext: this.#dialling.current(), ...name, ...options });
+    const secured = connect({ socket, secureContext: this.dialContext(), ...name, ...options });
     const onError = (error: Error): void => {
       report(isHangUp(error) ? 'it ended the handshake; check that it listens with https://' : explainFailure(error));
       secured.destroy();
@@ -134,7 +141,7 @@ class TlsEndpoint implements Tls {
   }
 
   dialContext(): SecureContext {
-    return this.#dialling.current();
+    return this.#dialling.current().context;
   }
 
   /** The rule is etcd's. A list of allowed names would otherwise be without effect, so it demands a certificate too. */
@@ -194,7 +201,7 @@ class TlsEndpoint implements Tls {
     const { socket, protocol } = handshake;
     const secured = new TLSSocket(socket, {
       isServer: true,
-      secureContext: this.#serving.current(),
+      secureContext: this.#serving.current().context,
       requestCert: this.#demandsCertificate,
       // This makes OpenSSL refuse a client without a certificate, with the proper alert. It does not judge one that is shown.
       rejectUnauthorized: this.#demandsCertificate,

@@ -1,0 +1,61 @@
+// Judges the three files of `tls:`. One certificate serves the members and the agent of a host, as a server and as a client.
+import type { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { type CertificateDefect, type CertificateSet, certificateDefects, type Millis, shellWord } from '@reknit/base';
+import { hostsOf, loadCredentials, TlsError } from '@reknit/runtime/node';
+
+export interface HostCertificateFiles {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
+export interface FilesProblem {
+  readonly kind: CertificateDefect['kind'] | 'unreadable';
+  readonly problem: string;
+  readonly cure: string;
+  /** A command that works as printed on this machine, from any directory. */
+  readonly next: string;
+}
+
+export interface FilesVerdict {
+  /** This is undefined if the files cannot be loaded. */
+  readonly set: CertificateSet<X509Certificate> | undefined;
+  readonly problems: readonly FilesProblem[];
+}
+
+/** @param hosts the names and addresses at which this machine is reached */
+export function judgeCertificateFiles(files: HostCertificateFiles, hosts: readonly string[], now: Millis): FilesVerdict {
+  let set: CertificateSet<X509Certificate>;
+  try {
+    set = loadCredentials({ trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key });
+  } catch (error) {
+    if (!(error instanceof TlsError)) throw error;
+    const problem = `the certificate files cannot be used: ${error.problem}`;
+    return { set: undefined, problems: [{ kind: 'unreadable', problem, cure: error.hint, next: listCommand(files) }] };
+  }
+  const defects = certificateDefects(set, { usages: ['serverAuth', 'clientAuth'], hosts }, now);
+  const missing = defects.filter(({ kind }) => kind === 'host').map(({ detail = '' }) => detail.replace(/^\[|\]$/g, ''));
+  const newHosts = missing.length === 0 ? [] : [...hostsOf(set.chain[0]!.subjectAltName), ...missing];
+  const renew = defects.some(({ kind }) => kind === 'untrusted') ? undefined : renewCommand(files, newHosts);
+  const problems = defects.map(({ kind, problem, cure }) => ({
+    kind,
+    problem: `the certificate ${files.cert} ${problem.replace('the authority file', () => files.ca)}`,
+    cure: renew === undefined ? cure : `${cure}:  ${renew}`,
+    next: renew ?? showCommand(files.cert),
+  }));
+  return { set, problems };
+}
+
+/** Returns undefined unless the files are those of `reknit certs init`, with the authority's key beside them. */
+export function renewCommand({ cert }: HostCertificateFiles, hosts: readonly string[] = []): string | undefined {
+  const directory = dirname(dirname(cert));
+  if (basename(dirname(cert)) !== 'member' || !existsSync(join(directory, 'authority', 'ca-key.pem'))) return undefined;
+  return `reknit certs renew ${shellWord(directory)}${hosts.length === 0 ? '' : ` --hosts ${shellWord(hosts.join(','))}`}`;
+}
+
+export const showCommand = (file: string): string => `reknit certs show ${shellWord(file)}`;
+
+/** Sizes, times and owners show which file is incomplete, old or unreadable. */
+const listCommand = ({ ca, cert, key }: HostCertificateFiles): string => `ls -lL ${[ca, cert, key].map(shellWord).join(' ')}`;
