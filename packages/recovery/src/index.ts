@@ -86,10 +86,11 @@ export type {
   Seen,
   StopOutcome,
 } from './driver.js';
-export type { OngoingProblem } from './engine/conditions.js';
 export { Engine, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';
+export type { FleetLink, HealthOptions } from './engine/health/options.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';
+export type { OngoingProblem } from './engine/problem-incidents.js';
 export { ENGINE_DEFAULTS, type EngineSettings } from './engine/settings.js';
 export type { StartConditions } from './engine/shutdown.js';
 export type { EngineStatus, SubjectStatus } from './engine/status.js';
@@ -100,6 +101,34 @@ export { CATALOGUE, classOf } from './faults/catalogue.js';
 export type { EvidenceRule, Experiment, FaultClass, Relation, Scope, Source } from './faults/fault-class.js';
 export type { FaultName, Verdict } from './faults/fault-names.js';
 export { FAULT_NAMES } from './faults/fault-names.js';
+export {
+  type ConditionKind,
+  type ConditionState,
+  conditionsNamed,
+  describeCondition,
+  describeState,
+  type Health,
+  type HealthCondition,
+  healthOf,
+  nounOf,
+  problemsAmong,
+} from './health/condition.js';
+export { deriveConditions, localEvidence } from './health/derive.js';
+export {
+  ACTIVITIES,
+  type Activity,
+  type Alarm,
+  type BackupEvidence,
+  type CertificateEvidence,
+  FRESH_MS,
+  type HealthEvidence,
+  type HostEvidence,
+  type HostReport,
+  type MemberEvidence,
+  type Problem,
+  type StoreReport,
+  type SubjectReport,
+} from './health/evidence.js';
 export { lastWordsOf, nextCommand } from './incidents/advice.js';
 export * from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';

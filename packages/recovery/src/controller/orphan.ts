@@ -11,6 +11,7 @@ import {
   type Boot,
   enter,
   type Incident,
+  isAboutCondition,
   isClosed,
   type Mender,
   type Reading,
@@ -58,6 +59,8 @@ export class Orphan {
   async finish(): Promise<void> {
     const { agentId } = this.#context;
     const { owner, subject, phase } = this.#incident;
+    // After an outage of the store, its owner may be a moment away from a new session.
+    if (isAboutCondition(this.#incident)) await sleep(this.#context.clock, OWNER_RETURNS_WITHIN_MS);
     const isOver: readonly Condition[] =
       owner === undefined || owner === agentId ? [] : [{ key: agentKey(owner), createRevision: 0 }];
     if (
@@ -69,6 +72,8 @@ export class Orphan {
     )
       return;
     if (phase.kind === 'suspected') return this.#close('expired', 'its agent is gone, and nothing was proven');
+    if (isAboutCondition(this.#incident))
+      return this.#close('expired', 'its agent is gone;  reknit status  shows whether the condition lasts');
     if (subject === BACKUP_SUBJECT)
       return this.#close('expired', 'its agent is gone, and the one that runs the backup now reports what is still wrong');
     const boot = await this.#identify();
@@ -184,3 +189,4 @@ function isToBeDone({ request, phase, runs }: Incident, { process }: Boot): bool
 }
 
 const LOOK_EVERY_MS = 500;
+const OWNER_RETURNS_WITHIN_MS = 10_000;

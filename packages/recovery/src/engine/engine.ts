@@ -5,19 +5,24 @@ import type { Timer } from '@reknit/runtime';
 import { ControllerDuties } from '../controller/duties.js';
 import { ControllerElection } from '../controller/election.js';
 import type { StopOutcome } from '../driver.js';
-import { BACKUP_SUBJECT, type Incident, isFinal } from '../incidents/incident.js';
+import type { HealthCondition } from '../health/condition.js';
+import { deriveConditions } from '../health/derive.js';
+import type { HealthEvidence, HostReport } from '../health/evidence.js';
+import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFinal } from '../incidents/incident.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
 import type { Mode } from '../recover/actions.js';
 import type { Notice } from '../recover/pager.js';
 import { type Pause, type Restraint, restraintOfMode, subjectOf } from '../recover/restraint.js';
 import { describeMaintenance, reasonsBut, whyNot } from '../recover/why-not.js';
-import { Conditions, type OngoingProblem } from './conditions.js';
 import { Executor } from './executor.js';
+import { HealthWatch } from './health/health-watch.js';
+import { conditionIdOf } from './health/own-alarms.js';
 import { CHECK_EVERY_MS, HostContext } from './host-context.js';
 import { agentView } from './host-view.js';
 import type { EngineOptions } from './options.js';
 import { Placement } from './placement.js';
+import { type OngoingProblem, ProblemIncidents } from './problem-incidents.js';
 import { Reporter } from './reporter.js';
 import { Shutdown, type StartConditions } from './shutdown.js';
 import { type EngineStatus, subjectStatus } from './status.js';
@@ -33,7 +38,9 @@ export class Engine {
   readonly #host: HostContext;
   readonly #reporter: Reporter;
   readonly #executor: Executor;
-  readonly #conditions: Conditions;
+  readonly #problems: ProblemIncidents;
+  /** This is undefined without `options.health`. */
+  readonly #health: HealthWatch | undefined;
   readonly #shutdown: Shutdown;
   readonly #since: number;
   readonly #election: ControllerElection;
@@ -49,7 +56,10 @@ export class Engine {
     this.#host = host;
     this.#reporter = reporter;
     this.#executor = executor;
-    this.#conditions = new Conditions(host, reporter);
+    this.#problems = new ProblemIncidents(host, reporter);
+    const name = options.host ?? options.hostName ?? options.observer;
+    this.#health =
+      options.health && new HealthWatch({ ...options.health, host, name, executor, reporter, incidents: this.#problems });
     this.#election = this.#newCandidacy(options.host);
     this.#placement =
       options.host === undefined
@@ -76,6 +86,7 @@ export class Engine {
     this.#checkAgain();
     this.#election.begin();
     this.#placement?.begin();
+    this.#health?.begin();
     await this.#begin([...this.#host.supervisors.keys()]);
   }
 
@@ -84,6 +95,7 @@ export class Engine {
    * or cannot be told.
    */
   stop(): Promise<void> {
+    this.#health?.end();
     const supervisors = [...this.#host.supervisors.values()];
     const living = supervisors.filter(({ state }) => processOf(state) !== undefined).map(({ subject }) => subject);
     for (const { subject } of supervisors) this.#executor.send(subject, { kind: 'release' });
@@ -115,6 +127,22 @@ export class Engine {
     };
   }
 
+  /** The conditions of the whole fleet. Without `options.health` there are none. */
+  conditions(): readonly HealthCondition[] {
+    return this.#health === undefined ? [] : deriveConditions(this.#health.evidence());
+  }
+
+  /** Reads from the store once more, and returns all that the conditions are derived from. Never rejects. */
+  async freshEvidence(): Promise<HealthEvidence | undefined> {
+    await this.#health?.refresh();
+    return this.#health?.evidence();
+  }
+
+  /** What this host tells the others about itself. */
+  hostReport(): HostReport | undefined {
+    return this.#health?.report();
+  }
+
   /** True unless the subject is known to run on another host. */
   runsHere(subject: string): boolean {
     return this.#host.supervisors.get(subject)?.state.kind !== 'elsewhere';
@@ -139,7 +167,7 @@ export class Engine {
    * @param isUndecided whether it is too early to say that a kind of problem is over
    */
   reportBackup(problems: readonly OngoingProblem[], isUndecided: (kind: string) => boolean): void {
-    if (!this.#host.hasEnded) this.#conditions.report(BACKUP_SUBJECT, problems, isUndecided);
+    if (!this.#host.hasEnded) this.#problems.report(BACKUP_SUBJECT, problems, isUndecided);
   }
 
   why(subject?: string): Why {
@@ -150,6 +178,8 @@ export class Engine {
         at: this.#host.stamp(),
         since: this.#since,
         hasStore: this.#host.store !== NO_STORE,
+        conditions: this.conditions(),
+        conditionId: subject === undefined ? undefined : conditionIdOf(this.#host, subject),
       },
       subject,
     );
@@ -185,9 +215,10 @@ export class Engine {
    */
   acknowledge(id: string, by: string): Incident {
     const incident = this.incident(id);
-    if (incident?.subject !== BACKUP_SUBJECT) return this.#orderAtOnce({ kind: 'acknowledge', id, by });
+    if (incident === undefined || (incident.subject !== BACKUP_SUBJECT && !isAboutCondition(incident)))
+      return this.#orderAtOnce({ kind: 'acknowledge', id, by });
     if (isFinal(incident)) throw new RequestRefused(`incident ${id} is closed: there is nothing to acknowledge`);
-    return this.#conditions.acknowledge(incident, by);
+    return this.#problems.acknowledge(incident, by);
   }
 
   /** Sets the mode of everything, or of one subject in place of its declared mode. Undefined returns to the declared mode. */

@@ -6,6 +6,7 @@ import type { KillSwitchReader } from '../recover/kill-switch.js';
 import type { PageChannel } from '../recover/pager.js';
 import type { StoreClient } from '../store-client.js';
 import type { EngineEvent } from './events.js';
+import type { HealthOptions } from './health/options.js';
 import type { EngineSettings } from './settings.js';
 import type { Effect, Input, State } from './supervisor/contract.js';
 
@@ -40,6 +41,8 @@ export interface EngineOptions {
   readonly killSwitch?: KillSwitchReader;
   /** The channels for paging humans. Without any, nobody is notified. */
   readonly pages?: readonly PageChannel[];
+  /** With this the engine derives conditions, and opens incidents and pages for them. Without it, it knows its own subjects only. */
+  readonly health?: HealthOptions;
   readonly settings?: Partial<EngineSettings>;
   readonly onEvent?: (event: EngineEvent) => void;
   /** A hook for transcripts and debugging. It is called before the effects are carried out. */

@@ -1,12 +1,12 @@
 // Passes the engine's records on to the journal, the subscribers of its events, the store, and humans.
 import { SKEW_MIN_MS } from '../detect/stamp.js';
 import { commandByHand, lastWordsOf } from '../incidents/advice.js';
-import { type Incident, isClosed, isFinal } from '../incidents/incident.js';
+import { BACKUP_SUBJECT, type Incident, isClosed, isFinal } from '../incidents/incident.js';
 import { compareProgress } from '../incidents/merge.js';
 import { Publisher } from '../incidents/publisher.js';
 import { shiftAtStart } from '../journal/clock-shift.js';
 import type { Page } from '../journal/entries.js';
-import { type Notice, Pager } from '../recover/pager.js';
+import { endOf, type Notice, Pager, type PageScope } from '../recover/pager.js';
 import type { EngineEvent, EventAbout } from './events.js';
 import { formatSeconds } from './format.js';
 import type { HostContext } from './host-context.js';
@@ -15,8 +15,16 @@ import type { EngineOptions } from './options.js';
 /** This is enough for weeks of trouble. Beyond it a page may come twice, with the same key. */
 const PAGED_MAX = 1000;
 
+/** Relates the pages of supervisors to the conditions. Without it each is sent at once. */
+export interface PageScreen {
+  scopeOf(page: Page): PageScope;
+  /** A page is held in the journal until `Pager.release` is called. */
+  onHeld(): void;
+}
+
 export class Reporter {
   readonly pager: Pager;
+  screen: PageScreen | undefined;
   readonly #host: HostContext;
   readonly #hostName: string;
   readonly #publisher: Publisher;
@@ -67,6 +75,8 @@ export class Reporter {
     const { incidents, published } = this.#host.journal.memory;
     for (const incident of incidents.values())
       if (incident.change > (published.get(incident.id) ?? 0)) this.#publisher.publish(incident);
+    // An engine without the model of health holds no page.
+    if (this.screen === undefined) for (const page of this.pager.held()) this.pager.release(page, {});
     this.pager.begin();
   }
 
@@ -114,7 +124,7 @@ export class Reporter {
   }
 
   /** Tells a human at least once, unless one has acknowledged the incident. */
-  page(incident: Incident, text: string, turn: string, next: string = commandByHand(incident)): void {
+  page(incident: Incident, text: string, turn: string, next: string = commandByHand(incident), scope?: PageScope): void {
     const { id, subject, diagnosis, acknowledged } = incident;
     const key = `${id}/${turn}`;
     if (acknowledged !== undefined || this.#paged.has(key)) return;
@@ -122,7 +132,7 @@ export class Reporter {
     this.#paged.add(key);
     const { driver, supervisors } = this.#host;
     const lastWords = (supervisors.has(subject) ? driver.lastWords(subject) : undefined) ?? lastWordsOf(incident);
-    this.pager.page({
+    const page: Page = {
       key,
       at: this.#host.stamp(),
       incident: id,
@@ -132,7 +142,24 @@ export class Reporter {
       next,
       ...(diagnosis === undefined ? {} : { verdict: diagnosis.verdict }),
       ...(lastWords === undefined ? {} : { lastWords }),
-    });
+    };
+    // A plan to approve, and any further page of an incident, is news whatever else has been paged.
+    const isEscalation = turn === `${incident.attempt}` || subject === BACKUP_SUBJECT;
+    const isFirst = this.#host.journal.memory.unresolvedPages.get(id)?.held ?? !this.#host.journal.memory.unresolvedPages.has(id);
+    if (this.screen === undefined || scope !== undefined || !isEscalation || !isFirst)
+      return this.pager.page({ ...page, ...(scope ?? this.screen?.scopeOf(page)) });
+    this.pager.page({ ...page, held: true });
+    this.screen.onHeld();
+  }
+
+  /** Announces the end of a page, if the incident has an open one. */
+  endPage(incident: string, text: string): void {
+    this.pager.resolve(this.#host.stamp(), (page) => page.incident === incident, text);
+  }
+
+  /** Announces the end of a page that a lost host has sent. */
+  endForeignPage({ incident, subject }: Pick<Page, 'incident' | 'subject'>, scope: PageScope, text: string): void {
+    this.pager.page({ ...endOf(incident, this.#host.stamp()), subject, text, host: this.#hostName, ...scope });
   }
 
   notify({ subject, key, text, next }: Notice): void {

@@ -1,5 +1,6 @@
 // Answers why something was done or not done. It shows the last decisions or, if there are none, since when all has been
 // quiet.
+import { causeChain, conditionsNamed, describeCondition, type HealthCondition, problemsAmong } from '../health/condition.js';
 import { BACKUP_SUBJECT, type Incident } from '../incidents/incident.js';
 import { type Decision, EVERYTHING, type Memory } from '../journal/entries.js';
 import { restraintsIn } from '../recover/restraint.js';
@@ -15,6 +16,8 @@ export interface Why {
   /** The decisions, oldest first. */
   readonly decisions: readonly Decision[];
   readonly incidents: readonly Incident[];
+  /** The conditions of the subject and their causes, or of the whole fleet. An agent of an earlier version sends none. */
+  readonly conditions?: readonly HealthCondition[];
 }
 
 /** A person can read this many entries without scrolling. */
@@ -28,20 +31,28 @@ interface Known {
   readonly since: number;
   /** An agent without a store misses no controller. */
   readonly hasStore: boolean;
+  readonly conditions: readonly HealthCondition[];
+  /** The condition that the subject belongs to, if this agent supervises it. */
+  readonly conditionId: string | undefined;
 }
 
 export function whyOf(known: Known, subject?: string): Why {
   const { memory, at, since } = known;
-  const concerns = (of: string | undefined): boolean => subject === undefined || of === undefined || of === subject;
+  const named = subject === undefined ? known.conditions : conditionsNamed(known.conditions, known.conditionId ?? subject);
+  const conditions = [...new Set(named.flatMap((condition) => causeChain(condition, known.conditions)))];
+  // The name of a component or of a condition stands for all that belongs to it.
+  const belongs = (of: string): boolean => known.conditionId === undefined && conditionsNamed(named, of).length > 0;
+  const concerns = (of: string | undefined): boolean =>
+    subject === undefined || of === undefined || of === subject || belongs(of);
   const decisions = memory.decisions.filter((decision) => concerns(decision.subject)).slice(-SHOWN_MAX);
   const incidents = [...memory.incidents.values()].filter((incident) => concerns(incident.subject)).slice(-SHOWN_MAX);
   const lastNews = Math.max(since, decisions.at(-1)?.at ?? 0, incidents.at(-1)?.phase.at ?? 0);
-  const now = situation(known, concerns, at - lastNews);
-  return { at, ...(subject === undefined ? {} : { subject }), now, decisions, incidents };
+  const now = situation({ ...known, conditions }, concerns, at - lastNews);
+  return { at, ...(subject === undefined ? {} : { subject }), now, decisions, incidents, conditions };
 }
 
 function situation(known: Known, concerns: (subject: string) => boolean, quietMs: number): string[] {
-  const { status, hasStore } = known;
+  const { status, hasStore, conditions } = known;
   const subjects = status.subjects.filter(({ subject }) => concerns(subject));
   const isQuiet = ({ state, incident, escalated, heldBy, slow }: SubjectStatus): boolean =>
     (incident ?? escalated ?? heldBy ?? slow) === undefined &&
@@ -50,7 +61,12 @@ function situation(known: Known, concerns: (subject: string) => boolean, quietMs
   const told = unquiet.map(standing);
   const restraints = restraintsOn(known, concerns);
   const ofBackup = status.open.filter(({ subject }) => subject === BACKUP_SUBJECT && concerns(subject)).map(standingOfBackup);
-  if (unquiet.length + ofBackup.length > 0) return [...restraints, ...(hasStore ? alone(status) : []), ...told, ...ofBackup];
+  const problems = problemsAmong(conditions)
+    .filter(({ kind }) => kind !== 'backup' || ofBackup.length === 0)
+    .map(describeCondition);
+  if (unquiet.length + ofBackup.length + problems.length > 0)
+    return [...restraints, ...(hasStore ? alone(status) : []), ...told, ...ofBackup, ...problems];
+  if (subjects.length === 0 && conditions.length > 0) return [...restraints, ...conditions.map(describeCondition)];
   if (subjects.length === 0 && concerns(BACKUP_SUBJECT) && status.subjects.length > 0) return ['backup: no incident is open'];
   return [...restraints, `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects)}`];
 }

@@ -203,6 +203,18 @@ export const isFinal = (incident: Incident): boolean => NEXT[incident.phase.kind
 export const isClosed = (incident: Incident): boolean =>
   isFinal(incident) || incident.phase.kind === 'escalated' || incident.phase.kind === 'rejected';
 
+/** The subject of an incident about a condition is the condition's id, and its evidence begins with one of these words. */
+export const CONDITION_KINDS = { outage: 'outage', other: 'condition' } as const;
+
+const isOfKind = ({ subject, cause }: Incident, kind: string): boolean =>
+  (subject === 'store' || subject.includes('/')) && cause.kind === 'root' && cause.evidence.startsWith(`${kind}: `);
+
+export const isAboutOutage = (incident: Incident): boolean => isOfKind(incident, CONDITION_KINDS.outage);
+
+/** True if it reports a condition, such as a lost host, and no supervised process. */
+export const isAboutCondition = (incident: Incident): boolean =>
+  isAboutOutage(incident) || isOfKind(incident, CONDITION_KINDS.other);
+
 /** Moves to the next phase. A move that is not in the table is a bug of the engine. */
 export function enter(incident: Incident, phase: Phase): Incident {
   const from = incident.phase;

@@ -62,6 +62,12 @@ export interface Page {
   readonly next?: string;
   /** True if the problem that an earlier page of this incident reported is over. */
   readonly resolved?: true;
+  /** The ids of the conditions that it speaks for. */
+  readonly conditions?: readonly string[];
+  /** It reports that the store or a service serves nobody. */
+  readonly outage?: true;
+  /** It is not sent while another page may cover its cause. No channel ever gets this field. */
+  readonly held?: true;
 }
 
 export interface ClockMemory {

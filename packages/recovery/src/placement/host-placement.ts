@@ -168,6 +168,11 @@ export class HostPlacement implements PlacementControl {
     return this.hold.isValid ? text : `${text} (when a quorum last answered)`;
   }
 
+  hostOf(subject: string): string | undefined {
+    const { where } = this.#placeOf(subject) ?? {};
+    return where?.kind === 'at' ? where.host : where?.kind === 'ordered' ? where.to : undefined;
+  }
+
   #spokenPlace(subject: string, where: Whereabouts): string {
     if (where.kind === 'ordered') return `is to run on ${where.to}`;
     if (where.kind === 'given-up') return `is given up by ${where.from}, and another host is looked for`;

@@ -9,6 +9,8 @@ export interface PlacementControl {
   isMovable(subject: string): boolean;
   /** Returns where it runs if that is another host. The result is also undefined while that is unknown. */
   elsewhere(subject: string): string | undefined;
+  /** Returns the host that has it, or is to take it, when a quorum last answered. */
+  hostOf?(subject: string): string | undefined;
   /** Returns why it must not be started here now, though it may be soon. */
   objectionTo(subject: string): string | undefined;
   /** The incident that it was last moved for. */

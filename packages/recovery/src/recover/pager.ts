@@ -2,15 +2,15 @@
 // least once. Its key lets the receiver drop duplicates.
 import type { Millis } from '@reknit/base';
 import type { Runtime, Timer } from '@reknit/runtime';
-import type { Page } from '../journal/entries.js';
+import type { JournalEntry, Page } from '../journal/entries.js';
 import type { Journal } from '../journal/journal.js';
 
 /** A way to deliver pages, such as a webhook or a command. `send` rejects if the page was not accepted. */
 export interface PageChannel {
   /** The name for `why` and the log. */
   readonly name: string;
-  /** Whether it also hears that what it was paged for is over. */
-  readonly resolved?: boolean;
+  /** Whether it also hears that what it was paged for is over. By default it hears the end of an outage only. */
+  readonly resolved?: boolean | undefined;
   send(page: Page): Promise<void>;
 }
 
@@ -25,6 +25,8 @@ export interface Notice {
   readonly next: string;
 }
 
+export type PageScope = Pick<Page, 'conditions' | 'outage'>;
+
 export interface PagerOptions {
   readonly runtime: Pick<Runtime, 'clock'>;
   readonly journal: Journal;
@@ -36,6 +38,17 @@ export interface PagerOptions {
 const RETRY_FIRST_MS: Millis = 1000;
 /** A human is not reached sooner by asking more often. */
 const RETRY_CAP_MS: Millis = 5 * 60_000;
+
+/** The fields that make a page the announcement of an incident's end. */
+export const endOf = (incident: string, at: number): Pick<Page, 'key' | 'at' | 'incident' | 'next' | 'resolved'> => ({
+  key: `${incident}/resolved`,
+  at,
+  incident,
+  next: `reknit incident ${incident}`,
+  resolved: true,
+});
+
+const paged = ({ key }: Page): JournalEntry => ({ kind: 'paged', key });
 
 export class Pager {
   readonly #options: PagerOptions;
@@ -50,30 +63,45 @@ export class Pager {
     this.#options = options;
   }
 
-  /** The page is durable when this returns. */
+  get hasChannels(): boolean {
+    return this.#options.channels.length > 0;
+  }
+
+  /** The page is durable when this returns. It takes the place of a held page of its incident. */
   page(page: Page): void {
-    const { journal, channels } = this.#options;
-    if (channels.length === 0 || this.#ended) return;
+    const { journal } = this.#options;
+    if (!this.hasChannels || this.#ended) return;
+    for (const { key, incident } of this.held())
+      if (incident === page.incident && key !== page.key) journal.note({ kind: 'paged', key });
     journal.commit({ kind: 'page', page });
     this.begin();
   }
 
+  /** The pages that wait for `release`. */
+  held(): readonly Page[] {
+    return [...this.#options.journal.memory.pages.values()].filter(({ held }) => held === true);
+  }
+
+  release({ held: _, ...page }: Page, scope: PageScope): void {
+    this.page({ ...page, ...scope });
+  }
+
+  /** A page counts as sent once one channel has accepted it. */
+  stageOf({ key }: Page): 'sending' | 'sent' {
+    const { journal, channels } = this.#options;
+    return !journal.memory.pages.has(key) || channels.some((_, index) => this.#told.has(`${key} ${index}`)) ? 'sent' : 'sending';
+  }
+
   /** Announces once the end of every paged incident that is over. The announcement is durable when this returns. */
-  resolve(at: number, isOver: (page: Page) => boolean): void {
-    for (const page of this.#options.journal.memory.unresolvedPages.values()) {
+  resolve(at: number, isOver: (page: Page) => boolean, text?: string): void {
+    const { journal } = this.#options;
+    for (const page of journal.memory.unresolvedPages.values()) {
       if (!isOver(page)) continue;
-      const { lastWords: _, incident, subject, ...rest } = page;
-      const text = `resolved: ${subject} is healthy again`;
-      this.page({
-        ...rest,
-        key: `${incident}/resolved`,
-        at,
-        incident,
-        subject,
-        text,
-        next: `reknit incident ${incident}`,
-        resolved: true,
-      });
+      const { lastWords: _, held, incident, subject, ...rest } = page;
+      const end = { ...rest, ...endOf(incident, at), subject, text: text ?? `resolved: ${subject} is healthy again` };
+      if (held !== true && this.hasChannels) this.page(end);
+      // Nobody has heard of it, or nobody is left to hear of its end.
+      else for (const entry of [{ kind: 'page', page: end }, paged(page), paged(end)] as const) journal.note(entry);
     }
   }
 
@@ -116,7 +144,7 @@ export class Pager {
 
   /** This also finds a page that was added while others were being sent. */
   #next(tried: ReadonlySet<string>): Page | undefined {
-    return [...this.#options.journal.memory.pages.values()].find(({ key }) => !tried.has(key));
+    return [...this.#options.journal.memory.pages.values()].find(({ key, held }) => !tried.has(key) && held !== true);
   }
 
   /** Returns true once every channel has accepted it. */
@@ -125,7 +153,7 @@ export class Pager {
     for (const [index, channel] of this.#options.channels.entries()) {
       // Two channels may have the same name.
       const mark = `${page.key} ${index}`;
-      if (this.#told.has(mark) || (page.resolved && channel.resolved !== true)) continue;
+      if (this.#told.has(mark) || (page.resolved && !(channel.resolved ?? page.outage))) continue;
       const mayGo = !page.resolved || !this.#owesAlarm(page.incident, index);
       if (mayGo && (await this.#sendTo(channel, page))) this.#told.add(mark);
       else all = false;

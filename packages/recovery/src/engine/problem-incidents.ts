@@ -1,7 +1,9 @@
-// Incidents about something that is no process, such as the backup. The engine repairs nothing here: it pages a human, and resolves the
-// incident once the condition is over. The records have no diagnosis, so agents that know no such fault class read them too.
-import { amend, enter, type Incident, isFinal, openIncident } from '../incidents/incident.js';
+// Incidents about something that is no process, such as the backup or a lost host. The engine repairs nothing here: it pages a human, and resolves the
+// incident once the problem is over. The records have no diagnosis, so agents that know no such fault class read them too.
+import type { HealthCondition } from '../health/condition.js';
+import { amend, CONDITION_KINDS, enter, type Incident, isFinal, openIncident } from '../incidents/incident.js';
 import { incidentId } from '../incidents/incident-id.js';
+import type { PageScope } from '../recover/pager.js';
 import type { HostContext } from './host-context.js';
 import type { Reporter } from './reporter.js';
 
@@ -13,7 +15,14 @@ export interface OngoingProblem {
   readonly text: string;
 }
 
-export class Conditions {
+export interface ConditionPage {
+  readonly text: string;
+  readonly next: string;
+  readonly onsetAgoMs: number;
+  readonly scope: PageScope;
+}
+
+export class ProblemIncidents {
   readonly #host: HostContext;
   readonly #reporter: Reporter;
 
@@ -28,11 +37,19 @@ export class Conditions {
    */
   report(subject: string, problems: readonly OngoingProblem[], isUndecided: (kind: string) => boolean): void {
     const open = this.#host.incidents().filter((incident) => incident.subject === subject && !isFinal(incident));
-    for (const problem of problems) if (!open.some((each) => kindOf(each) === problem.kind)) this.#open(subject, problem);
+    for (const problem of problems)
+      if (!open.some((each) => kindOf(each) === problem.kind))
+        this.#open(subject, problem, { text: `${subject}: ${problem.text}` });
     for (const incident of open) {
       const kind = kindOf(incident);
-      if (!problems.some((problem) => problem.kind === kind) && !isUndecided(kind)) this.#resolve(incident);
+      if (!problems.some((problem) => problem.kind === kind) && !isUndecided(kind))
+        this.resolve(incident, `resolved: the problem "${kind}" is over`);
     }
+  }
+
+  /** Opens an incident for a condition, and pages it. */
+  openFor({ id, outage }: HealthCondition, page: ConditionPage): void {
+    this.#open(id, { kind: outage === true ? CONDITION_KINDS.outage : CONDITION_KINDS.other, text: page.text }, page);
   }
 
   acknowledge(incident: Incident, by: string): Incident {
@@ -42,7 +59,7 @@ export class Conditions {
     return seen;
   }
 
-  #open(subject: string, { kind, text }: OngoingProblem): void {
+  #open(subject: string, { kind, text }: OngoingProblem, page: Partial<ConditionPage> & Pick<ConditionPage, 'text'>): void {
     const { observer, agentId } = this.#host;
     const at = this.#host.stamp();
     const detected = openIncident(
@@ -50,7 +67,7 @@ export class Conditions {
         subject,
         phase: { kind: 'detected', at },
         owner: agentId,
-        onset: at,
+        onset: at - (page.onsetAgoMs ?? 0),
         onsetSource: 'signal',
         evidence: `${kind}: ${text}`,
         observers: [{ name: observer, vote: 'down', at }],
@@ -59,12 +76,12 @@ export class Conditions {
       incidentId(subject, `${agentId}/${kind}`, at),
     );
     const escalated = enter(detected, { kind: 'escalated', at, reason: text });
-    this.#reporter.page(escalated, `${subject}: ${text}`, kind);
-    this.#reporter.publish(escalated, 'phase', `${subject}: ${text}`);
+    this.#reporter.page(escalated, page.text, kind, page.next, page.scope);
+    this.#reporter.publish(escalated, 'phase', page.text);
   }
 
   /** The record's format asks for the process that was verified. Here that is the agent, which has seen the end. */
-  #resolve(incident: Incident): void {
+  resolve(incident: Incident, text: string): void {
     const at = this.#host.stamp();
     const boot = { process: this.#host.runtime.processes.self, bootId: incident.subject, incarnation: '' };
     const verifying = enter(amend(incident, { moments: { redundancyRestored: at } }), {
@@ -74,7 +91,7 @@ export class Conditions {
       boot,
     });
     const resolved = enter(verifying, { kind: 'resolved', at, by: 'itself', boot });
-    this.#reporter.publish(resolved, 'phase', `${incident.subject}: resolved: the problem "${kindOf(incident)}" is over`);
+    this.#reporter.publish(resolved, 'phase', `${incident.subject}: ${text}`);
   }
 }
 

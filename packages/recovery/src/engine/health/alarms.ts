@@ -1,0 +1,192 @@
+// Turns conditions into incidents and pages, and ends them. Hosts that reach each other agree on one page for each cause without a
+// quorum: a host proposes its page in its report, and sends it a moment later unless another host that goes first has proposed too.
+//
+// A supervisor's page for a failure that it cannot repair is held in the journal while another page covers its cause.
+import type { Millis } from '@reknit/base';
+import { describeState, type HealthCondition, nounOf } from '../../health/condition.js';
+import { deriveConditions } from '../../health/derive.js';
+import { type Alarm, type HealthEvidence, isReporting } from '../../health/evidence.js';
+import {
+  AFTER_CAUSE_MS,
+  covers,
+  duePages,
+  type Episodes,
+  episodeOf,
+  followEpisodes,
+  isCleared,
+  SETTLED_MS,
+} from '../../health/paging.js';
+import { BACKUP_SUBJECT, isAboutCondition, isClosed, isFinal } from '../../incidents/incident.js';
+import type { Page } from '../../journal/entries.js';
+import type { PageScope } from '../../recover/pager.js';
+import type { HostContext } from '../host-context.js';
+import type { ProblemIncidents } from '../problem-incidents.js';
+import type { Reporter } from '../reporter.js';
+import { ForeignAlarms } from './foreign-alarms.js';
+import type { FleetLink } from './options.js';
+import { conditionIdOf, ownAlarms, type Scope, scopeOf } from './own-alarms.js';
+
+/** A proposal reaches the other hosts at once. This is a little less than the time until the next review. */
+const PROPOSAL_MS: Millis = 400;
+
+export interface AlarmsOptions {
+  readonly host: HostContext;
+  readonly name: string;
+  readonly reporter: Reporter;
+  readonly incidents: ProblemIncidents;
+  readonly fleet?: FleetLink | undefined;
+  readonly evidence: () => HealthEvidence;
+}
+
+/** What one review knows. */
+interface Review {
+  readonly now: Millis;
+  readonly conditions: readonly HealthCondition[];
+  readonly open: readonly Alarm[];
+  /** The open pages and the coming ones, including those that this review sends or proposes. */
+  readonly alarms: Alarm[];
+  readonly hasPeers: boolean;
+  readonly proposals: Map<string, Proposal>;
+}
+
+interface Proposal {
+  readonly alarm: Alarm;
+  readonly at: Millis;
+}
+
+const pageScope = ({ conditions, isOutage }: Scope): PageScope => ({ conditions, ...(isOutage ? { outage: true } : {}) });
+
+export class Alarms {
+  /** The pages that this host tells the others about. */
+  shared: readonly Alarm[] = [];
+  readonly #options: AlarmsOptions;
+  readonly #foreign: ForeignAlarms = new ForeignAlarms();
+  #episodes: Episodes = new Map();
+  /** The open pages of all hosts at the last review. */
+  #open: readonly Alarm[] = [];
+  #proposals: ReadonlyMap<string, Proposal> = new Map();
+  /** These two hold a time by incident: since when its cause is gone, and when its held page was last covered. */
+  #clearedSince: ReadonlyMap<string, Millis> = new Map();
+  #coveredAt: ReadonlyMap<string, Millis> = new Map();
+
+  constructor(options: AlarmsOptions) {
+    const { host, reporter } = options;
+    this.#options = options;
+    reporter.screen = {
+      scopeOf: (page) => this.#scopeOfUnheld(page),
+      onHeld: () => host.runtime.clock.soon(() => host.hasEnded || this.review()),
+    };
+  }
+
+  /** Sends and ends what is due. Returns the conditions that it has found. */
+  review(): readonly HealthCondition[] {
+    const { host, name, reporter, fleet } = this.#options;
+    const now = host.runtime.clock.now();
+    const evidence = this.#options.evidence();
+    const conditions = deriveConditions(evidence);
+    const others = evidence.hosts.filter(({ isLocal }) => isLocal !== true);
+    const foreign = this.#foreign.look(others, { name, canPage: reporter.pager.hasChannels }, now);
+    const own = ownAlarms(host, reporter.pager, conditions);
+    const open = [...own, ...foreign.open];
+    this.#open = open;
+    this.#episodes = followEpisodes(this.#episodes, { now, conditions, alarms: open });
+    const hasPeers = others.some(isReporting);
+    const review: Review = { now, conditions, open, alarms: [...open, ...foreign.coming], hasPeers, proposals: new Map() };
+    this.#releaseHeld(review);
+    for (const group of duePages(this.#episodes, review)) this.#raise(group, review);
+    this.#proposals = review.proposals;
+    this.#endCleared([...own, ...foreign.inherited], review, others.every(isReporting));
+    const proposed = [...review.proposals.values()].map(({ alarm }) => alarm);
+    const shared = [...ownAlarms(host, reporter.pager, conditions), ...proposed, ...foreign.inherited];
+    const isNews = JSON.stringify(shared) !== JSON.stringify(this.shared);
+    this.shared = shared;
+    if (isNews) fleet?.announce();
+    return conditions;
+  }
+
+  /** Returns true once the other hosts have had the time to object. Until then the page is proposed. */
+  #isAgreed(alarm: Alarm, { now, hasPeers, proposals, alarms }: Review): boolean {
+    const { at = now } = this.#proposals.get(alarm.incident) ?? {};
+    const isAgreed = !hasPeers || now - at >= PROPOSAL_MS;
+    if (!isAgreed) proposals.set(alarm.incident, { alarm, at });
+    alarms.push(alarm);
+    return isAgreed;
+  }
+
+  #raise(group: readonly HealthCondition[], review: Review): void {
+    const [lead, ...effects] = group;
+    if (lead === undefined) return;
+    const scope = { conditions: group.map(({ id }) => id), isOutage: lead.outage === true };
+    if (!this.#isAgreed({ incident: lead.id, subject: lead.id, ...scope, stage: 'proposed' }, review)) return;
+    const also = effects.length === 0 ? '' : `. Also, ${effects.map(describeState).join(', ')}`;
+    this.#options.incidents.openFor(lead, {
+      text: `${describeState(lead)}: ${lead.reason}${also}`,
+      // A page's command is typed on the host that has sent it.
+      next: lead.nextOn === undefined ? (lead.next ?? 'reknit status') : 'reknit status',
+      onsetAgoMs: review.now - (episodeOf(this.#episodes, lead)?.since ?? review.now),
+      scope: pageScope(scope),
+    });
+  }
+
+  #releaseHeld(review: Review): void {
+    const { host, reporter } = this.#options;
+    const { now, conditions } = review;
+    const coveredAt = new Map<string, Millis>();
+    for (const page of reporter.pager.held()) {
+      const { incident, subject } = page;
+      const last = this.#isCovered(page, review.open, conditions) ? now : this.#coveredAt.get(incident);
+      if (last !== undefined) coveredAt.set(incident, last);
+      if ((last !== undefined && now - last < AFTER_CAUSE_MS) || this.#isCovered(page, review.alarms, conditions)) continue;
+      const scope = scopeOf(host, subject, conditions);
+      if (this.#isAgreed({ incident, subject, ...scope, stage: 'proposed' }, review))
+        reporter.pager.release(page, pageScope(scope));
+    }
+    this.#coveredAt = coveredAt;
+  }
+
+  /** Each kind of problem of the backup has its own page, so this host's other pages about the backup do not count. */
+  #isCovered({ incident, subject }: Page, alarms: readonly Alarm[], conditions: readonly HealthCondition[]): boolean {
+    const { host } = this.#options;
+    const own = conditionIdOf(host, subject);
+    const condition = conditions.find(({ id }) => id === own);
+    const isSibling = (alarm: Alarm): boolean => subject === BACKUP_SUBJECT && host.journal.memory.incidents.has(alarm.incident);
+    return (
+      condition !== undefined &&
+      alarms.some((alarm) => alarm.incident !== incident && !isSibling(alarm) && covers(alarm, condition, conditions))
+    );
+  }
+
+  /** A page that has its own news, such as a plan to approve, reports the outage only if no other page does. */
+  #scopeOfUnheld(page: Page): PageScope {
+    const { host } = this.#options;
+    const conditions = deriveConditions(this.#options.evidence());
+    if (!this.#isCovered(page, this.#open, conditions)) return pageScope(scopeOf(host, page.subject, conditions));
+    return { conditions: [conditionIdOf(host, page.subject) ?? []].flat() };
+  }
+
+  /** @param isComplete all hosts report */
+  #endCleared(alarms: readonly Alarm[], { now, conditions }: Review, isComplete: boolean): void {
+    const cleared = alarms.filter((alarm) => isCleared(alarm, conditions, isComplete));
+    this.#clearedSince = new Map(cleared.map(({ incident }) => [incident, this.#clearedSince.get(incident) ?? now]));
+    for (const alarm of cleared)
+      if (now - (this.#clearedSince.get(alarm.incident) ?? now) >= SETTLED_MS) this.#end(alarm, describeEnd(alarm, conditions));
+  }
+
+  #end(alarm: Alarm, text: string): void {
+    const { host, reporter, incidents } = this.#options;
+    if (alarm.of !== undefined)
+      return this.#foreign.end(alarm) ? reporter.endForeignPage(alarm, pageScope(alarm), text) : undefined;
+    const incident = host.journal.memory.incidents.get(alarm.incident);
+    const isOwn = incident === undefined || isAboutCondition(incident);
+    // A supervisor ends its own page, unless the service is back while its instance still waits for a person.
+    if (isOwn || (alarm.isOutage && isClosed(incident))) reporter.endPage(alarm.incident, text);
+    if (incident !== undefined && isOwn && !isFinal(incident)) incidents.resolve(incident, text);
+  }
+}
+
+function describeEnd({ conditions: [id], isOutage }: Alarm, conditions: readonly HealthCondition[]): string {
+  const lead = conditions.find((each) => each.id === id);
+  if (lead === undefined) return `resolved: ${id} is no longer declared`;
+  if (!isOutage) return `resolved: ${nounOf(lead)} is healthy again`;
+  return `resolved: ${nounOf(lead)} serves again${lead.state === 'ok' ? '' : `, but is ${lead.state}: ${lead.reason}`}`;
+}

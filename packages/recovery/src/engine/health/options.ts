@@ -1,0 +1,19 @@
+// The evidence that the model of health needs from outside the engine.
+import type { BackupEvidence, CertificateEvidence, HostEvidence } from '../../health/evidence.js';
+
+/** The exchange of reports with the agents of other hosts. It takes this host's report from `Engine.hostReport`. */
+export interface FleetLink {
+  /** Lists all other hosts that should be there, with their last reports. */
+  hosts(): readonly HostEvidence[];
+  /** Sends this host's report now, because the others must not page for what it is about to page for. */
+  announce(): void;
+}
+
+export interface HealthOptions {
+  /** This is absent if the agent is the only one. */
+  readonly fleet?: FleetLink | undefined;
+  readonly backup?: (() => BackupEvidence | undefined) | undefined;
+  readonly certificates?: (() => CertificateEvidence | undefined) | undefined;
+  /** The endpoints of the store, if it is an external etcd. */
+  readonly externalStore?: readonly string[] | undefined;
+}

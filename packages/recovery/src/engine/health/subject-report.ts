@@ -1,0 +1,137 @@
+// Describes one supervised subject for the model of health. A living process is not enough: it serves only while its probes pass.
+import type { Millis } from '@reknit/base';
+import { badAmong, describeSignal, type Signal } from '../../detect/signal.js';
+import { classOf } from '../../faults/catalogue.js';
+import type { Problem, SubjectReport } from '../../health/evidence.js';
+import { lastWordsOf } from '../../incidents/advice.js';
+import type { Incident } from '../../incidents/incident.js';
+import { EVERYTHING } from '../../journal/entries.js';
+import { formatSeconds, withLastWords } from '../format.js';
+import type { HostContext } from '../host-context.js';
+import { subjectStatus } from '../status.js';
+import type { Living, SubjectView } from '../supervisor/contract.js';
+import type { Supervisor } from '../supervisor.js';
+import type { StoreProbe } from './store-probe.js';
+
+/** A report goes to every host each second, so a long error is cut. The incident has all of it. */
+const TEXT_MAX = 600;
+
+export interface SubjectSources {
+  readonly host: HostContext;
+  readonly supervisor: Supervisor;
+  readonly view: SubjectView;
+  readonly probe: StoreProbe;
+}
+
+type Finding = Pick<SubjectReport, 'activity' | 'problem' | 'needs' | 'placedOn'>;
+
+/** Returns undefined for a subject that no longer counts, such as a removed member. */
+export function subjectReport(sources: SubjectSources): SubjectReport | undefined {
+  const { host, supervisor, view } = sources;
+  const { subject, state } = supervisor;
+  if (state.kind === 'retired' || state.kind === 'released') return undefined;
+  const { problem, ...finding } = state.kind === 'living' ? whileLiving(sources, state) : whileNotLiving(sources);
+  // The maintenance of this host does not excuse what runs on another.
+  const scopes = state.kind === 'elsewhere' ? [subject] : [subject, EVERYTHING];
+  return {
+    subject,
+    component: view.isMember ? undefined : view.policy.group,
+    isJob: view.policy.oneShot,
+    ...finding,
+    problem: problem && { ...problem, text: problem.text.slice(0, TEXT_MAX) },
+    maintenanceMs: maintenanceLeft(host, scopes),
+  };
+}
+
+export function maintenanceLeft(host: HostContext, scopes: readonly string[]): Millis | undefined {
+  const ends = host.restraints
+    .inForce()
+    .flatMap(({ scope, mode, until }) => (mode === 'maintenance' && scopes.includes(scope) ? (until ?? []) : []));
+  return ends.length === 0 ? undefined : Math.round(Math.max(...ends) - host.stamp());
+}
+
+/** One bad answer may be chance. A probe that has used up its whole timeout is not. */
+const isFailingProbe = (signal: Signal): boolean =>
+  signal.kind === 'probe' && (signal.failing || signal.failuresInARow >= 2 || signal.outcome === 'silent');
+
+function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living): Finding {
+  const { host, supervisor, view, probe } = sources;
+  const { subject, incident, handedOver } = supervisor;
+  const signals = host.signals(subject).filter(({ at }) => at >= since);
+  const needs = view.policy.dependsOn;
+  const failing = signals.find(isFailingProbe);
+  if (failing !== undefined) return { activity: 'failing', problem: advised(sources, describeSignal(failing)), needs };
+  const silence = view.silence();
+  if (silence !== undefined)
+    return { activity: 'failing', problem: advised(sources, `it has not answered for ${formatSeconds(silence.ms)}`), needs };
+  if (view.isMember) {
+    const read = probe.ofMember(subject, boot.bootId);
+    if (read === undefined) return { activity: 'starting', problem: { text: 'it has not served a read yet' } };
+    if (read.failure !== undefined)
+      return { activity: 'failing', problem: advised(sources, `it serves no reads (${read.failure})`), needs: ['store'] };
+  }
+  const record = incident ?? handedOver;
+  // Without a probe, a program in a crash loop looks well for a moment after each start.
+  const isRetry = record !== undefined && record.attempt > 1 && record.phase.kind === 'verifying';
+  if (isRetry && view.checks()?.has('probe') === false)
+    return { activity: 'failing', problem: advised(sources, describeIncident(record)), needs };
+  const [complaint] = badAmong(signals);
+  if (complaint === undefined && record === undefined && !isUnwell) return { activity: 'serving' };
+  const text = complaint === undefined ? record && describeIncident(record) : describeSignal(complaint);
+  return { activity: 'impaired', problem: advised(sources, text ?? 'it is suspected'), needs };
+}
+
+function whileNotLiving(sources: SubjectSources): Finding {
+  const { host, supervisor, view } = sources;
+  const { subject, state } = supervisor;
+  if (state.kind === 'finished') return { activity: 'finished' };
+  if (state.kind === 'parked' || (state.kind === 'stopping' && state.next === 'park')) {
+    const text = `it was stopped by ${view.memory.mark?.by ?? 'an operator'}`;
+    return { activity: 'stopped', problem: { text, next: `reknit restart ${subject}` } };
+  }
+  const { reason, heldBy, next } = subjectStatus(host, supervisor, view);
+  if (state.kind === 'elsewhere') {
+    const text = [`it ${reason}`, ...(heldBy ?? [])].join('; ');
+    const problem = { text, next: heldBy === undefined ? undefined : (next ?? `reknit why ${subject}`) };
+    return { activity: 'elsewhere', problem, placedOn: host.places.hostOf?.(subject) };
+  }
+  if (isOrderlyStart(sources)) {
+    const doing = view.policy.oneShot === true ? 'it is running' : 'it is starting';
+    return { activity: 'starting', problem: { text: reason === undefined ? doing : `${doing} (${reason})` } };
+  }
+  return afterFailure(sources, { reason, next });
+}
+
+function afterFailure(sources: SubjectSources, { reason, next }: Record<'reason' | 'next', string | undefined>): Finding {
+  const { host, supervisor, view } = sources;
+  const { subject, state, incident, handedOver } = supervisor;
+  const record = incident ?? handedOver;
+  const unconfirmed = host.places.objectionTo(subject);
+  const cause = state.kind === 'starting' && reason !== undefined ? `it is not ready after its start (${reason})` : reason;
+  const text = cause ?? (record === undefined ? (unconfirmed ?? `it is ${state.kind}`) : describeIncident(record));
+  const needs = [...(unconfirmed === undefined ? [] : ['store']), ...view.policy.dependsOn];
+  return { activity: 'failing', problem: advised(sources, text, next), needs };
+}
+
+/** A start that repairs nothing, or the first try of an operator's order, while it is within its limit. */
+function isOrderlyStart({ supervisor: { state, incident, handedOver }, view }: SubjectSources): boolean {
+  if (state.kind === 'new' || state.kind === 'looking') return true;
+  if (handedOver !== undefined || (state.kind === 'starting' && state.overdue !== undefined)) return false;
+  if (incident === undefined) return view.memory.halt === undefined && (state.kind === 'launching' || state.kind === 'starting');
+  const hasFailed = incident.runs.some(({ outcome }) => outcome === 'failed');
+  return incident.request !== undefined && !hasFailed && state.kind !== 'held' && state.kind !== 'halted';
+}
+
+function describeIncident(incident: Incident): string {
+  const { phase, diagnosis, request, cause, subject } = incident;
+  if ('reason' in phase) return phase.reason;
+  const evidence = cause.kind === 'root' ? cause.evidence.replace(`${subject}: `, '') : 'it has failed';
+  const fault = request === undefined ? (classOf(diagnosis?.verdict)?.title ?? evidence) : `${request.action} by ${request.by}`;
+  const text = `${fault} (${phase.kind})`;
+  return phase.kind === 'verifying' && incident.attempt <= 1 ? text : withLastWords(text, lastWordsOf(incident));
+}
+
+function advised({ supervisor: { subject, incident, handedOver } }: SubjectSources, text: string, next?: string): Problem {
+  const record = incident ?? handedOver;
+  return { text, next: next ?? (record === undefined ? `reknit why ${subject}` : `reknit incident ${record.id}`) };
+}

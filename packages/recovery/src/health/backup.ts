@@ -1,0 +1,49 @@
+// The condition of the backup. It is `ok` only while a recent check has found that a restore would return recent data.
+import type { Millis } from '@reknit/base';
+import { BACKUP_ID, conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
+import { type BackupEvidence, type HealthEvidence, isInMaintenance, isReporting, nameIfRemote } from './evidence.js';
+import { describeAge } from './hosts.js';
+
+/** The storage is checked several times within this time. */
+const CONFIRMED_WITHIN_MS: Millis = 60_000;
+/** The log is stored every second, so a minute is far beyond any load. */
+const AT_RISK_MS_MAX: Millis = 60_000;
+
+/**
+ * The result is empty unless a host declares a backup. The host that runs it knows best.
+ * @param known the condition of the store, among others
+ */
+export function backupConditions(evidence: HealthEvidence, known: readonly HealthCondition[]): readonly HealthCondition[] {
+  const hosts = evidence.hosts.filter(isReporting).filter(({ report }) => report.backup !== undefined);
+  const host = hosts.find(({ report }) => report.backup?.runsHere) ?? hosts.find(({ isLocal }) => isLocal) ?? hosts[0];
+  if (host?.report.backup === undefined) return [];
+  const { backup } = host.report;
+  const confirmedAgoMs = backup.confirmedAgoMs === undefined ? undefined : backup.confirmedAgoMs + host.ageMs;
+  const store = known.find(({ id }) => id === STORE_ID);
+  const judgement = judgeBackup({ ...backup, confirmedAgoMs }, store);
+  return [
+    conditionOf('backup', BACKUP_ID, {
+      ...judgement,
+      evidenceAt: evidence.now - (judgement.state === 'ok' ? (confirmedAgoMs ?? 0) : host.ageMs),
+      nextOn: nameIfRemote(host),
+      expected: judgement.expected === true || host.report.isStopping === true || isInMaintenance(host.report, host),
+    }),
+  ];
+}
+
+function judgeBackup(backup: BackupEvidence, store: HealthCondition | undefined): Omit<Judgement, 'evidenceAt'> {
+  const { hasRunner, atRiskMs, confirmedAgoMs, problem } = backup;
+  const next = 'reknit backup verify';
+  if (problem !== undefined)
+    return { state: atRiskMs === undefined ? 'down' : 'degraded', reason: problem.text, next: problem.next ?? next };
+  if (store?.outage === true)
+    return { state: 'unknown', reason: 'it cannot run without the store', expected: store.expected, causedBy: STORE_ID };
+  if (!hasRunner) return { state: 'unknown', reason: 'no agent runs it yet', next: 'reknit why backup' };
+  // The agent that runs it reports a problem if the first snapshot takes too long.
+  if (atRiskMs === undefined) return { state: 'unknown', reason: 'nothing is known to be stored yet', expected: true };
+  if (confirmedAgoMs === undefined) return { state: 'unknown', reason: 'its storage has not been checked yet', next };
+  if (confirmedAgoMs > CONFIRMED_WITHIN_MS)
+    return { state: 'unknown', reason: `its storage was last checked ${describeAge(confirmedAgoMs)} ago`, next };
+  const reason = `at most ${describeAge(Math.ceil(atRiskMs / 1000) * 1000)} of writes are at risk`;
+  return atRiskMs > AT_RISK_MS_MAX ? { state: 'degraded', reason, next } : { state: 'ok', reason };
+}

@@ -1,0 +1,81 @@
+// The condition of each component, over its instances on all hosts.
+import { conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
+import type { KnownSubject } from './subjects.js';
+
+/** A reason names this many instances, so that it fits into a page. */
+const NAMED_MAX = 3;
+
+/** @param known the conditions of hosts, the store and the members */
+export function componentConditions(
+  subjects: readonly KnownSubject[],
+  known: readonly HealthCondition[],
+): readonly HealthCondition[] {
+  const names = [...new Set(subjects.flatMap(({ component }) => component ?? []))];
+  const hasFleet = known.filter(({ kind }) => kind === 'host').length > 1;
+  const done = new Map<string, HealthCondition | undefined>();
+  const lookUp = (name: string): HealthCondition | undefined => {
+    if (!names.includes(name)) return name === STORE_ID ? known.find(({ id }) => id === STORE_ID) : undefined;
+    if (done.has(name)) return done.get(name);
+    // The files of two hosts could form a circle of dependencies, which ends at this entry.
+    done.set(name, undefined);
+    const instances = subjects.filter(({ component }) => component === name).map((each) => withCause(each, failedAmong));
+    done.set(name, conditionOf('component', name, judgeComponent(instances, hasFleet)));
+    return done.get(name);
+  };
+  // A dependency explains a failure if it serves nobody, or if it is a job that has not finished.
+  const isJob = (name: string): boolean => subjects.some((each) => each.component === name && each.isJob === true);
+  const failedAmong = (needs: readonly string[]): HealthCondition | undefined =>
+    needs.flatMap((name) => lookUp(name) ?? []).find(({ name, state, outage }) => outage || (state !== 'ok' && isJob(name)));
+  return names.flatMap((name) => lookUp(name) ?? []);
+}
+
+const serves = ({ activity }: KnownSubject): boolean => activity === 'serving' || activity === 'impaired';
+const isWell = ({ activity }: KnownSubject): boolean => activity === 'serving' || activity === 'finished';
+
+function withCause(instance: KnownSubject, failedAmong: (needs: readonly string[]) => HealthCondition | undefined): KnownSubject {
+  if (isWell(instance) || instance.isExpected) return instance;
+  const cause = failedAmong(instance.needs);
+  if (cause === undefined) return instance;
+  // A lost host is news even while the store is expected to be away.
+  if (cause.expected === true && instance.causedBy !== undefined) return instance;
+  return { ...instance, causedBy: cause.id, isExpected: cause.expected === true };
+}
+
+function judgeComponent(instances: readonly KnownSubject[], hasFleet: boolean): Judgement {
+  const times = instances.flatMap(({ evidenceAt }) => evidenceAt ?? []);
+  const evidenceAt = times.length === 0 ? undefined : Math.min(...times);
+  const serving = instances.filter(serves).length;
+  const unwell = instances.filter((each) => !isWell(each));
+  const count = `${serving} of ${instances.length} ${instances.length === 1 ? 'instance serves' : 'instances serve'}`;
+  if (unwell.length === 0) return { state: 'ok', reason: serving === 0 ? 'it has finished' : count, evidenceAt };
+  const unexpected = unwell.filter(({ isExpected }) => !isExpected);
+  const leading = [...unexpected, ...unwell.filter(({ isExpected }) => isExpected)];
+  const first = leading.find(({ next }) => next !== undefined);
+  const isJob = instances.some((each) => each.isJob === true);
+  const isUnknown = unwell.some(({ activity }) => activity === 'unknown');
+  const causes = (unexpected.length > 0 ? unexpected : unwell).map(({ causedBy }) => causedBy);
+  return {
+    state:
+      serving > 0 || (isJob && unwell.every(({ activity }) => activity === 'starting'))
+        ? 'degraded'
+        : isUnknown
+          ? 'unknown'
+          : 'down',
+    reason: `${isJob ? 'it has not finished' : count}; ${describeInstances(leading, hasFleet)}`,
+    evidenceAt,
+    next: first?.next,
+    nextOn: first?.nextOn,
+    outage: serving === 0 && !isJob,
+    expected: unexpected.length === 0,
+    // An instance that fails by itself is a cause of its own.
+    causedBy: causes.includes(undefined) ? undefined : causes[0],
+  };
+}
+
+function describeInstances(instances: readonly KnownSubject[], hasFleet: boolean): string {
+  const described = instances.slice(0, NAMED_MAX).map(({ subject, host, activity, reason }) => {
+    const where = hasFleet && host !== undefined ? ` on ${host}` : '';
+    return `${subject}${where}${activity === 'failing' ? ' is down' : ''}: ${reason}`;
+  });
+  return [...described, ...(instances.length > NAMED_MAX ? [`and ${instances.length - NAMED_MAX} more`] : [])].join('; ');
+}

@@ -1,0 +1,121 @@
+// The result of the model of health: one condition for each host, component and member, for the store, the backup and each host's
+// certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
+
+export type ConditionKind = 'host' | 'component' | 'member' | 'store' | 'backup' | 'certificates';
+
+/** `unknown` means that the evidence is missing or old. */
+export type ConditionState = 'ok' | 'degraded' | 'down' | 'unknown';
+
+export interface HealthCondition {
+  /** `store`, `backup`, or the kind and the name, such as `host/a`. */
+  readonly id: string;
+  readonly kind: ConditionKind;
+  readonly name: string;
+  readonly state: ConditionState;
+  readonly reason: string;
+  /** The wall-clock time of the evidence, or null if there is none. */
+  readonly evidenceAt: number | null;
+  /** The command to type, or null if nothing is to be done. */
+  readonly next: string | null;
+  /** The host on which to type it, if that is not the one that answers. */
+  readonly nextOn?: string;
+  /** The store or a service serves nobody, as far as anybody knows. */
+  readonly outage?: true;
+  /** Nobody is paged for it: a maintenance, an orderly stop, a start within its limit, or an agent of an older version. */
+  readonly expected?: true;
+  /** The id of the condition that explains this one. */
+  readonly causedBy?: string;
+}
+
+/** `degraded` means that clients are served but something is missing. */
+export type Health = 'healthy' | 'degraded' | 'unavailable' | 'unreachable';
+
+export const STORE_ID = 'store';
+export const BACKUP_ID = 'backup';
+
+export const conditionId = (kind: ConditionKind, name: string): string =>
+  kind === 'store' || kind === 'backup' ? kind : `${kind}/${name}`;
+
+/** The parts of a condition that a rule decides. Those that are undefined or false are left out. */
+export interface Judgement {
+  readonly state: ConditionState;
+  readonly reason: string;
+  readonly evidenceAt: number | undefined;
+  readonly next?: string | undefined;
+  readonly nextOn?: string | undefined;
+  readonly outage?: boolean | undefined;
+  readonly expected?: boolean | undefined;
+  readonly causedBy?: string | undefined;
+}
+
+export function conditionOf(kind: ConditionKind, name: string, judgement: Judgement): HealthCondition {
+  const { state, reason, evidenceAt, next, nextOn, outage, expected, causedBy } = judgement;
+  return {
+    id: conditionId(kind, name),
+    kind,
+    name,
+    state,
+    reason,
+    evidenceAt: evidenceAt === undefined ? null : Math.round(evidenceAt),
+    next: next ?? null,
+    ...(next === undefined || nextOn === undefined ? {} : { nextOn }),
+    ...(outage === true ? { outage } : {}),
+    ...(expected === true && state !== 'ok' ? { expected } : {}),
+    ...(causedBy === undefined ? {} : { causedBy }),
+  };
+}
+
+/** With members, `unavailable` speaks of the store. Without them it means that no component serves. */
+export function healthOf(conditions: readonly HealthCondition[]): Health {
+  if (conditions.length === 0) return 'unreachable';
+  if (conditions.every(({ state }) => state === 'ok')) return 'healthy';
+  const hasMembers = conditions.some(({ kind }) => kind === 'member');
+  const serving = conditions.filter(({ kind }) => kind === (hasMembers ? 'store' : 'component'));
+  const isLost = serving.length > 0 && serving.every(({ state }) => state === 'down' || state === 'unknown');
+  return isLost ? 'unavailable' : 'degraded';
+}
+
+/** Returns the condition and its causes, ending with the root cause. */
+export function causeChain(condition: HealthCondition, all: readonly HealthCondition[]): readonly HealthCondition[] {
+  const chain = [condition];
+  for (;;) {
+    const cause = all.find(({ id }) => id === chain.at(-1)?.causedBy);
+    if (cause === undefined || chain.includes(cause)) return chain;
+    chain.push(cause);
+  }
+}
+
+/** Returns the conditions that are not `ok`: outages first, then causes before their effects. */
+export function problemsAmong(all: readonly HealthCondition[]): readonly HealthCondition[] {
+  const rank = (condition: HealthCondition): number =>
+    (condition.expected ? 1000 : 0) + (condition.outage ? 0 : 100) + causeChain(condition, all).length;
+  return all.filter(({ state }) => state !== 'ok').sort((left, right) => rank(left) - rank(right));
+}
+
+/** Finds conditions by what an operator would type: an id, a name, or the name of an instance. */
+export function conditionsNamed(all: readonly HealthCondition[], text: string): readonly HealthCondition[] {
+  const component = text.replace(/-\d+$/, '');
+  return all.filter(({ id, kind, name }) => id === text || name === text || (kind === 'component' && name === component));
+}
+
+const NOUNS: Readonly<Record<ConditionKind, (name: string) => string>> = {
+  host: (name) => `host ${name}`,
+  component: (name) => name,
+  member: (name) => `member ${name}`,
+  store: () => 'the store',
+  backup: () => 'the backup',
+  certificates: (name) => `TLS on ${name}`,
+};
+
+export const nounOf = ({ kind, name }: Pick<HealthCondition, 'kind' | 'name'>): string => NOUNS[kind](name);
+
+/** For example `host b is down`. */
+export const describeState = (condition: HealthCondition): string =>
+  condition.state === 'unknown' ? `the state of ${nounOf(condition)} is unknown` : `${nounOf(condition)} is ${condition.state}`;
+
+/** One sentence with the state, the reason and the next command. */
+export function describeCondition(condition: HealthCondition): string {
+  const { reason, next, nextOn } = condition;
+  const isNamed = next === null || (nextOn === undefined && reason.includes(next));
+  return `${describeState(condition)}: ${reason}${isNamed ? '' : `; next${nextOn === undefined ? '' : `, on ${nextOn}`}:  ${next}`}`;
+}

@@ -1,0 +1,29 @@
+// The one function that turns evidence into conditions. It is pure. Each part may name an earlier one as its cause.
+import { backupConditions } from './backup.js';
+import { componentConditions } from './components.js';
+import type { HealthCondition } from './condition.js';
+import type { HealthEvidence } from './evidence.js';
+import { certificateConditions, hostCondition } from './hosts.js';
+import { storeConditions } from './store.js';
+import { knownSubjects } from './subjects.js';
+
+export function deriveConditions(evidence: HealthEvidence): readonly HealthCondition[] {
+  const hosts = evidence.hosts.map((host) => hostCondition(host, evidence));
+  const machines = [...hosts, ...evidence.hosts.flatMap((host) => certificateConditions(host, evidence))];
+  const subjects = knownSubjects(evidence, hosts);
+  const base = [...machines, ...storeConditions(evidence, subjects, machines)];
+  return [...base, ...componentConditions(subjects, base), ...backupConditions(evidence, base)];
+}
+
+/** Keeps what concerns the local host alone: its own subjects, the store with all members, and the backup if it runs there. */
+export function localEvidence(evidence: HealthEvidence): HealthEvidence {
+  const hosts = evidence.hosts
+    .filter(({ isLocal }) => isLocal === true)
+    .map(({ report, ...host }) => {
+      if (report === undefined) return host;
+      // An instance that the controller may not move from a lost host runs nowhere, which concerns every host that could run it.
+      const subjects = report.subjects.filter(({ activity, problem }) => activity !== 'elsewhere' || problem?.next !== undefined);
+      return { ...host, report: { ...report, subjects, backup: report.backup?.runsHere === true ? report.backup : undefined } };
+    });
+  return { ...evidence, hosts };
+}

@@ -1,0 +1,145 @@
+// The input of the model of health, as plain data. Each agent describes its own host in a `HostReport`, and gossip carries it to the
+// others. Reports hold ages instead of times, so the clocks of different hosts are never compared.
+import type { Millis } from '@reknit/base';
+
+/** A report comes every second, and each probe of the store every two. Older evidence proves nothing. */
+export const FRESH_MS: Millis = 5000;
+
+/** Something that is wrong, with its remedy. */
+export interface Problem {
+  readonly text: string;
+  readonly next?: string | undefined;
+}
+
+export const ACTIVITIES = [
+  'serving',
+  /** It serves, but it has an open incident or a detector complains. */
+  'impaired',
+  /** It should serve and does not. */
+  'failing',
+  /** It is within the limit of a first or an ordered start, or it is a job that runs. */
+  'starting',
+  /** An operator has stopped it. */
+  'stopped',
+  'finished',
+  'elsewhere',
+] as const;
+export type Activity = (typeof ACTIVITIES)[number];
+
+export interface SubjectReport {
+  readonly subject: string;
+  /** It is absent for a member of the store. */
+  readonly component?: string | undefined;
+  readonly activity: Activity;
+  /** Why it is not simply serving. */
+  readonly problem?: Problem | undefined;
+  /** It runs to its end instead of serving. */
+  readonly isJob?: boolean | undefined;
+  /** The components, or `store`, whose failure would explain its own. */
+  readonly needs?: readonly string[] | undefined;
+  /** The host that has it, if it is `elsewhere`. */
+  readonly placedOn?: string | undefined;
+  /** The time that is left of its maintenance. */
+  readonly maintenanceMs?: Millis | undefined;
+}
+
+/** The outcome of the last linearizable read from this host. */
+export interface StoreReport {
+  /** It is absent until the first read has ended. */
+  readonly ageMs?: Millis | undefined;
+  readonly failure?: string | undefined;
+  /** The store has not served since this agent started, and the limit for a start has not passed. */
+  readonly isStarting?: boolean | undefined;
+  /** The endpoints, if the store is an external etcd. */
+  readonly external?: readonly string[] | undefined;
+}
+
+export interface BackupEvidence {
+  readonly runsHere: boolean;
+  readonly hasRunner: boolean;
+  /** The writes of this long would be lost with all disks. */
+  readonly atRiskMs?: Millis | undefined;
+  /** The age of the last check that a restore would work. */
+  readonly confirmedAgoMs?: Millis | undefined;
+  readonly problem?: Problem | undefined;
+}
+
+export interface CertificateEvidence {
+  readonly expiresInMs?: Millis | undefined;
+  readonly problem?: (Problem & { readonly kind: 'expired' | 'expiring' | 'unusable' }) | undefined;
+}
+
+/** A page that is open, or about to be sent. Hosts tell each other of these, so that only one of them pages for a cause. */
+export interface Alarm {
+  readonly incident: string;
+  readonly subject: string;
+  /** The ids of the conditions that it speaks for. It ends with the first. */
+  readonly conditions: readonly string[];
+  readonly isOutage: boolean;
+  /** `sending` means that no channel has accepted it yet. */
+  readonly stage: 'proposed' | 'sending' | 'sent';
+  /** The lost host that had sent it, if this host only passes it on. */
+  readonly of?: string | undefined;
+}
+
+export interface HostReport {
+  readonly subjects: readonly SubjectReport[];
+  /** This is absent if the agent uses no store. */
+  readonly store?: StoreReport | undefined;
+  readonly backup?: BackupEvidence | undefined;
+  readonly certificates?: CertificateEvidence | undefined;
+  /** The time that is left of a maintenance of the whole host. */
+  readonly maintenanceMs?: Millis | undefined;
+  /** Everything on this host is being stopped in order. */
+  readonly isStopping?: boolean | undefined;
+  /** It has a channel for pages. */
+  readonly canPage: boolean;
+  readonly alarms: readonly Alarm[];
+}
+
+export interface HostEvidence {
+  readonly name: string;
+  readonly isLocal?: boolean | undefined;
+  /** The time since its agent was last heard. It is absent if that has never happened. */
+  readonly ageMs?: Millis | undefined;
+  /** Its agent has announced that it stops. */
+  readonly hasLeft?: boolean | undefined;
+  /** Its last report. An agent of an older version sends none. */
+  readonly report?: HostReport | undefined;
+  /** Why its agent is not heard, if the caller knows. */
+  readonly problem?: Problem | undefined;
+}
+
+/** What a member has answered just now, to somebody who asked it directly. */
+export interface MemberEvidence {
+  readonly name: string;
+  readonly votes: boolean;
+  readonly status: 'follows-leader' | 'no-leader' | 'unreachable';
+  /** The id of the leader that it follows. */
+  readonly leader?: string | undefined;
+  readonly reason?: string | undefined;
+}
+
+export interface HealthEvidence {
+  /** The wall-clock time from which all ages are counted. */
+  readonly now: number;
+  /** The local agent is within the limit for a start, so a host that it has never heard may still be starting. */
+  readonly isStarting?: boolean | undefined;
+  readonly hosts: readonly HostEvidence[];
+  /** All members that the cluster lists. The agent leaves this out, and `reknit status` adds it. */
+  readonly members?: readonly MemberEvidence[] | undefined;
+}
+
+export const isFresh = ({ ageMs, hasLeft }: HostEvidence): boolean =>
+  ageMs !== undefined && ageMs <= FRESH_MS && hasLeft !== true;
+
+export type ReportingHost = HostEvidence & { readonly ageMs: Millis; readonly report: HostReport };
+
+export const isReporting = (host: HostEvidence): host is ReportingHost => isFresh(host) && host.report !== undefined;
+
+/** A maintenance goes on for its whole time even if its host is no longer heard. */
+export const isInMaintenance = (of: { readonly maintenanceMs?: Millis | undefined } | undefined, host: HostEvidence): boolean =>
+  (of?.maintenanceMs ?? 0) > (host.ageMs ?? 0);
+
+/** The value of a condition's `nextOn`. */
+export const nameIfRemote = (host: HostEvidence): string | undefined => (host.isLocal === true ? undefined : host.name);

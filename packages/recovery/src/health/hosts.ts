@@ -1,0 +1,64 @@
+// The conditions of a host and of its certificates.
+import type { Millis } from '@reknit/base';
+import { conditionOf, type HealthCondition, type Judgement } from './condition.js';
+import { type HealthEvidence, type HostEvidence, isFresh, isInMaintenance, isReporting, nameIfRemote } from './evidence.js';
+
+/** Earlier than this an expiry is only announced. It must not fail every script that waits for `healthy` for a month. */
+const EXPIRY_DEGRADES_MS: Millis = 7 * 86_400_000;
+
+export const hostCondition = (host: HostEvidence, evidence: HealthEvidence): HealthCondition =>
+  conditionOf('host', host.name, {
+    ...judgeHost(host, evidence),
+    evidenceAt: host.ageMs === undefined ? undefined : evidence.now - host.ageMs,
+    nextOn: nameIfRemote(host),
+  });
+
+function judgeHost(host: HostEvidence, { isStarting }: HealthEvidence): Omit<Judgement, 'evidenceAt'> {
+  const { ageMs, report, problem } = host;
+  const next = 'reknit status --local';
+  if (problem !== undefined) return { state: 'down', reason: problem.text, next: problem.next };
+  if (isReporting(host)) return { state: 'ok', reason: 'its agent reports' };
+  if (isFresh(host))
+    return { state: 'unknown', reason: 'its agent is of an older version, which reports no conditions', next, expected: true };
+  if (report?.isStopping === true && ageMs !== undefined)
+    return { state: 'down', reason: 'it was stopped in order; start Reknit there again', next, expected: true };
+  if (host.hasLeft === true)
+    return { state: 'down', reason: 'its agent was stopped; start Reknit there again', next, expected: true };
+  const cure = 'check the machine and the network, and that Reknit runs there with the same secret';
+  if (ageMs === undefined)
+    return { state: 'unknown', reason: `its agent has not been heard yet; ${cure}`, next, expected: isStarting };
+  const silence = `its agent has not been heard for ${describeAge(ageMs)}`;
+  if (isInMaintenance(report, host)) return { state: 'down', reason: `${silence}, during a maintenance`, next, expected: true };
+  return { state: 'down', reason: `${silence}; ${cure}`, next };
+}
+
+/** The result is empty for a host without TLS, or without a fresh report. */
+export function certificateConditions(host: HostEvidence, { now }: HealthEvidence): readonly HealthCondition[] {
+  if (!isReporting(host) || host.report.certificates === undefined) return [];
+  const { problem, expiresInMs } = host.report.certificates;
+  const isFarOff = problem?.kind === 'expiring' && (expiresInMs ?? 0) > EXPIRY_DEGRADES_MS;
+  const validity = expiresInMs === undefined ? 'they are usable' : `they are valid for another ${describeAge(expiresInMs)}`;
+  return [
+    conditionOf('certificates', host.name, {
+      state: problem === undefined || isFarOff ? 'ok' : problem.kind === 'expired' ? 'down' : 'degraded',
+      reason: problem?.text ?? validity,
+      evidenceAt: now - host.ageMs,
+      next: problem?.next,
+      nextOn: nameIfRemote(host),
+      // An expiry has pages of its own, 30, 7 and 1 days before.
+      expected: problem?.kind === 'expiring' || isInMaintenance(host.report, host),
+    }),
+  ];
+}
+
+const UNITS: readonly (readonly [name: string, ms: Millis])[] = [
+  ['days', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+];
+
+/** Uses the largest unit of which at least two have passed. */
+export function describeAge(ms: Millis): string {
+  const [name, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['s', 1000];
+  return `${Math.max(0, Math.round(ms / unitMs))} ${name}`;
+}

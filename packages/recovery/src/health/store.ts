@@ -1,0 +1,186 @@
+// The conditions of the store and of its members. The store serves if a linearizable read has just succeeded on some host.
+import { conditionId, conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
+import {
+  FRESH_MS,
+  type HealthEvidence,
+  isInMaintenance,
+  isReporting,
+  type MemberEvidence,
+  type ReportingHost,
+} from './evidence.js';
+import type { KnownSubject } from './subjects.js';
+
+interface Member extends Judgement {
+  readonly name: string;
+  readonly votes: boolean;
+  /** Its process runs, so a lost majority explains why it does not serve. */
+  readonly needsMajority: boolean;
+}
+
+/**
+ * Returns the store's condition and then those of the members. The result is empty if there is no store.
+ * @param known the conditions of hosts and certificates
+ */
+export function storeConditions(
+  evidence: HealthEvidence,
+  subjects: readonly KnownSubject[],
+  known: readonly HealthCondition[],
+): readonly HealthCondition[] {
+  const members = membersOf(evidence, subjects, known);
+  const hosts = evidence.hosts.filter(isReporting).filter(({ report }) => report.store !== undefined);
+  if (members.length + hosts.length === 0) return [];
+  const store = judgeStore({ evidence, hosts, members, known });
+  const following = (member: Member): Judgement =>
+    store.outage === true && member.needsMajority && member.causedBy === undefined
+      ? { ...member, causedBy: STORE_ID, expected: store.expected }
+      : member;
+  return [conditionOf('store', STORE_ID, store), ...members.map((each) => conditionOf('member', each.name, following(each)))];
+}
+
+function membersOf(
+  { members = [], now }: HealthEvidence,
+  subjects: readonly KnownSubject[],
+  known: readonly HealthCondition[],
+): readonly Member[] {
+  const supervised = subjects.filter(({ component }) => component === undefined);
+  const isListKnown = members.some(({ status }) => status === 'follows-leader');
+  return [...new Set([...members.map(({ name }) => name), ...supervised.map(({ subject }) => subject)])].flatMap((name) => {
+    const subject = supervised.find((each) => each.subject === name);
+    const answer = members.find((each) => each.name === name);
+    // The cluster has removed a member of a lost host.
+    if (answer === undefined && isListKnown && subject?.activity === 'unknown') return [];
+    const reported = subject === undefined ? undefined : judgeReported(subject, known);
+    const isOutsider = answer === undefined && isListKnown && reported?.state === 'ok';
+    const judgement = isOutsider ? { ...reported, ...NOT_LISTED } : withAnswer(reported, answer, now);
+    const needsMajority = answer?.status === 'no-leader' || (subject?.activity === 'failing' && subject.needs.includes('store'));
+    return [{ ...judgement, name, votes: answer?.votes ?? true, needsMajority }];
+  });
+}
+
+const NOT_LISTED = { state: 'degraded', reason: 'the cluster does not list it as a member', next: 'reknit member list' } as const;
+
+function judgeReported(subject: KnownSubject, known: readonly HealthCondition[]): Judgement {
+  const { activity, host, reason, evidenceAt, next, nextOn, isExpected } = subject;
+  if (activity === 'serving') return { state: 'ok', reason: 'it serves linearizable reads', evidenceAt };
+  const state = activity === 'impaired' ? 'degraded' : activity === 'unknown' ? 'unknown' : 'down';
+  const causedBy = subject.causedBy ?? (activity === 'failing' ? brokenCertificates(known, host)?.id : undefined);
+  return { state, reason, evidenceAt, next, nextOn, expected: isExpected, causedBy };
+}
+
+const brokenCertificates = (known: readonly HealthCondition[], host: string | undefined): HealthCondition | undefined =>
+  known.find(({ kind, name, state, expected }) => kind === 'certificates' && name === host && state !== 'ok' && !expected);
+
+/** A direct answer is newer than a report, but the report knows the cause. */
+function withAnswer(reported: Judgement | undefined, answer: MemberEvidence | undefined, now: number): Judgement {
+  if (answer === undefined) return reported!;
+  if (answer.status === 'follows-leader')
+    return reported === undefined || reported.state === 'unknown'
+      ? { state: 'ok', reason: 'it follows the leader', evidenceAt: now }
+      : reported;
+  if (reported !== undefined && reported.state !== 'ok') return { ...reported, state: 'down', evidenceAt: now };
+  const silence = `it does not answer${answer.reason === undefined ? '' : ` (${answer.reason})`}`;
+  return { state: 'down', reason: answer.status === 'no-leader' ? 'it has no leader' : silence, evidenceAt: now };
+}
+
+interface StoreFacts {
+  readonly evidence: HealthEvidence;
+  /** The hosts that use the store and have a fresh report. */
+  readonly hosts: readonly ReportingHost[];
+  readonly members: readonly Member[];
+  readonly known: readonly HealthCondition[];
+}
+
+const readAgeOf = ({ ageMs, report }: ReportingHost): number => ageMs + (report.store?.ageMs ?? Number.POSITIVE_INFINITY);
+/** The age of the report comes on top of that of the read. */
+const hasFreshRead = (host: ReportingHost): boolean => readAgeOf(host) <= 2 * FRESH_MS;
+
+function judgeStore(facts: StoreFacts): Judgement {
+  const { evidence, hosts, members } = facts;
+  const read = hosts.filter(hasFreshRead);
+  const served = read.filter(({ report }) => report.store?.failure === undefined);
+  const answers = evidence.members ?? [];
+  const evidenceAt = answers.length > 0 ? evidence.now : evidence.now - Math.min(...read.map(readAgeOf));
+  const votes = answers.filter((each) => each.votes);
+  const followersOf = (leader: string | undefined): number =>
+    votes.filter((each) => each.status === 'follows-leader' && each.leader === leader).length;
+  const lacksMajority = votes.length > 0 && votes.every(({ leader }) => followersOf(leader) * 2 <= votes.length);
+  // With an external etcd for the agents' records, a read proves nothing about the members.
+  const isExternal = hosts.some(({ report }) => report.store?.external !== undefined);
+  if (lacksMajority || (isExternal && members.length > 0 && members.every(({ state }) => state === 'down')))
+    return { ...lostMajority(facts), evidenceAt };
+  if (served.length === 0 && read.length > 0) return { ...(isExternal ? lostEtcd(facts) : lostMajority(facts)), evidenceAt };
+  if (served.length === 0 && (answers.length === 0 || isExternal)) {
+    const expected = hosts.every(({ report }) => report.store?.isStarting === true);
+    return { state: 'unknown', reason: 'no read has ended yet', evidenceAt: undefined, outage: true, expected };
+  }
+  return { ...whileServing(facts, read), evidenceAt };
+}
+
+type Verdict = Omit<Judgement, 'evidenceAt'>;
+
+function whileServing({ members, known }: StoreFacts, read: readonly ReportingHost[]): Verdict {
+  const unwell = members.filter(({ state }) => state !== 'ok');
+  const first = unwell.find(({ expected }) => expected !== true) ?? unwell[0];
+  if (first !== undefined) {
+    const reason = `it serves, but ${unwell.map(({ name, state }) => `${name} is ${state}`).join(', ')}`;
+    return { state: 'degraded', reason, expected: first.expected, causedBy: conditionId('member', first.name) };
+  }
+  const cutOff = read.find(({ report }) => report.store?.failure !== undefined);
+  if (cutOff === undefined) return { state: 'ok', reason: 'it serves its clients' };
+  return {
+    state: 'degraded',
+    reason: `it serves, but host ${cutOff.name} cannot read from it (${cutOff.report.store?.failure}); check the network there`,
+    expected: cutOff.report.store?.isStarting === true || isInMaintenance(cutOff.report, cutOff),
+    causedBy: brokenCertificates(known, cutOff.name)?.id,
+  };
+}
+
+function lostMajority(facts: StoreFacts): Verdict {
+  const { members } = facts;
+  const missing = members.filter(({ state, needsMajority }) => state !== 'ok' && !needsMajority);
+  const first = missing.find(({ expected }) => expected !== true) ?? missing[0];
+  const voters = members.filter(({ votes }) => votes);
+  // A planned stop of one member does not excuse the failure of a second.
+  const isPlanned = voters.length > 0 && voters.filter(({ expected }) => expected === true).length * 2 >= voters.length;
+  const cause = outerCause(facts);
+  const details = missing.map(({ name, reason }) => `${name}: ${reason}`).join('; ') || failureOf(facts);
+  return {
+    state: 'down',
+    reason: cause?.kind === 'certificates' ? cause.reason : `no leader with a majority${details === '' ? '' : ` (${details})`}`,
+    ...(cause?.kind === 'certificates' || first === undefined
+      ? { next: cause?.next ?? 'reknit incidents', nextOn: cause?.nextOn }
+      : { next: first.next ?? 'reknit incidents', nextOn: first.nextOn }),
+    outage: true,
+    expected: isPlanned || isExcused(facts),
+    causedBy: cause?.id ?? (first === undefined ? undefined : conditionId('member', first.name)),
+  };
+}
+
+function lostEtcd(facts: StoreFacts): Verdict {
+  const endpoints = facts.hosts.flatMap(({ report }) => report.store?.external?.join(',') ?? [])[0];
+  const cause = outerCause(facts);
+  const reason = `the etcd at ${endpoints} does not serve (${failureOf(facts)}); check that it runs and can be reached`;
+  return {
+    state: 'down',
+    reason: cause?.kind === 'certificates' ? cause.reason : reason,
+    next: cause?.kind === 'certificates' ? (cause.next ?? undefined) : `etcdctl --endpoints ${endpoints} endpoint health`,
+    outage: true,
+    expected: isExcused(facts),
+    causedBy: cause?.id,
+  };
+}
+
+const failureOf = ({ hosts }: StoreFacts): string => hosts.flatMap(({ report }) => report.store?.failure ?? [])[0] ?? '';
+
+/** Every host that misses the store is starting, stopping or in maintenance. */
+const isExcused = ({ hosts }: StoreFacts): boolean =>
+  hosts.length > 0 &&
+  hosts.every((host) => host.report.store?.isStarting || host.report.isStopping || isInMaintenance(host.report, host));
+
+/** Returns a broken certificate, or else the host that was lost last. A host that is cut off loses the others and the store at once. */
+function outerCause({ hosts, known }: StoreFacts): HealthCondition | undefined {
+  const [lost] = known
+    .filter(({ kind, state, expected }) => kind === 'host' && state !== 'ok' && !expected)
+    .sort((left, right) => (right.evidenceAt ?? 0) - (left.evidenceAt ?? 0));
+  return hosts.flatMap(({ name }) => brokenCertificates(known, name) ?? [])[0] ?? lost;
+}

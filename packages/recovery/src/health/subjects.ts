@@ -1,0 +1,99 @@
+// Finds, for each member and instance of the fleet, the one report that speaks for it. Every host that may run a subject lists it, but
+// only the host that has it knows how it is.
+import { conditionId, type HealthCondition } from './condition.js';
+import {
+  type Activity,
+  type HealthEvidence,
+  type HostEvidence,
+  isInMaintenance,
+  isReporting,
+  nameIfRemote,
+  type SubjectReport,
+} from './evidence.js';
+
+export interface KnownSubject extends Pick<SubjectReport, 'subject' | 'component' | 'isJob'> {
+  /** `unknown` means that no host with a fresh report has it. */
+  readonly activity: Exclude<Activity, 'elsewhere'> | 'unknown';
+  readonly host: string | undefined;
+  readonly reason: string;
+  readonly evidenceAt: number | undefined;
+  readonly next: string | undefined;
+  readonly nextOn: string | undefined;
+  readonly needs: readonly string[];
+  /** Its state follows from a maintenance, an orderly stop or a start. */
+  readonly isExpected: boolean;
+  /** The condition of its host, if that host does not report. */
+  readonly causedBy: string | undefined;
+}
+
+interface Claim {
+  readonly host: HostEvidence;
+  readonly report: SubjectReport;
+}
+
+/** During a move two hosts speak of one subject, and the one that has come further is right. */
+const PREFERENCE: readonly Activity[] = ['serving', 'impaired', 'finished', 'starting', 'failing', 'stopped'];
+
+/** @param hosts the conditions of the hosts */
+export function knownSubjects(evidence: HealthEvidence, hosts: readonly HealthCondition[]): readonly KnownSubject[] {
+  const claims = new Map<string, Claim[]>();
+  for (const host of evidence.hosts)
+    for (const report of host.report?.subjects ?? [])
+      claims.set(report.subject, [...(claims.get(report.subject) ?? []), { host, report }]);
+  return [...claims.values()].map((all) => {
+    const [fresh] = all
+      .filter(({ host, report }) => isReporting(host) && report.activity !== 'elsewhere')
+      .sort((left, right) => PREFERENCE.indexOf(left.report.activity) - PREFERENCE.indexOf(right.report.activity));
+    return fresh === undefined ? missing(all, evidence, hosts) : reported(fresh, evidence);
+  });
+}
+
+function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubject {
+  const { subject, component, isJob, problem, needs = [] } = report;
+  // The caller has left out the subjects that are elsewhere.
+  const activity = report.activity as KnownSubject['activity'];
+  return {
+    subject,
+    component,
+    isJob,
+    activity,
+    host: host.name,
+    reason: problem?.text ?? activity,
+    evidenceAt: now - (host.ageMs ?? 0),
+    next: problem?.next,
+    nextOn: nameIfRemote(host),
+    needs,
+    isExpected: activity === 'starting' || activity === 'stopped' || isInMaintenance(report, host),
+    causedBy: undefined,
+  };
+}
+
+/** It was on a host that does not report, or it is on its way to another one. */
+function missing(all: readonly Claim[], evidence: HealthEvidence, hosts: readonly HealthCondition[]): KnownSubject {
+  const [last] = all
+    .filter(({ report }) => report.activity !== 'elsewhere')
+    .sort((left, right) => (left.host.ageMs ?? 0) - (right.host.ageMs ?? 0));
+  const seen = all.find(({ host }) => isReporting(host));
+  const name = last?.host.name ?? seen?.report.placedOn;
+  const host = hosts.find((each) => each.name === name && each.state !== 'ok');
+  const { subject, component, isJob, problem } = (seen ?? last ?? all[0]!).report;
+  const isSettled = last?.report.activity === 'stopped' || last?.report.activity === 'finished';
+  const isHeld = seen?.report.problem?.next !== undefined;
+  const lost = `its host is ${host?.state === 'unknown' ? 'not reporting' : 'down'}`;
+  const reason = host === undefined || isHeld ? (problem?.text ?? 'no host reports it') : lost;
+  return {
+    subject,
+    component,
+    isJob,
+    activity: isSettled ? last.report.activity : 'unknown',
+    host: name,
+    reason: isSettled ? (last.report.problem?.text ?? reason) : reason,
+    evidenceAt: last?.host.ageMs === undefined ? undefined : evidence.now - last.host.ageMs,
+    next: isHeld ? problem?.next : (host?.next ?? undefined),
+    nextOn: isHeld && seen !== undefined ? nameIfRemote(seen.host) : host?.nextOn,
+    // Only the store lets another host take it.
+    needs: seen === undefined ? [] : ['store'],
+    isExpected: isSettled || host?.expected === true || all.some((claim) => isInMaintenance(claim.report, claim.host)),
+    causedBy: host === undefined ? undefined : conditionId('host', host.name),
+  };
+}
