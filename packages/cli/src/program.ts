@@ -218,13 +218,17 @@ function addAgent(program: Command): void {
 function addStatus(program: Command, done: Done): void {
   program
     .command('status')
-    .summary('who is up, who leads, what is open')
+    .summary('show the health of the whole fleet')
     .description(
-      'Asks each member for its state and the agent for its processes. Exit code 0: healthy; 1: not; 3: nobody answers.',
+      'Shows the condition of every host, component and member, of the store, the backup and the certificates. Any host answers for the whole fleet. Exit code 0: healthy; 1: not; 3: nobody answers.',
     )
+    .option('--local', 'judge only this host and the store, for scripts that change one host at a time')
     .option('--endpoints <list>', ENDPOINTS)
     .option('--json', 'as JSON: schemas/status.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit status\n  $ reknit status --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  $ reknit status\n  $ reknit status --local\n  $ reknit status --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json',
+    )
     .action(async (options) => done(await (await import('./commands/status.js')).status(options)));
 }
 
@@ -256,8 +260,8 @@ function addWhy(program: Command, done: Done): void {
   program
     .command('why')
     .summary('why something was done, or was not')
-    .description('Tells what the agent did and left, and why; of one component or of all.')
-    .argument('[component]', 'for example n2')
+    .description('Tells what is wrong, and what the agent did or did not do about it.')
+    .argument('[component]', 'an instance, a member, a component or a condition, such as web-1, n2, web, store or host/b')
     .option('--endpoints <list>', ENDPOINTS)
     .option('--json', 'as JSON: schemas/why.schema.json')
     .addHelpText('after', '\nExamples:\n  $ reknit why\n  $ reknit why n2 --json')

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../tests/support/ports.js';
 import { rememberUp } from '../src/cluster/last-up.js';
 import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout.js';
-import { hasOutsider, status } from '../src/commands/status.js';
+import { status } from '../src/commands/status.js';
 import { startCluster } from '../src/embed/start-cluster.js';
 import { adviceOf } from '../src/output/status-advice.js';
 
@@ -99,13 +99,4 @@ test('one more try of what was given up is not called "still starting"', () => {
   const agent = { process: { pid: 1 }, since: 0, subjects, open } as unknown as AgentStatus;
   const asked = { cluster: { endpoints: [], dataDir: home }, layout: undefined, members: [], agent };
   expect(adviceOf(asked, 60_000)).toBe('A human is needed for web-1: see  reknit incident web-1-x');
-});
-
-test('a node that this host runs counts as missing until the cluster lists it', () => {
-  const layout = planLayout(LAYOUT_DEFAULTS, 'cluster');
-  const agentWith = (state: string): AgentStatus => ({ subjects: [{ subject: 'n2', state }] }) as unknown as AgentStatus;
-  const listed = (name: string) => [{ endpoint: '', name, role: 'leader', votes: true } as const];
-  expect(hasOutsider(layout, listed('n1'), agentWith('starting'))).toBe(true);
-  expect(hasOutsider(layout, listed('n2'), agentWith('starting'))).toBe(false);
-  for (const state of ['elsewhere', 'retired']) expect(hasOutsider(layout, listed('n1'), agentWith(state))).toBe(false);
 });

@@ -38,7 +38,13 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
   const seeds = Object.values(hosts).filter((address) => address !== listen);
   return {
     secretFile,
-    gossip: { listen, host, seeds, ...(insecure ? { insecure } : {}) },
+    gossip: {
+      listen,
+      host,
+      seeds,
+      names: Object.fromEntries(Object.entries(hosts).map(([name, address]) => [address, name])),
+      ...(insecure ? { insecure } : {}),
+    },
     seat: { host, address: addressIn(listen) },
     spares: cluster === undefined || cluster.perHost ? [] : hostAddressesOf(fleet).slice(cluster.nodes ?? LAYOUT_DEFAULTS.nodes),
     replaceAfterMs: cluster?.replaceAfterMs ?? REPLACE_AFTER_MS,

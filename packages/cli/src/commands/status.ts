@@ -1,10 +1,12 @@
-// `reknit status`: each member's own status, and what the agent knows of its process.
+// `reknit status`: the conditions of the whole fleet, each member's own status, and what the agent knows of its processes.
 import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
+import { deriveConditions, type Health, type HealthCondition, healthOf, localEvidence } from '@reknit/recovery';
 import { CliError } from '../cli-error.js';
 import { connectTo } from '../cluster/connections.js';
 import { readExternalAgents, type Upgrade } from '../cluster/external-agents.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
+import { evidenceOf } from '../cluster/health-evidence.js';
 import { clientUrl, isSpread, type Layout, readLayout } from '../cluster/layout.js';
 import { type MemberView, readMembers, roleOf } from '../cluster/members.js';
 import { queryAgent, silentAgentSentence } from '../cluster/query-agent.js';
@@ -12,6 +14,7 @@ import { EXIT, type ExitCode } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines } from '../output/backup-status.js';
 import { type InstanceRow, instanceRows, instanceTable, subjectLines } from '../output/components.js';
+import { conditionLines } from '../output/conditions.js';
 import { formatBytes, formatCount } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
@@ -22,11 +25,14 @@ import { createTerminal, type Paint, type Terminal } from '../output/terminal.js
 import { paintRole } from './member-table.js';
 import { planSentence } from './reconfigure.js';
 
-/** 'degraded' means that clients are served but something is missing. */
-export type Health = 'healthy' | 'degraded' | 'unavailable' | 'unreachable';
+export interface StatusOptions extends QueryOptions {
+  /** Judges this host and the store only. */
+  readonly local?: boolean;
+}
 
 interface Report {
   readonly health: Health;
+  readonly conditions: readonly HealthCondition[];
   readonly cluster: FoundCluster;
   readonly members: readonly MemberView[];
   readonly agent: AgentStatus | undefined;
@@ -41,6 +47,7 @@ interface Report {
 /** The report when no cluster was found. */
 const NOWHERE: Report = {
   health: 'unreachable',
+  conditions: [],
   cluster: { endpoints: [], dataDir: undefined },
   members: [],
   agent: undefined,
@@ -48,13 +55,13 @@ const NOWHERE: Report = {
   upgrade: undefined,
 };
 
-export async function status(options: QueryOptions): Promise<number> {
+export async function status(options: StatusOptions): Promise<number> {
   const cluster = clusterOf(options);
   const [{ answers, configuration }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
     askMembers(cluster),
     // The agent itself reports an outage of an external etcd.
     readExternalAgents(cluster).catch(() => undefined),
-    queryAgent(cluster.dataDir, (connection) => connection.status()),
+    queryAgent(cluster.dataDir, (connection) => connection.status({ withEvidence: true })),
   ]);
   const members = answers.map((member) => ({
     ...member,
@@ -62,10 +69,12 @@ export async function status(options: QueryOptions): Promise<number> {
     role: roleOf(member.role, subjectOf(agent, member.endpoint)),
   }));
   const upgrade = combinedUpgrade(configuration?.upgrade, elsewhere?.upgrade);
-  const found = healthOf(members, agent);
-  const isAmiss = silentPid !== undefined || hasOutsider(layoutIn(cluster), members, agent);
-  const health: Health = found === 'healthy' && isAmiss ? 'degraded' : found;
-  const report = { health, silentPid, cluster, members, agent, plan: configuration?.plan, upgrade };
+  const dataDir = layoutIn(cluster) === undefined ? undefined : cluster.dataDir;
+  const evidence = evidenceOf({ dataDir, members, agent, silentPid }, Date.now());
+  const conditions = deriveConditions(options.local === true ? localEvidence(evidence) : evidence);
+  const isAnswered = agent !== undefined || members.some(({ role }) => role !== 'unreachable');
+  const health = isAnswered ? healthOf(conditions) : 'unreachable';
+  const report = { health, conditions, silentPid, cluster, members, agent, plan: configuration?.plan, upgrade };
   if (options.json === true) jsonDocument(reportJson(report));
   else show(createTerminal(), report);
   return exitCodeOf(report);
@@ -113,35 +122,6 @@ function nameIn(cluster: FoundCluster, endpoint: string): string | undefined {
   return layoutIn(cluster)?.nodes.find((node) => clientUrl(node) === endpoint)?.name;
 }
 
-function healthOf(places: readonly MemberView[], agent: AgentStatus | undefined): Health {
-  if (places.length === 0) return healthOfComponents(agent);
-  const members = places.filter(({ role }) => role !== 'removed');
-  const answering = members.filter(({ role }) => role !== 'unreachable');
-  if (answering.length === 0) return agent === undefined ? 'unreachable' : 'unavailable';
-  const leader = answering.find(({ role }) => role === 'leader');
-  const followers = leader === undefined ? [] : answering.filter(({ leaderId }) => leaderId === leader.id);
-  const votes = (those: readonly MemberView[]): number => those.filter((member) => member.votes).length;
-  if (votes(followers) * 2 <= votes(members)) return 'unavailable';
-  return followers.length === members.length && (agent?.open.length ?? 0) === 0 ? 'healthy' : 'degraded';
-}
-
-/** Whether this host runs a node that the cluster does not list, such as one that has yet to join. */
-export function hasOutsider(layout: Layout | undefined, members: readonly MemberView[], agent: AgentStatus | undefined): boolean {
-  const isHere = (name: string): boolean =>
-    agent?.subjects.some(({ subject, state }) => subject === name && state !== 'elsewhere' && state !== 'retired') === true;
-  return layout?.nodes.some(({ name }) => isHere(name) && !members.some((member) => member.name === name)) === true;
-}
-
-function healthOfComponents(agent: AgentStatus | undefined): Health {
-  if (agent === undefined) return 'unreachable';
-  // An instance that the controller may not move from a lost host runs nowhere.
-  const expected = agent.subjects.filter(({ state, heldBy }) => state !== 'elsewhere' || heldBy !== undefined);
-  const unfinished = expected.filter(({ state }) => state !== 'finished');
-  const living = unfinished.filter(({ state }) => state === 'living');
-  if (living.length === 0 && unfinished.length > 0) return 'unavailable';
-  return living.length === unfinished.length && agent.open.length === 0 ? 'healthy' : 'degraded';
-}
-
 function exitCodeOf({ health }: Report): ExitCode {
   if (health === 'unreachable') return EXIT.unreachable;
   return health === 'healthy' ? EXIT.ok : EXIT.failed;
@@ -150,10 +130,11 @@ function exitCodeOf({ health }: Report): ExitCode {
 const subjectOf = (agent: AgentStatus | undefined, endpoint: string): AgentStatus['subjects'][number] | undefined =>
   agent?.subjects.find((subject) => subject.endpoint === endpoint);
 
-function reportJson({ health, cluster, members, agent, silentPid, plan, upgrade }: Report): object {
+function reportJson({ health, conditions, cluster, members, agent, silentPid, plan, upgrade }: Report): object {
   return {
     format: 1,
     health,
+    conditions,
     dataDir: cluster.dataDir ?? null,
     members: members.map(({ endpoint, name, role, ...rest }) => {
       const subject = subjectOf(agent, endpoint);
@@ -200,29 +181,13 @@ const processJson = ({ state, process, restarts, reason }: AgentStatus['subjects
   ...(reason === undefined ? {} : { reason }),
 });
 
-const SENTENCES: Readonly<Record<Health, string>> = {
-  healthy: 'healthy: every member answers and follows one leader',
-  degraded: 'degraded: clients are served, but not everything is in order',
-  unavailable: 'unavailable: no leader with a majority',
-  unreachable: 'unreachable: neither a member nor an agent answers',
-};
-
-const SENTENCES_OF_COMPONENTS: Readonly<Record<Health, string>> = {
-  healthy: 'healthy: every instance lives, and nothing is open',
-  degraded: 'degraded: not every instance is in order',
-  unavailable: 'unavailable: no instance lives',
-  unreachable: 'unreachable: no agent answers',
-};
-
 const UPGRADED =
   'every member and agent runs the new version; once you do not want to go back, finish with  reknit upgrade finish';
 
 function show(terminal: Terminal, report: Report): void {
   const { paint } = terminal;
-  const { health, members, agent, cluster, plan, upgrade } = report;
-  const colour = health === 'healthy' ? paint.green : health === 'degraded' ? paint.yellow : paint.red;
-  const sentences = members.length === 0 ? SENTENCES_OF_COMPONENTS : SENTENCES;
-  terminal.line(`  ${colour(sentences[health])}`);
+  const { health, conditions, members, agent, cluster, plan, upgrade } = report;
+  for (const line of conditionLines(paint, health, conditions)) terminal.line(line);
   terminal.line();
   const instances = agent === undefined ? [] : instancesOf(agent, members);
   const tables = [

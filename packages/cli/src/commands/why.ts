@@ -18,7 +18,6 @@ interface Answer extends Why {
 
 export async function why(component: string | undefined, options: QueryOptions): Promise<number> {
   const cluster = findCluster(options.endpoints);
-  requireComponent(cluster.dataDir, component);
   const answer = (await fromAgent(cluster, component)) ?? (await fromRecords(cluster, component));
   if (options.json === true) jsonDocument({ format: 1, ...answer });
   else show(createTerminal(), answer);
@@ -26,13 +25,18 @@ export async function why(component: string | undefined, options: QueryOptions):
 }
 
 async function fromAgent({ dataDir }: FoundCluster, component: string | undefined): Promise<Answer | undefined> {
-  const { answer } = await queryAgent(dataDir, (agent) => agent.why(component));
+  // Only the agent knows the names on other hosts.
+  const { answer } = await queryAgent(dataDir, (agent) => agent.why(component)).catch((error: unknown) => {
+    requireComponent(dataDir, component);
+    throw error;
+  });
   return answer === undefined ? undefined : { ...answer, source: 'agent' };
 }
 
 const SHOWN_MAX = 20;
 
 async function fromRecords(cluster: FoundCluster, component: string | undefined): Promise<Answer> {
+  requireComponent(cluster.dataDir, component);
   const concerns = (subject: string | undefined): boolean =>
     component === undefined || subject === undefined || subject === component;
   const known = await readIncidents(cluster, { last: SHOWN_MAX, ...(component === undefined ? {} : { subject: component }) });

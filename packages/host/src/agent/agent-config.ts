@@ -63,6 +63,8 @@ export interface GossipConfig {
   readonly host?: string;
   /** The addresses of all other agents. The list must be complete, because it gives the number of expected witnesses. */
   readonly seeds: readonly string[];
+  /** The names of their hosts, by address. */
+  readonly names?: Readonly<Record<string, string>>;
   /** Without `tls` this is required beyond the loopback, because gossip is then authenticated but not encrypted. */
   readonly insecure?: true;
 }
@@ -210,7 +212,15 @@ function parseGossip(gossip: Json, tls: CertificateFiles | undefined): GossipCon
   const seeds = texts(gossip, 'seeds', 'gossip');
   const wrong = seeds.find((seed) => !ADDRESS.test(seed));
   if (wrong !== undefined) throw bad('gossip.seeds', `holds "${wrong}": expected host:port`);
-  return { listen, seeds, ...optional('host', gossip.host === undefined ? undefined : textOf(gossip, 'host', 'gossip')) };
+  const given = gossip.names === undefined ? undefined : asObject(gossip.names, 'gossip.names');
+  const names =
+    given && Object.fromEntries(Object.keys(given).map((address) => [address, textOf(given, address, 'gossip.names')]));
+  return {
+    listen,
+    seeds,
+    ...optional('names', names),
+    ...optional('host', gossip.host === undefined ? undefined : textOf(gossip, 'host', 'gossip')),
+  };
 }
 
 function environment(node: Json, where: string): Readonly<Record<string, string>> {

@@ -14,7 +14,7 @@ import {
   type ProcessPlatform,
   provingPlatform,
 } from '@reknit/drivers';
-import { Detectors, type Driver, type FencingWatchdog, type Instruments } from '@reknit/recovery';
+import { Detectors, type Driver, type FencingWatchdog, type HostReport, type Instruments } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
@@ -44,6 +44,8 @@ export interface AgentDriverContext {
   readonly tls: AgentTls | undefined;
   /** Tells whether a subject that can move runs on this host. If it does not, another agent speaks for it. */
   readonly runsHere: (subject: string) => boolean;
+  /** What this host tells the others about its health. */
+  readonly report?: () => HostReport | undefined;
   /** What the drivers need of the machine beyond `Runtime`. The default is the real machine. */
   readonly machine?: { readonly instruments: Instruments; readonly nodes: NodePlatform; readonly processes: ProcessPlatform };
 }
@@ -51,7 +53,7 @@ export interface AgentDriverContext {
 /** @throws AgentError if the gossip address cannot be bound */
 export async function createAgentDriver(
   config: AgentConfig,
-  { runtime, secret, tls, runsHere, machine }: AgentDriverContext,
+  { runtime, secret, tls, runsHere, report, machine }: AgentDriverContext,
 ): Promise<AgentDriver> {
   const { nodes, components = [], dataDir } = config;
   const instruments = machine?.instruments ?? createInstruments();
@@ -83,6 +85,7 @@ export async function createAgentDriver(
     instruments: tls === undefined ? instruments : { ...instruments, ask: askWithCertificate(tls) },
     secret,
     owns: () => ownedBy(own, config).filter(({ subject }) => runsHere(subject)),
+    report,
   });
   await startGossip(gossip, config);
   return {
@@ -102,12 +105,12 @@ export async function createAgentDriver(
 export const otherUrlsOf = ({ nodes, clientEndpoints }: AgentConfig): readonly string[] =>
   clientEndpoints.filter((url) => !nodes.some(({ clientUrl }) => clientUrl === url));
 
-type World = Pick<ConstructorParameters<typeof Gossip>[0], 'runtime' | 'instruments' | 'secret' | 'owns'>;
+type World = Pick<ConstructorParameters<typeof Gossip>[0], 'runtime' | 'instruments' | 'secret' | 'owns' | 'report'>;
 
 function createGossip({ gossip, observer }: AgentConfig, world: World): Gossip | undefined {
   if (gossip === undefined) return undefined;
-  const { listen, host = hostname(), seeds } = gossip;
-  return new Gossip({ ...world, name: observer ?? `agent of ${host}`, host, address: listen, seeds });
+  const { listen, host = hostname(), seeds, names } = gossip;
+  return new Gossip({ ...world, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
 }
 
 async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Promise<void> {

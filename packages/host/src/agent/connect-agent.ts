@@ -22,7 +22,8 @@ import type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
 import type { RolloutReport } from './desired/specification.js';
 
 export interface AgentConnection {
-  status(): Promise<AgentStatus>;
+  /** @param wanted.withEvidence adds the evidence from which `deriveConditions` derives the conditions of the whole fleet */
+  status(wanted?: { readonly withEvidence?: boolean }): Promise<AgentStatus>;
   /** Lists the incidents, oldest first. */
   incidents(): Promise<readonly Incident[]>;
   /** @param id an incident's id, or a prefix that matches exactly one */
@@ -122,8 +123,8 @@ class Connection implements AgentConnection, SessionHandlers {
     this.#session = network.connect(file.address, this);
   }
 
-  status(): Promise<AgentStatus> {
-    return this.#call({ kind: 'status' });
+  status(wanted: { readonly withEvidence?: boolean } = {}): Promise<AgentStatus> {
+    return this.#call({ kind: 'status', ...wanted });
   }
 
   incidents(): Promise<readonly Incident[]> {

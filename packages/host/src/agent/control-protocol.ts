@@ -6,14 +6,15 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Standing } from '@reknit/failure-detector';
-import type { EngineEvent, EngineStatus, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
+import type { EngineEvent, EngineStatus, HealthEvidence, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { BackupReport } from './backup/duty.js';
 import type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
 import type { RolloutReport } from './desired/specification.js';
 
 export type Command =
-  | { readonly kind: 'status' }
+  /** `withEvidence` asks for all that the conditions are derived from, and makes the agent read from the store once more. */
+  | { readonly kind: 'status'; readonly withEvidence?: boolean }
   | { readonly kind: 'incidents' }
   /** The id, or the beginning of exactly one. */
   | { readonly kind: 'incident'; readonly id: string }
@@ -72,6 +73,8 @@ export interface AgentStatus extends EngineStatus {
   readonly declaration?: RolloutReport;
   /** It is absent unless a backup is declared. */
   readonly backup?: BackupReport | undefined;
+  /** It is absent unless it was asked for. Agents of earlier versions never send it. */
+  readonly evidence?: HealthEvidence | undefined;
 }
 
 /** The answer to each command. */
@@ -159,7 +162,7 @@ const isOneOf =
     typeof value === 'string' && choices.includes(value);
 
 const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>>>> = {
-  status: {},
+  status: { withEvidence: (value) => value === undefined || isFlag(value) },
   incidents: {},
   incident: { id: isText },
   why: { subject: isOptionalText },

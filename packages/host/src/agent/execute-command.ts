@@ -1,6 +1,6 @@
 // Executes the commands of the control socket. A refusal is reported with its reason.
 import { unreachable } from '@reknit/base';
-import { BACKUP_SUBJECT, type Engine, type Incident, type Mode } from '@reknit/recovery';
+import { BACKUP_SUBJECT, conditionsNamed, type Engine, type Incident, type Mode } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { parseDeclaration } from './agent-config.js';
 import { AgentError } from './agent-error.js';
@@ -22,14 +22,18 @@ export async function executeCommand(
   { engine, runtime, desired, specification, stop }: AgentParts,
 ): Promise<Results[keyof Results]> {
   switch (command.kind) {
-    case 'status':
-      return { ...engine.status(), process: runtime.processes.self, declaration: specification.report };
+    case 'status': {
+      const evidence = command.withEvidence === true ? await engine.freshEvidence() : undefined;
+      return { ...engine.status(), process: runtime.processes.self, declaration: specification.report, evidence };
+    }
     case 'incidents':
       return engine.incidents();
     case 'incident':
       return findIncident(engine.incidents(), command.id);
     case 'why':
-      if (command.subject !== BACKUP_SUBJECT) requireSubject(engine, command.subject);
+      await engine.freshEvidence();
+      if (command.subject !== BACKUP_SUBJECT && conditionsNamed(engine.conditions(), command.subject ?? '').length === 0)
+        requireSubject(engine, command.subject);
       return engine.why(command.subject);
     case 'planned-stop': {
       requireSubject(engine, command.subject);

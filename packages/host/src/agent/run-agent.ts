@@ -26,6 +26,7 @@ import {
 } from './agent-files.js';
 import { takeLock } from './agent-lock.js';
 import { openAgentTls } from './agent-tls.js';
+import type { BackupReport } from './backup/duty.js';
 import { startBackup } from './backup/start-backup.js';
 import { watchExpiry } from './certificate-expiry.js';
 import type { AgentStatus } from './control-protocol.js';
@@ -38,6 +39,7 @@ import { EventLog } from './event-log.js';
 import { executeCommand } from './execute-command.js';
 import { withVotes } from './gossip/describe-votes.js';
 import type { Gossip } from './gossip/gossip.js';
+import { healthOptionsOf } from './health-evidence.js';
 import { fieldsOf, levelOf } from './observe/event-line.js';
 import { startObservation } from './observe/observation.js';
 import { rotateOwnLogs } from './own-logs.js';
@@ -76,13 +78,14 @@ export async function runAgent(
   onLocked?.();
   const journal = Journal.open(runtime, journalDirectory(config.dataDir));
   const events = new EventLog();
-  const running: { engine?: Engine; desired?: DesiredState } = {};
+  const running: { engine?: Engine; desired?: DesiredState; backup?: () => BackupReport | undefined } = {};
   const etcd = store === undefined ? openStore(config, secret) : undefined;
   const { driver, processDriver, gossip, fencingWatchdog, ...instruments } = await createAgentDriver(config, {
     runtime,
     secret,
     tls,
     runsHere: (subject) => running.engine?.runsHere(subject) ?? false,
+    report: () => running.engine?.hostReport(),
   });
   // The engine reads this list for each page, and `reknit apply` changes it.
   const pages = (config.pages ?? []).map(channelOf);
@@ -98,6 +101,7 @@ export async function runAgent(
     settings: settingsOf(config),
     hostName: hostname(),
     pages,
+    health: healthOptionsOf(config, { clock: runtime.clock, fleet: gossip, backup: () => running.backup?.() }),
     onEvent: (event) => {
       runtime.log.log(levelOf(event), event.text, fieldsOf(event));
       events.add(event);
@@ -123,11 +127,13 @@ export async function runAgent(
   if (stopRequest === undefined) desired.resume();
   else desired.interrupt();
   const backup = startBackup(config, { runtime, store: store ?? etcd ?? NO_STORE, engine, specification });
+  running.backup = backup.report;
   const { metricsUrl, ...observation } = await startObservation({
     clock: runtime.clock,
     events,
     status: () => engine.status(),
     backup: backup.report,
+    conditions: () => engine.conditions(),
     subjects: () => driver.subjects,
     signals: (subject) => driver.signals?.(subject) ?? [],
     observer: engine.status().observer,

@@ -2,6 +2,7 @@
 // secret but may run another version.
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Ballot, Peer, Rumor, SwimBody, SwimMessage } from '@reknit/failure-detector';
+import { type Check, has, isCount, isList, isObject, isOneOf, isText, isTime } from './checks.js';
 
 /** How other agents can probe a subject. They never run a command on its behalf. */
 export type OutsideProbe = { readonly kind: 'http'; readonly url: string } | { readonly kind: 'tcp'; readonly address: string };
@@ -24,6 +25,8 @@ export interface Views {
   /** The subjects that the sender supervises. */
   readonly owns: readonly Owned[];
   readonly reports: readonly { readonly subject: string; readonly vote: Ballot; readonly ageMs: number }[];
+  /** Older versions neither write nor read it. `healthIn` checks it, so that a report of a later version does not end the session. */
+  readonly health?: unknown;
 }
 
 export type GossipMessage =
@@ -51,26 +54,6 @@ export function decodeMessage(payload: Uint8Array): SentMessage | undefined {
   }
 }
 
-type Check = (value: unknown) => boolean;
-type Fields = Readonly<Record<string, unknown>>;
-
-const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
-const isText: Check = (value) => typeof value === 'string' && value.length > 0 && value.length <= 1024;
-const isCount: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
-const isTime: Check = (value) => typeof value === 'number' && Number.isFinite(value);
-const isOneOf =
-  (...texts: readonly string[]): Check =>
-  (value) =>
-    typeof value === 'string' && texts.includes(value);
-const isList =
-  (check: Check, max: number): Check =>
-  (value) =>
-    Array.isArray(value) && value.length <= max && value.every(check);
-const has =
-  (fields: Readonly<Record<string, Check>>): Check =>
-  (value) =>
-    isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
-
 /** This is the largest size of a SWIM group. */
 const RUMORS_MAX = 1024;
 
@@ -97,6 +80,7 @@ const isSwim = has({ from: has(PEER), body: isBody, rumors: isList(has(RUMOR), R
 const isProbe: Check = (value) =>
   has({ kind: isOneOf('http'), url: isText })(value) || has({ kind: isOneOf('tcp'), address: isText })(value);
 const VIEWS: Readonly<Record<keyof Views, Check>> = {
+  health: () => true,
   from: isText,
   host: isText,
   sentMs: isTime,

@@ -4,7 +4,7 @@
 //
 // An agent that finds all others dead suspects itself. It reports on nobody until it hears another agent again, and until
 // then it treats its own votes as stale too.
-import { type ClusterSecret, type Millis, unreachable } from '@reknit/base';
+import { type ClusterSecret, type Millis, ownValue, unreachable } from '@reknit/base';
 import {
   type CountedVote,
   type MemberView,
@@ -15,10 +15,20 @@ import {
   type VoteCount,
   type Witness,
 } from '@reknit/failure-detector';
-import { type ClockReading, type Instruments, steadyStamp, type VoteSignal } from '@reknit/recovery';
+import {
+  type ClockReading,
+  type FleetLink,
+  type HostEvidence,
+  type HostReport,
+  type Instruments,
+  steadyStamp,
+  type VoteSignal,
+} from '@reknit/recovery';
 import type { Runtime, Timer } from '@reknit/runtime';
+import { FleetReports } from './fleet-reports.js';
 import type { GossipMessage, Owned, Views } from './gossip-message.js';
 import { SUBJECTS_MAX } from './gossip-message.js';
+import { healthIn } from './health-message.js';
 import { OutsideView } from './outside-view.js';
 import { PeerSessions } from './peer-sessions.js';
 import { RemoteClocks } from './remote-clocks.js';
@@ -35,6 +45,10 @@ export interface GossipOptions {
   readonly address: string;
   /** The addresses of the other agents. They count as expected witnesses even before they have been met. */
   readonly seeds: readonly string[];
+  /** The names of the hosts, by the addresses of their agents. Without one, a host that was never met goes by its address. */
+  readonly names?: Readonly<Record<string, string>> | undefined;
+  /** What this host tells the others about its health. */
+  readonly report?: (() => HostReport | undefined) | undefined;
   /** The subjects that it supervises, and how others can probe them. */
   readonly owns: () => readonly Owned[];
   /** SWIM's protocol period, by default 1 s. */
@@ -48,12 +62,13 @@ const VIEWS_EVERY_MS = 1000;
 const VOTE_FRESH_MS = 4000;
 const SEEDS_EVERY_MS = 5000;
 
-export class Gossip {
+export class Gossip implements FleetLink {
   readonly #options: GossipOptions;
   readonly #swim: Swim;
   readonly #sessions: PeerSessions;
   readonly #view: OutsideView;
   readonly #clocks: RemoteClocks;
+  readonly #reports: FleetReports;
   readonly #votes = new VoteBox(VOTE_FRESH_MS);
   readonly #stamp: () => number;
   /** The subjects that each other agent supervises. */
@@ -67,6 +82,7 @@ export class Gossip {
     this.#options = options;
     this.#stamp = steadyStamp(clock);
     this.#clocks = new RemoteClocks(clock);
+    this.#reports = new FleetReports(clock);
     this.#view = new OutsideView(runtime, instruments, this.#stamp, address);
     this.#swim = new Swim(
       {
@@ -100,6 +116,7 @@ export class Gossip {
   /** Tells the others that it goes. */
   stop(): void {
     for (const timer of this.#timers) timer.cancel();
+    this.announce();
     this.#timers.clear();
     this.#swim.leave();
     this.#flush();
@@ -139,6 +156,26 @@ export class Gossip {
       ...expected.map((member) => ({ observer: member.name, host: member.host })),
       ...unmet.map((seed) => ({ observer: `agent at ${seed}`, host: seed })),
     ];
+  }
+
+  /** Lists the hosts at the configured addresses, and any other whose agent is alive. */
+  hosts(): readonly HostEvidence[] {
+    const { host: here, address, seeds, names = {} } = this.#options;
+    const others = this.#byAddress();
+    const met = [...others.values()].filter((member) => isPresent(member) || seeds.includes(member.address));
+    const isShared = (host: string): boolean => host === here || met.filter((each) => each.host === host).length > 1;
+    return [
+      ...met.map(({ name, host, standing }) => ({
+        name: isShared(host) ? name : host,
+        hasLeft: standing === 'left',
+        ...this.#reports.of(name),
+      })),
+      ...seeds.filter((seed) => seed !== address && !others.has(seed)).map((seed) => ({ name: ownValue(names, seed) ?? seed })),
+    ];
+  }
+
+  announce(): void {
+    if (this.#timers.size > 0) this.#tellViews();
   }
 
   votesOn(subject: string): VoteCount {
@@ -220,6 +257,8 @@ export class Gossip {
     if (!this.members.some((member) => member.name === from && member.host === host)) return;
     const travelMs = this.#clocks.note(views);
     this.#owned.set(from, owns);
+    // The first message of an agent has no echo, so its time on the way is not known.
+    if (travelMs !== undefined || views.echo === undefined) this.#reports.note(from, healthIn(views.health), travelMs ?? 0);
     // It may have waited in a cut connection for longer than a vote is fresh.
     if (travelMs === undefined) return;
     const now = this.#options.runtime.clock.now();
@@ -233,7 +272,10 @@ export class Gossip {
     const { clock } = runtime;
     const { reports } = this.#view;
     for (const report of reports) this.#votes.note({ ...report, observer: name, host }, clock.now());
-    for (const { name: to, address } of this.members.filter(isPresent)) {
+    const present = this.members.filter(isPresent);
+    const names = present.map((member) => member.name);
+    const report = present.length === 0 ? undefined : this.#options.report?.();
+    for (const { name: to, address } of present) {
       const views: Views = {
         from: name,
         host,
@@ -242,6 +284,7 @@ export class Gossip {
         echo: this.#clocks.echoTo(to),
         owns: owns().slice(0, SUBJECTS_MAX),
         reports,
+        health: report && this.#reports.viewsFor(to, report, names),
       };
       this.#sessions.send(address, { kind: 'views', views });
     }

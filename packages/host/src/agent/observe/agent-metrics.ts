@@ -1,14 +1,15 @@
 // Renders the agent's metrics. This module is loaded after the agent has begun its work, which does not need the library.
-import type { EngineStatus } from '@reknit/recovery';
+import type { EngineStatus, HealthCondition } from '@reknit/recovery';
 import { Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
 import type { EventLog } from '../event-log.js';
 import { IncidentMeters } from './incident-meters.js';
-import { addBackupGauges, addSignalGauges, addStateGauges, type SignalSource } from './state-gauges.js';
+import { addBackupGauges, addConditionGauges, addSignalGauges, addStateGauges, type SignalSource } from './state-gauges.js';
 
 export interface MetricsSource extends SignalSource {
   readonly events: EventLog;
   readonly status: () => EngineStatus;
+  readonly conditions?: () => readonly HealthCondition[];
   readonly backup?: () => BackupReport | undefined;
 }
 
@@ -22,6 +23,7 @@ export function createAgentMetrics(source: MetricsSource): () => Promise<Metrics
   const registry = new Registry();
   const meters = new IncidentMeters(registry, status().since);
   addStateGauges(registry, status);
+  addConditionGauges(registry, () => source.conditions?.() ?? []);
   addSignalGauges(registry, source);
   addBackupGauges(registry, () => source.backup?.());
   // Starting at 0 also counts the events from before this module was loaded.

@@ -1,6 +1,6 @@
 // Gauges for the agent's state, computed on each scrape: who is controller, what is held back, and each component's
 // state.
-import { type EngineStatus, isBadSignal, type Signal, signalKey } from '@reknit/recovery';
+import { type EngineStatus, type HealthCondition, healthOf, isBadSignal, type Signal, signalKey } from '@reknit/recovery';
 import { Gauge, type Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
 
@@ -68,6 +68,18 @@ export function addStateGauges(registry: Registry, status: () => EngineStatus): 
   gauges(registry, 'reknit_component_restarts', 'Restarts of a component since the agent began.', ['subject'], () =>
     status().subjects.map(({ subject, restarts }) => [{ subject }, restarts]),
   );
+}
+
+/** Every agent reports the conditions of the whole fleet. */
+export function addConditionGauges(registry: Registry, conditions: () => readonly HealthCondition[]): void {
+  gauges(
+    registry,
+    'reknit_condition',
+    'The state of each host, component and member, and of the store, the backup and the certificates: 1 beside it.',
+    ['kind', 'name', 'state', 'expected'],
+    () => conditions().map(({ kind, name, state, expected }) => [{ kind, name, state, expected: String(expected === true) }, 1]),
+  );
+  gauge(registry, 'reknit_healthy', 'Whether every condition is ok.', () => Number(healthOf(conditions()) === 'healthy'));
 }
 
 /** Only the agent that runs the backup has values beyond `reknit_backup_active`, so that an alert fires once. */

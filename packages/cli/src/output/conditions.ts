@@ -1,0 +1,30 @@
+// The first lines of `reknit status`: the verdict, and each condition that is not ok with its reason and its next command.
+import { describeState, type Health, type HealthCondition, nounOf, problemsAmong } from '@reknit/recovery';
+import type { Paint } from './terminal.js';
+
+export function conditionLines(paint: Paint, health: Health, conditions: readonly HealthCondition[]): readonly string[] {
+  const colour = health === 'healthy' ? paint.green : health === 'degraded' ? paint.yellow : paint.red;
+  const problems = health === 'unreachable' ? [] : problemsAmong(conditions);
+  const lines = problems.flatMap((condition) => linesOf(paint, condition, problems));
+  return [`  ${colour(`${health}: ${summaryOf(health, conditions, problems)}`)}`, ...(lines.length === 0 ? [] : ['', ...lines])];
+}
+
+function summaryOf(health: Health, conditions: readonly HealthCondition[], problems: readonly HealthCondition[]): string {
+  const hasMembers = conditions.some(({ kind }) => kind === 'member');
+  if (health === 'unreachable') return hasMembers ? 'neither a member nor an agent answers' : 'no agent answers';
+  const [first] = problems;
+  if (first !== undefined) return describeState(first);
+  return hasMembers ? 'every member answers and follows one leader' : 'every instance lives, and nothing is open';
+}
+
+const STATE_WIDTH = 'degraded'.length;
+
+function linesOf(paint: Paint, condition: HealthCondition, problems: readonly HealthCondition[]): readonly string[] {
+  const { state, reason, next, nextOn, expected } = condition;
+  const colour = expected ? paint.dim : state === 'degraded' ? paint.yellow : paint.red;
+  const line = `  ${colour(state.padEnd(STATE_WIDTH))}  ${paint.bold(nounOf(condition))}: ${reason}`;
+  // An effect often has the command of its cause, which is printed once.
+  const isFirst = problems.find((each) => each.next === next && each.nextOn === nextOn) === condition;
+  if (next === null || !isFirst) return [line];
+  return [line, `  ${' '.repeat(STATE_WIDTH)}  ${paint.dim(nextOn === undefined ? 'next:' : `next, on ${nextOn}:`)}  ${next}`];
+}
