@@ -53,7 +53,7 @@ const SLOW = [
   'packages/store/test/{reconfiguration/members,reconfiguration/random,reconfiguration/rules,reconfiguration/withdrawal}.test.ts',
   'packages/store/test/{restore/restored-cluster,unsafe-recovery,watch-answers}.test.ts',
   'packages/wal/test/{crash,damage}.test.ts',
-  'tests/{gate,linear-parsers,node-start,run-tests}.test.ts',
+  'tests/{gate,linear-parsers,node-start,run-tests,truth-virtual}.test.ts',
 ];
 
 /** `npm test` has time for these main paths of tests/e2e. */

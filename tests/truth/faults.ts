@@ -3,7 +3,10 @@
 import type { Component, Host, Step } from './world.js';
 
 export interface Faults {
+  /** The hosts whose agents the others do not hear, although nobody has stopped them. */
   readonly lost: readonly Host[];
+  /** Those of the lost hosts that run on by themselves. */
+  readonly cutOff: readonly Host[];
   readonly stopped: readonly Host[];
   readonly inMaintenance: readonly Host[];
   readonly isStoreLost: boolean;
@@ -14,6 +17,7 @@ export interface Faults {
 
 export const NO_FAULTS: Faults = {
   lost: [],
+  cutOff: [],
   stopped: [],
   inMaintenance: [],
   isStoreLost: false,
@@ -33,6 +37,12 @@ export function faultsAfter(faults: Faults, step: Step): Faults {
       return faults;
     case 'lose-hosts':
       return { ...faults, lost: [...faults.lost, ...step.hosts] };
+    case 'kill-agent':
+      return { ...faults, lost: [...faults.lost, step.host] };
+    case 'cut-off':
+      return { ...faults, lost: [...faults.lost, step.host], cutOff: [step.host] };
+    case 'reconnect':
+      return { ...faults, lost: without(faults.lost, [step.host]), cutOff: [] };
     case 'stop-host':
       return { ...faults, stopped: [...faults.stopped, step.host] };
     case 'start-hosts':
@@ -59,9 +69,10 @@ export function faultsAfter(faults: Faults, step: Step): Faults {
 }
 
 /** The steps that end all faults. Hosts and the store come first, because the other steps need them. */
-export function mendsOf({ lost, stopped, inMaintenance, isStoreLost, broken, backup }: Faults): Step[] {
-  const away = [...lost, ...stopped];
+export function mendsOf({ lost, cutOff, stopped, inMaintenance, isStoreLost, broken, backup }: Faults): Step[] {
+  const away = [...without(lost, cutOff), ...stopped];
   const steps: (Step | false)[] = [
+    ...cutOff.map((host): Step => ({ kind: 'reconnect', host })),
     isStoreLost && { kind: 'start-store' },
     away.length > 0 && { kind: 'start-hosts', hosts: away },
     ...inMaintenance.map((host): Step => ({ kind: 'end-maintenance', host })),

@@ -38,6 +38,11 @@ export type Step =
   | { readonly kind: 'stop-host'; readonly host: Host }
   /** `reknit up` on lost or stopped hosts. It does not wait for a quorum. */
   | { readonly kind: 'start-hosts'; readonly hosts: readonly Host[] }
+  /** Kills the agent alone. Its member and its instances go on until `start-hosts` starts another. Only the virtual world can do it. */
+  | { readonly kind: 'kill-agent'; readonly host: Host }
+  /** Cuts a host off from the others, the store and the checker's requests. Its pages still arrive. Only the virtual world can do it. */
+  | { readonly kind: 'cut-off'; readonly host: Host }
+  | { readonly kind: 'reconnect'; readonly host: Host }
   /** These two concern an external store. Members are lost with their hosts. */
   | { readonly kind: 'lose-store' }
   | { readonly kind: 'start-store' }

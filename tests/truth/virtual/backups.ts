@@ -1,0 +1,181 @@
+// The backup in virtual time: the production jobs in place of the agents' child processes, restores, and a trial. Key and scratch files
+// are real. A restored member is a production member on a simulated disk.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { BackupError, type Materialized, materialize, readKeyFile } from '@reknit/backup';
+import { type Millis, utf8Decode } from '@reknit/base';
+import { type Client, createClient } from '@reknit/client';
+import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
+import { type Clock, sleep } from '@reknit/runtime';
+import type { World } from '@reknit/runtime/simulated';
+import type { Job, Message } from '../../../packages/host/src/agent/backup/messages.js';
+import { BACKUP_DEFAULTS, type BackupSettings } from '../../../packages/host/src/agent/backup/settings.js';
+import type { Launch, WorkerEvents } from '../../../packages/host/src/agent/backup/term.js';
+import { type JobPlatform, performJob } from '../../../packages/host/src/backup/job.js';
+// A job imports this when it first verifies, which would take virtual time.
+import '../../../packages/host/src/backup/verify-backup.js';
+import { DECLARED, type Restored } from '../world.js';
+import { PLACE, Place } from './place.js';
+import { SoloMember } from './solo-member.js';
+import type { VirtualTime } from './time.js';
+import { type Dial, transportOver } from './transport.js';
+
+export const WRITE_PREFIX = 'write/';
+const TRIAL_KEY = 'trial';
+/** A restore replays the log since the last snapshot, so frequent snapshots keep a run cheap. */
+const SNAPSHOT_EVERY_MS: Millis = 60_000;
+const PROCESS_START_MS: Millis = 200;
+const TRIAL_WITHIN_MS: Millis = 20_000;
+const KEYS = { original: 'the original key of the backup, 32 bytes or more', changed: 'another key that somebody wrote over it' };
+
+/** Where a job runs. */
+export interface Site {
+  readonly name: string;
+  readonly endpoints: readonly string[];
+  readonly dial: Dial;
+  /** It aborts when the agent or its host ends. */
+  readonly ended: AbortSignal;
+}
+
+export class Backups {
+  readonly place: Place = new Place();
+  readonly settings: BackupSettings & { readonly keyFile: string };
+  readonly #world: World;
+  readonly #time: VirtualTime;
+  readonly #clock: Clock;
+  readonly #directory: string = mkdtempSync(join(tmpdir(), 'reknit-truth-'));
+  readonly #jobs: Set<Promise<void>> = new Set();
+  #names = 0;
+
+  /** @param clock it outlives the hosts, so that the job of a lost one still closes its files */
+  constructor(world: World, time: VirtualTime, clock: Clock) {
+    this.#world = world;
+    this.#time = time;
+    this.#clock = time.withRealWork(clock);
+    const schedule = { everyMs: SNAPSHOT_EVERY_MS, verifyEveryMs: DECLARED.verifyEveryMs };
+    this.settings = { ...BACKUP_DEFAULTS, ...schedule, to: PLACE, keyFile: join(this.#directory, 'key') };
+    this.setKey('original');
+  }
+
+  setKey(key: keyof typeof KEYS): void {
+    writeFileSync(this.settings.keyFile, KEYS[key], { mode: 0o600 });
+  }
+
+  launchAt(site: Site): Launch {
+    return (task, settings, events) => {
+      const stopping = new AbortController();
+      const scratchDirectory = this.#newPath();
+      const job: Job = { task, settings, endpoints: site.endpoints, tls: undefined, secretFile: '', scratchDirectory };
+      const running = this.#run(job, site, events, stopping).finally(() => this.#jobs.delete(running));
+      this.#jobs.add(running);
+      return {
+        stop: () => {
+          this.#time.noteRealWork();
+          stopping.abort();
+          return running;
+        },
+      };
+    };
+  }
+
+  async restore(): Promise<Restored> {
+    const file = this.#newPath();
+    try {
+      await this.#materialize(file);
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      return { ok: false, error: error.message };
+    }
+    const snapshot = openSnapshotFile(file);
+    const keys = Array.from(snapshot.versions(), ({ key }) => utf8Decode(key));
+    snapshot.close();
+    rmSync(file);
+    const writes = keys.filter((key) => key.startsWith(WRITE_PREFIX)).map((key) => Number(key.slice(WRITE_PREFIX.length)));
+    return { ok: true, writes, foreign: keys.includes(TRIAL_KEY) };
+  }
+
+  /** A backup that cannot be restored gives no trial. @param token with production's, the trial has the same cluster id */
+  async trial(token: string | undefined): Promise<void> {
+    const file = this.#newPath();
+    const made = await this.#materialize(file).catch((error) =>
+      error instanceof BackupError ? undefined : Promise.reject(error),
+    );
+    if (made === undefined) return;
+    const member = new SoloMember(this.#world.machine(`trial-${++this.#names}`), token);
+    await member.restore(file, 'jump', made.highestRevision);
+    await this.#serving(member, async (client, dial) => {
+      const ending = new AbortController();
+      let storedRevision = 0;
+      const onMessage = (message: Message): void => {
+        if (message.kind === 'progress') storedRevision = message.storedRevision ?? storedRevision;
+      };
+      const launch = this.launchAt({ name: 'trial', endpoints: SOLO, dial, ended: ending.signal });
+      const worker = launch({ kind: 'store' }, this.settings, { onMessage, onExit: () => undefined });
+      const { revision } = (await client.kv.put({ key: TRIAL_KEY, value: '' })).header!;
+      const deadline = this.#clock.now() + TRIAL_WITHIN_MS;
+      while (storedRevision < revision && this.#clock.now() < deadline) await sleep(this.#clock, 1000);
+      await worker.stop();
+    });
+  }
+
+  /** The agents must have ended. */
+  async close(): Promise<void> {
+    await Promise.all(this.#jobs);
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+
+  async #run(job: Job, site: Site, { onMessage, onExit }: WorkerEvents, stopping: AbortController): Promise<void> {
+    const clock = this.#clock;
+    const abort = (): void => {
+      this.#time.noteRealWork();
+      stopping.abort();
+    };
+    const isAlive = (): boolean => !site.ended.aborted;
+    site.ended.addEventListener('abort', abort);
+    const client = createClient({ endpoints: job.endpoints, transport: transportOver(site.dial, clock) });
+    const platform: JobPlatform = {
+      clock,
+      tell: async (message) => void (isAlive() && onMessage(message)),
+      openStorage: async () => this.place.seenFrom(site.name, isAlive),
+      connect: () => client,
+      restoreMember: async (file, _signal, work) => {
+        const member = new SoloMember(this.#world.machine(`scratch-${++this.#names}`));
+        const keys = await member.restore(file, 'keep');
+        await this.#serving(member, (scratch) => work(scratch, keys));
+        return keys;
+      },
+    };
+    await sleep(clock, PROCESS_START_MS);
+    await performJob(job, platform, stopping.signal);
+    site.ended.removeEventListener('abort', abort);
+    client.close();
+    rmSync(job.scratchDirectory, { recursive: true, force: true });
+    if (isAlive()) onExit('with exit code 0');
+  }
+
+  async #serving(member: SoloMember, work: (client: Client, dial: Dial) => Promise<void>): Promise<void> {
+    const dial: Dial = (request, receiver) => member.open(request, receiver);
+    const client = createClient({ endpoints: SOLO, transport: transportOver(dial, this.#clock) });
+    try {
+      await member.start();
+      await work(client, dial);
+    } finally {
+      client.close();
+      member.kill();
+    }
+  }
+
+  /** It runs on another machine, which has the share and a copy of the declared key file. */
+  async #materialize(file: string): Promise<Materialized> {
+    this.#time.noteRealWork();
+    const key = await readKeyFile(this.settings.keyFile);
+    return await materialize({ storage: this.place.seenFrom('elsewhere'), key, file });
+  }
+
+  #newPath(): string {
+    return join(this.#directory, `${++this.#names}`);
+  }
+}
+
+const SOLO = ['http://solo:2379'];

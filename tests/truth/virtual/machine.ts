@@ -1,0 +1,155 @@
+// One host below its agent: the processes that run on it, how they answer, and what the drivers can find out about them.
+import type { Millis } from '@reknit/base';
+import { LAUNCH_VARIABLE, type MarkedProcess, type ProcessPlatform } from '@reknit/drivers';
+import type { FencingWatchdog, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
+import type { Clock, ProcessExit, Processes, ProcessIdentity, SpawnOptions } from '@reknit/runtime';
+import type { Machine, SimulatedProcess, World } from '@reknit/runtime/simulated';
+import { type Breakage, COMPONENTS, type Component, type Host } from '../world.js';
+
+/** The command of a member. That of a component is its name. */
+export const MEMBER_COMMAND = 'member';
+/** The time from the start of a process until it listens, or crashes. */
+const START_MS: Millis = 300;
+const KILLED: ProcessExit = { code: undefined, signal: 'SIGKILL' };
+
+interface Running {
+  readonly process: SimulatedProcess;
+  readonly command: string;
+  /** The name of the member or instance, which is its first argument. */
+  readonly subject: string;
+  readonly env: Readonly<Record<string, string>>;
+  listens: boolean;
+}
+
+export class HostMachine {
+  readonly name: Host;
+  readonly machine: Machine;
+  readonly #world: World;
+  readonly #onMemberChange: () => void;
+  readonly #running: Map<number, Running> = new Map();
+  readonly #broken: Map<string, Breakage> = new Map();
+  #fence: { readonly subjects: readonly string[]; readonly at: Millis } | undefined;
+
+  constructor(world: World, name: Host, onMemberChange: () => void) {
+    this.name = name;
+    this.machine = world.machine(name);
+    this.#world = world;
+    this.#onMemberChange = onMemberChange;
+    for (const command of [MEMBER_COMMAND, ...COMPONENTS]) world.program(command, () => undefined);
+  }
+
+  /** The member's process, once it listens. */
+  get member(): ProcessIdentity | undefined {
+    for (const { command, listens, process } of this.#running.values())
+      if (command === MEMBER_COMMAND && listens) return process.identity;
+    return undefined;
+  }
+
+  /** The instances that answer with 200. */
+  get serving(): readonly string[] {
+    return [...this.#running.values()]
+      .filter(({ command, listens }) => listens && command !== MEMBER_COMMAND && !this.#broken.has(command))
+      .map(({ subject }) => subject);
+  }
+
+  setProgram(component: Component, how: Breakage | 'sound'): void {
+    if (how === 'sound') return void this.#broken.delete(component);
+    this.#broken.set(component, how);
+    for (const running of [...this.#running.values()]) if (running.listens) this.#crashIfBroken(running);
+  }
+
+  /** Returns undefined if the probe gets no answer. */
+  answer(probe: ProbeSpec): ProbeAnswer | undefined {
+    const address = probe.kind === 'http' ? probe.url : probe.kind === 'tcp' ? probe.address : '';
+    const server = [...this.#running.values()].find(({ env, listens }) => listens && address.includes(`:${env.PORT}`));
+    if (server === undefined) return { outcome: 'refused', detail: 'connection refused' };
+    if (probe.kind === 'tcp') return { outcome: 'good', detail: 'accepted' };
+    const how = this.#broken.get(server.command);
+    if (how === 'hang') return undefined;
+    return how === '503' ? { outcome: 'bad', detail: '503 Service Unavailable' } : { outcome: 'good', detail: '200 OK' };
+  }
+
+  /** Returns an agent's processes, with the machine keeping track of those that it starts. */
+  tracking(processes: Processes): Processes {
+    return {
+      self: processes.self,
+      spawn: (options, onExit) => this.#track(processes.spawn(options, onExit), options),
+      identify: (pid) => processes.identify(pid),
+      state: (process) => processes.state(process),
+      signal: (process, signal) => processes.signal(process, signal),
+      watch: (process, onGone) => processes.watch(process, onGone),
+    };
+  }
+
+  launchedWith(token: string): number | undefined {
+    return this.#marked(LAUNCH_VARIABLE).get(token)?.[0]?.pid;
+  }
+
+  /** A program has no children and writes no log, and every signal ends it. */
+  processPlatform(): ProcessPlatform {
+    return {
+      groups: {
+        isAlive: ({ leader }) => this.#running.has(leader.pid),
+        signal: ({ leader }, signal) => {
+          const running = this.#running.get(leader.pid);
+          running?.process.end({ code: undefined, signal }, 'ended');
+          return running !== undefined;
+        },
+        marked: (name) => this.#marked(name),
+        variableOf: (pid, name) => this.#running.get(pid)?.env[name],
+      },
+      modifiedAt: () => 0,
+      endOf: () => undefined,
+      rotate: () => undefined,
+      readEffort: () => ({ ranMs: 0, queuedMs: 0 }),
+      lookAt: () => [],
+    };
+  }
+
+  /** As the real one, it outlives the agent whose clock this is. */
+  fencingWatchdog(clock: Clock): FencingWatchdog {
+    return {
+      hold: (subjects, until) => {
+        const fence = { subjects, at: this.#world.now + until - clock.now() };
+        this.#fence = fence;
+        if (subjects.length === 0) return;
+        this.#world.after(fence.at - this.#world.now, () => {
+          for (const { subject, process } of [...this.#running.values()])
+            if (this.#fence === fence && subjects.includes(subject)) process.end(KILLED, 'ended');
+        });
+      },
+      release: () => {
+        this.#fence = undefined;
+      },
+    };
+  }
+
+  #track(identity: ProcessIdentity, { command, args, env = {} }: SpawnOptions): ProcessIdentity {
+    const process = this.machine.find(identity)!;
+    const running: Running = { process, command, subject: args[0]!, env, listens: false };
+    this.#running.set(identity.pid, running);
+    process.onEnd(() => {
+      this.#running.delete(identity.pid);
+      if (command === MEMBER_COMMAND) this.#onMemberChange();
+    });
+    process.after(START_MS, 'timer', () => {
+      running.listens = true;
+      if (command === MEMBER_COMMAND) this.#onMemberChange();
+      else this.#crashIfBroken(running);
+    });
+    return identity;
+  }
+
+  #crashIfBroken({ command, process }: Running): void {
+    if (this.#broken.get(command) === 'crash') process.end({ code: 1, signal: undefined }, 'ended');
+  }
+
+  #marked(name: string): ReadonlyMap<string, readonly MarkedProcess[]> {
+    const found = new Map<string, MarkedProcess[]>();
+    for (const [pid, { env }] of this.#running) {
+      const value = env[name];
+      if (value !== undefined) found.set(value, [...(found.get(value) ?? []), { pid, group: pid }]);
+    }
+    return found;
+  }
+}

@@ -1,0 +1,110 @@
+// Runs a simulated world whose processes use promises, and some of them files and zlib. All that an event has begun is finished before
+// the next event runs, so such work takes no virtual time and a seed replays.
+import { setImmediate as nextTurn, setTimeout as realSleep } from 'node:timers/promises';
+import { Gunzip, Gzip } from 'node:zlib';
+import type { Millis } from '@reknit/base';
+import type { Clock } from '@reknit/runtime';
+import type { World } from '@reknit/runtime/simulated';
+
+/** The event loop gets a turn after this many events, so that the test runner is heard. */
+const EVENTS_PER_TURN = 20_000;
+/** Most work in the thread pool is done within these turns. After them the wait yields the processor. */
+const BUSY_TURNS = 20;
+const REAL_WORK = /^(FSReq|FileHandleCloseReq|CloseReq|Immediate)/;
+
+export class VirtualTime {
+  readonly #world: World;
+  #hasRealWork = false;
+
+  constructor(world: World) {
+    this.#world = world;
+    watchZlib();
+  }
+
+  /** Says that the current event may begin work outside the simulation. */
+  noteRealWork(): void {
+    this.#hasRealWork = true;
+  }
+
+  /** Returns the clock for a process that works with files or zlib. */
+  withRealWork(clock: Clock): Clock {
+    const noting = (callback: () => void) => (): void => {
+      this.noteRealWork();
+      callback();
+    };
+    return {
+      now: () => clock.now(),
+      wall: () => clock.wall(),
+      after: (delay, callback) => clock.after(delay, noting(callback)),
+      soon: (callback) => clock.soon(noting(callback)),
+    };
+  }
+
+  advance(durationMs: Millis): Promise<void> {
+    return this.during(new Promise<void>((resolve) => this.#world.after(durationMs, resolve)));
+  }
+
+  /** Lets time pass until the work is done. */
+  async during<Result>(work: Promise<Result>): Promise<Result> {
+    let isDone = false;
+    const done = (): void => {
+      isDone = true;
+    };
+    work.then(done, done);
+    do await this.#finishRealWork();
+    while (!isDone && (await this.#runEvents(() => isDone)));
+    return await work;
+  }
+
+  /** Resolves to true when the event loop is needed. Node runs a tick that a microtask has queued only when no microtask is left. */
+  #runEvents(isDone: () => boolean): Promise<true> {
+    return new Promise((resolve, reject) => {
+      let left = EVENTS_PER_TURN;
+      const queue = (): void => process.nextTick(step);
+      const step = (): void => {
+        if (isDone() || this.#hasRealWork || left-- === 0) return resolve(true);
+        try {
+          if (!this.#world.step()) throw new Error('the work waits for something that never happens');
+          void SETTLED.then(queue);
+        } catch (error) {
+          reject(error);
+        }
+      };
+      queue();
+    });
+  }
+
+  async #finishRealWork(): Promise<void> {
+    await nextTurn();
+    for (let turn = 0; isZlibBusy() || areFilesBusy(); turn++) await (turn < BUSY_TURNS ? nextTurn() : realSleep(1));
+    this.#hasRealWork = false;
+  }
+}
+
+const SETTLED = Promise.resolve();
+
+const areFilesBusy = (): boolean => process.getActiveResourcesInfo().some((kind) => REAL_WORK.test(kind));
+
+/** Node lists its file requests, but not the streams that have a chunk in the thread pool. */
+const transforming: Set<Gzip> = new Set();
+let isZlibWatched = false;
+
+function watchZlib(): void {
+  if (isZlibWatched) return;
+  isZlibWatched = true;
+  for (const { prototype } of [Gzip, Gunzip]) {
+    const transform = prototype._transform;
+    prototype._transform = function (this: Gzip, chunk, encoding, done) {
+      transforming.add(this);
+      transform.call(this, chunk, encoding, (error) => {
+        transforming.delete(this);
+        done(error);
+      });
+    };
+  }
+}
+
+function isZlibBusy(): boolean {
+  for (const stream of transforming) if (stream.destroyed) transforming.delete(stream);
+  return transforming.size > 0;
+}

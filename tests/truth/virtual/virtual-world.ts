@@ -1,0 +1,202 @@
+// Three hosts in virtual time. Each runs a production agent over simulated programs; store.ts and place.ts say what is modelled.
+import type { Millis } from '@reknit/base';
+import { type Client, createClient, EtcdError } from '@reknit/client';
+import { type PageChannel, RequestRefused } from '@reknit/recovery';
+import { type Clock, type Logger, sleep } from '@reknit/runtime';
+import { createWorld, type Prng, type World as Simulation } from '@reknit/runtime/simulated';
+import { without } from '../faults.js';
+import type { Plan } from '../plan.js';
+import { instancesOf } from '../timeline.js';
+import {
+  type Component,
+  HOSTS,
+  type Host,
+  type Reality,
+  type ReceivedPage,
+  type Restored,
+  type Status,
+  type Step,
+  type StoreKind,
+  type World,
+} from '../world.js';
+import { type Agent, startAgent } from './agent.js';
+import { Backups, WRITE_PREFIX } from './backups.js';
+import { HostMachine } from './machine.js';
+import { type Caller, ModelStore } from './store.js';
+import { VirtualTime } from './time.js';
+import { transportOver } from './transport.js';
+
+const WRITE_TIMEOUT_MS: Millis = 2000;
+const MAINTENANCE_MS: Millis = 24 * 3_600_000;
+const BY = 'operator';
+
+/** It gets each line of each agent's log. */
+export type LogListener = (at: number, host: Host, text: string) => void;
+
+export class VirtualWorld implements World {
+  readonly time: VirtualTime;
+  readonly #simulation: Simulation;
+  /** The clock of the checker's own machine. */
+  readonly #clock: Clock;
+  readonly #random: Prng;
+  readonly #storeKind: StoreKind;
+  readonly #store: ModelStore;
+  readonly #client: Client;
+  readonly #backups: Backups;
+  readonly #hosts: Readonly<Record<Host, HostMachine>>;
+  readonly #agents: Map<Host, Agent> = new Map();
+  readonly #cutOff: Set<Caller | 'external'> = new Set();
+  readonly #pages: ReceivedPage[] = [];
+  readonly #onLog: LogListener | undefined;
+
+  constructor({ seed, store }: Pick<Plan, 'seed' | 'store'>, onLog?: LogListener) {
+    const simulation = createWorld({ seed });
+    const hostOf = (name: Host): HostMachine => new HostMachine(simulation, name, () => this.#store.review());
+    this.time = new VirtualTime(simulation);
+    this.#simulation = simulation;
+    this.#clock = simulation.machine('checker').boot().clock;
+    this.#random = simulation.prng('steps');
+    this.#onLog = onLog;
+    this.#hosts = { a: hostOf('a'), b: hostOf('b'), c: hostOf('c') };
+    this.#storeKind = store;
+    this.#store = new ModelStore(simulation, store, {
+      reaches: (from, to) => this.#reaches(from, to),
+      memberOn: (host) => this.#hosts[host].member,
+    });
+    const transport = transportOver(this.#store.dialFrom('outside'), this.#clock);
+    this.#client = createClient({ endpoints: this.#store.endpoints, transport, timeoutMs: WRITE_TIMEOUT_MS });
+    this.#backups = new Backups(simulation, this.time, this.#clock);
+  }
+
+  async close(): Promise<void> {
+    for (const host of HOSTS) this.#lose(host);
+    await this.#backups.close();
+  }
+
+  now(): number {
+    return this.#clock.wall();
+  }
+
+  wait(ms: number): Promise<void> {
+    return sleep(this.#clock, ms);
+  }
+
+  async apply(step: Step): Promise<void> {
+    switch (step.kind) {
+      case 'nothing':
+        return;
+      case 'lose-hosts':
+        for (const host of step.hosts) this.#lose(host);
+        return;
+      case 'stop-host':
+        return await this.#stop(step.host);
+      case 'start-hosts':
+        return void (await Promise.all(step.hosts.map((host) => this.#start(host))));
+      case 'kill-agent':
+        this.#agents.delete(step.host);
+        return this.#hosts[step.host].machine.kill();
+      case 'cut-off':
+        this.#cutOff.add(step.host);
+        for (const other of without(HOSTS, [step.host])) this.#simulation.cut(step.host, other);
+        return this.#store.review();
+      case 'reconnect':
+        this.#cutOff.clear();
+        this.#simulation.heal();
+        return this.#store.review();
+      case 'lose-store':
+        return this.#store.setExternal('lost');
+      case 'start-store':
+        return this.#store.setExternal('running');
+      case 'break-program':
+        for (const host of step.hosts) this.#hosts[host].setProgram(step.component, step.how);
+        return;
+      case 'mend-program':
+        return await this.#mend(step.component);
+      case 'begin-maintenance':
+        this.#agents.get(step.host)!.engine.pause({ forMs: MAINTENANCE_MS, by: BY });
+        return await this.#agents.get(step.host)!.engine.shareRestraints();
+      case 'end-maintenance':
+        this.#agents.get(step.host)!.engine.resume({ by: BY });
+        return await this.#agents.get(step.host)!.engine.shareRestraints();
+      case 'break-place':
+        return this.#backups.place.break(step.how, this.#random.chance(0.5) ? 'all' : 'newest-logs');
+      case 'mend-place':
+        return this.#backups.place.mend();
+      case 'change-key':
+        return this.#backups.setKey('changed');
+      case 'restore-key':
+        return this.#backups.setKey('original');
+      case 'trial':
+        return await this.#backups.trial(this.#random.chance(0.5) ? 'trial' : undefined);
+    }
+  }
+
+  async look(): Promise<Reality> {
+    const hosts = HOSTS.filter((host) => this.#reaches('outside', host));
+    const serving = hosts.flatMap((host) => this.#hosts[host].serving.map((instance) => [instance, host] as const));
+    return { serving: Object.fromEntries(serving), members: hosts.filter((host) => this.#hosts[host].member !== undefined) };
+  }
+
+  /** The one member has applied a write that it acknowledges, so no read is needed. */
+  write(number: number): Promise<boolean> {
+    return this.#client.kv.put({ key: `${WRITE_PREFIX}${number}`, value: '' }).then(
+      () => true,
+      (error) => (error instanceof EtcdError ? false : Promise.reject(error)),
+    );
+  }
+
+  restore(): Promise<Restored> {
+    return this.#backups.restore();
+  }
+
+  async status(host: Host): Promise<Status> {
+    return this.#agents.get(host)!.status();
+  }
+
+  pages(): readonly ReceivedPage[] {
+    return this.#pages;
+  }
+
+  #reaches(from: Caller, to: Host | 'external'): boolean {
+    const isUp = (end: Caller | 'external'): boolean =>
+      end === 'outside' || end === 'external' || this.#hosts[end].machine.powered;
+    return isUp(from) && isUp(to) && (from === to || !(this.#cutOff.has(from) || this.#cutOff.has(to)));
+  }
+
+  async #start(name: Host): Promise<void> {
+    const channel: PageChannel = {
+      name: 'the checker',
+      resolved: true,
+      send: async (page) => void this.#pages.push({ ...page, receivedAt: this.now() }),
+    };
+    const log: Logger = {
+      log: (_level, text, fields) => this.#onLog?.(this.now(), name, `${text} ${JSON.stringify(fields) ?? ''}`),
+    };
+    const surroundings = { storeKind: this.#storeKind, store: this.#store, backups: this.#backups, channel, log };
+    this.#agents.set(name, await startAgent({ host: this.#hosts[name], ...surroundings }));
+  }
+
+  #lose(host: Host): void {
+    this.#agents.delete(host);
+    this.#hosts[host].machine.crash('silent');
+    this.#store.review();
+  }
+
+  async #stop(host: Host): Promise<void> {
+    await this.#agents.get(host)!.stop();
+    this.#agents.delete(host);
+  }
+
+  /** The operator restarts each instance that waits for one. A refusal leaves it down, which the judge then reports. */
+  async #mend(component: Component): Promise<void> {
+    for (const host of HOSTS) this.#hosts[host].setProgram(component, 'sound');
+    for (const [host, { engine }] of this.#agents)
+      for (const { subject, state, escalated } of engine.status().subjects) {
+        if (!instancesOf(component).includes(subject) || (state !== 'halted' && escalated === undefined)) continue;
+        await engine.restart(subject, { by: BY, force: false }).catch((error) => {
+          if (!(error instanceof RequestRefused)) throw error;
+          this.#onLog?.(this.now(), host, `the restart of ${subject} is refused: ${error.message}`);
+        });
+      }
+  }
+}
