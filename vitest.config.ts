@@ -32,6 +32,7 @@ const SWEEPS = [
 const SLOW = [
   'bench/test/schedule.test.ts',
   'packages/backup/test/backup.test.ts',
+  'packages/backup/test/restorable.test.ts',
   'packages/cli/test/{bundle/bundle,client/coordination,client/watch,embed/start-cluster,init,simulate,upgrade}.test.ts',
   'packages/client/test/silent-session.test.ts',
   'packages/consensus/test/{paxos,reconfiguration}/random.test.ts',

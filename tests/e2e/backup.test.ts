@@ -173,5 +173,7 @@ test('with TLS and users the commands back up, verify, go back by time and prefi
   // The first snapshot stays until a later one is verified.
   expect(pruned()).not.toContainEqual(first);
   expect(bench.run('backup', 'verify', ...place).output).toMatch(/was restored with \d+ keys; they were not compared/);
+  expect(pruned()).not.toContainEqual(first);
+  answer('backup', 'backup', 'verify', ...place, '--endpoints', endpoints);
   await expect.poll(pruned).toContainEqual(first);
 });

@@ -1,7 +1,7 @@
 // The agent's continuous backup with real processes: one host with TLS and users, a fleet, and the drill.
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { type Client, createClient } from '@reknit/client';
 import { type AgentStatus, connectAgent } from '@reknit/host/agent';
@@ -28,6 +28,8 @@ afterEach(() => {
 });
 
 const write = (file: string, ...lines: readonly string[]): void => writeFileSync(bench.path(file), lines.join('\n'));
+
+const branchesIn = (place: string): string[] => readdirSync(bench.path(place)).filter((name) => !name.startsWith('place-'));
 
 async function statusOf(data: string): Promise<AgentStatus> {
   const agent = await connectAgent(bench.path(data));
@@ -91,7 +93,7 @@ test('with TLS and users, the backup is stored and verified, survives kills, and
   await verifiedWrite('c', 'after a kill');
   expect(verifying()).not.toContain(abandoned);
 
-  const branch = bench.path('backups', readdirSync(bench.path('backups')).at(-1)!);
+  const branch = bench.path('backups', branchesIn('backups').at(-1)!);
   const snapshot = `${branch}/${readdirSync(branch).findLast((name) => name.startsWith('snapshot-'))}`;
   writeFileSync(snapshot, readFileSync(snapshot).fill(0, 400, 420));
   await up.said(/resolved +backup.*"damaged"/);
@@ -159,13 +161,16 @@ test('in a fleet one agent runs the backup and another takes over, beside a rele
   for (const pid of bench.processes(`/${lost}/agent/`)) killQuietly(pid);
   await expect.poll(async () => (await backupOf(survivor))?.runsHere, POLL).toBe(true);
   await verifiedWrite(survivor, 'after the takeover');
-  expect(readdirSync(bench.path('shared/backups'))).toHaveLength(1);
+  expect(branchesIn('shared/backups')).toHaveLength(1);
 
   // The survivor goes too while its incident is open, so the released agent becomes the controller and finds that.
   write('a-file', '');
   write('reknit.yaml', ...fleet, 'backup: a-file/backups');
-  expect(bench.run('apply', '-f', 'reknit.yaml', '--data', survivor)).toMatchObject({ code: 0 });
+  const refusal = { code: 2, errors: expect.stringContaining('backup.to cannot be used') };
+  expect(bench.run('apply', '-f', 'reknit.yaml', '--data', survivor)).toMatchObject(refusal);
+  renameSync(bench.path('shared/backups'), bench.path('unmounted'));
   await running.get(survivor)!.said(/escalated +backup/);
+  expect(readdirSync(bench.path('shared'))).toEqual([]);
   const listed = (): string => bench.run('incidents', '--endpoints', `127.0.0.1:${port}`).output;
   await expect.poll(listed, POLL).toContain('backup-');
   await running.get(survivor)!.kill();

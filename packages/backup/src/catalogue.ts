@@ -1,10 +1,14 @@
 // The names of the files are the catalogue, so there is no index that two writers could disagree on, and listing needs no key:
 //
+//   place-ID.json                                     the identity of the place
 //   GENERATION-CLUSTER-RANDOM/                        a branch: a stretch of one history without a gap
 //     snapshot-REVISION-TIME.rkb
 //     log-AFTER-LAST-TIME-RANDOM.rkb                  the revisions above AFTER up to LAST; logs may overlap
 //     verified-REVISION-LAST-TIME-of-TIME.json        the snapshot of REVISION and the second TIME was restored, with the log up to LAST
+//     history-ID-TIME.json                            the history that the branch belongs to
+//     late-AFTER-LAST-TIME-to-TIME.json               these revisions were written at unknown moments between the two times
 //
+// Earlier versions do not know the files `place`, `history` and `late`, and leave them alone.
 // Files are never changed. The generation rises when a user declares that a cluster with lower revisions succeeds the stored one.
 import { randomBytes } from 'node:crypto';
 import type { FileHeader } from './format/framing.js';
@@ -22,6 +26,20 @@ export interface VerifiedMark extends StoredFile {
   readonly time: number;
 }
 
+export interface HistoryNote extends StoredFile {
+  readonly id: string;
+  /** When the branch began. */
+  readonly time: number;
+}
+
+/** The backup did not follow the cluster from `time` to `until`, and caught up with the revisions above `after` afterwards. */
+export interface LateSpan {
+  readonly after: number;
+  readonly revision: number;
+  readonly time: number;
+  readonly until: number;
+}
+
 export interface Branch {
   readonly name: string;
   readonly generation: number;
@@ -30,6 +48,8 @@ export interface Branch {
   readonly snapshots: readonly SnapshotEntry[];
   readonly logs: readonly LogEntry[];
   readonly marks: readonly VerifiedMark[];
+  readonly history: HistoryNote | undefined;
+  readonly late: readonly (LateSpan & StoredFile)[];
   /** The highest revision that a file names. */
   readonly lastRevision: number;
   readonly firstTime: number;
@@ -42,7 +62,9 @@ export interface Catalogue {
   /** The newest mark whose snapshot exists. */
   readonly verified: VerifiedMark | undefined;
   readonly highestRevision: number;
-  /** Files whose writer has not finished them, with the time in their names. */
+  /** The ids of the place. It has several if several writers began at once. */
+  readonly places: readonly string[];
+  /** Files whose writer has not finished them, and notes of a branch that has no other files, with the time in their names. */
   readonly unfinished: readonly (StoredFile & { readonly time: number })[];
   /** The names of files that belong to no backup. They are left alone. */
   readonly strangers: readonly string[];
@@ -63,6 +85,16 @@ export function fileNameOf({ kind, branch, after, revision, time }: FileHeader):
 export const markNameOf = (mark: Omit<VerifiedMark, keyof StoredFile>): string =>
   `${mark.branch}/verified-${revisionText(mark.snapshotRevision)}-${revisionText(mark.revision)}-${timeText(mark.time)}-of-${timeText(mark.snapshotTime)}.json`;
 
+export const placeNameOf = (id: string): string => `place-${id}.json`;
+
+export const historyNameOf = (branch: string, id: string, time: number): string =>
+  `${branch}/history-${id}-${timeText(time)}.json`;
+
+export const lateNameOf = (branch: string, { after, revision, time, until }: LateSpan): string =>
+  `${branch}/late-${revisionText(after)}-${revisionText(revision)}-${timeText(time)}-to-${timeText(until)}.json`;
+
+const PLACE_NAME = /^place-([0-9a-f]{16})\.json$/;
+const NOTE_NAME = /^([\da-f-]+)\/(?:history-([0-9a-f]{16})|late-(\d{16})-(\d{16}))-(\d{8}T\d{9}Z)(?:-to-(\d{8}T\d{9}Z))?\.json$/;
 const NAME =
   /^(\d{1,9}-([0-9a-f]{16})-[0-9a-f]{8})\/(snapshot|log|verified)-(?:(\d{16})-)?(\d{16})-(\d{8}T\d{9}Z)(?:-[0-9a-f]{8}|-of-(\d{8}T\d{9}Z))?\.(?:rkb|json)(\.[0-9a-f]{8}\.part)?$/;
 
@@ -76,7 +108,10 @@ export async function readCatalogue(storage: Storage, signal?: AbortSignal): Pro
   const byBranch = new Map<string, Files>();
   const unfinished: (StoredFile & { time: number })[] = [];
   const strangers: string[] = [];
-  for (const file of await storage.list(signal)) {
+  const listed = await storage.list(signal);
+  const places = listed.flatMap(({ name }) => PLACE_NAME.exec(name)?.[1] ?? []).sort();
+  const notes = listed.flatMap(noteOf);
+  for (const file of listed.filter(({ name }) => !PLACE_NAME.test(name) && !NOTE_NAME.test(name))) {
     const [, branch = '', cluster = '', kind, first = '0', last, stamp = '', of = '', part] = NAME.exec(file.name) ?? [];
     const time = timeOf(stamp);
     if (Number.isNaN(time)) strangers.push(file.name);
@@ -91,10 +126,29 @@ export async function readCatalogue(storage: Storage, signal?: AbortSignal): Pro
     }
   }
   const branches = [...byBranch]
-    .map(([name, files]) => branchOf(name, files))
+    .map(([name, files]) =>
+      branchOf(
+        name,
+        files,
+        notes.filter(({ branch }) => branch === name),
+      ),
+    )
     .sort((a, b) => b.generation - a.generation || b.lastRevision - a.lastRevision || b.lastTime - a.lastTime);
   const verified = branches.map(newestMark).find((mark) => mark !== undefined);
-  return { branches, verified, highestRevision: Math.max(0, ...branches.map((one) => one.lastRevision)), unfinished, strangers };
+  for (const note of notes) if (!byBranch.has(note.branch)) unfinished.push(note);
+  const highestRevision = Math.max(0, ...branches.map((one) => one.lastRevision));
+  return { branches, verified, highestRevision, places, unfinished, strangers };
+}
+
+type Note = (HistoryNote | (LateSpan & StoredFile)) & { readonly branch: string };
+
+function noteOf(file: StoredFile): Note[] {
+  const [, branch, id, after, revision, stamp = '', until = stamp] = NOTE_NAME.exec(file.name) ?? [];
+  if (branch === undefined) return [];
+  const common = { ...file, branch, time: timeOf(stamp) };
+  return [
+    id === undefined ? { ...common, after: Number(after), revision: Number(revision), until: timeOf(until) } : { ...common, id },
+  ];
 }
 
 export const isMarkOf = (mark: VerifiedMark, snapshot: SnapshotEntry): boolean =>
@@ -103,7 +157,7 @@ export const isMarkOf = (mark: VerifiedMark, snapshot: SnapshotEntry): boolean =
 export const newestMark = ({ marks, snapshots }: Branch): VerifiedMark | undefined =>
   marks.findLast((mark) => snapshots.some((snapshot) => isMarkOf(mark, snapshot)));
 
-function branchOf(name: string, files: Files): Branch {
+function branchOf(name: string, files: Files, notes: readonly Note[]): Branch {
   const { snapshots, logs, marks } = files;
   for (const list of [snapshots, logs, marks]) list.sort((a, b) => a.revision - b.revision || a.time - b.time);
   const [generation, cluster] = name.split('-');
@@ -114,6 +168,8 @@ function branchOf(name: string, files: Files): Branch {
     generation: Number(generation),
     cluster: cluster!,
     ...files,
+    history: notes.filter((note) => 'id' in note).sort((a, b) => a.time - b.time)[0],
+    late: notes.filter((note) => 'until' in note),
     lastRevision,
     firstTime: times[0] ?? 0,
     lastTime: times.at(-1) ?? 0,
@@ -125,18 +181,4 @@ export function reachOf({ logs }: Branch, from: number): number {
   return logs
     .toSorted((a, b) => a.after - b.after)
     .reduce((reach, log) => (log.after <= reach ? Math.max(reach, log.revision) : reach), from);
-}
-
-/** Two writers overlap for a moment after a fail-over, and their clocks differ. */
-const OVERLAP_MS = 60_000;
-
-/** Returns a branch of another history that was written at the same time as this one. Clusters on different machines can have equal ids. */
-export function rivalOf({ branches }: Catalogue, branch: Branch): Branch | undefined {
-  const endsBefore = (a: Branch, b: Branch): boolean => a.lastRevision < (b.snapshots[0]?.revision ?? 0);
-  return branches.find(
-    (other) =>
-      other.generation === branch.generation &&
-      Math.min(other.lastTime, branch.lastTime) > Math.max(other.firstTime, branch.firstTime) + OVERLAP_MS &&
-      (other.cluster !== branch.cluster || endsBefore(other, branch) || endsBefore(branch, other)),
-  );
 }

@@ -98,6 +98,7 @@ test('a restore says so when it passes over a newer branch that has lost its sna
   for (const name of storage.names(`${writer.status.branch}/snapshot`)) storage.files.delete(name);
   const message = expect.stringContaining(`up to revision ${load.revision}`);
   expect(await bench.restore()).toMatchObject({ revision: old.revision, warnings: [{ fault: 'missing', message }] });
+  await expect(bench.restore({ ifNewerIsUnusable: 'refuse' })).rejects.toThrow(`--branch ${old.branch}`);
   for (const choice of [{ to: old.time }, { revision: old.revision }, { branch: old.branch }])
     expect((await bench.restore(choice)).warnings).toEqual([]);
   await backupNow({ storage, client, scratchDirectory });
@@ -384,6 +385,6 @@ test('after a kill at any step of a prune the window, the newest backup and the 
   expect(storage.names('snapshot')).toHaveLength(2);
   await markVerified(storage, await bench.restore(), time);
   await prune({ storage, keepMs: 1, now: time + 1000 * HOUR });
-  expect(storage.names('').filter((name) => !name.startsWith(branch))).toEqual(['notes.txt']);
+  expect(storage.names('').filter((name) => !name.startsWith(branch))).toEqual(['notes.txt', ...storage.names('place-')]);
   expect((await bench.restore()).revision).toBe(load.revision);
 });

@@ -39,12 +39,21 @@ test('a file appears in a folder only when it is whole, and only its owner reads
   await expect(storage.write('b/f', broken())).rejects.toThrow('the source broke');
   expect(await storage.list()).toEqual([]);
   await storage.write('b/f', some());
-  expect(await storage.list()).toEqual([{ name: 'b/f', bytes: 4 }]);
+  expect(await storage.list()).toEqual([{ name: 'b/f', bytes: 4, changedAt: expect.any(Number) }]);
   expect(String(await collect(storage.read('b/f')))).toBe('some');
   expect(statSync(join(to, 'b/f')).mode & 0o777).toBe(0o600);
   for (const _ of ['exists', 'is gone']) await storage.remove('b/f');
   expect(readdirSync(to)).toEqual([]);
   await expect(collect(storage.read('b/f'))).rejects.toMatchObject({ fault: 'missing' });
+});
+
+test('a folder that has vanished is not made again', async () => {
+  const disk = mkdtempSync(join(directory, 'disk-'));
+  const storage = await openStorage({ to: join(disk, 'place') });
+  await storage.write('b/f', some());
+  rmSync(join(disk, 'place'), { recursive: true });
+  for (const name of ['b/g', 'g']) await expect(storage.write(name, some())).rejects.toMatchObject({ fault: 'storage-away' });
+  expect(readdirSync(disk)).toEqual([]);
 });
 
 test('a file in the place of the folder is a fault of the storage', async () => {

@@ -26,6 +26,7 @@ export type Format =
   | 'configuration'
   | 'reknit/agents/'
   | 'reknit/backup'
+  | 'reknit/backup-places/'
   | 'reknit/canary/'
   | 'reknit/controller'
   | 'reknit/incidents/'
@@ -55,8 +56,9 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   configuration: [{ level: 1, format: 1 }],
   // The records that agents share in `_system`, by key prefix. A record that names no format has the first.
   'reknit/agents/': [{ level: 1, format: 1 }],
-  /** Only agents that can run a backup read this key, so it needs no level. */
+  /** Only agents that can run a backup read this key and the next, so they need no level. */
   'reknit/backup': [{ level: 1, format: 1 }],
+  'reknit/backup-places/': [{ level: 1, format: 1 }],
   'reknit/canary/': [{ level: 1, format: 1 }],
   'reknit/controller': [{ level: 1, format: 1 }],
   'reknit/incidents/': [{ level: 1, format: 1 }],

@@ -28,6 +28,19 @@ export async function readKeyFile(path: string): Promise<BackupKey> {
   throw new BackupError('bad-setting', `The key in ${path} has ${key.length} bytes, but needs ${KEY_BYTES_MIN}. ${cure}`);
 }
 
+/** Reads the keys that a declaration names. */
+export async function readKeyFiles(files: {
+  readonly keyFile?: string | undefined;
+  readonly oldKeyFiles?: readonly string[] | undefined;
+}): Promise<{ readonly key: BackupKey | undefined; readonly oldKeys: readonly BackupKey[] }> {
+  const key = files.keyFile === undefined ? undefined : await readKeyFile(files.keyFile);
+  return { key, oldKeys: await Promise.all((files.oldKeyFiles ?? []).map(readKeyFile)) };
+}
+
+/** Names a key without revealing it. */
+export const fingerprintOf = (key: BackupKey): string =>
+  Buffer.from(hkdfSync('sha256', key, '', 'reknit-backup fingerprint', 8)).toString('hex');
+
 export interface FileKey {
   readonly key: Uint8Array;
   /** It stands in the header, and tells a wrong key from damage. */

@@ -10,12 +10,17 @@ import { crc32c } from '@reknit/base';
 import { BackupError, codeOf } from '../errors.js';
 import type { Chunks, Storage } from '../storage/storage.js';
 import { ChunkReader } from './chunk-reader.js';
-import { type BackupKey, decrypt, deriveFileKey, encrypt } from './encryption.js';
+import { type BackupKey, decrypt, deriveFileKey, encrypt, fingerprintOf } from './encryption.js';
 
-export interface Repository {
-  readonly storage: Storage;
+export interface Keys {
   /** With a key, files are encrypted, and files that are not encrypted are refused. */
   readonly key?: BackupKey | undefined;
+  /** They open the files from before a change of the key. Nothing is written with them. */
+  readonly oldKeys?: readonly BackupKey[] | undefined;
+}
+
+export interface Repository extends Keys {
+  readonly storage: Storage;
 }
 
 export interface FileHeader {
@@ -31,8 +36,15 @@ export interface FileHeader {
   readonly time: number;
 }
 
+interface Encryption {
+  readonly salt: string;
+  readonly check: string;
+  /** Earlier versions do not write it. */
+  readonly fingerprint?: string;
+}
+
 interface StoredHeader extends FileHeader {
-  readonly encryption?: { readonly salt: string; readonly check: string };
+  readonly encryption?: Encryption;
 }
 
 const MAGIC = 'reknit-backup ';
@@ -53,7 +65,10 @@ export async function* frame(header: FileHeader, content: Chunks, key: BackupKey
   const salt = randomBytes(16).toString('hex');
   const fileKey = key && deriveFileKey(key, salt);
   const fields = Object.fromEntries(FIELDS.map((field) => [field, header[field]]));
-  const json = JSON.stringify({ ...fields, encryption: fileKey && { salt, check: fileKey.check } });
+  const json = JSON.stringify({
+    ...fields,
+    encryption: fileKey && { salt, check: fileKey.check, fingerprint: fingerprintOf(key) },
+  });
   const line = Buffer.from(`${MAGIC}${VERSION} ${checksumOf(json)} ${json}\n`);
   yield line;
   // The fastest level leaves the processor to the members.
@@ -63,12 +78,12 @@ export async function* frame(header: FileHeader, content: Chunks, key: BackupKey
 
 /** Yields the content of a file whose header must be the expected one. The content is sound only if the stream ends without error. */
 export async function* unframe(
-  { storage, key }: Repository,
+  repository: Repository,
   file: FileHeader & { readonly name: string },
   signal?: AbortSignal,
 ): Chunks {
   const { name } = file;
-  const reader = new ChunkReader(storage.read(name, signal));
+  const reader = new ChunkReader(repository.storage.read(name, signal));
   try {
     const start = (await reader.peek(HEADER_BYTES_MAX)).toString('latin1');
     const header = parseHeader(start, name);
@@ -76,7 +91,7 @@ export async function* unframe(
     const other = FIELDS.find((field) => header[field] !== file[field]);
     if (other !== undefined)
       throw new BackupError('foreign', `${name} holds another file: the ${other} in its header does not fit its name.`);
-    yield* through(bodyOf(reader, header, line, key, name), createGunzip({ chunkSize: ZLIB_CHUNK_BYTES }));
+    yield* through(bodyOf(reader, header, line, repository, name), createGunzip({ chunkSize: ZLIB_CHUNK_BYTES }));
   } catch (error) {
     if (codeOf(error) === 'Z_BUF_ERROR') throw new BackupError('truncated', `${name} is truncated.`);
     if (codeOf(error)?.startsWith('Z_')) throw new BackupError('damaged', `${name} is damaged: its content fails its checksum.`);
@@ -85,6 +100,18 @@ export async function* unframe(
     await reader.close();
   }
 }
+
+export async function readHeader(storage: Storage, name: string, signal?: AbortSignal): Promise<StoredHeader> {
+  const reader = new ChunkReader(storage.read(name, signal));
+  try {
+    return parseHeader((await reader.peek(HEADER_BYTES_MAX)).toString('latin1'), name);
+  } finally {
+    await reader.close();
+  }
+}
+
+export const keyFor = ({ key, oldKeys = [] }: Keys, { salt, check }: Encryption): BackupKey | undefined =>
+  [key, ...oldKeys].find((each) => each !== undefined && deriveFileKey(each, salt).check === check);
 
 function parseHeader(start: string, name: string): StoredHeader {
   if (!MAGIC.startsWith(start.slice(0, MAGIC.length)))
@@ -103,23 +130,17 @@ function parseHeader(start: string, name: string): StoredHeader {
   return JSON.parse(json);
 }
 
-function bodyOf(
-  reader: ChunkReader,
-  { encryption }: StoredHeader,
-  line: Uint8Array,
-  key: BackupKey | undefined,
-  name: string,
-): Chunks {
+function bodyOf(reader: ChunkReader, { encryption }: StoredHeader, line: Uint8Array, keys: Keys, name: string): Chunks {
   if (encryption === undefined) {
-    if (key === undefined) return reader.rest();
+    if (keys.key === undefined) return reader.rest();
     throw new BackupError(
       'wrong-key',
       `${name} is not encrypted, so the key cannot prove its origin. If you trust it, give no key file.`,
     );
   }
-  if (key === undefined) throw new BackupError('key-missing', `${name} is encrypted. Give its key file.`);
-  const fileKey = deriveFileKey(key, encryption.salt);
-  if (fileKey.check !== encryption.check)
-    throw new BackupError('wrong-key', `${name} was encrypted with another key. Give that key file.`);
-  return decrypt(reader, fileKey, line, name);
+  const key = keyFor(keys, encryption);
+  if (key !== undefined) return decrypt(reader, deriveFileKey(key, encryption.salt), line, name);
+  const which = encryption.fingerprint === undefined ? '' : ` (fingerprint ${encryption.fingerprint})`;
+  if (keys.key === undefined) throw new BackupError('key-missing', `${name} is encrypted${which}. Give its key file.`);
+  throw new BackupError('wrong-key', `${name} was encrypted with another key${which}. Give that key file.`);
 }

@@ -2,12 +2,22 @@
 import { dirname } from 'node:path';
 import { equalBytes } from '@reknit/base';
 import { writeSnapshotFile } from '@reknit/etcd-snapshot/node';
-import { type Branch, type Catalogue, markNameOf, reachOf, readCatalogue, rivalOf, type SnapshotEntry } from '../catalogue.js';
+import {
+  type Branch,
+  type Catalogue,
+  type LateSpan,
+  markNameOf,
+  reachOf,
+  readCatalogue,
+  type SnapshotEntry,
+  type VerifiedMark,
+} from '../catalogue.js';
 import { BackupError, isFileFault } from '../errors.js';
 import { type Repository, unframe } from '../format/framing.js';
+import { isSameHistory, rivalsOf } from '../history.js';
 import { demandRoom, explainLocal, ScratchFile } from '../scratch-file.js';
 import { explainSnapshot, spoolSnapshot } from '../spool-snapshot.js';
-import { chunksOf, type Storage } from '../storage/storage.js';
+import { chunksOf, collect, type Storage } from '../storage/storage.js';
 import { formatTime } from '../time.js';
 import { Replay, type Target } from './replay.js';
 
@@ -23,9 +33,13 @@ export interface MaterializeOptions extends Repository {
   /** Other keys are left out. Users and leases stay. */
   readonly prefix?: Uint8Array | undefined;
   readonly branch?: string | undefined;
+  /** What to do if a newer branch has logged changes but lacks a snapshot. The default is `warn`. */
+  readonly ifNewerIsUnusable?: 'warn' | 'refuse' | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((text: string) => void) | undefined;
 }
+
+type Choice = Omit<MaterializeOptions, 'file'>;
 
 export interface Materialized {
   readonly branch: string;
@@ -45,14 +59,16 @@ export interface Materialized {
 export async function materialize(options: MaterializeOptions): Promise<Materialized> {
   const catalogue = await readCatalogue(options.storage, options.signal);
   const { branch, snapshots } = chooseBases(catalogue, options);
+  const unusable = passedOver(catalogue, branch, options);
   const warnings: BackupError[] = [];
   for (const snapshot of snapshots) {
     try {
       const result = await build(options, branch, snapshot, snapshots[0]!.revision);
+      if (options.to !== undefined) refuseTimeInGap(catalogue, branch, result, { ...options, to: options.to });
       return {
         ...result,
         highestRevision: Math.max(catalogue.highestRevision, result.revision),
-        warnings: [...passedOver(catalogue, branch, options), ...warnings, ...result.warnings],
+        warnings: [...unusable, ...warnings, ...result.warnings],
       };
     } catch (error) {
       if (!isFileFault(error)) throw error;
@@ -69,11 +85,12 @@ export async function materialize(options: MaterializeOptions): Promise<Material
 }
 
 /** A newer branch without a snapshot cannot be restored, so the result lacks what that branch has logged. */
-function passedOver({ branches }: Catalogue, chosen: Branch, options: MaterializeOptions): BackupError[] {
+function passedOver({ branches }: Catalogue, chosen: Branch, options: Choice): BackupError[] {
   if (options.branch !== undefined || options.revision !== undefined) return [];
-  return branches
+  const errors = branches
     .slice(0, branches.indexOf(chosen))
     .filter(({ snapshots, firstTime }) => snapshots.length === 0 && firstTime <= (options.to ?? Infinity))
+    .filter((newer) => isSameHistory(newer, chosen) || newer.firstTime >= chosen.lastTime)
     .map(
       ({ name, lastRevision }) =>
         new BackupError(
@@ -81,6 +98,45 @@ function passedOver({ branches }: Catalogue, chosen: Branch, options: Materializ
           `The newer branch ${name} has no snapshot, so its changes up to revision ${lastRevision} cannot be restored. If the cluster runs, take one with \`reknit backup now\`.`,
         ),
     );
+  if (errors[0] === undefined || options.ifNewerIsUnusable !== 'refuse') return errors;
+  throw new BackupError('missing', `${errors[0].message} Restore the older state with --branch ${chosen.name}.`);
+}
+
+/** The state at a time is unknown if the cluster changed around it while the backup did not follow. */
+function refuseTimeInGap(
+  { branches }: Catalogue,
+  branch: Branch,
+  { revision, time }: Pick<Materialized, 'revision' | 'time'>,
+  { to, storage, branch: named }: MaterializeOptions & { readonly to: number },
+): void {
+  const refuse = (gap: LateSpan): never => {
+    throw new BackupError(
+      'out-of-range',
+      `${storage.place} holds nothing from ${formatTime(to)}: the backup has a gap from ${formatTime(gap.time)} to ${formatTime(gap.until)}. ` +
+        `Restore the state before it with --revision ${gap.after}, or the state after it with --revision ${gap.revision}.`,
+    );
+  };
+  if (time === to) return;
+  const span = branch.late.find((late) => late.time < to && to < late.until && revision < late.revision);
+  if (span !== undefined) refuse(span);
+  // A later file that goes on from this revision proves that nothing is lacking.
+  if (branch.logs.some((log) => log.time >= to && log.after <= revision && log.revision >= revision)) return;
+  const [next] = branches
+    .filter((other) => named === undefined || isSameHistory(other, branch))
+    .flatMap(({ snapshots }) => snapshots.filter((snapshot) => snapshot.time > to))
+    .sort((a, b) => a.time - b.time);
+  if (next !== undefined && next.revision !== revision)
+    refuse({ after: revision, revision: next.revision, time, until: next.time });
+}
+
+/** Returns the branch and the revision that a restore of the newest state would take. */
+export async function findNewest(
+  options: Omit<MaterializeOptions, 'file' | 'to' | 'revision'>,
+): Promise<Pick<Materialized, 'branch' | 'revision'>> {
+  const catalogue = await readCatalogue(options.storage, options.signal);
+  const { branch } = chooseBases(catalogue, options);
+  passedOver(catalogue, branch, options);
+  return { branch: branch.name, revision: branch.lastRevision };
 }
 
 function combined(errors: readonly BackupError[], restorableRevision: number): BackupError {
@@ -90,7 +146,7 @@ function combined(errors: readonly BackupError[], restorableRevision: number): B
 }
 
 /** Returns the snapshots that the target may be built on, the newest first. */
-function chooseBases(catalogue: Catalogue, options: MaterializeOptions): { branch: Branch; snapshots: SnapshotEntry[] } {
+function chooseBases(catalogue: Catalogue, options: Choice): { branch: Branch; snapshots: SnapshotEntry[] } {
   const { to = Infinity, revision, storage } = options;
   const all = catalogue.branches.filter(({ snapshots }) => snapshots.length > 0);
   if (all.length === 0)
@@ -121,11 +177,16 @@ function chooseBases(catalogue: Catalogue, options: MaterializeOptions): { branc
       `${storage.place} holds ${asked}${options.branch === undefined ? '' : ` in a branch ${options.branch}`}. The branch ${spans.join('; ')}. Choose among these.`,
     );
   }
-  const rival = options.branch === undefined ? rivalOf(catalogue, chosen.branch) : undefined;
-  if (rival === undefined) return chosen;
+  const fitting = candidates.map(({ branch }) => branch);
+  const rivals = rivalsOf(catalogue.branches, chosen.branch).filter((rival) => fitting.includes(rival));
+  if (rivals.length === 0) return chosen;
+  const choices = [chosen.branch, ...rivals].map(
+    ({ name, lastRevision, firstTime, lastTime }) =>
+      `\n  --branch ${name}   from ${formatTime(firstTime)} to ${formatTime(lastTime)}, up to revision ${lastRevision}`,
+  );
   throw new BackupError(
     'other-cluster',
-    `Two clusters wrote to ${storage.place} at the same time. Choose one with --branch ${chosen.branch.name} or --branch ${rival.name}.`,
+    `Several clusters wrote to ${storage.place}: one went on after another had begun, as after a trial restore. Choose one with --branch:${choices.join('')}`,
   );
 }
 
@@ -196,6 +257,12 @@ function demandComplete({ revision, passedTarget, faults }: Replay, branch: Bran
 /** Records that this backup was restored into a member and found right. `prune` keeps the newest such backup. */
 export async function markVerified(storage: Storage, { branch, snapshot, revision }: Materialized, time: number): Promise<void> {
   const name = markNameOf({ branch, snapshotRevision: snapshot.revision, snapshotTime: snapshot.time, revision, time });
-  const text = JSON.stringify({ version: 1, snapshot: snapshot.name, revision, verifiedAt: formatTime(time) });
+  const text = JSON.stringify({ version: 1, snapshot: snapshot.name, revision, verifiedAt: formatTime(time), compared: true });
   await storage.write(name, chunksOf(Buffer.from(`${text}\n`)));
+}
+
+/** Earlier versions also marked a backup that they had restored without comparing it. */
+export async function isMarkCompared(storage: Storage, { name }: VerifiedMark, signal?: AbortSignal): Promise<boolean> {
+  const text = await collect(storage.read(name, signal)).catch((error) => (isFileFault(error) ? '' : Promise.reject(error)));
+  return String(text).includes('"compared":true');
 }

@@ -11,9 +11,15 @@ const READ_BYTES = 1024 * 1024;
 const SYNC_BYTES = 8 * 1024 * 1024;
 
 export function folderStorage(root: string): Storage {
+  // A folder that has held files and is gone may lie on a disk that was unmounted, so it is not made again.
+  let hasExisted = false;
   return {
     place: root,
-    list: () => list(root, '').catch((error) => Promise.reject(explain(root, error))),
+    async list() {
+      const files = await list(root, '').catch((error) => Promise.reject(explain(root, error)));
+      hasExisted ||= files.length > 0;
+      return files;
+    },
     async *read(name, signal) {
       try {
         yield* createReadStream(join(root, name), { highWaterMark: READ_BYTES, signal });
@@ -21,8 +27,18 @@ export function folderStorage(root: string): Storage {
         throw codeOf(error) === 'ENOENT' ? new BackupError('missing', `${name} is missing.`) : explain(root, error);
       }
     },
-    write: (name, chunks, signal) =>
-      write(join(root, name), chunks, signal).catch((error) => Promise.reject(explain(root, error))),
+    async write(name, chunks, signal) {
+      try {
+        const path = join(root, name);
+        const created = await (hasExisted
+          ? makeLastFolder(root, dirname(path))
+          : mkdir(dirname(path), { recursive: true, mode: 0o700 }));
+        hasExisted = true;
+        return await write(path, created, chunks, signal);
+      } catch (error) {
+        throw explain(root, error);
+      }
+    },
     async remove(name) {
       await rm(join(root, name), { force: true }).catch((error) => Promise.reject(explain(root, error)));
       // This succeeds only for the last file of a branch.
@@ -37,7 +53,7 @@ async function list(root: string, folder: string): Promise<StoredFile[]> {
   for (const entry of (await readdir(join(root, folder)).catch(unlessGone)) ?? []) {
     const name = folder === '' ? entry : `${folder}/${entry}`;
     const found = await stat(join(root, name)).catch(unlessGone);
-    if (found?.isFile()) files.push({ name, bytes: found.size });
+    if (found?.isFile()) files.push({ name, bytes: found.size, changedAt: found.mtimeMs });
     else if (found?.isDirectory() && folder === '' && entry !== 'lost+found')
       for (const file of await list(root, name)) files.push(file);
   }
@@ -48,8 +64,25 @@ function unlessGone(error: unknown): undefined {
   if (codeOf(error) !== 'ENOENT') throw error;
 }
 
-async function write(path: string, chunks: Chunks, signal: AbortSignal | undefined): Promise<number> {
-  const created = await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+/** Makes the folder of a branch, but never the root. Returns the folder if it was made. */
+async function makeLastFolder(root: string, folder: string): Promise<string | undefined> {
+  if (folder === root) return undefined;
+  try {
+    await mkdir(folder, { mode: 0o700 });
+    return folder;
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return undefined;
+    throw error;
+  }
+}
+
+/** @param created the topmost folder that was made for this file */
+async function write(
+  path: string,
+  created: string | undefined,
+  chunks: Chunks,
+  signal: AbortSignal | undefined,
+): Promise<number> {
   const part = `${path}.${randomBytes(4).toString('hex')}.part`;
   let bytes = 0;
   try {

@@ -4,6 +4,8 @@ export interface StoredFile {
   /** The path below the storage's root, with `/` between its parts. */
   readonly name: string;
   readonly bytes: number;
+  /** When the file was last changed, if the storage tells that. */
+  readonly changedAt?: number;
 }
 
 /** A place for files. Its own failures are `BackupError`s, and an error of the chunks that it is given passes through. */
@@ -18,6 +20,9 @@ export interface Storage {
   /** A file that does not exist counts as removed. */
   remove(name: string, signal?: AbortSignal): Promise<void>;
 }
+
+/** Whether each request costs money. */
+export const isRemote = ({ place }: Storage): boolean => place.startsWith('s3://');
 
 export async function* chunksOf(...parts: readonly Uint8Array[]): Chunks {
   yield* parts;

@@ -15,11 +15,17 @@ export interface BackupStatus {
   readonly storedUntil?: number | undefined;
   /** The newest snapshot in the storage. */
   readonly snapshot?: { readonly revision: number; readonly time: number } | undefined;
+  /** When the place was last found to be the known one, with a whole chain that the key opens and that a restore would choose. */
+  readonly confirmedAt?: number | undefined;
+  /** Whether a restore is known not to give this cluster's newest data. `storedUntil` and `confirmedAt` are absent then. */
+  readonly isBroken?: boolean | undefined;
+  /** The first of `problems`. */
   readonly problem?: BackupProblem | undefined;
+  readonly problems?: readonly BackupProblem[] | undefined;
 }
 
-/** The first that has a problem is reported. */
-const TASKS = ['log', 'snapshot', 'follow', 'prune'] as const;
+/** The problems are reported in this order. */
+const TASKS = ['key', 'log', 'snapshot', 'chain', 'follow', 'check', 'prune', 'old-key'] as const;
 type Task = (typeof TASKS)[number];
 
 const FIRST_DELAY_MS = 250;
@@ -35,8 +41,21 @@ export class Problems {
     this.#clock = clock;
   }
 
-  get first(): BackupProblem | undefined {
-    return TASKS.map((task) => this.#problems.get(task)).find((problem) => problem !== undefined);
+  get all(): readonly BackupProblem[] {
+    return TASKS.flatMap((task) => this.#problems.get(task) ?? []);
+  }
+
+  /** Whether a restore is known not to give this cluster's newest data. */
+  get preventRestore(): boolean {
+    return this.isFailing('chain') || this.has('other-place') || this.has('other-cluster');
+  }
+
+  isFailing(task: Task): boolean {
+    return this.#problems.has(task);
+  }
+
+  has(fault: BackupFault): boolean {
+    return this.all.some((problem) => problem.fault === fault);
   }
 
   /** An error that is no operational fault is thrown again. */
@@ -50,6 +69,11 @@ export class Problems {
   clear(task: Task): void {
     this.#problems.delete(task);
     this.#failures.delete(task);
+  }
+
+  /** Forgets a fault that is over, whichever task has met it. */
+  clearFault(fault: BackupFault): void {
+    for (const [task, problem] of this.#problems) if (problem.fault === fault) this.clear(task);
   }
 
   /** Counts a failure, and returns the time to wait after it. */

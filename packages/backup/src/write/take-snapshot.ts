@@ -5,16 +5,19 @@ import { fileNameOf, readCatalogue, type SnapshotEntry } from '../catalogue.js';
 import { BackupError, isFileFault } from '../errors.js';
 import { FollowError } from '../follow/changes.js';
 import { type FileHeader, frame, type Repository, unframe } from '../format/framing.js';
+import { type PlaceMemory, randomId } from '../place.js';
 import type { ScratchOptions } from '../scratch-file.js';
 import { type SpooledSnapshot, spoolSnapshot } from '../spool-snapshot.js';
-import type { Chunks } from '../storage/storage.js';
+import { type Chunks, chunksOf, collect } from '../storage/storage.js';
 import { type BackupClock, systemClock } from '../time.js';
-import { type ChosenBranch, chooseBranch } from './choose-branch.js';
+import { type ChosenBranch, chooseBranch, demandUsablePlace, guardFor, nameHistory } from './choose-branch.js';
 
 export interface SourceOptions extends Repository, ScratchOptions {
   /** With users on it needs the role root. The caller closes it. */
   readonly client: Client;
   readonly clock?: BackupClock | undefined;
+  /** With it, a place that has lost its identity is refused. */
+  readonly memory?: PlaceMemory | undefined;
 }
 
 export interface TakenSnapshot extends SpooledSnapshot {
@@ -56,10 +59,40 @@ export async function storeSnapshot(
   return { ...header, name, bytes: await storage.write(name, frame(header, file.chunks(), key), signal) };
 }
 
+type Complete = SourceOptions & { readonly clock: BackupClock; readonly signal: AbortSignal } & Pick<
+    BackupNowOptions,
+    'onProgress'
+  >;
+
+async function addSnapshot(options: Complete, branch: ChosenBranch): Promise<SnapshotEntry> {
+  const { signal } = options;
+  const storage = guardFor(options.storage, branch);
+  options.onProgress?.('taking a snapshot');
+  const taken = await takeSnapshot(options, signal);
+  try {
+    options.onProgress?.(`storing revision ${taken.content.revision}`);
+    if (branch.continues === undefined) await nameHistory(storage, branch, taken.time, signal);
+    return await storeSnapshot({ ...options, storage }, branch, taken, signal);
+  } finally {
+    await taken.file.close();
+  }
+}
+
+/** Stores the first snapshot of a new branch, and returns the branch as one that a writer can continue. */
+export async function beginBranch(options: Complete, chosen: ChosenBranch): Promise<ChosenBranch> {
+  if (chosen.continues !== undefined) return chosen;
+  const { name, revision } = await addSnapshot(options, chosen);
+  const branch = (await readCatalogue(options.storage, options.signal)).branches.find((one) => one.name === chosen.name);
+  if (branch === undefined) throw new BackupError('missing', `${name} is missing, although it was just stored.`);
+  return { ...chosen, continues: { branch, after: revision } };
+}
+
 export interface BackupNowOptions extends SourceOptions {
   readonly signal?: AbortSignal | undefined;
   /** The cluster succeeds whatever the storage holds, even if that is another cluster or has higher revisions. */
   readonly newBranch?: boolean | undefined;
+  /** The place replaces the one that the cluster remembers, whose files are lost or given up. */
+  readonly newPlace?: boolean | undefined;
   readonly onProgress?: ((text: string) => void) | undefined;
 }
 
@@ -68,14 +101,23 @@ export async function backupNow(given: BackupNowOptions): Promise<SnapshotEntry>
   const options = { ...given, clock: given.clock ?? systemClock, signal: given.signal ?? new AbortController().signal };
   try {
     if (options.key === undefined && options.newBranch !== true) await refuseIfEncrypted(options, options.signal);
-    const branch = await chooseBranch(options);
-    options.onProgress?.('taking a snapshot');
-    const taken = await takeSnapshot(options, options.signal);
-    options.onProgress?.(`storing revision ${taken.content.revision}`);
-    return await storeSnapshot(options, branch, taken, options.signal).finally(() => taken.file.close());
+    return await addSnapshot(options, await chooseBranch(options));
   } catch (error) {
     throw explainCluster(error);
   }
+}
+
+/** Tries a place before a backup is moved there: the cluster must be allowed to write to it, and a small file must come back. */
+export async function tryPlace(given: Omit<BackupNowOptions, 'scratchDirectory'>, depth: 'read' | 'write'): Promise<void> {
+  const options = { ...given, clock: given.clock ?? systemClock, signal: given.signal ?? new AbortController().signal };
+  const { storage, signal } = options;
+  await demandUsablePlace(options).catch((error) => Promise.reject(explainCluster(error)));
+  if (depth === 'read') return;
+  const name = `probe-${randomId()}`;
+  await storage.write(name, chunksOf(Buffer.from(name)), signal);
+  const found = await collect(storage.read(name, signal)).finally(() => storage.remove(name, signal));
+  if (String(found) !== name)
+    throw new BackupError('damaged', `${storage.place} does not return what was written. Check that storage.`);
 }
 
 /** A key file that was forgotten must not put the plain data beside the encrypted ones. */

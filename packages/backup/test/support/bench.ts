@@ -22,6 +22,8 @@ export const HOUR = 3_600_000;
 
 export interface Writer {
   status: BackupStatus;
+  /** Every status so far, for those that last too briefly to be polled. */
+  readonly reports: BackupStatus[];
   stored(revision: number): Promise<void>;
   stop(): Promise<void>;
 }
@@ -54,6 +56,7 @@ export class Bench {
     const stop = new AbortController();
     const writer: Writer = {
       status: {},
+      reports: [],
       stored: (revision) =>
         expect.poll(() => writer.status.storedRevision ?? 0, { interval: 5 }).toBeGreaterThanOrEqual(revision),
       stop() {
@@ -61,7 +64,7 @@ export class Bench {
         return running;
       },
     };
-    const onStatus = (status: BackupStatus): void => void (writer.status = status);
+    const onStatus = (status: BackupStatus): void => void writer.reports.push((writer.status = status));
     const schedule = { everyMs: HOUR, keepMs: HOUR, flushMs: 20 };
     const running = runBackup({ storage, client, scratchDirectory, ...schedule, signal: stop.signal, onStatus, ...options });
     this.#writers.push(writer);

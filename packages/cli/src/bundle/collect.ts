@@ -70,8 +70,8 @@ function redactorFor(dataDir: string | undefined): Redactor {
 function backupSecrets(dataDir: string): readonly string[] {
   const backup = readAgentConfig(dataDir)?.backup;
   if (backup === undefined) return [];
-  const key = backup.keyFile === undefined ? undefined : bytesOf(backup.keyFile);
-  return [...backupCredentials(backup, process.env), ...(key === undefined ? [] : spellingsOf(key))];
+  const keys = [backup.keyFile ?? [], backup.oldKeyFiles ?? []].flat().flatMap((file) => bytesOf(file) ?? []);
+  return [...backupCredentials(backup, process.env), ...keys.flatMap((key) => spellingsOf(key))];
 }
 
 const readLayoutQuietly = (dataDir: string): Layout | undefined => {

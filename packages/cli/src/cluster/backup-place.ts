@@ -6,12 +6,16 @@ import {
   explainCluster,
   type MaterializeOptions,
   openStorage,
+  type PlaceMemory,
   type Repository,
-  readKeyFile,
+  readKeyFiles,
 } from '@reknit/backup';
 import { utf8Encode } from '@reknit/base';
 import { CliError } from '../cli-error.js';
 import { EXIT, type ExitCode } from '../exit-codes.js';
+import { readAgentConfig } from './agent-config.js';
+import { connectTo } from './connections.js';
+import type { FoundCluster } from './find-cluster.js';
 import { readReknit } from './settings.js';
 
 export interface AccessFlags {
@@ -19,10 +23,11 @@ export interface AccessFlags {
   readonly s3Region?: string;
   readonly envFile?: string;
   readonly keyFile?: string;
+  readonly oldKeyFile?: readonly string[];
 }
 
 export interface TargetFlags {
-  readonly to?: number;
+  readonly to?: { readonly time: number; readonly isRelative: boolean };
   readonly revision?: number;
   readonly prefix?: string;
   readonly branch?: string;
@@ -35,6 +40,7 @@ export interface DeclaredPlace {
   readonly region?: string;
   readonly envFile?: string;
   readonly keyFile?: string | undefined;
+  readonly oldKeyFiles?: readonly string[] | undefined;
   readonly keepMs?: number;
 }
 
@@ -54,11 +60,32 @@ export function choosePlace(named: string | undefined, declared: DeclaredPlace |
 export async function openRepository(place: DeclaredPlace, flags: AccessFlags): Promise<Repository> {
   const { s3Endpoint = place.endpoint, s3Region = place.region, envFile = place.envFile, keyFile = place.keyFile } = flags;
   const storage = await openStorage({ to: place.to, endpoint: s3Endpoint, region: s3Region, envFile });
-  return { storage, key: keyFile === undefined ? undefined : await readKeyFile(keyFile) };
+  return { storage, ...(await readKeyFiles({ keyFile, oldKeyFiles: flags.oldKeyFile ?? place.oldKeyFiles })) };
 }
 
-export const targetOf = ({ to, revision, prefix, branch }: TargetFlags): Pick<MaterializeOptions, keyof TargetFlags> => ({
+/** Whether the cluster's agent writes its backup to this place. */
+export const declaresPlace = (cluster: FoundCluster | undefined, { to }: DeclaredPlace): boolean =>
+  cluster?.dataDir !== undefined && readAgentConfig(cluster.dataDir)?.backup?.to === to;
+
+/** Lends what a cluster of Reknit remembers about the place. */
+export async function withPlaceMemory<T>(
+  cluster: FoundCluster,
+  place: DeclaredPlace,
+  work: (memory: PlaceMemory) => Promise<T>,
+): Promise<T> {
+  const { placeMemoryIn } = await import('@reknit/host/backup');
+  const system = connectTo(cluster, { keyspace: '_system' });
+  return await work(placeMemoryIn(system, place)).finally(() => system.close());
+}
+
+export const targetOf = ({
   to,
+  revision,
+  prefix,
+  branch,
+}: TargetFlags): Pick<MaterializeOptions, keyof TargetFlags | 'ifNewerIsUnusable'> => ({
+  to: to?.time,
+  ifNewerIsUnusable: 'refuse',
   revision,
   branch,
   prefix: prefix === undefined ? undefined : utf8Encode(prefix),

@@ -6,7 +6,7 @@ import { CliError, reasonOf, systemReason } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 
 /** @throws CliError */
-export async function checkBackupFiles({ keyFile, envFile }: BackupSettings): Promise<void> {
+export async function checkBackupFiles({ keyFile, oldKeyFiles, envFile }: BackupSettings): Promise<void> {
   try {
     if (envFile !== undefined) accessSync(envFile, constants.R_OK);
   } catch (error) {
@@ -16,11 +16,12 @@ export async function checkBackupFiles({ keyFile, envFile }: BackupSettings): Pr
       EXIT.usage,
     );
   }
-  if (keyFile === undefined) return;
-  const { readKeyFile } = await import('@reknit/backup');
-  await readKeyFile(keyFile).catch((error: unknown) => {
-    throw new CliError('backup.keyFile cannot be used', reasonOf(error), EXIT.usage);
-  });
+  if (keyFile === undefined && oldKeyFiles === undefined) return;
+  const { readKeyFiles } = await import('@reknit/backup');
+  for (const [field, value] of Object.entries({ keyFile, oldKeyFiles }))
+    await readKeyFiles({ [field]: value }).catch((error: unknown) => {
+      throw new CliError(`backup.${field} cannot be used`, reasonOf(error), EXIT.usage);
+    });
 }
 
 /** Warns of what would be lost together with the data. */

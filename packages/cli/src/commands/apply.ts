@@ -43,6 +43,8 @@ export async function apply({ file, ...options }: ChangeOptions & { readonly fil
   if (read.backup !== undefined && !isDeepStrictEqual(read.backup, config.backup)) {
     await checkBackupFiles(read.backup);
     await requireBackup(dataDir, declaration);
+    const { tryBackupPlace } = await import('../cluster/try-backup-place.js');
+    await tryBackupPlace(dataDir, { next: read.backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
   }
   return await change(dataDir, { declaration, scope: 'everything' }, options);
 }

@@ -3,14 +3,14 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import {
-  type Branch,
+  BackupError,
   backupNow,
   materialize,
+  type PlaceMemory,
   prune,
   type Repository,
-  reachOf,
-  readCatalogue,
-  type SnapshotEntry,
+  readKeyFiles,
+  removeBranch,
 } from '@reknit/backup';
 import { type Client, EtcdError } from '@reknit/client';
 import { openSnapshotFile, saveSnapshotStream } from '@reknit/etcd-snapshot/node';
@@ -21,10 +21,12 @@ import {
   choosePlace,
   type DeclaredPlace,
   declaredIn,
+  declaresPlace,
   openRepository,
   type TargetFlags,
   targetOf,
   withBackupErrors,
+  withPlaceMemory,
 } from '../cluster/backup-place.js';
 import { connectTo } from '../cluster/connections.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
@@ -32,8 +34,8 @@ import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { dateTime, formatBytes, plural } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
-import { renderTable } from '../output/table.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { listBackup } from './backup-list.js';
 
 interface Options extends QueryOptions, AccessFlags {
   readonly storage?: string;
@@ -73,20 +75,34 @@ async function answer(options: Options, work: (terminal: Terminal) => Promise<ob
 
 const succeed = (terminal: Terminal, text: string): void => terminal.line(`  ${terminal.paint.green('✔')} ${text}`);
 
-export const now = (options: Options & { readonly output?: string; readonly newBranch?: boolean }): Promise<number> =>
+export const now = (
+  options: Options & { readonly output?: string; readonly newBranch?: boolean; readonly newPlace?: boolean },
+): Promise<number> =>
   answer(options, async (terminal) => {
     const cluster = findCluster(options.endpoints);
     const client = connectTo(cluster);
     try {
       if (options.output !== undefined) return await savePlain(client, options.output, terminal);
-      const repository = await openRepository(await findPlace(options), options);
-      const { name, branch, revision, bytes, time } = await backupNow({
-        ...repository,
-        client,
-        scratchDirectory: scratchOf(options, cluster),
-        newBranch: options.newBranch,
-        onProgress: (text) => terminal.progress(`  ${text}`),
-      });
+      const declared = await findPlace(options);
+      const repository = await openRepository(declared, options);
+      const store = (memory?: PlaceMemory): ReturnType<typeof backupNow> =>
+        backupNow({
+          ...repository,
+          client,
+          memory,
+          scratchDirectory: scratchOf(options, cluster),
+          newBranch: options.newBranch,
+          newPlace: options.newPlace,
+          onProgress: (text) => terminal.progress(`  ${text}`),
+        });
+      if (options.newPlace === true && cluster.dataDir === undefined)
+        throw new CliError(
+          '--new-place needs the directory of the cluster',
+          'run it on one of its hosts, with REKNIT_DATA set',
+          EXIT.usage,
+        );
+      const remembers = options.newPlace === true || declaresPlace(cluster, declared);
+      const { name, branch, revision, bytes, time } = await (remembers ? withPlaceMemory(cluster, declared, store) : store());
       const { place } = repository.storage;
       succeed(
         terminal,
@@ -121,57 +137,16 @@ async function savePlain(client: Client, file: string, terminal: Terminal): Prom
 
 export const list = (options: Options): Promise<number> =>
   answer(options, async (terminal) => {
-    const { storage } = await openRepository({ ...(await findPlace(options)), keyFile: undefined }, options);
-    const { branches, strangers } = await readCatalogue(storage);
-    const described = branches.map(describeBranch);
-    for (const { name, snapshots, logFiles, logBytes, lastRevision, lastTime } of described) {
-      terminal.line(
-        `branch ${name}: up to revision ${lastRevision} of ${dateTime(lastTime)}; ${plural(logFiles, 'log file')}, ${formatBytes(logBytes)}`,
-      );
-      const rows = snapshots.map((one) => [
-        dateTime(one.time),
-        String(one.revision),
-        formatBytes(one.bytes),
-        String(one.reaches),
-        one.verifiedAt === undefined ? '-' : dateTime(one.verifiedAt),
-      ]);
-      for (const line of renderTable(['SNAPSHOT', 'REVISION', 'SIZE', 'LOG UP TO', 'VERIFIED'], rows, '  ')) terminal.line(line);
-    }
-    if (strangers.length > 0) terminal.line(`not part of a backup: ${plural(strangers.length, 'file')}, such as ${strangers[0]}`);
-    const newest = described[0]?.snapshots.length === 0 ? undefined : described[0];
-    const reach = newest?.snapshots.at(-1)?.reaches;
-    const ok = newest !== undefined && reach === newest.lastRevision;
-    if (newest === undefined)
-      terminal.line(`${storage.place} holds no snapshot of the newest data; make one with  reknit backup now`);
-    else if (!ok) terminal.line(`the log after revision ${reach} is missing; take a new snapshot with  reknit backup now`);
-    return { command: 'list', ok, place: storage.place, branches: described, strangers };
+    const place = await findPlace(options);
+    // A list is most needed when the declared key is lost.
+    const hasKeys = await readKeyFiles(place).then(
+      () => true,
+      () => false,
+    );
+    return await listBackup(await openRepository(hasKeys ? place : withoutKeys(place), options), terminal);
   });
 
-interface DescribedBranch extends Pick<Branch, 'name' | 'cluster' | 'lastRevision' | 'lastTime'> {
-  readonly snapshots: readonly (Pick<SnapshotEntry, 'name' | 'revision' | 'time' | 'bytes'> & {
-    readonly reaches: number;
-    readonly verifiedAt: number | undefined;
-  })[];
-  readonly logFiles: number;
-  readonly logBytes: number;
-}
-
-function describeBranch(branch: Branch): DescribedBranch {
-  const { name, cluster, lastRevision, lastTime, logs, marks } = branch;
-  const snapshots = branch.snapshots.map(({ name, revision, time, bytes }) => {
-    const verifiedAt = marks.findLast((mark) => mark.snapshotTime === time)?.time;
-    return { name, revision, time, bytes, reaches: reachOf(branch, revision), verifiedAt };
-  });
-  return {
-    name,
-    cluster,
-    lastRevision,
-    lastTime,
-    snapshots,
-    logFiles: logs.length,
-    logBytes: logs.reduce((sum, { bytes }) => sum + bytes, 0),
-  };
-}
+const withoutKeys = (place: DeclaredPlace): DeclaredPlace => ({ ...place, keyFile: undefined, oldKeyFiles: undefined });
 
 /** Returns a client of the cluster that --endpoints names, or else of a running one whose backup this is. */
 async function clusterToCompare(
@@ -181,7 +156,7 @@ async function clusterToCompare(
 ): Promise<Client | undefined> {
   if (cluster === undefined) return undefined;
   if (options.endpoints !== undefined) return connectTo(cluster);
-  if (cluster.dataDir === undefined || readAgentConfig(cluster.dataDir)?.backup?.to !== place.to) return undefined;
+  if (!declaresPlace(cluster, place)) return undefined;
   const client = connectTo(cluster);
   // A backup must also be verifiable after the cluster is lost.
   return client.cluster.memberList().then(
@@ -190,32 +165,47 @@ async function clusterToCompare(
   );
 }
 
-export const verify = (options: Options): Promise<number> =>
+/** It fails if a cluster was to be compared and was not. Without any cluster, a restore is all that can be asked for. */
+export const verify = (options: Options & { readonly acceptLoss?: boolean }): Promise<number> =>
   answer(options, async (terminal) => {
     const { verifyBackup } = await import('@reknit/host/backup');
     const [place, cluster] = [await findPlace(options), knownCluster(options)];
     const repository = await openRepository(place, options);
     const live = await clusterToCompare(options, cluster, place);
-    const { snapshot, comparison, ...verified } = await verifyBackup({
+    const { snapshot, comparison, ...result } = await verifyBackup({
       ...repository,
       live,
+      acceptsLoss: options.acceptLoss,
       scratchDirectory: scratchOf(options, cluster),
       onProgress: (text) => terminal.progress(`  ${text}`),
     }).finally(() => live?.close());
-    const compared =
-      comparison.kind === 'none' ? `they were not compared, because ${comparison.reason}` : "they equal the cluster's";
-    succeed(terminal, `revision ${verified.revision} was restored with ${plural(verified.keys, 'key')}; ${compared}`);
-    return { command: 'verify', place: repository.storage.place, ...verified, snapshot: snapshot.name, comparison };
+    for (const loss of result.lost) terminal.line(`  warning: ${loss} The moments that need it are lost.`);
+    const restored = `revision ${result.revision} was restored with ${plural(result.keys, 'key')}`;
+    if (comparison.kind !== 'none') succeed(terminal, `${restored}; they equal the cluster's`);
+    else terminal.line(`  ${restored}; they were not compared, because ${comparison.reason}, so the backup is not marked`);
+    const ok = result.verified || live === undefined;
+    return { command: 'verify', ok, place: repository.storage.place, ...result, snapshot: snapshot.name, comparison };
   });
 
-export const pruneBackups = (options: Options & { readonly keep?: number; readonly dryRun?: boolean }): Promise<number> =>
+interface PruneFlags {
+  readonly keep?: number;
+  readonly removeBranch?: string;
+  readonly dryRun?: boolean;
+}
+
+export const pruneBackups = (options: Options & PruneFlags): Promise<number> =>
   answer(options, async (terminal) => {
     const place = await findPlace(options);
-    const { keep: keepMs = place.keepMs, dryRun = false } = options;
-    if (keepMs === undefined) throw new CliError('it is not said what to keep', 'give --keep, for example --keep 7d', EXIT.usage);
-    const { storage } = await openRepository({ ...place, keyFile: undefined }, options);
+    const { keep: keepMs = place.keepMs, removeBranch: branch, dryRun = false } = options;
+    if (keepMs === undefined && branch === undefined)
+      throw new CliError('it is not said what to keep', 'give --keep, for example --keep 7d', EXIT.usage);
+    const { storage } = await openRepository(withoutKeys(place), options);
     terminal.progress(`  pruning ${storage.place}`);
-    const { removed, bytes, kept } = await prune({ storage, keepMs, now: Date.now(), dryRun });
+    const { removed, bytes, kept } = await (branch === undefined
+      ? prune({ storage, keepMs: keepMs!, now: Date.now(), dryRun })
+      : removeBranch({ storage, branch, dryRun }));
+    if (removed.length + kept === 0)
+      throw new BackupError('empty', `${storage.place} holds no backup. Check the place and its mount.`);
     if (dryRun) for (const name of removed) terminal.line(`  ${name}`);
     succeed(
       terminal,

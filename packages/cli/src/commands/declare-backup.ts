@@ -24,16 +24,26 @@ const addAccess = (command: Command): Command =>
 
 const addKey = (command: Command): Command => command.option('--key-file <file>', 'the key that encrypts the backup');
 
+const addKeys = (command: Command): Command =>
+  addKey(command).option(
+    '--old-key-file <file>',
+    'an earlier key, for files from before a change of the key (repeatable)',
+    (file: string, files: readonly string[] = []) => [...files, file],
+  );
+
 const addTarget = (command: Command): Command =>
   command
     .addOption(
       new Option('--to <time>', 'go back to a time: 2030-01-31T14:05:00Z, "2030-01-31 14:05" (local), or 10m (ago)')
-        .argParser(moment('--to'))
+        .argParser((text) => ({ time: moment('--to')(text), isRelative: !/^\d{4}-/.test(text) }))
         .conflicts('revision'),
     )
     .option('--revision <n>', 'go back to a revision', whole('--revision', 1, Number.MAX_SAFE_INTEGER))
     .option('--prefix <text>', 'only the keys that begin with it')
-    .option('--branch <name>', 'a branch that  reknit backup list  shows (default: the newest that fits)');
+    .option(
+      '--branch <name>',
+      'a branch that  reknit backup list  shows (default: the newest that fits; needed if branches compete)',
+    );
 
 /** Returns the options that it added. */
 export function addBackupSource(restore: Command): readonly Option[] {
@@ -41,7 +51,7 @@ export function addBackupSource(restore: Command): readonly Option[] {
   restore
     .optionsGroup('From a backup instead of a file:')
     .option('--from <place>', 'a folder or s3://BUCKET/PREFIX (default: the backup: of the file given with -f)');
-  addAccess(addKey(addTarget(restore))).option(
+  addAccess(addKeys(addTarget(restore))).option(
     '--scratch <dir>',
     'where plain data lie meanwhile, twice their size (default: TMPDIR)',
   );
@@ -84,30 +94,36 @@ export function addBackup(program: Command, done: Done): void {
         'file',
         'keyFile',
         'newBranch',
+        'newPlace',
       ]),
     )
     .option('--new-branch', 'this cluster succeeds the one whose backup is stored there')
+    .option('--new-place', 'begin a new backup in a place that was emptied or replaced; check first that it is mounted')
     .action(async (options) => done(await (await load()).now(options)));
-  add(
-    'list',
-    'what can be restored',
-    'Lists the snapshots, and how far the log after each of them reaches. It reads only names, so it needs no key. Exit code 1: there is no snapshot, or the newest one lacks part of its log.',
-    ['', '--storage /var/backups/reknit --json'],
+  addKeys(
+    add(
+      'list',
+      'what can be restored',
+      'Lists the snapshots with the fingerprints of their keys, and how far the log after each of them reaches. It reads only names and headers, so it needs no key. Exit code 1: there is no snapshot, the newest one lacks part of its log or has another key, or branches compete.',
+      ['', '--storage /var/backups/reknit --json'],
+    ),
   ).action(async (options) => done(await (await load()).list(options)));
   addScratch(
-    addKey(
+    addKeys(
       add(
         'verify',
         'restore the newest backup into a scratch member',
-        'Restores the newest backup into a scratch member, and marks it as verified. It is compared with the cluster that --endpoints names, or with the running one that declares it. Exit code 1: it is incomplete, damaged or different.',
+        'Restores the newest backup into a scratch member, and reads all files written since the last verification. It is compared with the cluster that --endpoints names, or with the running one that declares it, and only then marked as verified. Exit code 1: it is incomplete, damaged or different, or that cluster does not have its revision.',
         ['', '--storage /var/backups/reknit --key-file backup.key'],
       ),
     ),
-  ).action(async (options) => done(await (await load()).verify(options)));
+  )
+    .option('--accept-loss', 'pass although earlier files are damaged or missing, and give up their moments')
+    .action(async (options) => done(await (await load()).verify(options)));
   add(
     'prune',
     'remove what is too old',
-    'Removes the files that no restore within the given time needs. The newest backup and the newest verified one always stay.',
+    'Removes the files that no restore within the given time needs. The newest backup and the newest verified one always stay, and so do the branches of other histories.',
     ['--dry-run', '--storage /var/backups/reknit --keep 7d'],
   )
     .option(
@@ -115,10 +131,13 @@ export function addBackup(program: Command, done: Done): void {
       'how far back a restore must be able to go (default: keep: of reknit.yaml)',
       duration('--keep', KEEP_MS_MAX),
     )
+    .addOption(
+      new Option('--remove-branch <name>', 'remove this whole branch instead, such as that of a trial restore').conflicts('keep'),
+    )
     .option('--dry-run', 'only tell what would be removed')
     .action(async (options) => done(await (await load()).pruneBackups(options)));
   addTarget(
-    addKey(
+    addKeys(
       add(
         'extract',
         'write a plain etcd snapshot of any moment',

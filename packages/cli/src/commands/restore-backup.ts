@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { materialize } from '@reknit/backup';
+import { findNewest, type Materialized, type MaterializeOptions, materialize } from '@reknit/backup';
 import { CliError, systemReason } from '../cli-error.js';
 import {
   type AccessFlags,
@@ -13,6 +13,7 @@ import {
   targetOf,
   withBackupErrors,
 } from '../cluster/backup-place.js';
+import { readSettingsFile } from '../cluster/settings.js';
 import { EXIT } from '../exit-codes.js';
 import { dateTime } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
@@ -33,23 +34,61 @@ export async function restoreBackup(options: Options): Promise<number> {
       'name a snapshot file, a backup with --from, or a reknit.yaml that has backup: with -f',
       EXIT.usage,
     );
+  const isShared = await spansMachines(options);
   await inScratchFolder(options.scratch ?? tmpdir(), async (folder) => {
     const file = join(folder, 'snapshot.db');
-    const { branch, revision, time, highestRevision, ...made } = await withBackupErrors(async () =>
-      materialize({ ...(await openRepository(place, options)), ...targetOf(options), file, onProgress: terminal.progress }),
-    ).finally(terminal.endProgress);
+    const { branch, revision, time, highestRevision, ...made } = await withBackupErrors(async () => {
+      const asked = { ...(await openRepository(place, options)), ...targetOf(options), file, onProgress: terminal.progress };
+      return materialize(isShared ? await pinned(asked, options) : asked);
+    }).finally(terminal.endProgress);
     const issuedRevision =
       options.keepRevisions === true ? options.issuedRevision : Math.max(highestRevision, options.issuedRevision ?? 0);
     const report = await restoreFromFile(file, { ...options, issuedRevision }, terminal);
     const warnings = made.warnings.map(({ message }) => message);
-    if (options.json === true)
-      jsonDocument({ ...reportAsJson(report), backup: { place: place.to, branch, revision, time, highestRevision, warnings } });
+    const othersCommand = isShared ? commandFor({ branch, revision }, options) : undefined;
+    const backup = { place: place.to, branch, revision, time, highestRevision, warnings, othersCommand };
+    if (options.json === true) jsonDocument({ ...reportAsJson(report), backup });
     for (const warning of warnings) terminal.line(`warning: ${warning} Older files were used.`);
     terminal.line(`The backup saw revision ${revision} at ${dateTime(time)}; its highest revision is ${highestRevision}.`);
+    if (othersCommand !== undefined) terminal.line(`Restore the same data on each other host with:  ${othersCommand}`);
     for (const line of describeRestore(report)) terminal.line(line);
   });
   return EXIT.ok;
 }
+
+/** Whether other members of the new cluster are restored by other commands. */
+async function spansMachines({ file, initialCluster }: Options): Promise<boolean> {
+  if (initialCluster !== undefined) return new Set(initialCluster.split(',').map((member) => member.split('=')[0])).size > 1;
+  const { fleet, cluster } = file === undefined ? {} : await readSettingsFile(file);
+  return fleet !== undefined && Object.keys(fleet.hosts).length > 1 && cluster?.nodes !== 1;
+}
+
+type Point = Pick<Materialized, 'branch' | 'revision'>;
+
+/** All members must begin with the same bytes, so each of them is restored by branch and revision, the first one too. */
+async function pinned(asked: MaterializeOptions, options: Options): Promise<MaterializeOptions> {
+  if (asked.revision !== undefined) return asked;
+  const { branch, revision } = await (asked.to === undefined ? findNewest(asked) : materialize(asked));
+  if (options.to?.isRelative !== true) return { ...asked, to: undefined, branch, revision };
+  throw new CliError(
+    'a relative --to would mean another moment on each host, and the members could not form a cluster',
+    `that moment is revision ${revision}, so run this on every host:  ${commandFor({ branch, revision }, options)}`,
+    EXIT.usage,
+  );
+}
+
+/** Repeats the flags that were given, with the point instead of the time. Capitals stand for what differs between hosts. */
+function commandFor({ branch, revision }: Point, options: Options): string {
+  const { to: _, json: __, host, name, initialAdvertisePeerUrls, ...same } = options;
+  const own = { host: host && 'HOST', name: name && 'NAME', initialAdvertisePeerUrls: initialAdvertisePeerUrls && 'URLS' };
+  const flags = Object.entries({ ...same, ...own, revision, branch }).flatMap(([option, given]) => {
+    const flag = option === 'file' ? '-f' : `--${option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+    return [given ?? []].flat().map((value) => (value === true ? flag : `${flag} ${shellWord(String(value))}`));
+  });
+  return ['reknit restore', ...flags].join(' ');
+}
+
+const shellWord = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
 /** The folder holds decrypted data, so it is also removed when the user interrupts the command. */
 async function inScratchFolder(parent: string, work: (folder: string) => Promise<void>): Promise<void> {

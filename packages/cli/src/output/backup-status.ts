@@ -18,8 +18,9 @@ export function backupLines(paint: Paint, report: BackupReport, now: number): re
   ];
 }
 
-function lossOf({ runner, lostSeconds }: BackupReport): string {
+function lossOf({ runner, lostSeconds, snapshot }: BackupReport): string {
   if (runner === null) return 'no agent is known to run it now; that takes a quorum';
-  if (lostSeconds === null) return 'nothing is known to be stored yet';
+  if (lostSeconds === null)
+    return snapshot === null ? 'nothing is known to be stored yet' : 'a restore is not known to give the newest data';
   return `if all disks were lost now, at most ${formatElapsed(lostSeconds * 1000)} of writes would be lost`;
 }

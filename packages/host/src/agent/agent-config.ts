@@ -123,6 +123,7 @@ function parseBackup(value: unknown): BackupSettings | undefined {
   return {
     to: textOf(backup, 'to', 'backup'),
     ...Object.fromEntries(given.map((field) => [field, textOf(backup, field, 'backup')])),
+    ...(backup.oldKeyFiles === undefined ? {} : { oldKeyFiles: list(backup, 'oldKeyFiles').map(String) }),
     everyMs: duration(backup, 'everyMs') ?? BACKUP_DEFAULTS.everyMs,
     keepMs: duration(backup, 'keepMs') ?? BACKUP_DEFAULTS.keepMs,
     verifyEveryMs: duration(backup, 'verifyEveryMs') ?? BACKUP_DEFAULTS.verifyEveryMs,

@@ -19,8 +19,8 @@ const PLATFORM: JobPlatform = {
   tell: (message: Message) =>
     new Promise((resolve) => (process.connected ? process.send?.(message, undefined, {}, () => resolve()) : resolve())),
   openStorage: (settings) => openStorage(settings),
-  connect: ({ endpoints, tls, secretFile }) =>
-    createClient({ endpoints, tls, secret: followSecretFile(secretFile, readSecret(secretFile)) }),
+  connect: ({ endpoints, tls, secretFile }, keyspace) =>
+    createClient({ endpoints, tls, keyspace, secret: followSecretFile(secretFile, readSecret(secretFile)) }),
 };
 
 async function main(): Promise<void> {

@@ -4,9 +4,11 @@ import {
   type BackupClock,
   BackupError,
   backupNow,
+  isMarkCompared,
+  type PlaceMemory,
   type Repository,
   readCatalogue,
-  readKeyFile,
+  readKeyFiles,
   runBackup,
   type Storage,
 } from '@reknit/backup';
@@ -14,6 +16,7 @@ import type { Client } from '@reknit/client';
 import type { Failure, Job, Message, Task } from '../agent/backup/messages.js';
 import { backupCredentials } from '../agent/backup/secrets.js';
 import { BackupDiffersError } from './compare.js';
+import { placeMemoryIn } from './place-memory.js';
 import type { VerifyOptions } from './verify-backup.js';
 
 export interface JobPlatform extends Pick<VerifyOptions, 'restoreMember'> {
@@ -21,11 +24,13 @@ export interface JobPlatform extends Pick<VerifyOptions, 'restoreMember'> {
   /** Sends a message to the agent. */
   readonly tell: (message: Message) => Promise<void>;
   readonly openStorage: (settings: Job['settings']) => Promise<Storage>;
-  readonly connect: (job: Job) => Client;
+  /** Returns a client of the keyspace. */
+  readonly connect: (job: Job, keyspace: 'default' | '_system') => Client;
 }
 
 interface Work extends Repository, Pick<JobPlatform, 'clock' | 'tell' | 'restoreMember'> {
   readonly client: Client;
+  readonly memory: PlaceMemory;
   readonly scratchDirectory: string;
   readonly signal: AbortSignal;
 }
@@ -45,9 +50,10 @@ async function store(work: Work, settings: Job['settings'], credentials: string)
     everyMs: settings.everyMs,
     keepMs: settings.keepMs,
     signal: AbortSignal.any([work.signal, outdated.signal]),
-    onStatus: ({ storedUntil, storedRevision, snapshot, problem }) => {
+    readKeys: () => readKeyFiles(settings),
+    onStatus: ({ snapshot, problem, problems = [], ...status }) => {
       const point = snapshot && { revision: snapshot.revision, time: snapshot.time };
-      void tell({ kind: 'progress', storedUntil, storedRevision, snapshot: point, failure: problem });
+      void tell({ kind: 'progress', ...status, snapshot: point, failure: problem, otherFailures: problems.slice(1) });
       if (problem !== undefined && credentialsOf(settings) !== credentials) outdated.abort(problem);
     },
   });
@@ -56,12 +62,12 @@ async function store(work: Work, settings: Job['settings'], credentials: string)
 
 const credentialsOf = (settings: Job['settings']): string => backupCredentials(settings, {}).join();
 
-async function verify(work: Work, { unlessAfter, snapshotFirst }: Extract<Task, { kind: 'verify' }>): Promise<void> {
+async function verify(work: Work, { unlessAfter, snapshotFirst, acceptsLoss }: Extract<Task, { kind: 'verify' }>): Promise<void> {
   const { tell, clock } = work;
   const { branches } = await readCatalogue(work.storage, work.signal);
   // A mark in an older branch says nothing about the history that is stored now.
   const mark = branches[0]?.marks.toSorted((a, b) => a.time - b.time).at(-1);
-  if (mark !== undefined) {
+  if (mark !== undefined && (await isMarkCompared(work.storage, mark, work.signal))) {
     const isFresh = mark.time > unlessAfter && mark.time <= clock.wall();
     await tell({ kind: isFresh ? 'verified' : 'known', verified: { revision: mark.revision, time: mark.time } });
     if (isFresh) return;
@@ -69,8 +75,10 @@ async function verify(work: Work, { unlessAfter, snapshotFirst }: Extract<Task, 
   if (snapshotFirst) await backupNow(work);
   // The process that only stores does without the code of a member.
   const { verifyBackup } = await import('./verify-backup.js');
-  const { revision, verifiedAt } = await verifyBackup({ ...work, live: work.client });
-  await tell({ kind: 'verified', verified: { revision, time: verifiedAt } });
+  const { revision, verifiedAt, comparison } = await verifyBackup({ ...work, acceptsLoss, live: work.client });
+  if (comparison.kind !== 'none') return await tell({ kind: 'verified', verified: { revision, time: verifiedAt } });
+  const message = `the last restore was not compared, because ${comparison.reason}`;
+  await tell({ kind: 'failed', failure: { fault: 'not-compared', message } });
 }
 
 async function perform(job: Job, platform: JobPlatform, signal: AbortSignal): Promise<void> {
@@ -78,9 +86,10 @@ async function perform(job: Job, platform: JobPlatform, signal: AbortSignal): Pr
   const { clock, tell, restoreMember } = platform;
   const credentials = credentialsOf(settings);
   const storage = await platform.openStorage(settings);
-  const key = settings.keyFile === undefined ? undefined : await readKeyFile(settings.keyFile);
-  const client = platform.connect(job);
-  const work = { storage, key, client, scratchDirectory, signal, clock, tell, restoreMember };
+  const keys = await readKeyFiles(settings);
+  const client = platform.connect(job, 'default');
+  const memory = placeMemoryIn(platform.connect(job, '_system'), settings);
+  const work = { storage, ...keys, client, memory, scratchDirectory, signal, clock, tell, restoreMember };
   await (task.kind === 'store' ? store(work, settings, credentials) : verify(work, task));
 }
 

@@ -1,5 +1,6 @@
 // Proves a backup by restoring it: the newest snapshot and its log become a plain file, the file becomes a member, and what that member
-// serves is compared with the cluster. Only then is the backup marked as verified.
+// serves is compared with the cluster. All other files since the last verification are read too. Only then is the backup marked as
+// verified.
 import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import {
@@ -12,6 +13,7 @@ import {
   markVerified,
   materialize,
   type Repository,
+  readEarlierFiles,
   systemClock,
 } from '@reknit/backup';
 import type { Client } from '@reknit/client';
@@ -27,8 +29,10 @@ export interface VerifyOptions extends Repository {
   readonly scratchDirectory: string;
   /** This much of that disk stays free. The default is 256 MiB, which is four log segments of a member. */
   readonly reserveBytes?: number | undefined;
-  /** The cluster to compare with. It must answer. Without it the backup is only restored and counted. */
+  /** The cluster to compare with. It must answer. Without it the backup is only restored and counted, and not marked. */
   readonly live?: Client | undefined;
+  /** Earlier files that are damaged or missing are returned in `lost`, and do not fail the verification. */
+  readonly acceptsLoss?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((text: string) => void) | undefined;
   readonly clock?: BackupClock | undefined;
@@ -46,7 +50,12 @@ export type RestoreMember = (
 export interface Verification extends Pick<Materialized, 'branch' | 'revision' | 'snapshot' | 'logFiles'> {
   readonly keys: number;
   readonly comparison: Comparison;
-  /** The wall-clock time of the mark. */
+  /** Whether the restore was compared with the cluster, and is marked. */
+  readonly verified: boolean;
+  /** How many files were read besides the restored snapshot, and what is wrong with them. */
+  readonly earlierFiles: number;
+  readonly lost: readonly string[];
+  /** The wall-clock time at which this ended. It is that of the mark, if there is one. */
   readonly verifiedAt: number;
 }
 
@@ -63,8 +72,12 @@ export async function verifyBackup(options: VerifyOptions): Promise<Verification
     await removeAbandoned(scratchDirectory);
     folder = await mkdtemp(join(scratchDirectory, `${FOLDER_PREFIX}${process.pid}-`));
     const { made, keys, comparison } = await restoreAndCompare(options, folder);
+    options.onProgress?.('reading the earlier files');
+    const { files: earlierFiles, faults } = await readEarlierFiles(options, made, options.signal);
+    if (faults[0] !== undefined && options.acceptsLoss !== true) throw earlierLoss(faults[0], faults.length, made.revision);
+    const verified = comparison.kind !== 'none';
     const verifiedAt = (options.clock ?? systemClock).wall();
-    await markVerified(storage, made, verifiedAt);
+    if (verified) await markVerified(storage, made, verifiedAt);
     return {
       branch: made.branch,
       revision: made.revision,
@@ -72,6 +85,9 @@ export async function verifyBackup(options: VerifyOptions): Promise<Verification
       logFiles: made.logFiles,
       keys,
       comparison,
+      verified,
+      earlierFiles,
+      lost: faults.map(({ message }) => message),
       verifiedAt,
     };
   } catch (error) {
@@ -81,14 +97,21 @@ export async function verifyBackup(options: VerifyOptions): Promise<Verification
   }
 }
 
+const earlierLoss = ({ fault, message }: BackupError, count: number, revision: number): BackupError =>
+  new BackupError(
+    fault,
+    `${message}${count > 1 ? ` It is the first of ${count} faults.` : ''} Revision ${revision} can be restored, but some earlier moments cannot. ` +
+      'Check the storage. Put the files back from a copy, or give them up with `reknit backup verify --accept-loss`.',
+  );
+
 async function restoreAndCompare(
   options: VerifyOptions,
   folder: string,
 ): Promise<{ made: Materialized; keys: number; comparison: Comparison }> {
-  const { storage, key, live, reserveBytes, onProgress } = options;
+  const { storage, key, oldKeys, live, reserveBytes, onProgress } = options;
   const { restoreMember = restoreScratchMember, signal = new AbortController().signal } = options;
   const file = join(folder, 'snapshot.db');
-  const made = await materialize({ storage, key, file, reserveBytes, signal, onProgress });
+  const made = await materialize({ storage, key, oldKeys, file, reserveBytes, signal, onProgress });
   // An older file has stood in for a damaged one, so the newest backup is not what was restored.
   if (made.warnings[0] !== undefined) throw made.warnings[0];
   const snapshot = openSnapshotFile(file);

@@ -19,6 +19,7 @@ export function readBackup(field: Field, directory: string): BackupSettings | un
   const to = readPlace(fields.get('to'), directory);
   const service = readService(fields, to, directory);
   const keyFile = fields.get('keyFile').text('the path of a file with 32 random bytes');
+  const oldKeys = readOldKeys(fields.get('oldKeyFiles'), directory);
   const everyMs = fields.get('every').duration(INTERVAL) ?? BACKUP_DEFAULTS.everyMs;
   const keepMs = fields.get('keep').duration(RETENTION) ?? BACKUP_DEFAULTS.keepMs;
   const verifyEveryMs = fields.get('verifyEvery').duration(INTERVAL) ?? BACKUP_DEFAULTS.verifyEveryMs;
@@ -26,7 +27,14 @@ export function readBackup(field: Field, directory: string): BackupSettings | un
   fields.close();
   if (to === undefined) return undefined;
   const key = keyFile === undefined ? {} : { keyFile: resolve(directory, keyFile) };
-  return { to, ...service, ...key, everyMs, keepMs, verifyEveryMs };
+  return { to, ...service, ...key, ...oldKeys, everyMs, keepMs, verifyEveryMs };
+}
+
+function readOldKeys(field: Field, directory: string): Pick<BackupSettings, 'oldKeyFiles'> {
+  const paths = field.isPresent
+    ? field.list('a list of key files').flatMap((item) => item.text('the path of a key file') ?? [])
+    : [];
+  return paths.length === 0 ? {} : { oldKeyFiles: paths.map((path) => resolve(directory, path)) };
 }
 
 function readPlace(field: Field, directory: string): string | undefined {

@@ -95,7 +95,7 @@ export async function loadMember(
     if (source.skipHashCheck !== true) checkHash(snapshot, sha256);
     source.signal?.throwIfAborted();
     const jumpTo = revisionAfterRestore(Math.max(snapshot.revision, issuedRevision), Date.now());
-    writeRestoredRecord(createNodeDisk(), staged, { sha256, revisions, jumpTo, bootstrap });
+    writeRestoredRecord(createNodeDisk(), staged, { sha256, revisions, jumpTo, revision: snapshot.revision, bootstrap });
     source.onProgress?.(snapshot.bytes, snapshot.bytes);
     const summary = summaryOf(snapshot, { ...counts, bytes: snapshot.bytes, sha256 });
     return { summary, revision: revisions === 'jump' ? jumpTo : snapshot.revision };

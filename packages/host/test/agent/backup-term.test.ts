@@ -4,7 +4,7 @@ import { agentStore } from '../../../recovery/test/support/agent-store.js';
 import { type Agent, World } from '../../../recovery/test/support/world.js';
 import { BackupDuty } from '../../src/agent/backup/duty.js';
 import type { Failure, Message, Task } from '../../src/agent/backup/messages.js';
-import { BACKUP_DEFAULTS } from '../../src/agent/backup/settings.js';
+import { BACKUP_DEFAULTS, type BackupSettings } from '../../src/agent/backup/settings.js';
 import type { WorkerEvents } from '../../src/agent/backup/term.js';
 
 const MINUTE = 60_000;
@@ -18,6 +18,12 @@ class Host {
   readonly open = new Set<string>();
   storing: Failure | 'crashes' | 'hangs' | undefined;
   verifying: Failure | undefined;
+  /** The storing process finds that a restore would fail. */
+  isBroken = false;
+  branch = 'first';
+  /** Nothing can be stored in this place. */
+  badPlace: string | undefined;
+  readonly placesInUse = new Set<string>();
   running = 0;
   readonly #world: World;
 
@@ -29,7 +35,7 @@ class Host {
     };
     const store = agentStore(world, { name, alive: true } as Agent);
     const parts = { clock: world.clock, log: { log: () => undefined }, store, engine: { reportBackup } };
-    const launch = (task: Task, _settings: unknown, events: WorkerEvents) => this.#launch(task, events);
+    const launch = (task: Task, { to }: BackupSettings, events: WorkerEvents) => this.#launch(task, to, events);
     this.duty = new BackupDuty({ ...parts, agentId: name, hasOtherAgents, launch }, SETTINGS);
   }
 
@@ -37,28 +43,32 @@ class Host {
     return this.tasks.filter((task) => task.kind === kind);
   }
 
-  #launch(task: Task, { onMessage, onExit }: WorkerEvents) {
+  #launch(task: Task, to: string, { onMessage, onExit }: WorkerEvents) {
     const { clock } = this.#world;
     this.tasks.push({ ...task, at: clock.now() });
     this.running++;
+    if (task.kind === 'store') this.placesInUse.add(to);
     let isOver = false;
     const exit = (last?: Message): void => {
       if (isOver) return;
       isOver = true;
       this.running--;
+      if (task.kind === 'store') this.placesInUse.delete(to);
       if (last !== undefined) onMessage(last);
       onExit('with exit code 1');
     };
     let storedAt: number | undefined;
     const second = (): void => {
-      const { storing, verifying } = this;
+      const { verifying, isBroken, branch } = this;
+      const storing = to === this.badPlace ? failure('storage-denied') : this.storing;
       const point = { revision: 7, time: clock.wall() };
       if (task.kind === 'verify')
         exit(verifying ? { kind: 'failed', failure: verifying } : { kind: 'verified', verified: point });
       else if (storing === 'crashes') exit();
       if (isOver || storing === 'hangs' || storing === 'crashes') return;
       storedAt = storing === undefined ? clock.wall() - 200 : storedAt;
-      onMessage({ kind: 'progress', storedUntil: storedAt, snapshot: { revision: 1, time: 1e13 }, failure: storing });
+      const promise = isBroken ? { isBroken } : { storedUntil: storedAt, confirmedAt: storedAt };
+      onMessage({ kind: 'progress', ...promise, branch, snapshot: { revision: 1, time: 1e13 }, failure: storing });
       clock.after(1000, second);
     };
     clock.after(1000, second);
@@ -155,6 +165,58 @@ describe('the agent that runs the backup', () => {
     host.verifying = undefined;
     await clock.advance(11 * MINUTE);
     expect([...host.open]).toEqual([]);
+  });
+
+  it('promises nothing while a restore would fail, and verifies anew before it closes the incident', async () => {
+    const { host, clock, world } = await running();
+    const other = new Host(world, 'b', true);
+    Object.assign(host, { storing: failure('truncated'), isBroken: true, verifying: failure('cluster-away') });
+    await clock.advance(3000);
+    for (const { duty } of [host, other])
+      expect(duty.report()).toMatchObject({ lostSeconds: null, verified: null, confirmedAt: null });
+    Object.assign(host, { storing: undefined, isBroken: false });
+    await clock.advance(3000);
+    expect(host.duty.report()).toMatchObject({
+      lostSeconds: expect.any(Number),
+      verified: null,
+      confirmedAt: expect.any(Number),
+    });
+    expect([...host.open]).toEqual(['incomplete']);
+    host.verifying = undefined;
+    await clock.advance(10_000);
+    expect([host.duty.report()?.verified?.revision, host.open.size]).toEqual([7, 0]);
+  });
+
+  it.each([
+    ['damaged', null],
+    ['wrong-key', null],
+    ['not-compared', expect.any(Number)],
+  ])('calls a new branch not verified when its verification finds %s', async (fault, lostSeconds) => {
+    const { host, clock } = await running();
+    Object.assign(host, { branch: 'second', verifying: failure(fault) });
+    await clock.advance(4000);
+    expect(host.duty.report()).toMatchObject({ verified: null, lostSeconds });
+    expect(host.open.size).toBe(lostSeconds === null ? 1 : 0);
+  });
+
+  it('keeps writing to the working place until a new one holds a backup', async () => {
+    const { host, clock } = await running(true);
+    host.badPlace = '/new';
+    host.duty.declare({ ...SETTINGS, to: '/new' });
+    await clock.advance(3 * MINUTE);
+    expect([[...host.placesInUse], [...host.open]]).toEqual([['/backup', '/new'], ['storage-refused']]);
+    expect(host.duty.report()).toMatchObject({ to: '/new', lostSeconds: null });
+    host.badPlace = undefined;
+    await clock.advance(5000);
+    expect([[...host.placesInUse], [...host.open]]).toEqual([['/new'], []]);
+  });
+
+  it('does not hand over for a problem that every host would have', async () => {
+    const { host, clock, world } = await running(true);
+    const other = new Host(world, 'b', true);
+    host.storing = failure('competing');
+    await clock.advance(3 * MINUTE);
+    expect([other.tasks, [...host.open]]).toEqual([[], ['foreign']]);
   });
 
   it('verifies anew with other settings, and ends everything without any', async () => {

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { backupNow, openStorage, readCatalogue } from '@reknit/backup';
@@ -74,13 +74,26 @@ it('reads every key where hashes cannot be compared', async () => {
   await expect(verifyBackup({ ...options, live: other })).rejects.toThrow(/other keys or values/);
 });
 
-it('says why it has not compared', async () => {
+it('says why it has not compared, and marks nothing then', async () => {
   await options.live!.kv.compact((await options.live!.kv.put({ key: 'c' })).header!.revision);
   expect((await verifyBackup(options)).comparison).toEqual({ kind: 'none', reason: 'the cluster has compacted revision 4' });
   const stranger = await clusterWith(WRITES, 'other');
   expect((await verifyBackup({ ...options, live: stranger })).comparison).toMatchObject({
     reason: expect.stringContaining('another cluster'),
   });
+  expect(await verifyBackup({ ...options, live: undefined })).toMatchObject({ verified: false });
+  expect(await marks()).toBe(0);
+});
+
+it('fails on a damaged earlier file each time, until the loss is accepted', async () => {
+  const [earlier] = (await readCatalogue(options.storage)).branches[0]!.snapshots;
+  await options.live!.put('c', '4');
+  await backupNow({ ...options, client: options.live! });
+  truncateSync(join(options.storage.place, earlier!.name), earlier!.bytes - 9);
+  for (const _ of ['first', 'again']) await expect(verifyBackup(options)).rejects.toThrow(/is truncated.*--accept-loss/);
+  expect(await marks()).toBe(0);
+  expect(await verifyBackup({ ...options, acceptsLoss: true })).toMatchObject({ verified: true, lost: [expect.any(String)] });
+  expect(await verifyBackup(options)).toMatchObject({ verified: true, lost: [] });
 });
 
 it('does not begin unless the reserve stays free', async () => {

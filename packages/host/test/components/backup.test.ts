@@ -21,6 +21,7 @@ const WHOLE = `backup:
   region: eu-west-1
   envFile: s3.env
   keyFile: keys/backup.key
+  oldKeyFiles: [keys/2029.key]
   every: 10m
   keep: 90d
   verifyEvery: 1d`;
@@ -34,6 +35,7 @@ describe('backup: in reknit.yaml', () => {
   it('reaches the agent unchanged', () => {
     const backup = backupIn(WHOLE);
     expect(backup).toMatchObject({ envFile: '/srv/s3.env', keyFile: '/srv/keys/backup.key', keepMs: 90 * 24 * HOUR });
+    expect(backup?.oldKeyFiles).toEqual(['/srv/keys/2029.key']);
     const node = { name: 'n1', command: 'a', clientUrl: 'http://a:1', dataDir: 'd', logFile: 'l' };
     const config = parseAgentConfig(JSON.stringify({ dataDir: 'd', nodes: [node], secretFile: 's', backup }));
     expect(JSON.stringify(config.backup)).toBe(JSON.stringify(backup));

@@ -26,9 +26,14 @@ export function decodeGenesisNotice(bytes: Uint8Array): GenesisNotice {
   };
 }
 
-function originOf({ sha256, revisions, jumpTo }: Readonly<Record<string, unknown>>): RestoreOrigin {
+function originOf({ sha256, revisions, jumpTo, revision: restored }: Readonly<Record<string, unknown>>): RestoreOrigin {
   if (revisions !== 'jump' && revisions !== 'keep') return malformed();
-  return { sha256: text(sha256), revisions, jumpTo: revision(jumpTo) };
+  return {
+    sha256: text(sha256),
+    revisions,
+    jumpTo: revision(jumpTo),
+    ...(restored === undefined ? {} : { revision: revision(restored) }),
+  };
 }
 
 function genesisOf({ branch, voters, protocol, started, jumpTo }: Readonly<Record<string, unknown>>): Genesis {

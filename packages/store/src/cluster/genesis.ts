@@ -64,7 +64,12 @@ export class GenesisRound {
   /** Returns the notice that each peer gets on a new session and at every change. */
   notice(): Uint8Array {
     const { identity, genesis, restored: record } = this.#directory;
-    const restored = record && { sha256: record.sha256, revisions: record.revisions, jumpTo: record.jumpTo };
+    const restored = record && {
+      sha256: record.sha256,
+      revisions: record.revisions,
+      jumpTo: record.jumpTo,
+      revision: record.revision,
+    };
     return encodeGenesisNotice({ incarnation: identity.incarnation, protocol: this.#protocol, genesis, restored });
   }
 
@@ -188,6 +193,15 @@ export class GenesisRound {
 
   #failOverData(from: NodeId, { genesis, restored }: GenesisNotice): void {
     const name = this.#voters.find((voter) => voter.nodeId === from)?.name ?? from;
+    const [own, other] = [this.#directory.restored?.revision, restored?.revision];
+    if (own !== undefined && other !== undefined && own !== other && genesis === undefined)
+      return this.#events.failed(
+        new StartError(
+          'restore-differs',
+          `the members were restored from different points: ${this.#self.name} from revision ${own}, and ${name} from revision ${other}`,
+          `a restart does not help; stop all members, and run the restore on every host again with --force and the same --revision, such as ${Math.min(own, other)}, or from the same file`,
+        ),
+      );
     const theirs = `${describeOrigin(restored)}${genesis === undefined ? '' : ' and belongs to a cluster that has begun'}`;
     this.#events.failed(
       new StartError(

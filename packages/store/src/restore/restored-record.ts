@@ -14,6 +14,8 @@ export interface RestoreOrigin {
   readonly revisions: 'jump' | 'keep';
   /** The cluster jumps to the highest revision that one of its members proposes. */
   readonly jumpTo: number;
+  /** The revision of the snapshot. It serves only for messages, and earlier versions leave it out. */
+  readonly revision?: number | undefined;
 }
 
 export interface RestoredRecord extends RestoreOrigin {

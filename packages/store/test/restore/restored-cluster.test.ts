@@ -86,6 +86,7 @@ test('with its revisions kept, a restored member has the hash of its source', ()
 
 test.each([
   ['another file', { ...ORIGIN, sha256: 'bb' }, 'SHA-256 bb'],
+  ['another point', { ...ORIGIN, sha256: 'bb', revision: 5 }, 'restored from different points'],
   ['other options', { ...ORIGIN, revisions: 'keep' }, 'keeping its revisions'],
   ['nothing', undefined, 'was not restored'],
 ] as const)('no cluster forms if one member was restored from %s', (_, record, cause) => {

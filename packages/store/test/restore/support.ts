@@ -5,7 +5,7 @@ import type { RestoredRecord } from '../../src/index.js';
 import { OpenCall } from '../support/open-call.js';
 import type { TestCluster, TestMember } from '../support/test-cluster.js';
 
-export const ORIGIN: RestoredRecord = { sha256: 'aa', revisions: 'jump', jumpTo: 5_000_000_000 };
+export const ORIGIN: RestoredRecord = { sha256: 'aa', revisions: 'jump', jumpTo: 5_000_000_000, revision: 7 };
 
 export const beginSnapshot = (member: TestMember, metadata: Readonly<Record<string, string>> = {}): OpenCall =>
   new OpenCall(member, '/etcdserverpb.Maintenance/Snapshot', new Uint8Array(0), metadata);

@@ -73,6 +73,8 @@ export class BackupDuty {
   #declared: Declared | undefined;
   #lease: DutyLease<SharedReport> | undefined;
   #term: Term | undefined;
+  /** After a change of the place, the term with the working one goes on until the new one holds a backup. */
+  #fallback: { readonly term: Term; readonly settings: BackupSettings } | undefined;
   #problems: ReturnType<Term['step']> = NO_PROBLEMS;
   #details: { readonly problems: readonly BackupProblem[]; readonly at: Millis } = { problems: [], at: 0 };
   #timer: Timer | undefined;
@@ -138,7 +140,9 @@ export class BackupDuty {
   #begin(settings: BackupSettings | undefined, changedAt: number): void {
     const { clock, store, agentId, engine } = this.#options;
     this.#timer?.cancel();
+    const working = this.#takeWorkingTerm(settings);
     this.#endTerm();
+    this.#fallback = working;
     if (settings === undefined) {
       this.#ending = Promise.all([this.#ending, this.#lease?.end()]);
       this.#declared = undefined;
@@ -153,13 +157,15 @@ export class BackupDuty {
   #step(declared: Declared, lease: DutyLease<SharedReport>): void {
     const { clock, log, launch, engine, hasOtherAgents } = this.#options;
     this.#timer = clock.after(STEP_EVERY_MS, () => this.#step(declared, lease));
-    if (hasOtherAgents && (this.#term?.failingForMs ?? 0) > HAND_OVER_AFTER_MS) lease.resign();
+    if (hasOtherAgents && this.#fallback === undefined && (this.#term?.failingForMs ?? 0) > HAND_OVER_AFTER_MS) lease.resign();
     const isRunner = lease.heldForMs() > 0;
     if (isRunner !== (this.#term !== undefined))
       log.log('info', `this agent ${isRunner ? 'runs' : 'no longer runs'} the backup to ${declared.settings.to}`);
     if (isRunner) this.#term ??= new Term({ ...declared, clock, launch });
     else this.#endTerm();
     this.#problems = this.#term?.step() ?? NO_PROBLEMS;
+    if (this.#term?.lagMs === undefined) this.#fallback?.term.step();
+    else this.#endFallback();
     this.#updateDetails();
     const { isSettled, suspected } = (isRunner ? undefined : lease.other()?.report) ?? this.#shared();
     engine.reportBackup(this.#problems.lasting, (kind) => !isSettled || suspected.some((each) => each === kind));
@@ -172,7 +178,25 @@ export class BackupDuty {
       this.#details = { problems: this.#problems.all, at: now };
   }
 
+  /** Two terms with different keys must not write to one place, because each would outrank the other's branch. */
+  #takeWorkingTerm(next: BackupSettings | undefined): { readonly term: Term; readonly settings: BackupSettings } | undefined {
+    const [term, settings] = [this.#term, this.#declared?.settings];
+    const working = this.#fallback ?? (term?.lagMs === undefined || settings === undefined ? undefined : { term, settings });
+    if (next === undefined || working === undefined) return undefined;
+    const differs = (field: keyof BackupSettings): boolean => working.settings[field] !== next[field];
+    if (!differs('to') && (differs('keyFile') || !(['endpoint', 'region', 'envFile'] as const).some(differs))) return undefined;
+    if (working.term === term) this.#term = undefined;
+    this.#fallback = undefined;
+    return working;
+  }
+
+  #endFallback(): void {
+    if (this.#fallback !== undefined) this.#ending = Promise.all([this.#ending, this.#fallback.term.end()]).then(() => undefined);
+    this.#fallback = undefined;
+  }
+
   #endTerm(): void {
+    this.#endFallback();
     if (this.#term !== undefined) this.#ending = Promise.all([this.#ending, this.#term.end()]).then(() => undefined);
     this.#term = undefined;
     this.#problems = NO_PROBLEMS;

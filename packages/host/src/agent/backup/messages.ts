@@ -11,7 +11,13 @@ export type Task =
   /** Takes snapshots and stores the log until the process is told to end. */
   | { readonly kind: 'store' }
   /** Restores the newest backup into a scratch member, unless one was verified after `unlessAfter`. */
-  | { readonly kind: 'verify'; readonly unlessAfter: number; readonly snapshotFirst: boolean };
+  | {
+      readonly kind: 'verify';
+      readonly unlessAfter: number;
+      readonly snapshotFirst: boolean;
+      /** Damage has been reported, so earlier files that stay damaged no longer fail the verification. */
+      readonly acceptsLoss: boolean;
+    };
 
 export interface Job {
   readonly task: Task;
@@ -24,7 +30,7 @@ export interface Job {
 }
 
 export interface Failure {
-  /** The fault of a `BackupError`, `differs`, or `crashed`. */
+  /** The fault of a `BackupError`, `differs`, `not-compared`, or `crashed`. */
   readonly fault: string;
   readonly message: string;
 }
@@ -34,7 +40,14 @@ export interface Progress {
   readonly storedUntil?: number | undefined;
   readonly storedRevision?: number | undefined;
   readonly snapshot?: BackupPoint | undefined;
+  readonly branch?: string | undefined;
+  /** The wall-clock time of the last check that found the place, the key and the chain in order. */
+  readonly confirmedAt?: number | undefined;
+  /** Whether a restore is known not to give this cluster's newest data. */
+  readonly isBroken?: boolean | undefined;
   readonly failure?: Failure | undefined;
+  /** The failures besides the first. */
+  readonly otherFailures?: readonly Failure[] | undefined;
 }
 
 export type Message =

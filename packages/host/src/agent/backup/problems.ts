@@ -41,7 +41,10 @@ const KINDS: Readonly<Record<string, ProblemKind>> = {
   differs: 'damaged',
   'key-missing': 'undecryptable',
   'wrong-key': 'undecryptable',
+  'old-key': 'undecryptable',
   foreign: 'foreign',
+  competing: 'foreign',
+  'other-place': 'storage-away',
   newer: 'foreign',
   'other-cluster': 'foreign',
   'storage-full': 'storage-full',
@@ -80,7 +83,7 @@ export interface BackupFacts {
 /** Age is reported only if nothing else explains it. A cluster that is away has incidents of its own. */
 export function problemsOf(facts: BackupFacts, settings: BackupSettings): readonly BackupProblem[] {
   const found = facts.failures
-    .filter(({ fault }) => fault !== 'cluster-away')
+    .filter(({ fault }) => fault !== 'cluster-away' && fault !== 'not-compared')
     .map((failure) => problemOf(kindOf(failure), failure.message))
     .filter(({ kind }, at, all) => all.findIndex((each) => each.kind === kind) === at);
   const old = found.length === 0 ? whyOld(facts, settings) : undefined;

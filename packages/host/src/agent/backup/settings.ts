@@ -11,6 +11,8 @@ export interface BackupSettings {
   readonly envFile?: string;
   /** The backup is encrypted with the key in this file. Without it the backup is not encrypted. */
   readonly keyFile?: string;
+  /** These keys open the files from before a change of the key. */
+  readonly oldKeyFiles?: readonly string[];
   /** The interval between two snapshots. The log in between is stored continuously. */
   readonly everyMs: Millis;
   /** How far back a restore can go. */

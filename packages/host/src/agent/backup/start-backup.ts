@@ -11,7 +11,7 @@ import type { AgentConfig } from '../agent-config.js';
 import { agentDirectory } from '../agent-files.js';
 import type { Specification } from '../desired/specification.js';
 import { BackupDuty } from './duty.js';
-import type { Job, Message } from './messages.js';
+import type { Failure, Job, Message } from './messages.js';
 import { backupCredentials } from './secrets.js';
 import type { Launch, Worker, WorkerEvents } from './term.js';
 
@@ -101,5 +101,7 @@ function causeIn(output: string): string {
 
 function withoutSecrets(message: Message, redact: (text: string) => string): Message {
   if (!('failure' in message) || message.failure === undefined) return message;
-  return { ...message, failure: { ...message.failure, message: redact(message.failure.message) } };
+  const redacted = (failure: Failure): Failure => ({ ...failure, message: redact(failure.message) });
+  const others = message.kind === 'progress' ? { otherFailures: message.otherFailures?.map(redacted) } : {};
+  return { ...message, failure: redacted(message.failure), ...others };
 }

@@ -40,6 +40,13 @@ const VERIFY_MAX_MS: Millis = 6 * 3_600_000;
 const FRESH_SNAPSHOTS_MAX = 3;
 const CURED_BY_SNAPSHOT: ReadonlySet<ProblemKind> = new Set(['damaged', 'incomplete']);
 
+/** A verification that fails with one of these shows that a restore would fail too. */
+const REFUTING: ReadonlySet<ProblemKind> = new Set(['damaged', 'incomplete', 'undecryptable', 'foreign']);
+/** These faults lie in the place, so another host would meet them too. */
+const SAME_ON_EVERY_HOST: ReadonlySet<string> = new Set(['competing', 'old-key']);
+/** With these a verification has not reached a verdict. */
+const INCONCLUSIVE: ReadonlySet<string> = new Set(['cluster-away', 'storage-away', 'not-compared']);
+
 /** One kind of process: running, or waiting for its next start. */
 interface Slot {
   worker?: Worker | undefined;
@@ -58,26 +65,40 @@ export class Term {
   readonly #problemSince: Map<ProblemKind, Millis> = new Map();
   /** On the monotonic clock: all that was acknowledged before it is stored. */
   #storedUntil: Millis | undefined;
+  #confirmedAt: Millis | undefined;
+  /** Whether the storing process has found that a restore would fail, and has not confirmed the backup since. */
+  #isBroken = false;
+  #branch: string | undefined;
+  #otherFailures: readonly Failure[] = [];
+  #verified: BackupPoint | undefined;
+  /** A verification from before this wall-clock time proves nothing about the files and the key of now. */
+  #outdatedAt: number;
+  /** Whether the verification that runs began before that time. */
+  #isVerifyingOutdated = false;
   #failingSince: Millis | undefined;
   #freshSnapshots = 0;
   #hasVerdict = false;
   storedRevision: number | undefined;
   snapshot: BackupPoint | undefined;
-  verified: BackupPoint | undefined;
 
   constructor(options: TermOptions) {
     this.#options = options;
     this.#beganAt = options.clock.now();
+    this.#outdatedAt = options.changedAt;
   }
 
-  /** The time's worth of writes that would be lost with all disks. It goes on growing while no process reports. */
+  /** The time's worth of writes that would be lost with all disks. It grows while no process reports, and is unknown while a restore would fail. */
   get lagMs(): Millis | undefined {
-    return this.#storedUntil === undefined ? undefined : this.#options.clock.now() - this.#storedUntil;
+    return this.#isRefuted ? undefined : this.#ageOf(this.#storedUntil);
+  }
+
+  get verified(): BackupPoint | undefined {
+    return this.#isRefuted ? undefined : this.#verified;
   }
 
   /** The age of the newest evidence that the place is the declared one, that the key opens it and that the chain is whole. */
   get confirmedAgoMs(): Millis | undefined {
-    return this.lagMs;
+    return this.#isRefuted ? undefined : this.#ageOf(this.#confirmedAt);
   }
 
   /** Whether this term has both stored and verified, so that the absence of a problem means something. */
@@ -95,12 +116,13 @@ export class Term {
     const { clock, settings } = this.#options;
     const now = clock.now();
     this.#tend(this.#storing, () => this.#startStoring());
-    if (this.snapshot !== undefined) this.#tend(this.#verifying, () => this.#startVerifying());
-    this.#failingSince = this.#storing.failure === undefined ? undefined : (this.#failingSince ?? now);
+    if (this.#storedUntil !== undefined && !this.#isBroken) this.#tend(this.#verifying, () => this.#startVerifying());
+    const storing = this.#storing.failure === undefined ? [] : [this.#storing.failure, ...this.#otherFailures];
+    this.#failingSince = storing.every(({ fault }) => SAME_ON_EVERY_HOST.has(fault)) ? undefined : (this.#failingSince ?? now);
     const ageOf = (point: BackupPoint | undefined): Millis | undefined => point && clock.wall() - point.time;
-    const ages = { snapshotAgeMs: ageOf(this.snapshot), verifiedAgeMs: ageOf(this.verified) };
-    const failures = [this.#storing, this.#verifying].flatMap(({ failure }) => failure ?? []);
-    const all = problemsOf({ termMs: now - this.#beganAt, lagMs: this.lagMs, ...ages, failures }, settings);
+    const ages = { snapshotAgeMs: ageOf(this.snapshot), verifiedAgeMs: ageOf(this.#verified) };
+    const failures = storing.concat(this.#verifying.failure ?? []);
+    const all = problemsOf({ termMs: now - this.#beganAt, lagMs: this.#ageOf(this.#storedUntil), ...ages, failures }, settings);
     for (const kind of this.#problemSince.keys()) if (!all.some((each) => each.kind === kind)) this.#problemSince.delete(kind);
     for (const { kind } of all) if (!this.#problemSince.has(kind)) this.#problemSince.set(kind, now);
     return { all, lasting: all.filter(({ kind }) => isWorthAnIncident(kind, now - this.#problemSince.get(kind)!)) };
@@ -108,6 +130,15 @@ export class Term {
 
   async end(): Promise<void> {
     await Promise.all([this.#storing.worker?.stop(), this.#verifying.worker?.stop()]);
+  }
+
+  get #isRefuted(): boolean {
+    const { failure } = this.#verifying;
+    return this.#isBroken || (failure !== undefined && REFUTING.has(kindOf(failure)));
+  }
+
+  #ageOf(time: Millis | undefined): Millis | undefined {
+    return time === undefined ? undefined : this.#options.clock.now() - time;
   }
 
   #tend(slot: Slot, start: () => Worker): void {
@@ -137,30 +168,49 @@ export class Term {
     });
   }
 
-  #noteProgress({ storedUntil, storedRevision, snapshot, failure }: Progress): void {
+  #noteProgress(progress: Progress): void {
+    const { storedUntil, storedRevision, snapshot, branch = this.#branch, confirmedAt, isBroken = false, failure } = progress;
     const { clock } = this.#options;
+    const monotonic = (time: number): Millis => clock.now() - Math.max(0, clock.wall() - time);
     // A process that has only just begun has not refuted the failure of the one before.
     if (failure !== undefined || storedUntil !== undefined) this.#storing.failure = failure;
-    if (storedUntil !== undefined) this.#storedUntil = clock.now() - Math.max(0, clock.wall() - storedUntil);
+    this.#otherFailures = progress.otherFailures ?? [];
+    if (isBroken || branch !== (this.#branch ?? branch)) this.#outdateVerification();
+    this.#branch = branch;
+    this.#isBroken = isBroken || (this.#isBroken && storedUntil === undefined);
+    if (storedUntil !== undefined) this.#storedUntil = monotonic(storedUntil);
+    if (confirmedAt !== undefined) this.#confirmedAt = monotonic(confirmedAt);
     this.storedRevision = storedRevision ?? this.storedRevision;
     this.snapshot = snapshot ?? this.snapshot;
   }
 
+  /** What was verified has changed, so it is verified anew as soon as it is whole. */
+  #outdateVerification(): void {
+    const { clock } = this.#options;
+    this.#verified = undefined;
+    this.#outdatedAt = clock.wall();
+    this.#isVerifyingOutdated = true;
+    this.#hasVerdict = false;
+    this.#verifying.dueAt = clock.now();
+  }
+
   #startVerifying(): Worker {
-    const { clock, settings, launch, changedAt } = this.#options;
+    const { clock, settings, launch } = this.#options;
     const slot = this.#verifying;
     const isBroken = slot.failure !== undefined && CURED_BY_SNAPSHOT.has(kindOf(slot.failure));
     const snapshotFirst = isBroken && this.#freshSnapshots++ < FRESH_SNAPSHOTS_MAX;
-    const unlessAfter = Math.max(changedAt, clock.wall() - settings.verifyEveryMs);
+    const unlessAfter = Math.max(this.#outdatedAt, clock.wall() - settings.verifyEveryMs);
     let outcome: Message | undefined;
     slot.dueAt = clock.now() + VERIFY_MAX_MS;
-    return launch({ kind: 'verify', unlessAfter, snapshotFirst }, settings, {
+    this.#isVerifyingOutdated = false;
+    return launch({ kind: 'verify', unlessAfter, snapshotFirst, acceptsLoss: isBroken }, settings, {
       onMessage: (message) => {
-        if (message.kind === 'known') this.verified = message.verified;
-        else outcome = message;
+        if (message.kind !== 'known') outcome = message;
+        else if (!this.#isVerifyingOutdated && message.verified.time > this.#outdatedAt) this.#verified = message.verified;
       },
       onExit: (how) => {
         slot.worker = undefined;
+        if (this.#isVerifyingOutdated) return;
         if (outcome?.kind === 'verified') this.#noteVerified(outcome.verified);
         else this.#noteUnverified(outcome?.kind === 'failed' ? outcome.failure : crash('verifies the backup', how));
       },
@@ -170,7 +220,7 @@ export class Term {
   #noteVerified(verified: BackupPoint): void {
     const { clock, settings } = this.#options;
     const ageMs = Math.max(0, clock.wall() - verified.time);
-    this.verified = verified;
+    this.#verified = verified;
     this.#hasVerdict = true;
     this.#freshSnapshots = 0;
     Object.assign(this.#verifying, { failure: undefined, failures: 0, dueAt: clock.now() + settings.verifyEveryMs - ageMs });
@@ -180,7 +230,7 @@ export class Term {
     const slot = this.#verifying;
     slot.dueAt = this.#options.clock.now() + backOff(slot.failures++, VERIFY_AGAIN_FIRST_MS, VERIFY_AGAIN_CAP_MS);
     // A try that could not look at the backup does not refute the damage that an earlier one has found.
-    const saysNothing = failure.fault === 'cluster-away' || failure.fault === 'storage-away';
+    const saysNothing = INCONCLUSIVE.has(failure.fault);
     if (!saysNothing || slot.failure === undefined) slot.failure = failure;
     this.#hasVerdict ||= !saysNothing;
   }
