@@ -1,6 +1,7 @@
 // Backups of real members into a folder, and the commands that read them.
 import { randomBytes } from 'node:crypto';
-import { readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { type BackupStatus, openStorage, readCatalogue, runBackup } from '@reknit/backup';
 import { type Client, createClient } from '@reknit/client';
 import * as api from '@reknit/etcd-api';
@@ -10,6 +11,7 @@ import { testAuthority } from '../support/certificates.js';
 import { requireShape } from '../support/json-shapes.js';
 import { type NodeFlags, RealCluster } from '../support/real-cluster.js';
 import { type Running, Workbench } from '../support/reknit-command.js';
+import { releasedLauncher } from '../support/released-version.js';
 
 const bench = new Workbench();
 afterAll(() => bench.close());
@@ -80,6 +82,42 @@ test.each(['raft', 'paxos', 'zab'])(
     await last.kill();
     const { branches } = await readCatalogue(await openStorage({ to: bench.path(protocol) }));
     expect(branches.map(({ lastRevision }) => lastRevision)).toEqual([after, load.revision]);
+  },
+);
+
+const RELEASED = releasedLauncher('cdf68679');
+
+test.runIf(RELEASED)(
+  'this version and cdf68679 continue and restore the backup of each other, and several hosts get the same bytes',
+  async () => {
+    const packages = new URL('../../packages/', import.meta.url).href;
+    writeFileSync(bench.path('released.mjs'), WRITER.replaceAll(packages, new URL('../../', pathToFileURL(RELEASED!)).href));
+    const cluster = await plan(1);
+    await cluster.startNode(cluster.nodes[0]!);
+    await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
+    const load = new Load();
+    const place = ['--storage', 'mixed', '--key-file', 'key'];
+    for (const script of ['released.mjs', 'writer.mjs', 'released.mjs']) {
+      const writer = bench.startScript(script, 'mixed', cluster.endpoints);
+      await stored(writer, load.revision);
+      await stored(writer, await load.run(client, 10));
+      await writer.kill();
+      expect(await bench.startScript(RELEASED!, 'backup', 'extract', 'old.db', ...place).ended()).toMatchObject({ code: 0 });
+      expect(answer('backup', 'backup', 'extract', 'new.db', ...place)).toMatchObject({ revision: load.revision, warnings: [] });
+      expect(readFileSync(bench.path('new.db')).equals(readFileSync(bench.path('old.db')))).toBe(true);
+    }
+    expect(answer('backup', 'backup', 'list', ...place)).toMatchObject({
+      branches: [{ lastRevision: load.revision }],
+      strangers: [],
+    });
+
+    const members = ['--initial-cluster', 'a=http://127.0.0.1:1,b=http://127.0.0.1:2'];
+    const restore = ['restore', '--from', 'mixed', '--key-file', 'key', ...members, '--name', 'a', '--data-dir', 'host-a'];
+    const relative = bench.run(...restore, '--to', '1ms');
+    expect(relative).toMatchObject({ code: 2, errors: expect.stringContaining(`--revision ${load.revision} --branch 1-`) });
+    const first = answer('restore', ...restore) as { backup: { othersCommand: string }; snapshot: object };
+    const other = first.backup.othersCommand.replace('NAME', 'b').replace('host-a', 'host-b').split(' ').slice(1);
+    expect(answer('restore', ...other).snapshot).toEqual(first.snapshot);
   },
 );
 

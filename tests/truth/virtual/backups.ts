@@ -133,12 +133,15 @@ export class Backups {
     };
     const isAlive = (): boolean => !site.ended.aborted;
     site.ended.addEventListener('abort', abort);
-    const client = createClient({ endpoints: job.endpoints, transport: transportOver(site.dial, clock) });
+    const clients: Client[] = [];
     const platform: JobPlatform = {
       clock,
       tell: async (message) => void (isAlive() && onMessage(message)),
       openStorage: async () => this.place.seenFrom(site.name, isAlive),
-      connect: () => client,
+      connect: ({ endpoints }, keyspace) => {
+        clients.push(createClient({ endpoints, keyspace, transport: transportOver(site.dial, clock) }));
+        return clients.at(-1)!;
+      },
       restoreMember: async (file, _signal, work) => {
         const member = new SoloMember(this.#world.machine(`scratch-${++this.#names}`));
         const keys = await member.restore(file, 'keep');
@@ -149,7 +152,7 @@ export class Backups {
     await sleep(clock, PROCESS_START_MS);
     await performJob(job, platform, stopping.signal);
     site.ended.removeEventListener('abort', abort);
-    client.close();
+    for (const client of clients) client.close();
     rmSync(job.scratchDirectory, { recursive: true, force: true });
     if (isAlive()) onExit('with exit code 0');
   }

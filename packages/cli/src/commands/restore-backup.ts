@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findNewest, type Materialized, type MaterializeOptions, materialize } from '@reknit/backup';
+import { shellWord } from '@reknit/base';
 import { CliError, systemReason } from '../cli-error.js';
 import {
   type AccessFlags,
@@ -87,8 +88,6 @@ function commandFor({ branch, revision }: Point, options: Options): string {
   });
   return ['reknit restore', ...flags].join(' ');
 }
-
-const shellWord = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
 /** The folder holds decrypted data, so it is also removed when the user interrupts the command. */
 async function inScratchFolder(parent: string, work: (folder: string) => Promise<void>): Promise<void> {
