@@ -35,9 +35,10 @@ async function refuted(writer: Writer, fault: string): Promise<void> {
   expect(writer.status).toMatchObject({ isBroken: true, storedUntil: undefined, confirmedAt: undefined });
 }
 
+/** The byte is in the gzip checksum. A change in the compressed data before it may read as a truncated file. */
 function flipByte({ files }: MemoryStorage, name: string): void {
   const bytes = Buffer.from(files.get(name)!);
-  bytes[bytes.length - 10]! ^= 1;
+  bytes[bytes.length - 6]! ^= 1;
   files.set(name, bytes);
 }
 

@@ -1,11 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AgentStatus } from '@reknit/host/agent';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../tests/support/ports.js';
+import { writeAgentConfig } from '../src/cluster/agent-config.js';
 import { rememberUp } from '../src/cluster/last-up.js';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout.js';
+import { LAYOUT_DEFAULTS, nodeLog, planLayout, writeLayout } from '../src/cluster/layout.js';
 import { status } from '../src/commands/status.js';
 import { startCluster } from '../src/embed/start-cluster.js';
 import { adviceOf } from '../src/output/status-advice.js';
@@ -41,6 +42,19 @@ test('an endpoint where nobody listens is told with the cause and the cure', asy
   expect(await status({ endpoints: `127.0.0.1:${port}` })).toBe(3);
   expect(output).toMatch(/unreachable +http:\/\/127\.0\.0\.1:\d+ +connection refused: nothing listens there/);
   expect(output).toMatch(/Start a cluster with {2}reknit up , or name the client URLs/);
+});
+
+test('without an agent, a member that refused to start is shown with its cause', async () => {
+  const dataDir = join(home, 'run');
+  const [clientPort] = await freePorts(1);
+  const layout = planLayout({ ...LAYOUT_DEFAULTS, nodes: 1, clientPort: clientPort! }, 'cluster');
+  writeLayout(dataDir, layout);
+  writeAgentConfig(dataDir, layout, {});
+  const refusal = { level: 'error', code: 'restore-differs', msg: 'the members were restored from different points' };
+  writeFileSync(nodeLog(dataDir, 'n1'), `${JSON.stringify(refusal)}\n`);
+  vi.stubEnv('REKNIT_DATA', dataDir);
+  expect(await status({})).not.toBe(0);
+  expect(output).toContain(`the last start of n1 failed: ${refusal.msg}`);
 });
 
 test('what ran without nodes and has been stopped is started again by the same command, not by a cluster', async () => {

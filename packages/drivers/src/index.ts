@@ -3,7 +3,7 @@ export { createExistingEtcdClient, type ExistingEtcd, levelIn } from './etcd/exi
 export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
 export { isLinear } from './expressions/is-linear.js';
 export type { ClusterTls, TlsFiles } from './node/cluster-tls.js';
-export { readRemoval } from './node/exit-files.js';
+export { readRefusal, readRemoval } from './node/exit-files.js';
 export { LAUNCH_VARIABLE } from './node/find-launched.js';
 export { proofOf } from './node/handshake.js';
 export { type HttpOutcome, httpGet } from './node/http-get.js';

@@ -22,7 +22,11 @@ export function folderStorage(root: string): Storage {
     },
     async *read(name, signal) {
       try {
-        yield* createReadStream(join(root, name), { highWaterMark: READ_BYTES, signal });
+        // Many reads share one signal, and Node.js warns of a leak if each of them listens to it.
+        for await (const chunk of createReadStream(join(root, name), { highWaterMark: READ_BYTES })) {
+          signal?.throwIfAborted();
+          yield chunk;
+        }
       } catch (error) {
         throw codeOf(error) === 'ENOENT' ? new BackupError('missing', `${name} is missing.`) : explain(root, error);
       }

@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import type { AgentStatus } from '@reknit/host/agent';
 import type { HealthEvidence, HostEvidence, MemberEvidence, SubjectReport, SubjectStatus } from '@reknit/recovery';
 import { readAgentConfig } from './agent-config.js';
+import { lastRefusal } from './last-refusal.js';
 import { isLed, type MemberView } from './members.js';
 
 export interface Answers {
@@ -38,7 +39,9 @@ function withoutAgent({ dataDir, silentPid }: Answers): readonly HostEvidence[] 
   if (dataDir === undefined) return [];
   const problem =
     silentPid === undefined
-      ? { text: 'no agent runs, so nothing is watched or repaired here; start Reknit again as before' }
+      ? {
+          text: `no agent runs, so nothing is watched or repaired here; ${lastRefusal(dataDir) ?? 'start Reknit again as before'}`,
+        }
       : { text: `its agent (pid ${silentPid}) does not answer` };
   return [{ name: localName(dataDir), isLocal: true, problem }];
 }

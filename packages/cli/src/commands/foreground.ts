@@ -75,7 +75,7 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
     // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
   } catch (error) {
-    if (!wasRunning) await cluster.stop(`${command}, which could not start it`);
+    if (!wasRunning) await cluster.stop(`${command} after a failed start: ${reasonOf(error)}`);
     throw error;
   }
   const end = await stop.ended;

@@ -2,6 +2,7 @@
 import type { AgentStatus } from '@reknit/host/agent';
 import { isClosed } from '@reknit/recovery';
 import type { FoundCluster } from '../cluster/find-cluster.js';
+import { lastRefusal } from '../cluster/last-refusal.js';
 import type { Layout } from '../cluster/layout.js';
 import type { MemberView } from '../cluster/members.js';
 import { formatElapsed, plural } from './format.js';
@@ -40,6 +41,8 @@ export function adviceOf({ cluster: { dataDir }, layout, members, agent }: Asked
   if (layout === undefined) return `There is nothing in ${dataDir} any more: start a cluster with  reknit up`;
   if (layout.nodes.length === 0)
     return `What ran in ${dataDir} has been stopped: the same  reknit run  or  reknit up -f  starts it again.`;
+  const refusal = lastRefusal(dataDir);
+  if (refusal !== undefined) return `No agent answers in ${dataDir}, and ${refusal}; then start Reknit again.`;
   return `No agent answers in ${dataDir}: start one with  reknit up --data ${dataDir}`;
 }
 

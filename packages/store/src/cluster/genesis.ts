@@ -199,7 +199,7 @@ export class GenesisRound {
         new StartError(
           'restore-differs',
           `the members were restored from different points: ${this.#self.name} from revision ${own}, and ${name} from revision ${other}`,
-          `a restart does not help; stop all members, and run the restore on every host again with --force and the same --revision, such as ${Math.min(own, other)}, or from the same file`,
+          'stop all, and restore on every host with --force and the same --revision or file',
         ),
       );
     const theirs = `${describeOrigin(restored)}${genesis === undefined ? '' : ' and belongs to a cluster that has begun'}`;
