@@ -23,7 +23,7 @@ test('a page leads to the command that mends a program, beside a slow one that i
   const into = (file: string): readonly string[] => ['sh', '-c', '{ cat; echo; } >> "$0"', bench.path(file)];
   const port = await freePortBlock();
   const file = {
-    pages: [{ command: into('alarms') }, { command: into('all'), resolved: true }],
+    pages: [{ command: into('alarms'), resolved: false }, { command: into('outages') }, { command: into('all'), resolved: true }],
     components: {
       web: {
         driver: 'process',
@@ -49,6 +49,8 @@ test('a page leads to the command that mends a program, beside a slow one that i
   await expect.poll(() => pages('all').length, PATIENT).toBe(1);
   const page = pages('all')[0]!;
   expect(page).toMatchObject({ host: hostname(), lastWords: 'app.conf not found', next: 'reknit restart cache-1' });
+  expect(page).toMatchObject({ outage: true, conditions: expect.arrayContaining([expect.stringContaining('cache')]) });
+  expect(page).not.toHaveProperty('held');
   const story = bench.run('incident', page.incident).output.trim();
   expect(story.split('\n').length, story).toBeLessThanOrEqual(10);
   expect(story).toMatch(/Last words +app.conf not found.*May lose +all data of cache-1.*Now .*Next +reknit restart cache-1$/s);
@@ -58,6 +60,7 @@ test('a page leads to the command that mends a program, beside a slow one that i
   expect(bench.run('restart', 'cache-1')).toMatchObject({ code: 0 });
   await expect.poll(() => pages('all'), PATIENT).toMatchObject([page, { incident: page.incident, resolved: true }]);
   expect(pages('alarms')).toEqual([page]);
+  expect(pages('outages')).toEqual(pages('all'));
 
   await running.said(/web-1 +is slow/);
   expect(bench.run('status').output).toMatch(/web-1 +\d+ +living, slow/);

@@ -13,6 +13,7 @@ import { addMachines } from './commands/declare-machines.js';
 import { addMember, addProtocol } from './commands/declare-membership.js';
 import { addMove } from './commands/declare-move.js';
 import { addOperations } from './commands/declare-operations.js';
+import { addPages } from './commands/declare-pages.js';
 import { addRestore } from './commands/declare-restore.js';
 import { addRing } from './commands/declare-ring.js';
 import { addTrust } from './commands/declare-trust.js';
@@ -86,6 +87,7 @@ function createProgram(done: Done): Command {
   addRestore(program, done);
   addMove(program, done);
   addPause(program, done);
+  addPages(program, done);
   addBundle(program, done);
   addDemo(program, done);
   addDrill(program, done);

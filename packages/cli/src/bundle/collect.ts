@@ -9,6 +9,8 @@ import {
   agentConfigPath,
   backupCredentials,
   componentsDirectory,
+  pageSecrets,
+  readAgentFile,
 } from '@reknit/host/agent';
 import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent-config.js';
 import { findAgent } from '../cluster/agent-launcher.js';
@@ -36,7 +38,7 @@ export interface Collected {
 
 export async function collectBundle(cluster: FoundCluster, onProgress: (path: string) => void): Promise<Collected> {
   const { dataDir } = cluster;
-  const redact = redactorFor(dataDir);
+  const redact = await redactorFor(dataDir);
   const collection = new Collection(redact, onProgress);
   await collection.addJson('versions.json', versions);
   await collection.addJson('machine.json', () => machineFacts(dataDir));
@@ -53,25 +55,37 @@ export async function collectBundle(cluster: FoundCluster, onProgress: (path: st
 }
 
 /** Builds a redactor from the secrets in this cluster's own files. */
-function redactorFor(dataDir: string | undefined): Redactor {
+async function redactorFor(dataDir: string | undefined): Promise<Redactor> {
   if (dataDir === undefined) return createRedactor([]);
   const config = parsed(agentConfigPath(dataDir));
   const secret = bytesOf(configuredSecret(dataDir) ?? secretPath(dataDir));
   const token = readLayoutQuietly(dataDir)?.token;
+  const environments = [process.env, environmentOfAgent(dataDir)];
+  const pages = readAgentConfig(dataDir)?.pages ?? [];
   return createRedactor([
     ...(secret === undefined ? [] : spellingsOf(secret)),
     ...secretValues(config),
     ...envFileValues(configuredComponents(dataDir)),
-    ...backupSecrets(dataDir),
+    ...backupSecrets(dataDir, environments),
+    ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),
     ...(token === undefined ? [] : [token]),
   ]);
 }
 
-function backupSecrets(dataDir: string): readonly string[] {
+/** The supervised programs inherit it and may log it, and this command may have been started without it. */
+function environmentOfAgent(dataDir: string): NodeJS.ProcessEnv {
+  const bytes = bytesOf(`/proc/${readAgentFile(dataDir)?.process.pid}/environ`);
+  const entries = Buffer.from(bytes ?? [])
+    .toString()
+    .split('\0');
+  return Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s)));
+}
+
+function backupSecrets(dataDir: string, environments: readonly NodeJS.ProcessEnv[]): readonly string[] {
   const backup = readAgentConfig(dataDir)?.backup;
   if (backup === undefined) return [];
   const keys = [backup.keyFile ?? [], backup.oldKeyFiles ?? []].flat().flatMap((file) => bytesOf(file) ?? []);
-  return [...backupCredentials(backup, process.env), ...keys.flatMap((key) => spellingsOf(key))];
+  return [...environments.flatMap((each) => backupCredentials(backup, each)), ...keys.flatMap((key) => spellingsOf(key))];
 }
 
 const readLayoutQuietly = (dataDir: string): Layout | undefined => {

@@ -46,8 +46,14 @@ export function secretValues(value: unknown): readonly string[] {
   if (typeof value === 'string')
     return (value.match(WORD) ?? []).map((word) => word.slice(queryIn(word))).filter((query) => query !== '');
   if (typeof value !== 'object' || value === null) return [];
-  return Object.entries(value).flatMap(([name, part]) => (SECRET_PARTS.has(name) ? textsIn(part) : secretValues(part)));
+  return Object.entries(value).flatMap(([name, part]) => {
+    if (name === 'pages') return textsIn(JSON.parse(JSON.stringify(part ?? [], withoutReferences)));
+    return SECRET_PARTS.has(name) ? textsIn(part) : secretValues(part);
+  });
 }
+
+/** The name of a variable or a file is no secret, and without its "Bearer " another token would not be recognised. */
+const withoutReferences = (name: string, value: unknown): unknown => (/^(?:env|file|prefix)$/.test(name) ? undefined : value);
 
 /** Returns the current values in the env files of all instances. An instance may have moved to a spare port. */
 export function envFileValues(components: readonly ProcessComponent[]): readonly string[] {

@@ -4,6 +4,7 @@ import type { ProcessComponent } from '@reknit/drivers';
 import type { ApplyAnswer, ApplyRequest, Declaration, Rollout } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
 import { checkBackupFiles } from '../cluster/check-backup.js';
+import { requireUsablePages } from '../cluster/check-pages.js';
 import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from '../cluster/deployment.js';
 import { requireExecutables } from '../cluster/executables.js';
 import { refuseOtherCluster, requireSameFleet } from '../cluster/fixed-settings.js';
@@ -46,6 +47,7 @@ export async function apply({ file, ...options }: ChangeOptions & { readonly fil
     const { tryBackupPlace } = await import('../cluster/try-backup-place.js');
     await tryBackupPlace(dataDir, { next: read.backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
   }
+  if (!isDeepStrictEqual(declaration.pages, config.pages ?? [])) await requireUsablePages(dataDir, declaration.pages);
   return await change(dataDir, { declaration, scope: 'everything' }, options);
 }
 

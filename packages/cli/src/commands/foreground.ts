@@ -6,6 +6,7 @@ import { type Systemd, takeSystemd } from '@reknit/host/systemd';
 import type { EngineEvent } from '@reknit/recovery';
 import { reasonOf } from '../cli-error.js';
 import { readAgentConfig } from '../cluster/agent-config.js';
+import { notesOnPages } from '../cluster/check-pages.js';
 import { readLastUp } from '../cluster/last-up.js';
 import { type Layout, secretPath } from '../cluster/layout.js';
 import { announceStopping } from '../cluster/stop-time.js';
@@ -61,6 +62,7 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
     onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
     onFailed: (error) => stop.end({ kind: 'failed', error }),
   });
+  for (const text of await notesOnPages(dataDir, settings.pages, agent)) tell(text);
   if (agent === 'attached' && 'backup' in settings && !isDeepStrictEqual(settings.backup, readAgentConfig(dataDir)?.backup))
     tell('the running agent has another backup than this file; change it with  reknit apply -f FILE');
   try {

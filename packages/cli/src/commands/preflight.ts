@@ -2,7 +2,7 @@
 // Nothing is written or started, and no free port is bound, because a program may be about to take it.
 import { dirname } from 'node:path';
 import { instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
-import { AgentError, agentConfigPath, componentsDirectory, readSecret } from '@reknit/host/agent';
+import { AgentError, agentConfigPath, componentsDirectory, findPageProblems, readSecret } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { findOwnershipProblem } from '@reknit/host/own-directory';
 import { isCliError } from '../cli-error.js';
@@ -46,6 +46,7 @@ export async function preflightProblems(file: ReknitFile, options: Pick<UpOption
   for (const check of checks) await attempt(check);
   return [
     ...obstacles,
+    ...(await findPageProblems(file.pages ?? [], process.env)),
     ...untrustedFiles(plan),
     ...portsOfNodesTaken(plan),
     ...(file.backup ? backupWarnings(file.backup, dataDir) : []),

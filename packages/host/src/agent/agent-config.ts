@@ -5,8 +5,8 @@ import { isLoopback } from '../member/loopback.js';
 import { isComponent, objectionTo } from './agent-components.js';
 import { AgentError } from './agent-error.js';
 import { BACKUP_DEFAULTS, type BackupSettings } from './backup/settings.js';
+import { type PageSpec, parseHttpEntry, resolvedOf } from './channels/spec.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
-import type { PageSpec } from './pages.js';
 
 export type { PageSpec };
 
@@ -97,7 +97,7 @@ export function parseAgentConfig(text: string): AgentConfig {
     ...optional('probeEveryMs', duration(root, 'probeEveryMs')),
     ...optional('observer', root.observer === undefined ? undefined : textOf(root, 'observer')),
     ...optional('store', root.store === undefined ? undefined : parseStore(asObject(root.store, 'store'))),
-    ...optional('pages', root.pages === undefined ? undefined : list(root, 'pages').map(parsePage)),
+    ...optional('pages', root.pages === undefined ? undefined : parsePages(root.pages)),
     ...optional('gossip', gossip),
     ...optional('tls', tls),
     ...optional('backup', parseBackup(root.backup)),
@@ -113,7 +113,7 @@ export function parseDeclaration(value: unknown): Declaration {
   const declaration = asObject(value, 'the declaration');
   const components = list(declaration, 'components').map(parseComponent);
   if (new Set(components.map(({ name }) => name)).size < components.length) throw bad('components', 'has a name twice');
-  return { components, pages: list(declaration, 'pages').map(parsePage), ...optional('backup', parseBackup(declaration.backup)) };
+  return { components, pages: parsePages(declaration.pages), ...optional('backup', parseBackup(declaration.backup)) };
 }
 
 function parseBackup(value: unknown): BackupSettings | undefined {
@@ -148,18 +148,16 @@ function revisionOf({ revision }: Json): number {
   throw bad('revision', `is ${JSON.stringify(revision)}: expected a whole number, 1 or more`);
 }
 
+/** @throws AgentError 'bad-config' */
+export const parsePages = (pages: unknown): readonly PageSpec[] => list({ pages }, 'pages').map(parsePage);
+
 function parsePage(value: unknown, at: number): PageSpec {
   const where = `pages[${at}]`;
   const page = asObject(value, where);
-  const resolved = page.resolved === true ? ({ resolved: true } as const) : {};
-  if (page.webhook !== undefined) {
-    const webhook = textOf(page, 'webhook', where);
-    if (!/^https?:\/\/./.test(webhook)) throw bad(`${where}.webhook`, `is "${webhook}": expected http:// or https://`);
-    return { webhook, ...resolved };
-  }
+  if (page.webhook !== undefined || page.heartbeat !== undefined) return parseHttpEntry(page, where);
   const [command, ...args] = texts(page, 'command', where);
   if (command === undefined) throw bad(`${where}.command`, 'is empty: expected a program and its arguments');
-  return { command: [command, ...args], ...resolved };
+  return { command: [command, ...args], ...resolvedOf(page.resolved) };
 }
 
 function parseNode(node: Json, where: string): NodeSpec {

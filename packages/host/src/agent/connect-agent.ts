@@ -6,6 +6,8 @@ import { type CloseReason, MAX_FRAME_BYTES, type Network, type Session, type Ses
 import { createNodeNetwork } from '@reknit/runtime/node';
 import { AgentError } from './agent-error.js';
 import { type AgentFile, readAgentFile, readSecret } from './agent-files.js';
+import type { PageSpec } from './channels/spec.js';
+import type { PagesTest } from './channels/test-pages.js';
 import {
   type AgentStatus,
   type Command,
@@ -58,6 +60,10 @@ export interface AgentConnection {
   apply(request: ApplyRequest): Promise<ApplyAnswer>;
   /** @param after resolves as soon as the report's sequence differs from this one; 0 resolves at once */
   rollout(after: number): Promise<RolloutReport>;
+  /** Returns a sentence for each variable or file that the agent cannot use. @throws AgentError 'outdated' */
+  checkPages(pages: readonly PageSpec[]): Promise<readonly string[]>;
+  /** Sends a test page through these channels, or else through the declared ones. @throws AgentError 'outdated' */
+  testPages(by: string, pages?: readonly PageSpec[]): Promise<PagesTest>;
   /** Stops all nodes in order; then the agent ends. */
   stopAll(by?: string): Promise<Readonly<Record<string, StopOutcome>>>;
   /** @param after only events after this sequence are sent; 0 sends all that the agent still remembers */
@@ -195,6 +201,14 @@ class Connection implements AgentConnection, SessionHandlers {
 
   rollout(after: number): Promise<RolloutReport> {
     return this.#namingOldAgent(this.#call({ kind: 'rollout', after }));
+  }
+
+  async checkPages(pages: readonly PageSpec[]): Promise<readonly string[]> {
+    return (await this.#namingOldAgent(this.#call({ kind: 'check-pages', pages }))).problems;
+  }
+
+  testPages(by: string, pages?: readonly PageSpec[]): Promise<PagesTest> {
+    return this.#namingOldAgent(this.#call({ kind: 'test-pages', by, ...(pages && { pages }) }));
   }
 
   async stopAll(by = 'operator'): Promise<Readonly<Record<string, StopOutcome>>> {

@@ -9,6 +9,8 @@ import type { Standing } from '@reknit/failure-detector';
 import type { EngineEvent, EngineStatus, HealthEvidence, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { BackupReport } from './backup/duty.js';
+import type { PageSpec } from './channels/spec.js';
+import type { PagesTest } from './channels/test-pages.js';
 import type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
 import type { RolloutReport } from './desired/specification.js';
 
@@ -51,6 +53,10 @@ export type Command =
   | ({ readonly kind: 'apply' } & ApplyRequest)
   /** The answer comes as soon as the report's sequence differs from `after`. */
   | { readonly kind: 'rollout'; readonly after: number }
+  /** Reads the variables and files that these entries name, and sends nothing. */
+  | { readonly kind: 'check-pages'; readonly pages: readonly PageSpec[] }
+  /** Sends a test page through these channels, or else through the declared ones. */
+  | { readonly kind: 'test-pages'; readonly by: string; readonly pages?: readonly PageSpec[] }
   | { readonly kind: 'stop-all'; readonly by: string }
   /** Sends the remembered events after this sequence, and then each new one. */
   | { readonly kind: 'subscribe'; readonly after: number };
@@ -98,6 +104,8 @@ export interface Results {
   readonly reload: { readonly incident: Incident };
   readonly apply: ApplyAnswer;
   readonly rollout: RolloutReport;
+  readonly 'check-pages': { readonly problems: readonly string[] };
+  readonly 'test-pages': PagesTest;
   readonly 'stop-all': { readonly outcomes: Readonly<Record<string, StopOutcome>> };
   readonly subscribe: { readonly subscribed: true };
 }
@@ -190,6 +198,8 @@ const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>
   },
   reload: { subject: isText, by: isText },
   rollout: { after: isNumber },
+  'check-pages': { pages: Array.isArray },
+  'test-pages': { by: isText, pages: (value) => value === undefined || Array.isArray(value) },
   'stop-all': { by: isText },
   subscribe: { after: isNumber },
 };

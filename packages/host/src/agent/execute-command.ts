@@ -1,9 +1,12 @@
 // Executes the commands of the control socket. A refusal is reported with its reason.
+import { isDeepStrictEqual } from 'node:util';
 import { unreachable } from '@reknit/base';
 import { BACKUP_SUBJECT, conditionsNamed, type Engine, type Incident, type Mode } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
-import { parseDeclaration } from './agent-config.js';
+import { parseDeclaration, parsePages } from './agent-config.js';
 import { AgentError } from './agent-error.js';
+import { testPages } from './channels/test-pages.js';
+import { findPageProblems } from './channels/values.js';
 import type { Command, Results } from './control-protocol.js';
 import type { DesiredState } from './desired/desired-state.js';
 import type { Specification } from './desired/specification.js';
@@ -67,6 +70,13 @@ export async function executeCommand(
       return desired.apply({ ...command, declaration: parseDeclaration(command.declaration) });
     case 'rollout':
       return await specification.reportAfter(command.after);
+    case 'check-pages':
+      return { problems: await findPageProblems(parsePages(command.pages), process.env) };
+    case 'test-pages': {
+      const declared = specification.declaration.pages;
+      const pages = parsePages(command.pages ?? declared);
+      return { isApplied: isDeepStrictEqual(pages, declared), channels: await testPages(pages, command.by) };
+    }
     case 'stop-all': {
       desired.interrupt();
       const outcomes = await engine.stopAll(command.by);

@@ -29,6 +29,7 @@ import { openAgentTls } from './agent-tls.js';
 import type { BackupReport } from './backup/duty.js';
 import { startBackup } from './backup/start-backup.js';
 import { watchExpiry } from './certificate-expiry.js';
+import { AgentChannels } from './channels/agent-channels.js';
 import type { AgentStatus } from './control-protocol.js';
 import { startControlServer } from './control-server.js';
 import { agentConfigPath } from './desired/config-file.js';
@@ -43,7 +44,6 @@ import { healthOptionsOf } from './health-evidence.js';
 import { fieldsOf, levelOf } from './observe/event-line.js';
 import { startObservation } from './observe/observation.js';
 import { rotateOwnLogs } from './own-logs.js';
-import { channelOf } from './pages.js';
 import { pendingStop } from './stop-mark.js';
 import { takeGroupStop } from './watchdog.js';
 
@@ -87,8 +87,7 @@ export async function runAgent(
     runsHere: (subject) => running.engine?.runsHere(subject) ?? false,
     report: () => running.engine?.hostReport(),
   });
-  // The engine reads this list for each page, and `reknit apply` changes it.
-  const pages = (config.pages ?? []).map(channelOf);
+  const channels = new AgentChannels(runtime, config.pages ?? []);
   const engine = new Engine({
     runtime,
     driver: reportingExits(driver, (subject, exit) => running.desired?.noteExit(subject, exit)),
@@ -100,7 +99,7 @@ export async function runAgent(
     killSwitch: killSwitchFile(killSwitchPath(config.dataDir)),
     settings: settingsOf(config),
     hostName: hostname(),
-    pages,
+    pages: channels.list,
     health: healthOptionsOf(config, { clock: runtime.clock, fleet: gossip, backup: () => running.backup?.() }),
     onEvent: (event) => {
       runtime.log.log(levelOf(event), event.text, fieldsOf(event));
@@ -113,7 +112,7 @@ export async function runAgent(
     engine,
     specification,
     driver: processDriver,
-    setPages: (specs) => void pages.splice(0, pages.length, ...specs.map(channelOf)),
+    setPages: (specs) => channels.declare(specs),
     soakMs: config.soakMs ?? ENGINE_DEFAULTS.verification.soakMs,
   });
   running.engine = engine;
@@ -184,6 +183,7 @@ export async function runAgent(
       stateFile: join(agentDirectory(config.dataDir), 'certificates-reported'),
       report: (notice) => engine.notify(notice),
     });
+  channels.start();
   let stopped = false;
   const agent: RunningAgent = {
     engine,
@@ -195,6 +195,7 @@ export async function runAgent(
       const told = engine.stop();
       instruments.end();
       logs.end();
+      channels.stop();
       expiry?.cancel();
       server.close();
       journal.close();

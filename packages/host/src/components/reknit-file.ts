@@ -10,7 +10,7 @@ import { readBackup } from './backup.js';
 import { type ClusterSettings, NODES_MAX, readCluster } from './cluster.js';
 import { type DeclaredComponent, type FileContext, readComponent } from './component.js';
 import { type Fleet, readFleet } from './fleet.js';
-import { readPage } from './pages.js';
+import { readPages } from './pages.js';
 import { readCertificateFiles } from './tls.js';
 import { PORT_MAX } from './units.js';
 import { type Field, type Fields, type Problem, YamlReader } from './yaml-reader.js';
@@ -77,10 +77,7 @@ function readRoot(root: Field, directory: string): ReknitFile | undefined {
   const tls = fields.has('tls') ? readCertificateFiles(tlsField, directory) : undefined;
   const fleet = readFleet(fields.get('fleet'), directory, tls === undefined ? 'plain' : 'tls');
   const declared = readComponents(fields.get('components'), { directory, fleet });
-  const pages = fields
-    .get('pages')
-    .list('a list of webhooks and commands')
-    .flatMap((page) => readPage(page) ?? []);
+  const pages = readPages(fields.get('pages'), directory);
   const cluster = readCluster(fields, fields.has('components') || fields.has('fleet') ? 'when asked for' : 'always');
   refuseStrayNodes(fields, fleet, cluster);
   const backupField = fields.get('backup');

@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parseAgentConfig } from '../../src/agent/agent-config.js';
+import type { ChannelSpec } from '../../src/agent/channels/spec.js';
 import { channelOf } from '../../src/agent/pages.js';
+import { parseReknitFile } from '../../src/components/reknit-file.js';
 
 const page = { key: 'n2-1/3', at: 5, incident: 'n2-1', subject: 'n2', verdict: 'crash-loop', text: 'it ends again and again' };
 const closers: (() => void)[] = [];
@@ -33,14 +35,15 @@ function webhook(...statuses: number[]): Promise<{ url: string; got: { key: stri
 describe('a page by webhook', () => {
   it('is a POST of JSON with a key, taken with any 2xx', async () => {
     const { url, got } = await webhook(202);
-    await channelOf({ webhook: url }).send(page);
-    expect(got).toEqual([{ key: page.key, body: { format: 1, ...page } }]);
+    const outage = { ...page, conditions: ['store'], outage: true } as const;
+    await channelOf({ webhook: url }).send(outage);
+    expect(got).toEqual([{ key: page.key, body: { format: 1, ...outage } }]);
   });
 
   it('is not taken when the other end answers with an error, or is not there', async () => {
     const { url } = await webhook(503);
     await expect(channelOf({ webhook: url }).send(page)).rejects.toThrow('it answered 503');
-    await expect(channelOf({ webhook: 'http://127.0.0.1:1/' }).send(page)).rejects.toThrow();
+    await expect(channelOf({ webhook: 'http://127.0.0.1:1/' }).send(page)).rejects.toThrow('use another port');
   });
 });
 
@@ -67,12 +70,30 @@ describe('the configuration of pages', () => {
     });
 
   it('takes webhooks and commands', () => {
-    const pages = [{ webhook: 'https://pager.example/x' }, { command: ['/usr/bin/page', '--now'] }];
+    const pages = [
+      { webhook: 'https://pager.example/x' },
+      { command: ['/usr/bin/page', '--now'] },
+      { webhook: { env: 'A' }, headers: { B: { file: '/c', prefix: 'd ' } }, resolved: true },
+      { heartbeat: { file: '/e' }, everyMs: 5000 },
+    ];
     expect(parseAgentConfig(config(pages)).pages).toEqual(pages);
   });
 
+  it.each([undefined, false, true])('passes resolved: %s from reknit.yaml to the engine', (resolved) => {
+    const declared = [
+      { webhook: 'http://a/', resolved },
+      { command: ['a'], resolved },
+    ];
+    const read = parseReknitFile(JSON.stringify({ cluster: {}, pages: declared }), '/srv');
+    const pages = parseAgentConfig(config(read.ok && read.file.pages)).pages as readonly ChannelSpec[];
+    expect(pages.map((spec) => channelOf(spec).resolved)).toEqual([resolved, resolved]);
+  });
+
   it.each([
-    [[{ webhook: 'ftp://x' }], /pages\[0\]\.webhook is "ftp:\/\/x": expected http/],
+    [[{ webhook: 'ftp://x' }], /pages\[0\]\.webhook is no URL: expected http/],
+    [[{ webhook: { env: 'A', file: '/b' } }], /pages\[0\]\.webhook is wrong/],
+    [[{ webhook: 'http://a/', headers: { Host: 'b' } }], /headers has a key that is set by Reknit/],
+    [[{ heartbeat: 'http://a/', everyMs: 0 }], /everyMs is wrong/],
     [[{ command: [] }], /pages\[0\]\.command is empty/],
     [[{}], /pages\[0\]\.command is not a list/],
     ['x', /pages is not a list/],

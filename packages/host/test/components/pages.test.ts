@@ -29,3 +29,45 @@ describe('pages: in reknit.yaml', () => {
     expect(problems(text)[0]).toMatch(new RegExp(`^${line}:`));
   });
 });
+
+describe('secrets and heartbeats in pages:', () => {
+  it('come from variables and from files beside reknit.yaml', () => {
+    const text = `pages:
+  - webhook: { env: PAGER_URL }
+    headers: { X-Team: 7, Authorization: { file: token, prefix: "Bearer " } }
+  - heartbeat: https://switch.example/x
+`;
+    expect(parseReknitFile(text, '/etc/shop')).toMatchObject({
+      file: {
+        pages: [
+          {
+            webhook: { env: 'PAGER_URL' },
+            headers: { 'X-Team': '7', Authorization: { file: '/etc/shop/token', prefix: 'Bearer ' } },
+          },
+          { heartbeat: 'https://switch.example/x', everyMs: 60_000 },
+        ],
+      },
+    });
+  });
+
+  it.each([
+    ['https://a/hidden', /is no list/],
+    ['[https://a/hidden]', /is no map/],
+    ['[{ webhook: a/hidden }]', /expected a URL/],
+    ['[{ webhook: "http://a b/hidden" }]', /expected a URL/],
+    ['[{ webhook: { env: "https://a/hidden" } }]', /the name of a variable/],
+    ['[{ webhook: { file: "https://a/hidden" } }]', /the path of a file/],
+    ['[{ webhook: "http://a/", headers: "A: hidden" }]', /is no map/],
+    ['[{ webhook: "http://a/", headers: { "A: hidden": b } }]', /no name of a header/],
+    ['[{ webhook: "http://a/", headers: { A: "hidden\\n" } }]', /printable ASCII/],
+    ['[{ webhook: "http://a/", headers: { A: hidden, a: hidden } }]', /stands twice/],
+    ['[{ webhook: "http://a/", headers: { Content-Length: hidden } }]', /set by Reknit/],
+    ['[{ heartbeat: "http://a/hidden", every: 10ms }]', /at least 1/],
+    ['[{ webhook: "http://a/", headers: { A: "hidden $TOKEN" } }]', /not replaced here/],
+  ])('%s is reported without its secret', (pages, message) => {
+    const result = read(`cluster: {}\npages: ${pages}`);
+    const told = JSON.stringify(result.ok ? result.warnings : result.problems);
+    expect(told).toMatch(message);
+    expect(told).not.toContain('hidden');
+  });
+});

@@ -46,6 +46,7 @@ const RIGHT: readonly string[] = [
     'detect: [{ metric: "a > 1", url: "https://a/", tls: { insecure: true } }]',
     'verify: [{ http: "https://a/", tls: { serverName: b } }]',
   ),
+  'pages: [{ webhook: { env: A }, headers: { B: c, D: { file: e, prefix: f } } }, { heartbeat: { file: g }, every: 5m }]',
   `pages: [{ webhook: "http://a/", resolved: true }, { command: [a], resolved: false }]\n${web('command: a')}`,
   web('command: a', 'detect: [{ grpc: "a:1", service: s, every: 1s, failures: 1 }, { command: [x, y], cwd: b, env: {} }]'),
   web(
@@ -63,6 +64,9 @@ const RIGHT: readonly string[] = [
 const WRONG: readonly string[] = [
   '- a',
   'nodes: 10',
+  'pages: [{ webhook: { env: A, file: b } }]',
+  'pages: [{ command: [a], headers: { B: c } }]',
+  'pages: [{ heartbeat: "http://a/", resolved: true }]',
   'backup:',
   'backup: { every: 1h }',
   'backup: { to: a, keep: 7 }',

@@ -2,7 +2,7 @@
 // with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
 import type { ProcessComponent } from '@reknit/drivers';
 import type { BackupSettings } from '../backup/settings.js';
-import type { PageSpec } from '../pages.js';
+import type { PageSpec } from '../channels/spec.js';
 
 /** The part of reknit.yaml that can change while the agent runs. */
 export interface Declaration {

@@ -1,0 +1,56 @@
+// The channels and heartbeats of a running agent, which `reknit apply` changes.
+import type { PageChannel } from '@reknit/recovery';
+import type { Runtime, Timer } from '@reknit/runtime';
+import { callHeartbeat, channelOf, nameOf } from '../pages.js';
+import { startHeartbeat } from './heartbeat.js';
+import { isHeartbeat, type PageSpec } from './spec.js';
+import { findPageProblems } from './values.js';
+
+export class AgentChannels {
+  /** The engine reads this list for each page, so it is changed in place. */
+  readonly list: PageChannel[] = [];
+  readonly #runtime: Pick<Runtime, 'clock' | 'log'>;
+  /** The running heartbeats by the JSON of their declaration. */
+  readonly #heartbeats: Map<string, Timer> = new Map();
+  #specs: readonly PageSpec[] = [];
+  #isStarted = false;
+
+  constructor(runtime: Pick<Runtime, 'clock' | 'log'>, specs: readonly PageSpec[]) {
+    this.#runtime = runtime;
+    this.declare(specs);
+  }
+
+  declare(specs: readonly PageSpec[]): void {
+    this.#specs = specs;
+    this.list.splice(0, this.list.length, ...specs.flatMap((spec) => (isHeartbeat(spec) ? [] : channelOf(spec))));
+    this.#updateHeartbeats();
+  }
+
+  /** Starts the heartbeats. Call it last, so that an agent that fails at every start does not report that it runs. */
+  start(): void {
+    this.#isStarted = true;
+    this.#updateHeartbeats();
+    void findPageProblems(this.#specs, process.env).then((problems) => {
+      for (const problem of problems) this.#runtime.log.log('warn', problem);
+    });
+  }
+
+  stop(): void {
+    this.#isStarted = false;
+    this.#updateHeartbeats();
+  }
+
+  #updateHeartbeats(): void {
+    const specs = this.#isStarted ? this.#specs.filter(isHeartbeat) : [];
+    const wanted = new Map(specs.map((spec) => [JSON.stringify(spec), spec]));
+    for (const [key, heartbeat] of this.#heartbeats) {
+      if (wanted.delete(key)) continue;
+      heartbeat.cancel();
+      this.#heartbeats.delete(key);
+    }
+    for (const [key, spec] of wanted) {
+      const call = (): Promise<void> => callHeartbeat(spec);
+      this.#heartbeats.set(key, startHeartbeat({ runtime: this.#runtime, name: nameOf(spec), everyMs: spec.everyMs, call }));
+    }
+  }
+}

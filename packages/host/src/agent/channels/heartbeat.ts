@@ -1,0 +1,39 @@
+// Calls a URL regularly, so that the service behind it can page when no agent calls any more.
+import type { Millis } from '@reknit/base';
+import type { Runtime, Timer } from '@reknit/runtime';
+
+export interface HeartbeatOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'log'>;
+  readonly name: string;
+  readonly everyMs: Millis;
+  /** It rejects with a message without secrets. */
+  readonly call: () => Promise<void>;
+}
+
+/** One lost call should not use up the grace period of the service, so the first retry comes soon. */
+const RETRY_FIRST_MS: Millis = 5000;
+/** The pause grows to this, or to the interval if that is longer. A longer one would prolong the false alarm. */
+const RETRY_CAP_MS: Millis = 60_000;
+
+/** The first call is made at once, and only one is under way at a time. */
+export function startHeartbeat({ runtime: { clock, log }, name, everyMs, call }: HeartbeatOptions): Timer {
+  let timer: Timer | undefined;
+  let isCancelled = false;
+  let failures = 0;
+  const beat = async (): Promise<void> => {
+    const failure = await call().catch((error: unknown) => (error instanceof Error ? error.message : String(error)));
+    if (isCancelled) return;
+    if (failure !== undefined && failures === 0) log.log('warn', `${name} has failed and is tried again: ${failure}`);
+    if (failure === undefined && failures > 0) log.log('info', `${name} is accepted again`);
+    failures = failure === undefined ? 0 : failures + 1;
+    const retryMs = Math.min(Math.min(everyMs, RETRY_FIRST_MS) * 2 ** (failures - 1), Math.max(everyMs, RETRY_CAP_MS));
+    timer = clock.after(failures === 0 ? everyMs : retryMs, () => void beat());
+  };
+  void beat();
+  return {
+    cancel: () => {
+      isCancelled = true;
+      timer?.cancel();
+    },
+  };
+}

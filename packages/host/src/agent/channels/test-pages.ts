@@ -1,0 +1,39 @@
+// Sends a test page through each channel and calls each heartbeat once, with the code that sends real pages. Nothing is
+// journalled or retried.
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import { callHeartbeat, channelOf, kindOf, nameOf } from '../pages.js';
+import { isHeartbeat, type PageSpec } from './spec.js';
+
+export interface ChannelResult {
+  readonly kind: 'webhook' | 'command' | 'heartbeat';
+  readonly name: string;
+  readonly accepted: boolean;
+  /** The cause and the cure, if it was not accepted. */
+  readonly reason?: string;
+}
+
+export interface PagesTest {
+  /** Whether a running agent uses exactly the channels that were tested. */
+  readonly isApplied: boolean;
+  readonly channels: readonly ChannelResult[];
+}
+
+/** The results are in the order of the declaration. @param by who has asked for the test */
+export function testPages(specs: readonly PageSpec[], by: string): Promise<readonly ChannelResult[]> {
+  const id = `test-${randomUUID()}`;
+  const host = hostname();
+  const text = `test page from ${by} on ${host}: no action is needed`;
+  const page = { key: id, at: Date.now(), incident: id, subject: 'test', host, text, test: true };
+  return Promise.all(
+    specs.map(async (spec) => {
+      const channel = { kind: kindOf(spec), name: nameOf(spec) };
+      try {
+        await (isHeartbeat(spec) ? callHeartbeat(spec) : channelOf(spec).send(page));
+        return { ...channel, accepted: true };
+      } catch (error) {
+        return { ...channel, accepted: false, reason: error instanceof Error ? error.message : String(error) };
+      }
+    }),
+  );
+}
