@@ -134,6 +134,7 @@ export * from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './incidents/merge.js';
 export { type Chapter, chapterOf, type Facet, type Mark, type Span } from './incidents/timeline.js';
+export { decisionOnWallClock, onWallClock } from './incidents/wall-time.js';
 export type {
   Decision,
   Halt,

@@ -1,5 +1,5 @@
 // Reads the journal of a directory's last agent, so that incidents and reasons can be shown while no agent runs.
-import { type Decision, type Incident, Journal } from '@reknit/recovery';
+import { type Decision, decisionOnWallClock, type Incident, Journal, onWallClock } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { journalDirectory } from './agent-files.js';
@@ -28,5 +28,10 @@ export function readLastKnown(dataDir: string): LastKnown | undefined {
     process,
     wasReady: boot !== undefined,
   }));
-  return { incidents: [...memory.incidents.values()], decisions: memory.decisions, processes, subjects };
+  return {
+    incidents: [...memory.incidents.values()].map((incident) => onWallClock(incident)),
+    decisions: memory.decisions.map(decisionOnWallClock),
+    processes,
+    subjects,
+  };
 }

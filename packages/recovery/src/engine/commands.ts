@@ -1,5 +1,6 @@
 // The commands that take time, one function each. They talk to the driver and the store, and return a result; what it means is the
 // supervisor's business. A driver that throws gives a result too.
+
 import { type Millis, unreachable } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import { CONTROLLER_KEY } from '../controller/keys.js';
@@ -7,6 +8,7 @@ import type { Diagnosis } from '../diagnose/diagnose.js';
 import { investigate } from '../diagnose/investigate.js';
 import { type Boot, sameProcess } from '../incidents/incident.js';
 import { encodeIncident } from '../incidents/merge.js';
+import { onWallClock } from '../incidents/wall-time.js';
 import type { ActOutcome, Order } from '../recover/actions.js';
 import type { Answer, Check } from '../verify/check.js';
 import { checksFor, type VerificationOutcome, verify } from '../verify/verification.js';
@@ -176,7 +178,7 @@ async function actOnce({ host, supervisor }: Task, command: Of<'act'>): Promise<
         attempt,
         ...(command.asker === 'operator' ? { isRequested: true as const } : {}),
       };
-      const moved = await places.giveUp(subject, move, supervisor.incident ?? command.incident);
+      const moved = await places.giveUp(subject, move, onWallClock(supervisor.incident ?? command.incident, host.skewMs()));
       // A quorum has just confirmed the move to this host. The time at which another host began it, by its own clock,
       // does not matter.
       if (moved.kind === 'done' && places.elsewhere(subject) === undefined)
@@ -203,7 +205,7 @@ function orderOf(host: HostContext, { run, incident }: Of<'act'>): Order {
     process,
     ...(grounds === undefined ? {} : { grounds }),
     ...(command === undefined ? {} : { command }),
-    ...(action === 'run' || action === 'reload' ? { input: encodeIncident(incident) } : {}),
+    ...(action === 'run' || action === 'reload' ? { input: encodeIncident(onWallClock(incident, host.skewMs())) } : {}),
   };
 }
 

@@ -1,5 +1,6 @@
 // The public face of the recovery engine: one supervisor for each subject, and one executor for all. It starts with what the journal
 // remembers and can be stopped at any step, because the next engine over the same journal goes on from there.
+
 import { assert } from '@reknit/base';
 import type { Timer } from '@reknit/runtime';
 import { ControllerDuties } from '../controller/duties.js';
@@ -9,6 +10,7 @@ import type { HealthCondition } from '../health/condition.js';
 import { deriveConditions } from '../health/derive.js';
 import type { HealthEvidence, HostReport } from '../health/evidence.js';
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFinal } from '../incidents/incident.js';
+import { onWallClock } from '../incidents/wall-time.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
 import type { Mode } from '../recover/actions.js';
@@ -150,11 +152,12 @@ export class Engine {
 
   /** Lists the incidents, oldest first. */
   incidents(): readonly Incident[] {
-    return this.#host.incidents();
+    return this.#host.incidents().map((incident) => onWallClock(incident));
   }
 
   incident(id: string): Incident | undefined {
-    return this.#host.journal.memory.incidents.get(id);
+    const incident = this.#host.journal.memory.incidents.get(id);
+    return incident && onWallClock(incident);
   }
 
   /** Journals a notice for `why`, emits it as an event, and pages it. */
@@ -176,6 +179,7 @@ export class Engine {
         memory: this.#host.journal.memory,
         status: this.status(),
         at: this.#host.stamp(),
+        skewMs: this.#host.skewMs(),
         since: this.#since,
         hasStore: this.#host.store !== NO_STORE,
         conditions: this.conditions(),
@@ -214,11 +218,11 @@ export class Engine {
    * @throws RequestRefused
    */
   acknowledge(id: string, by: string): Incident {
-    const incident = this.incident(id);
+    const incident = this.#host.journal.memory.incidents.get(id);
     if (incident === undefined || (incident.subject !== BACKUP_SUBJECT && !isAboutCondition(incident)))
       return this.#orderAtOnce({ kind: 'acknowledge', id, by });
     if (isFinal(incident)) throw new RequestRefused(`incident ${id} is closed: there is nothing to acknowledge`);
-    return this.#problems.acknowledge(incident, by);
+    return this.#shown(this.#problems.acknowledge(incident, by));
   }
 
   /** Sets the mode of everything, or of one subject in place of its declared mode. Undefined returns to the declared mode. */
@@ -298,7 +302,7 @@ export class Engine {
 
   async #begin(subjects: readonly string[]): Promise<void> {
     for (const subject of subjects) {
-      const incident = this.incidents().findLast((each) => each.subject === subject && !isFinal(each));
+      const incident = this.#host.incidents().findLast((each) => each.subject === subject && !isFinal(each));
       this.#executor.send(subject, { kind: 'begin', incident });
     }
     await Promise.all(subjects.map((subject) => this.#executor.until(subject, ({ state }) => state.kind !== 'looking')));
@@ -323,13 +327,19 @@ export class Engine {
   }
 
   #order(subject: string, order: OperatorOrder): Promise<Incident> {
-    return new Promise<Response>((resolve) => this.#executor.order(subject, order, resolve)).then(incidentIn);
+    return new Promise<Response>((resolve) => this.#executor.order(subject, order, resolve)).then((response) =>
+      this.#shown(incidentIn(response)),
+    );
   }
 
   #orderAtOnce(order: Extract<OperatorOrder, { readonly kind: 'reject' | 'acknowledge' }>): Incident {
     const responses: Response[] = [];
     this.#executor.order(this.#subjectOfIncident(order.id), order, (response) => responses.push(response));
-    return incidentIn(responses[0]);
+    return this.#shown(incidentIn(responses[0]));
+  }
+
+  #shown(incident: Incident): Incident {
+    return onWallClock(incident, this.#host.skewMs());
   }
 
   /** @throws RequestRefused */
@@ -368,7 +378,7 @@ export class Engine {
     const { runtime, store, agentId, driver, settings, journal } = host;
     return new ControllerDuties({
       clock: runtime.clock,
-      stamp: () => host.stamp(),
+      stamp: () => host.wall(),
       store,
       driver,
       agentId,

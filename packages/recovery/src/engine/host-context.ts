@@ -100,6 +100,11 @@ export class HostContext {
     return wallSkew(this.runtime.clock);
   }
 
+  /** The time for what leaves this agent. It equals the stamp until the wall clock is set. */
+  wall(): number {
+    return this.stamp() + this.skewMs();
+  }
+
   recall(subject: string): SubjectMemory {
     return recall(this.journal.memory, subject);
   }

@@ -1,10 +1,12 @@
 // The engine's ties to where instances run: the hosts of each subject as its policy declares them, the supervisors that are told to begin
 // and to end, and the controller's orders.
+
 import { sleep } from '@reknit/runtime';
 import type { ControllerElection } from '../controller/election.js';
 import type { Incident } from '../incidents/incident.js';
 import { incidentKey } from '../incidents/incident-id.js';
 import { decodeIncident } from '../incidents/merge.js';
+import { inStamp } from '../incidents/wall-time.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { Dispatcher } from '../placement/dispatcher.js';
 import type { FencingWatchdog } from '../placement/fencing-watchdog.js';
@@ -63,6 +65,8 @@ export class Placement {
     context.places = this.places;
     this.dispatcher = new Dispatcher({
       ...common,
+      // Its times go only into incidents in the store.
+      stamp: () => context.wall(),
       election,
       answers: async (subject, endpoint) =>
         (await driver.identifyAt(subject, endpoint, settings.probeTimeoutMs).catch(() => undefined)) !== undefined,
@@ -105,7 +109,7 @@ export class Placement {
     context.arriving.add(subject);
     const incident = isKnown ? undefined : await this.#readIncident(id, isHere);
     context.arriving.delete(subject);
-    if (isHere()) executor.send(subject, { kind: 'arrive', incident });
+    if (isHere()) executor.send(subject, { kind: 'arrive', incident: incident && inStamp(incident, context.skewMs()) });
   }
 
   /** Retries for as long as the subject is to run here, because nobody else would finish the incident. */

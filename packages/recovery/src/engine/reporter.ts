@@ -4,6 +4,7 @@ import { commandByHand, lastWordsOf } from '../incidents/advice.js';
 import { BACKUP_SUBJECT, type Incident, isClosed, isFinal } from '../incidents/incident.js';
 import { compareProgress } from '../incidents/merge.js';
 import { Publisher } from '../incidents/publisher.js';
+import { inStamp, onWallClock, withSkew } from '../incidents/wall-time.js';
 import { shiftAtStart } from '../journal/clock-shift.js';
 import type { Page } from '../journal/entries.js';
 import { endOf, type Notice, Pager, type PageScope } from '../recover/pager.js';
@@ -49,8 +50,9 @@ export class Reporter {
       onPublished: (id, change) => journal.note({ kind: 'published', id, change }),
       onRefused: (id, reason) =>
         runtime.log.log('warn', `the store does not take the record of incident ${id}: ${reason}`, { id }),
-      onFurther: (incident) => {
-        if (!journal.memory.incidents.has(incident.id)) return;
+      onFurther: (stored) => {
+        if (!journal.memory.incidents.has(stored.id)) return;
+        const incident = inStamp(stored, host.skewMs());
         journal.note({ kind: 'incident', incident });
         onFurther(incident);
       },
@@ -63,6 +65,8 @@ export class Reporter {
     const at = this.#host.stamp();
     this.#noteSkew(shiftAtStart(journal.memory, { at, skewMs: this.#host.skewMs() }));
     journal.note({ kind: 'agent-started', at, process: runtime.processes.self });
+    for (const left of [...journal.memory.incidents.values()].filter((each) => each.skewMs !== undefined && !isFinal(each)))
+      journal.note({ kind: 'incident', incident: inStamp(left, this.#host.skewMs()) });
     if (journal.damagedLines === 0) return;
     this.tell(
       undefined,
@@ -74,7 +78,7 @@ export class Reporter {
   sendBacklog(): void {
     const { incidents, published } = this.#host.journal.memory;
     for (const incident of incidents.values())
-      if (incident.change > (published.get(incident.id) ?? 0)) this.#publisher.publish(incident);
+      if (incident.change > (published.get(incident.id) ?? 0)) this.#publisher.publish(onWallClock(incident));
     // An engine without the model of health holds no page.
     if (this.screen === undefined) for (const page of this.pager.held()) this.pager.release(page, {});
     this.pager.begin();
@@ -82,22 +86,24 @@ export class Reporter {
 
   /** Reports what no supervisor does: the end of what was paged, and a wall clock that was set. */
   review(): void {
-    this.pager.resolve(this.#host.stamp(), (page) => this.#isOver(page));
+    this.pager.resolve(this.#host.wall(), (page) => this.#isOver(page));
     const stepMs = this.#noteSkew(this.#host.skewMs());
     if (stepMs === 0) return;
+    // An open incident moves with the clock, so that its age stays right.
+    for (const open of this.#host.incidents().filter((each) => !isFinal(each)))
+      this.#host.journal.note({ kind: 'incident', incident: withSkew(open, this.#host.skewMs()) });
     const step = `${formatSeconds(Math.abs(stepMs))} ${stepMs > 0 ? 'forward' : 'back'}`;
-    this.tell(
-      undefined,
-      `the wall clock was set ${step}; pauses, budgets and this agent's records go by the time that has passed`,
-    );
+    this.tell(undefined, `the wall clock was set ${step}; pauses, budgets and durations go by the time that has passed`);
   }
 
   /** Journals the record, tells it, and sends it on its way to the store. */
-  publish(incident: Incident, change: 'phase' | 'progress', text: string): void {
+  publish(stamped: Incident, change: 'phase' | 'progress', text: string): void {
     const { journal, runtime, repairLock } = this.#host;
-    const known = journal.memory.incidents.get(incident.id);
-    if (known !== undefined && compareProgress(incident, known) <= 0) return;
-    journal.note({ kind: 'incident', incident });
+    const known = journal.memory.incidents.get(stamped.id);
+    if (known !== undefined && compareProgress(stamped, known) <= 0) return;
+    const journalled = withSkew(stamped, this.#host.skewMs());
+    journal.note({ kind: 'incident', incident: journalled });
+    const incident = onWallClock(journalled);
     this.#publisher.publish(incident);
     // An incident that takes its place is opened in the same turn, and keeps the lock.
     if (isClosed(incident)) runtime.clock.soon(() => repairLock.review(incident.subject));
@@ -108,7 +114,8 @@ export class Reporter {
   /** Journals a decision for `why`, and tells it. */
   tell(subject: string | undefined, text: string): void {
     const at = this.#host.stamp();
-    this.#host.journal.note({ kind: 'decision', decision: subject === undefined ? { at, text } : { at, subject, text } });
+    const times = this.#host.skewMs() === 0 ? { at } : { at, wallAt: this.#host.wall() };
+    this.#host.journal.note({ kind: 'decision', decision: { ...times, ...(subject === undefined ? {} : { subject }), text } });
     this.#emit(subject, text, { kind: 'decision' });
   }
 
@@ -119,7 +126,7 @@ export class Reporter {
 
   /** Tells what another agent does with an incident that began here. */
   relay(incident: Incident, relay: 'follows' | 'gives-up', text: string): void {
-    if (incident.phase.kind === 'resolved') this.pager.resolve(this.#host.stamp(), ({ subject }) => subject === incident.subject);
+    if (incident.phase.kind === 'resolved') this.pager.resolve(this.#host.wall(), ({ subject }) => subject === incident.subject);
     this.#emit(incident.subject, text, { kind: 'progress', incident, relay });
   }
 
@@ -134,7 +141,7 @@ export class Reporter {
     const lastWords = (supervisors.has(subject) ? driver.lastWords(subject) : undefined) ?? lastWordsOf(incident);
     const page: Page = {
       key,
-      at: this.#host.stamp(),
+      at: this.#host.wall(),
       incident: id,
       subject,
       text,
@@ -154,17 +161,17 @@ export class Reporter {
 
   /** Announces the end of a page, if the incident has an open one. */
   endPage(incident: string, text: string): void {
-    this.pager.resolve(this.#host.stamp(), (page) => page.incident === incident, text);
+    this.pager.resolve(this.#host.wall(), (page) => page.incident === incident, text);
   }
 
   /** Announces the end of a page that a lost host has sent. */
   endForeignPage({ incident, subject }: Pick<Page, 'incident' | 'subject'>, scope: PageScope, text: string): void {
-    this.pager.page({ ...endOf(incident, this.#host.stamp()), subject, text, host: this.#hostName, ...scope });
+    this.pager.page({ ...endOf(incident, this.#host.wall()), subject, text, host: this.#hostName, ...scope });
   }
 
   notify({ subject, key, text, next }: Notice): void {
     this.tell(undefined, text);
-    const at = this.#host.stamp();
+    const at = this.#host.wall();
     this.pager.page({
       key: `${subject}/${this.#hostName}/${key}`,
       at,
@@ -201,7 +208,7 @@ export class Reporter {
   }
 
   #emit(subject: string | undefined, text: string, about: EventAbout): void {
-    const event = { sequence: ++this.#sequence, at: this.#host.stamp(), text, about };
+    const event = { sequence: ++this.#sequence, at: this.#host.wall(), text, about };
     this.#onEvent?.(subject === undefined ? event : { ...event, subject });
   }
 }

@@ -2,6 +2,7 @@
 // quiet.
 import { causeChain, conditionsNamed, describeCondition, type HealthCondition, problemsAmong } from '../health/condition.js';
 import { BACKUP_SUBJECT, type Incident } from '../incidents/incident.js';
+import { decisionOnWallClock, onWallClock } from '../incidents/wall-time.js';
 import { type Decision, EVERYTHING, type Memory } from '../journal/entries.js';
 import { restraintsIn } from '../recover/restraint.js';
 import { describeMaintenance } from '../recover/why-not.js';
@@ -29,6 +30,8 @@ interface Known {
   readonly at: number;
   /** The agent's start, in its stamp like `at`. */
   readonly since: number;
+  /** How far the wall clock is ahead of the stamp. The default is 0. */
+  readonly skewMs?: number;
   /** An agent without a store misses no controller. */
   readonly hasStore: boolean;
   readonly conditions: readonly HealthCondition[];
@@ -48,7 +51,14 @@ export function whyOf(known: Known, subject?: string): Why {
   const incidents = [...memory.incidents.values()].filter((incident) => concerns(incident.subject)).slice(-SHOWN_MAX);
   const lastNews = Math.max(since, decisions.at(-1)?.at ?? 0, incidents.at(-1)?.phase.at ?? 0);
   const now = situation({ ...known, conditions }, concerns, at - lastNews);
-  return { at, ...(subject === undefined ? {} : { subject }), now, decisions, incidents, conditions };
+  return {
+    at: at + (known.skewMs ?? 0),
+    ...(subject === undefined ? {} : { subject }),
+    now,
+    decisions: decisions.map(decisionOnWallClock),
+    incidents: incidents.map((incident) => onWallClock(incident)),
+    conditions,
+  };
 }
 
 function situation(known: Known, concerns: (subject: string) => boolean, quietMs: number): string[] {

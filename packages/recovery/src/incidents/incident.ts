@@ -170,6 +170,8 @@ export interface Incident {
   readonly kept?: readonly KeptEvidence[];
   readonly moments: Moments;
   readonly times: Times;
+  /** Only in a journal: how far the wall clock was ahead of these times at the last change. See wall-time.ts. */
+  readonly skewMs?: number;
 }
 
 /** A crash loop may go on for days: the record keeps how it began and how it went lately. */

@@ -11,6 +11,8 @@ import type { ModeMark } from '../recover/modes.js';
 /** Why something was done, or was not: the answer to `reknit why`. */
 export interface Decision {
   readonly at: number;
+  /** Only in a journal: what the wall clock showed, if it differs from `at`. */
+  readonly wallAt?: number;
   readonly subject?: string;
   readonly text: string;
 }
@@ -382,7 +384,8 @@ function applySkew(memory: Memory): void {
       budget: { ...known.budget, lastAt: known.budget.lastAt + skewMs },
       exits: known.exits.map((exit) => ({ ...exit, at: exit.at + skewMs })),
     });
-  for (const [index, decision] of memory.decisions.entries()) memory.decisions[index] = { ...decision, at: decision.at + skewMs };
+  for (const [index, decision] of memory.decisions.entries())
+    memory.decisions[index] = { wallAt: decision.at, ...decision, at: decision.at + skewMs };
   const final = [...memory.incidents.values()].filter(isFinal);
   memory.clock = { skewMs: 0, shifts: Object.fromEntries(final.map(({ id }) => [id, (shifts[id] ?? 0) + skewMs])) };
 }

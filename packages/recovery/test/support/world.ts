@@ -60,6 +60,8 @@ export interface WorldOptions {
   readonly recordsElsewhere?: boolean;
   /** Each agent has a machine of its own, by its name, and knows of no process elsewhere. */
   readonly isFleet?: true;
+  /** The agents derive conditions, and page them. */
+  readonly hasHealth?: true;
   /** By agent: its wall clock less the others'. */
   readonly clockOff?: Readonly<Record<string, number>>;
 }
@@ -281,6 +283,7 @@ export class Agent {
         read: () => (killSwitch !== undefined && (killSwitch.onlyOn ?? name) === name ? killSwitch.state : 'absent'),
       },
       ...(world.options.isFleet === true ? { host: name, fencingWatchdog: fencingWatchdogOf(world, name) } : {}),
+      ...(world.options.hasHealth === true ? { health: {} } : {}),
       settings: { ...SETTINGS, ...world.options.settings },
       onEvent: (event) => void world.events.push(event),
       onStep: (trace) => (this.alive ? world.onStep?.(name, trace) : undefined),
