@@ -139,6 +139,7 @@ describe('the node driver', () => {
   it.each([
     ['log-damaged', 'rot'],
     ['data-directory-foreign', 'wrong-directory'],
+    ['founders-differ', 'config'],
     ['lost-write', 'lost-write'],
     ['usage', 'config'],
   ])('a node that refuses to start with %s is a signal %s, until it is started again', async (code, alarm) => {

@@ -5,7 +5,7 @@ export { servicesOf } from './api/services.js';
 export type { JwtClaims, JwtSigner, PasswordHasher, TokenOptions } from './auth/adapters.js';
 export { simulatedPasswords } from './auth/simulated-passwords.js';
 export { memberKey } from './cluster/attributes.js';
-export { type Bootstrap, recordBootstrap, recordedBootstrap } from './cluster/bootstrap.js';
+export { type Bootstrap, changedFounders, recordBootstrap, recordedBootstrap } from './cluster/bootstrap.js';
 export type { InitialMember } from './cluster/identity.js';
 export { joinCluster, mustJoin } from './cluster/join.js';
 export { PROTOCOL_NAMES, type ProtocolName } from './cluster/protocol.js';

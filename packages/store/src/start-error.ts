@@ -8,6 +8,7 @@ export type StartErrorCode =
   | 'data-directory-not-empty'
   | 'restore-differs'
   | 'cluster-already-initialised'
+  | 'founders-differ'
   | 'member-removed'
   | 'not-admitted'
   | 'protocol-differs'

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { shellWord } from '@reknit/base';
 import { AgentError, readSecret } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, withChangedHosts } from '@reknit/host/components';
 import { CliError, systemReason } from '../cli-error.js';
@@ -92,7 +93,7 @@ function refuseOtherAddress(dir: string, settings: InitSettings, machine: Machin
   if (known === hostPort(machine, settings.agentPort)) return;
   throw new CliError(
     `${path} has ${machine.name} at ${known ?? 'no address'}, not at ${machine.address}`,
-    `give a new machine a new name, or remove ${dir} if nothing was started yet`,
+    `give a new machine a new name; to correct a mistake before the cluster has begun, use  rm -r ${shellWord(dir)} , run this again with all its flags, and copy each machine's folder anew`,
     EXIT.usage,
   );
 }

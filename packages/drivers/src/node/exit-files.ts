@@ -7,6 +7,8 @@ import type { NodeAlarm } from './node-vitals.js';
 const EXIT_FILE_BYTES_MAX = 4096;
 const LOG_TAIL_BYTES = 4096;
 const LAST_WORDS_MAX = 240;
+/** A member's refusal to start ends with its cure, which may be a command with two paths. */
+const REFUSAL_MAX = 500;
 
 export function readExitMark(disk: Disk, dataDirectory: string): ExitMark | undefined {
   const text = readEnd(disk, `${dataDirectory}/exit.json`, EXIT_FILE_BYTES_MAX);
@@ -31,7 +33,7 @@ export function readLastWords(disk: Disk, logFile: string): string | undefined {
   const last = readLastLine(disk, logFile);
   if (last === undefined) return undefined;
   const { msg } = parseRefusal(last) ?? {};
-  return (msg ?? last).slice(0, LAST_WORDS_MAX);
+  return msg?.slice(0, REFUSAL_MAX) ?? last.slice(0, LAST_WORDS_MAX);
 }
 
 /** Turns a last log line that says why the member cannot start into a store alarm. Any other line yields undefined. */
@@ -54,6 +56,7 @@ const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
   // It was told to join after an earlier rebuild and has lost its data since, while the cluster waits for the member with
   // those data.
   'not-admitted': 'wrong-directory',
+  'founders-differ': 'config',
   'protocol-differs': 'config',
   'restore-differs': 'config',
   'name-not-in-cluster': 'config',

@@ -118,7 +118,10 @@ async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Pro
     await gossip?.start();
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new AgentError('bad-config', `cannot listen for other agents on ${config.gossip?.listen}: ${reason}`, { cause });
+    const why = reason.includes('EADDRNOTAVAIL')
+      ? 'this machine does not have that address; correct it under  fleet.hosts  on every host'
+      : reason;
+    throw new AgentError('bad-config', `cannot listen for other agents on ${config.gossip?.listen}: ${why}`, { cause });
   }
 }
 

@@ -1,5 +1,6 @@
 // Remembers the `--initial-*` flags in the data directory, so that a restart needs none of them, as in etcd. The ids of the members and
 // of the cluster derive from these flags, and so does the default secret. Later changes of members are in configuration.json.
+import { shellWord } from '@reknit/base';
 import { type Disk, DiskError, type Runtime } from '@reknit/runtime';
 import type { MemberOptions } from '../options.js';
 import { isRestored, RESTORED, type RestoredRecord } from '../restore/restored-record.js';
@@ -59,5 +60,48 @@ export function recordBootstrap({ disk, log }: Runtime, options: MemberOptions, 
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     log.log('warn', 'cannot record the --initial-* flags, so the next start needs them again', { cause: error.message });
+  }
+}
+
+/**
+ * Explains the refusal of a directory whose cluster never began and has other founders now, which is what a corrected address looks
+ * like. Returns undefined for any other directory. It only reads.
+ */
+export function changedFounders(
+  disk: Disk,
+  options: Bootstrap & Pick<MemberOptions, 'name' | 'dataDirectory'>,
+): StartError | undefined {
+  const { name, token, dataDirectory: path } = options;
+  const record = readUnbegun(disk, path, name);
+  if (record?.token !== token) return undefined;
+  const [before, now] = [foundersMissingIn(options, record), foundersMissingIn(record, options)];
+  if (before === '' && now === '') return undefined;
+  const change = before === '' ? `${now} was added` : now === '' ? `${before} was removed` : `${before} became ${now}`;
+  const aside = `${path}.unused-${record.incarnation.slice(0, 8)}`;
+  return new StartError(
+    'founders-differ',
+    `the list of members has changed since the first start of ${name}: ${change}`,
+    `the cluster has not begun, so set its unused directory aside with  mv ${shellWord(path)} ${shellWord(aside)}  and start ${name} again`,
+  );
+}
+
+const foundersOf = ({ initialCluster }: Bootstrap): readonly string[] =>
+  initialCluster.map(({ name, peerUrls }) => `${name}=${peerUrls.toSorted().join()}`);
+
+const foundersMissingIn = (list: Bootstrap, from: Bootstrap): string =>
+  foundersOf(from)
+    .filter((founder) => !foundersOf(list).includes(founder))
+    .join(', ');
+
+function readUnbegun(disk: Disk, path: string, name: string): BootstrapRecord | undefined {
+  try {
+    if (!disk.exists(`${path}/${FILE}`) || isRestored(disk, path)) return undefined;
+    if (['genesis.json', 'configuration.json'].some((file) => disk.exists(`${path}/${file}`))) return undefined;
+    const identity = readOwn(disk, path, 'identity.json', (value) => value as Identity);
+    const record = readOwn(disk, path, FILE, (value) => value as BootstrapRecord);
+    return identity?.name === name && record?.incarnation === identity.incarnation ? record : undefined;
+  } catch (error) {
+    if (error instanceof StartError || error instanceof DiskError) return undefined;
+    throw error;
   }
 }

@@ -13,7 +13,9 @@ import {
 } from '../configuration/record.js';
 import type { MemberOptions } from '../options.js';
 import type { News } from '../peers/handshake.js';
+import { StartError } from '../start-error.js';
 import { DataDirectory, removedError } from '../storage/data-directory.js';
+import { changedFounders } from './bootstrap.js';
 import { type Cluster, type ClusterId, type ClusterMember, deriveCluster, findSelf, memberOf, nodeIdOf } from './identity.js';
 import { checkLevel } from './level.js';
 import { checkProtocol } from './protocol.js';
@@ -32,12 +34,21 @@ export function openMembership(
 ): { readonly directory: DataDirectory; readonly membership: Membership; readonly self: ClusterMember } {
   const described = deriveCluster(options.initialCluster, options.token);
   const self = findSelf(described, options.name);
-  const directory = DataDirectory.open(runtime, options.dataDirectory, described, self);
+  const directory = openDirectory(runtime, options, described, self);
   const { genesis, configuration } = directory;
   checkLevel(configuration, level);
   const membership = new Membership(directory, described);
   if (genesis !== undefined) checkProtocol(options.protocol, genesis.protocol, configuration?.protocol ?? genesis.protocol);
   return { directory, membership, self: membership.self(self) };
+}
+
+function openDirectory(runtime: Runtime, options: MemberOptions, described: Cluster, self: ClusterMember): DataDirectory {
+  try {
+    return DataDirectory.open(runtime, options.dataDirectory, described, self);
+  } catch (error) {
+    const isForeign = error instanceof StartError && error.code === 'data-directory-foreign';
+    throw (isForeign ? changedFounders(runtime.disk, options) : undefined) ?? error;
+  }
 }
 
 export class Membership {
