@@ -12,13 +12,15 @@ print('listening', flush=True)
 while True: print(listener.recv(4096).decode(), flush=True)
 `;
 
+/** Numbers the notification sockets, also across reinstallations of a machine. */
+let starts = 0;
+
 /** One machine of `reknit init`, with /etc/reknit and /var/lib/reknit moved below the workbench. */
 export class Machine {
   readonly etc: string;
   readonly data: string;
   readonly #bench: Workbench;
   readonly #name: string;
-  #starts = 0;
 
   constructor(bench: Workbench, name: string) {
     this.#bench = bench;
@@ -44,7 +46,7 @@ export class Machine {
   async start(unit: string = 'reknit.service'): Promise<Service> {
     const text = readFileSync(`${this.etc}/${unit}`, 'utf8').replaceAll('%i', this.#name);
     const setting = (key: string): string => new RegExp(`^${key}=(.*)$`, 'm').exec(text)?.[1] ?? '';
-    const socket = this.#bench.path(this.#name, `notify-${this.#starts++}`);
+    const socket = this.#bench.path(this.#name, `notify-${starts++}`);
     const notices = this.#bench.startProgram('python3', '-c', LISTENER, socket);
     await notices.said(/listening/);
     const file = setting('EnvironmentFile') === '' ? '' : readFileSync(setting('EnvironmentFile'), 'utf8');

@@ -1,5 +1,5 @@
 // The files of `reknit init` at work: machines at addresses of the loopback, started and stopped by their units' commands.
-import { appendFileSync, chmodSync, existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
 import { killQuietly, Workbench } from '../support/reknit-command.js';
@@ -124,8 +124,30 @@ function leadsSession(pid: number): boolean {
   }
 }
 
-test('a machine is added by a later init and another is removed, without TLS', async () => {
+/** Starts `a` with a wrong address for `c`, corrects the address, and does what the messages say. */
+async function initAfterMistake(): Promise<void> {
+  init(HOSTS.replace('127.0.0.3', '127.0.0.9'), '--insecure');
+  const first = new Machine(bench, 'a');
+  const mistaken = await first.start();
+  await expect.poll(() => existsSync(`${first.data}/a/bootstrap.json`)).toBe(true);
+  await mistaken.execStop('alive');
+  await mistaken.main.ended();
+  expect(bench.run('init', '--hosts', HOSTS)).toMatchObject({ code: 2, errors: expect.stringContaining('rm -r fleet ') });
+  rmSync(bench.path('fleet'), { recursive: true });
   init(HOSTS, '--insecure');
+  const a = new Machine(bench, 'a');
+  const cause = /c=http:\/\/127\.0\.0\.9:\d+ became c=http:\/\/127\.0\.0\.3:/;
+  const checked = a.run('config', 'check', '--strict', `${a.etc}/reknit.yaml`, '--host', 'a');
+  expect(checked).toMatchObject({ code: 2, errors: expect.stringMatching(cause) });
+  const { code, output, errors } = await (await a.start()).main.ended();
+  expect({ code, errors }).toEqual({ code: 1, errors: expect.stringMatching(cause) });
+  expect(output + errors).not.toMatch(/disk-lost|--initial-/);
+  const remedy = / {2}(mv .+?) {2}and start a again/.exec(errors)![1]!;
+  expect(await bench.startProgram('sh', '-c', remedy).ended()).toMatchObject({ code: 0 });
+}
+
+test('a mistyped address is corrected, a machine is added by a later init and another is removed, without TLS', async () => {
+  await initAfterMistake();
   const [a, b, c] = ['a', 'b', 'c'].map((name) => new Machine(bench, name));
   const [onA, onB] = await startAll([a!, b!, c!]);
   await healthy(a!);

@@ -1,12 +1,16 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { parseAgentConfig } from '@reknit/host/agent';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { agentConfigOf } from '../src/cluster/agent-config.js';
 import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout.js';
 import { readSettingsFile } from '../src/cluster/settings.js';
 import { configCheck } from '../src/commands/config.js';
+import { planUp } from '../src/commands/up.js';
 
 let directory: string;
 let errors: string[];
@@ -42,6 +46,7 @@ test.each([
   [`${web('command: sh')}pages: [{ command: [no-such-pager] }]`, /a page command/],
   ['cluster: { clientPort: 65530 }', /would reach 65551/],
   [`${web('command: sh, ports: 5')}cluster: { nodes: 1, clientPort: 4 }`, /web and node n1 both have port 5/],
+  [`${web('command: sh, ports: 5')}metrics: 5`, /web and metrics both have port 5/],
   [FLEET + web('command: sh'), /--host left \| right/],
 ])('%j causes a warning, fails a strict check, and leaves nothing behind', async (content, warning) => {
   expect(await check(content)).toBe(0);
@@ -55,14 +60,31 @@ test('all that a host of a fleet lacks is told at once', async () => {
   expect(errors).toEqual([expect.stringMatching(/secret file/), expect.stringMatching(/no program/)]);
 });
 
-test('a port that another process holds is told, for components and nodes', async () => {
+test('a port that another process holds is told, for components, nodes and metrics', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   await check(web(`command: sh, ports: ${port}`));
   await check(`cluster: { nodes: 1, clientPort: ${port} }`);
-  expect(errors.filter((line) => line.includes(`port ${port} is already in use`))).toHaveLength(2);
+  await check(`${web('command: sh')}metrics: ${port}`);
+  expect(errors.filter((line) => line.includes(`port ${port} is already in use`))).toHaveLength(3);
+});
+
+/** No machine has this address, which is reserved for documentation. The check only tries to bind it. */
+const PLAIN_FLEET = 'fleet: { hosts: { a: "192.0.2.1:7" }, secret: secret, insecure: true, store: "127.0.0.1:3" }\nmetrics: 8\n';
+
+test('an address in the fleet that is not this machine’s is told, and nothing else of a fleet without TLS', async () => {
+  writeFileSync(join(directory, 'secret'), randomBytes(32), { mode: 0o600 });
+  expect(await check(PLAIN_FLEET + web('command: sh'), { host: 'a', strict: true })).toBe(2);
+  expect(errors).toEqual([expect.stringMatching(/cannot listen at 192\.0\.2\.1, the address of host a/)]);
+});
+
+test('the agent reads every field that up writes for a fleet', async () => {
+  const file = await readSettingsFile(fileOf(PLAIN_FLEET + web('command: sh')));
+  const { dataDir, layout, host, components } = planUp(file, { host: 'a', data: join(directory, 'data') });
+  const written = JSON.stringify(agentConfigOf(dataDir, layout, { ...file, host, components }));
+  expect(parseAgentConfig(written)).toMatchObject(JSON.parse(written));
 });
 
 test('a data directory that holds another cluster, or cannot be made, is told', async () => {

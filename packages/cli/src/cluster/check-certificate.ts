@@ -1,13 +1,40 @@
 // Checks the files of `tls:` before anything is started. With a certificate that its own members refuse, `up` would wait for ever.
+
 import type { TlsFiles } from '@reknit/drivers';
-import { judgeCertificateFiles } from '@reknit/host/agent';
+import { type AgentConfig, judgeCertificateFiles } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
+import { readAgentConfig } from './agent-config.js';
 import type { FleetHost } from './fleet-host.js';
+import { isSecure, type Layout } from './layout.js';
 
 /** @throws CliError */
 export function checkCertificate({ ca, cert, key }: TlsFiles = {}, host: FleetHost | undefined): void {
   if (ca === undefined || cert === undefined || key === undefined) return;
   const [first] = judgeCertificateFiles({ ca, cert, key }, [host?.seat.address ?? '127.0.0.1'], Date.now()).problems;
-  if (first !== undefined) throw new CliError(first.problem, first.cure, EXIT.usage);
+  if (first === undefined) return;
+  const mistyped =
+    first.kind === 'host' && host !== undefined
+      ? '; if  reknit init  was given a wrong address, run it again with the right one'
+      : '';
+  throw new CliError(first.problem, `${first.cure}${mistyped}`, EXIT.usage);
+}
+
+export const stillPlain = (dataDir: string): CliError =>
+  new CliError(
+    `the cluster in ${dataDir} still runs without TLS`,
+    'stop this host with  reknit down , and run this command again',
+    EXIT.usage,
+  );
+
+/** A cluster that has TLS keeps it, so a later `up` needs no file. */
+export function rememberedTls(dataDir: string, layout: Layout): AgentConfig['tls'] {
+  if (!isSecure(layout)) return undefined;
+  const tls = readAgentConfig(dataDir)?.tls;
+  if (tls !== undefined) return tls;
+  throw new CliError(
+    `the cluster in ${dataDir} uses TLS`,
+    'start it with  reknit up -f FILE  and  tls:  in that file',
+    EXIT.usage,
+  );
 }

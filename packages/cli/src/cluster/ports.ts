@@ -80,18 +80,22 @@ export function holderOf(port: number): Holder | undefined {
   return pid === undefined ? undefined : { pid: Number(pid), name: commandOf(pid) };
 }
 
-/** Asks the kernel's tables, and binds nothing. */
-export const isListenedOn = (port: number): boolean =>
-  ['tcp', 'tcp6'].some((table) => listenersIn(`/proc/net/${table}`, port).length > 0);
+/** Asks the kernel's tables, and binds nothing. @param address as `host:port`; listeners at other IPv4 addresses then do not count */
+export const isListenedOn = (port: number, address?: string): boolean =>
+  listenersIn('/proc/net/tcp', port, address).length + listenersIn('/proc/net/tcp6', port).length > 0;
 
 const LISTEN = '0A';
 
-function listenersIn(table: string, port: number): readonly string[] {
+function listenersIn(table: string, port: number, address: string = ''): readonly string[] {
+  const octets = /^(\d+)\.(\d+)\.(\d+)\.(\d+):/.exec(address)?.slice(1).map(Number);
+  // The table shows an address as a number in the machine's byte order.
+  const own = octets && new Uint32Array(Uint8Array.from(octets).buffer)[0];
   const hexPort = port.toString(16).toUpperCase().padStart(4, '0');
   const rows = textOf(table).split('\n').slice(1);
   return rows
     .map((row) => row.trim().split(/\s+/))
     .filter((fields) => fields[1]?.endsWith(`:${hexPort}`) && fields[3] === LISTEN)
+    .filter((fields) => own === undefined || [0, own].includes(Number.parseInt(fields[1]!, 16)))
     .map((fields) => `socket:[${fields[9]}]`);
 }
 

@@ -49,11 +49,12 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
   );
 }
 
-/** Stops undeclared instances with the signal, grace period and order of their last declaration. */
+/** Stops undeclared instances with the signal, grace period and order of their last declaration. @returns the pids that remain */
 export async function stopSurplus(
   surplus: readonly RunningInstance[],
   { dataDir, tell }: Pick<Preparation, 'dataDir' | 'tell'>,
-): Promise<void> {
+): Promise<readonly number[]> {
+  const survivors: number[] = [];
   const config = readAgentConfig(dataDir);
   const previous = [...(config?.components ?? []), ...(config?.previous?.components ?? [])];
   const all = surplus.map((instance) => {
@@ -62,6 +63,9 @@ export async function stopSurplus(
   });
   await stopDependantsFirst(all, async ({ subject, pids, stop, how }) => {
     tell(`${subject} (pid ${pids[0]}) is no longer declared: stopping it`);
-    if ((await stop(how)) === 'still-there') tell(`${subject} was killed and is still there; see  ps -lp ${pids.join(',')}`);
+    if ((await stop(how)) !== 'still-there') return;
+    survivors.push(...pids);
+    tell(`${subject} was killed and is still there; see  ps -lp ${pids.join(',')}`);
   });
+  return survivors;
 }

@@ -18,9 +18,9 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';
-import { type AgentSettings, hasOtherComponents, readAgentConfig, specOf, writeAgentConfig } from './agent-config.js';
+import { type AgentSettings, hasOtherComponents, specOf, writeAgentConfig } from './agent-config.js';
 import { AgentLauncher, findAgent } from './agent-launcher.js';
-import { checkCertificate } from './check-certificate.js';
+import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
 import { type ClusterAccess, connectTo, openTls } from './connections.js';
 import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
@@ -176,7 +176,8 @@ export class SupervisedCluster {
       await new SupervisedCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by);
     } else markStopping(dataDir);
     const left = leftInstances(dataDir, runtime);
-    await stopSurplus(left, { dataDir, tell });
+    const remaining = await stopSurplus(left, { dataDir, tell });
+    if (remaining.length > 0) throw new CliError('not everything has stopped', `see  ps -lp ${remaining.join(',')}`);
     return needsAgent || left.length > 0;
   }
 
@@ -385,25 +386,6 @@ export class SupervisedCluster {
     const what = waiting.length === 0 ? 'the nodes have not found a leader' : waiting.join(', ');
     return new CliError(`${what} after ${READY_WITHIN_MS / 1000} s`, `see the logs in ${this.dataDir}`);
   }
-}
-
-const stillPlain = (dataDir: string): CliError =>
-  new CliError(
-    `the cluster in ${dataDir} still runs without TLS`,
-    'stop this host with  reknit down , and run this command again',
-    EXIT.usage,
-  );
-
-/** A cluster that has TLS keeps it, so a later `up` needs no file. */
-function rememberedTls(dataDir: string, layout: Layout): OpenSettings['tls'] {
-  if (!isSecure(layout)) return undefined;
-  const tls = readAgentConfig(dataDir)?.tls;
-  if (tls !== undefined) return tls;
-  throw new CliError(
-    `the cluster in ${dataDir} uses TLS`,
-    'start it with  reknit up -f FILE  and  tls:  in that file',
-    EXIT.usage,
-  );
 }
 
 function waitingFor(subjects: AgentStatus['subjects']): string {

@@ -2,16 +2,25 @@
 // Nothing is written or started, and no free port is bound, because a program may be about to take it.
 import { dirname } from 'node:path';
 import { instantiate, ownerOfProcess, type ProcessComponent } from '@reknit/drivers';
-import { AgentError, agentConfigPath, componentsDirectory, findPageProblems, readSecret } from '@reknit/host/agent';
+import {
+  type AgentConfig,
+  AgentError,
+  agentConfigPath,
+  componentsDirectory,
+  findPageProblems,
+  readSecret,
+} from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { findOwnershipProblem } from '@reknit/host/own-directory';
 import { isCliError } from '../cli-error.js';
+import { agentConfigOf } from '../cluster/agent-config.js';
 import { backupWarnings, checkBackupFiles } from '../cluster/check-backup.js';
-import { checkCertificate } from '../cluster/check-certificate.js';
+import { checkCertificate, rememberedTls } from '../cluster/check-certificate.js';
+import { portIn, requireOwnAddress, sharedPorts, startRefusals } from '../cluster/check-start.js';
 import { journalledInstances } from '../cluster/earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from '../cluster/executables.js';
 import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from '../cluster/layout.js';
-import { holderOf, isListenedOn, requireFreeForComponents, requireFreePorts } from '../cluster/ports.js';
+import { holderOf, inUse, isListenedOn, requireFreeForComponents, requireFreePorts } from '../cluster/ports.js';
 import { planUp, type UpOptions, type UpPlan } from './up.js';
 
 type Check = () => unknown;
@@ -31,24 +40,29 @@ export async function preflightProblems(file: ReknitFile, options: Pick<UpOption
   const plan = await attempt(() => planUp(file, options));
   if (plan === undefined) return [...obstacles];
   const { dataDir, layout, host, components } = plan;
+  const tls = file.tls ?? (await attempt(() => rememberedTls(dataDir, layout)));
+  const config = agentConfigOf(dataDir, layout, { ...file, components, host, tls });
   const checks: readonly Check[] = [
+    () => host && requireOwnAddress(host),
     () => readLayout(dataDir) ?? requireUsableDirectory(dataDir, layout),
     // A new directory gets a new secret, unless it is that of a fleet.
     () => (host !== undefined || readLayout(dataDir) !== undefined) && readSecret(host?.secretFile ?? secretPath(dataDir)),
-    () => checkCertificate(file.tls, host),
+    () => checkCertificate(tls, host),
     () => file.backup && checkBackupFiles(file.backup),
     ...components.flatMap(programChecks),
     ...(file.pages ?? []).map(
       (page) => () => 'command' in page && refuseMissing('a page command', { command: page.command[0], cwd: '.', env: {} }),
     ),
-    ...portChecks(plan),
+    ...portChecks(plan, config),
   ];
+  const refusals = (await attempt(() => startRefusals(config))) ?? [];
   for (const check of checks) await attempt(check);
   return [
     ...obstacles,
     ...(await findPageProblems(file.pages ?? [], process.env)),
+    ...refusals,
     ...untrustedFiles(plan),
-    ...portsOfNodesTaken(plan),
+    ...sharedPorts(config, layout),
     ...(file.backup ? backupWarnings(file.backup, dataDir) : []),
   ];
 }
@@ -83,7 +97,7 @@ function programChecks(component: ProcessComponent): readonly Check[] {
 }
 
 /** Ports that this very deployment holds are no obstacle, so that a file can be checked while it runs. */
-function portChecks({ dataDir, layout, host, components }: UpPlan): readonly Check[] {
+function portChecks({ dataDir, layout, host, components }: UpPlan, config: AgentConfig): readonly Check[] {
   const exists = readLayout(dataDir) !== undefined;
   const isForeign = (port: number): boolean => isListenedOn(port) && !(exists && holderOf(port)?.name === 'reknit');
   // Programs such as nginx and Redis overwrite their environment, so only the journal knows them.
@@ -97,16 +111,14 @@ function portChecks({ dataDir, layout, host, components }: UpPlan): readonly Che
     )
     .map((node) => () => requireFreePorts({ nodes: [node] }, new Set()));
   const componentChecks = components
-    .map((each) => ({ ...each, ports: each.ports.slice(0, each.instances).filter(isListenedOn) }))
+    .map((each) => ({ ...each, ports: each.ports.slice(0, each.instances).filter((port) => isListenedOn(port)) }))
     .map((each) => () => requireFreeForComponents([each], isOurs));
-  return [...nodeChecks, ...componentChecks];
-}
-
-const portsOfNodesTaken = ({ layout, components }: UpPlan): readonly string[] =>
-  components.flatMap(({ name, ports }) =>
-    layout.nodes.flatMap((node) =>
-      ports
-        .filter((port) => port === node.clientPort || port === node.peerPort)
-        .map((port) => `${name} and node ${node.name} both have port ${port}; give ${name} other ports, or change clientPort`),
-    ),
+  const agentChecks = Object.entries({ 'fleet.hosts': config.gossip?.listen, metrics: config.metricsListen }).map(
+    ([field, address]) =>
+      () => {
+        if (address !== undefined && isListenedOn(portIn(address), address) && isForeign(portIn(address)))
+          throw inUse(portIn(address), `end that process, or choose another port under  ${field}`);
+      },
   );
+  return [...nodeChecks, ...componentChecks, ...agentChecks];
+}

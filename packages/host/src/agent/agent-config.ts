@@ -219,6 +219,7 @@ function parseGossip(gossip: Json, tls: CertificateFiles | undefined): GossipCon
     seeds,
     ...optional('names', names),
     ...optional('host', gossip.host === undefined ? undefined : textOf(gossip, 'host', 'gossip')),
+    ...(gossip.insecure === true ? { insecure: true } : {}),
   };
 }
 

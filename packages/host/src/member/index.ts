@@ -14,4 +14,4 @@ export { disarmExits } from './faults/fault-switches.js';
 export { injectFault } from './faults/inject-fault.js';
 export { parseCluster } from './flags/network-settings.js';
 export { createLogger } from './logger.js';
-export { runMember } from './run-member.js';
+export { runMember, whyStartIsRefused } from './run-member.js';

@@ -1,6 +1,8 @@
 // The command `reknit node`: it reads the flags, runs one member, and turns the outcome into an exit code.
 import { printable, printableJson } from '@reknit/base';
-import { ETCD_API_VERSION, StartError } from '@reknit/store';
+import { createNodeDisk } from '@reknit/runtime/node';
+import { changedFounders, ETCD_API_VERSION, StartError } from '@reknit/store';
+import { chooseBootstrap } from './bootstrap.js';
 import { FlagError } from './flags/flag-values.js';
 import { readMemberCommand } from './flags/read-settings.js';
 import { memberUsage } from './flags/usage.js';
@@ -26,6 +28,20 @@ export async function runMember(words: readonly string[], release: string = '0.1
   } catch (error) {
     if (error instanceof FlagError) return refuse(words, { code: 'usage', msg: error.message }, 2);
     if (error instanceof StartError) return refuse(words, { code: error.code, msg: error.message }, 1);
+    throw error;
+  }
+}
+
+/** Reads the flags and the data directory as `runMember` does, and starts nothing. The environment is left out. */
+export async function whyStartIsRefused(words: readonly string[]): Promise<string | undefined> {
+  try {
+    const command = await readMemberCommand(words, {});
+    if (command.kind !== 'run') return undefined;
+    const { name, dataDirectory } = command.settings;
+    const bootstrap = chooseBootstrap(command.settings, { log: () => undefined }, []);
+    return changedFounders(createNodeDisk(), { ...bootstrap, name, dataDirectory })?.message;
+  } catch (error) {
+    if (error instanceof FlagError || error instanceof StartError) return error.message;
     throw error;
   }
 }
