@@ -1,4 +1,4 @@
-// An operator's command ends and tells the truth: when the program cannot start, and when the wall clock was set.
+// An operator's command ends and tells the truth: when the program cannot start, when a reload ends it, and when the wall clock was set.
 import { rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
@@ -39,6 +39,22 @@ test('restart of a program that cannot start fails with its last words, each tim
   writeFileSync(bench.path('app.conf'), '');
   bench.run('resume');
   await up.said(/verifying boot/);
+});
+
+test('a reload that ends the program fails, and so do a resume and an apply that leave it down', async () => {
+  const web = { driver: 'process', command: ['sleep', '1000'], reload: 'SIGHUP' };
+  const job = { driver: 'process', command: ['sleep', '1001'], restart: 'never' };
+  writeFileSync(bench.path('reknit.yaml'), JSON.stringify({ components: { web, job } }));
+  const up = bench.start('up', '-f', 'reknit.yaml');
+  await up.said(/Ctrl-C stops/);
+  expect(bench.run('reload', 'web-1')).toMatchObject({ code: 1, errors: expect.stringMatching(/the reload ended the program/) });
+  expect(bench.run('apply', '-f', 'reknit.yaml')).toMatchObject({ code: 0 });
+  process.kill(Number(await up.said(/job-1 .*pid (\d+)/)), 'SIGKILL');
+  await up.said(/escalated +job-1/);
+  expect(bench.run('apply', '-f', 'reknit.yaml')).toMatchObject({ code: 1, errors: expect.stringMatching(/job-1 does not run/) });
+  bench.run('pause', '--for', '10m');
+  expect(bench.run('resume', 'web-1')).toMatchObject({ code: 1, errors: expect.stringMatching(/has paused everything/) });
+  expect(bench.run('resume')).toMatchObject({ code: 0 });
 });
 
 test('replace of a node is carried out and followed after the wall clock was set forward', async () => {

@@ -1,7 +1,7 @@
 // Sends a request to the agent of the cluster that a command addresses. Without an agent the command fails.
-import { type AgentConnection, AgentError } from '@reknit/host/agent';
+import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
-import { EXIT } from '../exit-codes.js';
+import { EXIT, type ExitCode } from '../exit-codes.js';
 import { createTerminal } from '../output/terminal.js';
 import { configuredSubjects } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
@@ -32,18 +32,31 @@ export async function askAgent<Answer>(
   }
 }
 
-/** Sets or lifts a restraint, and warns on standard error if the controller could not be told. */
+export interface ChangedRestraints<Answer> {
+  readonly answer: Answer;
+  /** Why the change does not have its whole effect. It stays in force on this host all the same. */
+  readonly shortfall: string | undefined;
+  readonly status: AgentStatus;
+}
+
+/** Sets or lifts a restraint. A controller that could not be told may still move this host's instances. */
 export function changeRestraints<Answer>(
   endpoints: string | undefined,
   target: string | undefined,
   change: (agent: AgentConnection) => Promise<Answer>,
-): Promise<Answer> {
+): Promise<ChangedRestraints<Answer>> {
   return askAgent(endpoints, target, async (agent) => {
     const answer = await change(agent);
-    const { unsharedRestraints } = await agent.status();
-    if (unsharedRestraints !== undefined) createTerminal(process.stderr).line(`reknit: warning: ${unsharedRestraints}`);
-    return answer;
+    const status = await agent.status();
+    return { answer, shortfall: status.unsharedRestraints, status };
   });
+}
+
+/** Prints the shortfall, if there is one, on standard error. */
+export function exitCodeWith(shortfall: string | undefined): ExitCode {
+  if (shortfall === undefined) return EXIT.ok;
+  createTerminal(process.stderr).line(`reknit: ${shortfall}`);
+  return EXIT.failed;
 }
 
 const nobodyToAsk = (dataDir: string | undefined): CliError =>

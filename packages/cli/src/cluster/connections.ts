@@ -1,7 +1,7 @@
 // Connects a command to the members of a cluster, with the cluster's certificate if it uses TLS. The command proves the cluster's secret
 // if it can read it, and otherwise logs in as the user in etcdctl's variables, if there is one.
 
-import type { ClusterSecret } from '@reknit/base';
+import { type ClusterSecret, printable } from '@reknit/base';
 import { type Client, type ClientOptions, createClient, optionsFromEnvironment } from '@reknit/client';
 import {
   type ClusterTls,
@@ -11,7 +11,7 @@ import {
   provingPlatform,
   type TlsFiles,
 } from '@reknit/drivers';
-import { AgentError, followSecretFile, openClusterTls, readSecret } from '@reknit/host/agent';
+import { AgentError, followSecretFile, judgeCertificateFiles, openClusterTls, readSecret } from '@reknit/host/agent';
 import { TlsError } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
@@ -25,11 +25,29 @@ export interface ClusterAccess {
 
 /** @throws CliError if the files cannot be used */
 export function openTls({ tls }: Pick<ClusterAccess, 'tls'>): ClusterTls | undefined {
+  if (tls === undefined) return undefined;
   try {
-    return tls === undefined ? undefined : openClusterTls(tls, { log: () => undefined });
+    const opened = openClusterTls(tls, { log: () => undefined });
+    warnOfDefects(tls);
+    return opened;
   } catch (error) {
-    throw error instanceof TlsError ? new CliError(error.problem, error.hint, EXIT.usage) : error;
+    if (!(error instanceof TlsError)) throw error;
+    throw new CliError(`the certificate files cannot be used: ${error.problem}`, error.hint, EXIT.usage);
   }
+}
+
+const judged = new Set<string>();
+
+/** Members that refuse this command look as if they were down, so the cause is named once. The command goes on with what else it has. */
+function warnOfDefects({ ca, cert, key }: TlsFiles): void {
+  if (ca === undefined || cert === undefined || key === undefined || judged.has(cert)) return;
+  judged.add(cert);
+  // A client certificate from the environment need neither serve nor come from the servers' authority.
+  const { problems } = judgeCertificateFiles({ ca, cert, key }, [], Date.now());
+  const isOfMember = !problems.some(({ detail }) => detail === 'serverAuth');
+  const defect = problems.find(({ kind, detail }) => detail !== 'serverAuth' && (kind !== 'untrusted' || isOfMember));
+  if (defect !== undefined)
+    console.error(printable(`reknit: warning: members refuse this command, because ${defect.problem}; ${defect.cure}`));
 }
 
 function secretOf({ secretFile }: ClusterAccess): ClusterSecret | undefined {

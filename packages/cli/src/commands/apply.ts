@@ -1,6 +1,7 @@
 // `reknit apply` and `reknit scale`: they check a declaration, show its difference, hand it to the agent and follow the rollout.
+
 import { isDeepStrictEqual } from 'node:util';
-import type { ProcessComponent } from '@reknit/drivers';
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { ApplyAnswer, ApplyRequest, Declaration, Rollout } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
 import { checkBackupFiles } from '../cluster/check-backup.js';
@@ -10,6 +11,7 @@ import { requireExecutables } from '../cluster/executables.js';
 import { refuseOtherCluster, requireSameFleet } from '../cluster/fixed-settings.js';
 import { componentsOn, isFixed } from '../cluster/fleet-host.js';
 import { inUse, isListenedOn } from '../cluster/ports.js';
+import { queryAgent } from '../cluster/query-agent.js';
 import { followRollout, sendDeclaration } from '../cluster/rollout-client.js';
 import { readSettingsFile } from '../cluster/settings.js';
 import { unenforcedLimits } from '../cluster/unenforced-limits.js';
@@ -92,6 +94,7 @@ async function change(dataDir: string, request: Request, { dryRun = false, json 
   const preview = await sendDeclaration(dataDir, { ...request, by, dryRun: true });
   requireStartable(request.declaration.components, preview);
   const { changes, revision, rollout: begun } = dryRun ? preview : await sendDeclaration(dataDir, { ...request, by, dryRun });
+  if (changes.length === 0 && begun === undefined && !dryRun) await requireRunning(dataDir, request.declaration.components);
   if (changes.length === 0) terminal.line(`  Nothing to do: revision ${revision} in ${dataDir} runs as declared.`);
   else showChanges(terminal, changes);
   if (changes.length > 0) for (const warning of unenforcedLimits(request.declaration.components)) note(terminal, warning);
@@ -100,6 +103,18 @@ async function change(dataDir: string, request: Request, { dryRun = false, json 
   const outcome = rollout?.phase ?? (changes.length === 0 ? 'unchanged' : 'dry-run');
   if (json) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps: rollout?.steps ?? [] });
   return rollout === undefined || outcome === 'applied' ? EXIT.ok : EXIT.failed;
+}
+
+/** The same file again, after a rollout that failed or with a program that was given up, must not look like a success. @throws CliError */
+async function requireRunning(dataDir: string, components: readonly ProcessComponent[]): Promise<void> {
+  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
+  const declared = components.filter(({ observe }) => observe === undefined).flatMap(subjectsOf);
+  const down = status?.subjects.find(({ subject, state }) => state === 'halted' && declared.includes(subject));
+  if (down === undefined) return;
+  throw new CliError(
+    `the declaration is unchanged, but ${down.subject} does not run${down.reason === undefined ? '' : `: ${down.reason}`}`,
+    `correct that, and start it with  reknit restart ${down.subject}`,
+  );
 }
 
 /**

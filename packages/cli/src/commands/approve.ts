@@ -7,7 +7,8 @@ import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
-import { exitCodeAfter, printOutcome } from './repair.js';
+import { exitCodeAfter } from './order.js';
+import { printOutcome } from './repair.js';
 
 export interface ApproveOptions extends QueryOptions {
   /** The fingerprint of the plan that the operator saw. */
@@ -28,7 +29,7 @@ export async function approve(id: string, options: ApproveOptions): Promise<numb
   });
   if (options.json === true) jsonDocument({ format: 1, incident });
   else printOutcome(terminal, incident, 'is mended');
-  return exitCodeAfter(incident, wait);
+  return exitCodeAfter('approve', incident, wait);
 }
 
 export async function reject(id: string, options: QueryOptions & { readonly reason: string }): Promise<number> {

@@ -134,6 +134,7 @@ export async function certsRenew(dir: string, options: CertsOptions): Promise<nu
   const notAfter = Date.now() + (options.days ?? DAYS_DEFAULT) * DAY;
   const files = authorityFiles(dir);
   const before = readAuthority(dir);
+  refuseIdleRenewal(dir, options);
   const { commonName, notAfter: authorityEnd } = describe(files.cert)[0]!;
   // With the same name and key, the extended authority and the old one accept the same certificates.
   const extension = { commonName, purpose: 'authority', key: before.key, notAfter: notAfter + AUTHORITY_EXTRA } as const;
@@ -149,10 +150,23 @@ export async function certsRenew(dir: string, options: CertsOptions): Promise<nu
     const purpose = isMember || machinesIn(dir).includes(folder) ? 'server' : 'client';
     const request = { commonName: old.commonName, purpose, hosts, notAfter, key } as const;
     contents.set(own.cert, (await issueCertificate(request, authority)).cert);
-    if (authority !== before) contents.set(join(folder, 'ca.pem'), authority.cert);
+    const trusted = join(folder, 'ca.pem');
+    if (authority !== before || !existsSync(trusted)) contents.set(trusted, authority.cert);
   }
   const written = [...contents].map(([file, text]) => write(file, text, 'certificate'));
   return report(dir, written, ['Copy the folders to their hosts again. Members and agents need no restart.'], options);
+}
+
+function refuseIdleRenewal(dir: string, { hosts }: CertsOptions): void {
+  const holders = holdersIn(dir);
+  if (holders.length === 0)
+    throw new CliError(`${dir} holds no certificate to renew`, `make them with  reknit certs init ${dir}`, EXIT.usage);
+  if (hosts === undefined || holders.includes(join(dir, 'member'))) return;
+  throw new CliError(
+    `--hosts changes ${join(dir, 'member')}, which does not exist`,
+    'leave it out: a machine of  reknit init  keeps the address that it was given there',
+    EXIT.usage,
+  );
 }
 
 export const certsShow = (path: string, options: CertsOptions): number => report(path, [], [], options);

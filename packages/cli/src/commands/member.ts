@@ -70,9 +70,7 @@ export async function memberReplace(member: string, options: AddOptions): Promis
   return carryOut(
     options,
     (now) => ({ kind: 'replace', member: memberNamed(now, member).id, peerUrls }),
-    (terminal, { after }) => {
-      if (after.plan === undefined) terminal.line(`  ${terminal.paint.green('✔')} ${member} is replaced`);
-    },
+    (terminal) => terminal.line(`  ${terminal.paint.green('✔')} ${member} is replaced`),
     (terminal, now) => {
       terminal.line(`  announced: ${member} goes in the moment in which the new member stands in its place`);
       howToStart(terminal, now, { peerUrls, secretFile: secretOf(options) });

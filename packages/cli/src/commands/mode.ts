@@ -1,7 +1,7 @@
 // `reknit mode MODE [TARGET]`: how much the engine may do, of one component or of everything.
 import type { AgentStatus, ModeSetting } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
-import { changeRestraints } from '../cluster/agent-request.js';
+import { changeRestraints, exitCodeWith } from '../cluster/agent-request.js';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
@@ -21,7 +21,7 @@ export async function mode(name: ModeSetting['mode'], target: string | undefined
     throw new CliError('a maintenance has an end', 'add  --for 2h', EXIT.usage);
   if (name !== 'maintenance' && options.for !== undefined)
     throw new CliError(`--for goes with maintenance, not with ${name}`, 'leave it out', EXIT.usage);
-  const modes = await changeRestraints(options.endpoints, target, (agent) =>
+  const { answer: modes, shortfall } = await changeRestraints(options.endpoints, target, (agent) =>
     agent.setMode({
       mode: name,
       by: userName(),
@@ -31,7 +31,7 @@ export async function mode(name: ModeSetting['mode'], target: string | undefined
   );
   if (options.json === true) jsonDocument({ format: 1, modes });
   else show(modes);
-  return EXIT.ok;
+  return exitCodeWith(shortfall);
 }
 
 function show(modes: AgentStatus['modes']): void {

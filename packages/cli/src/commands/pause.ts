@@ -1,11 +1,10 @@
 // `reknit pause` and `reknit resume`: for a while the agent only observes. A pause always has an end: one that is forgotten must
 // not leave a cluster unhealed for good.
 import type { AgentStatus } from '@reknit/host/agent';
-import { changeRestraints } from '../cluster/agent-request.js';
-import { EXIT } from '../exit-codes.js';
+import { changeRestraints, exitCodeWith } from '../cluster/agent-request.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
-import { pauseSentence } from '../output/restraints.js';
+import { killSwitchSentence, pauseSentence } from '../output/restraints.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
@@ -15,13 +14,33 @@ export interface PauseOptions extends QueryOptions {
 }
 
 export async function pause(target: string | undefined, options: PauseOptions): Promise<number> {
-  const pauses = await changeRestraints(options.endpoints, target, (agent) => agent.pause(options.for, scopeOf(target)));
-  return answer(pauses, options, 'Healing goes on.');
+  const changed = await changeRestraints(options.endpoints, target, (agent) => agent.pause(options.for, scopeOf(target)));
+  show(changed.answer, options, 'Healing goes on.');
+  return exitCodeWith(changed.shortfall);
 }
 
 export async function resume(target: string | undefined, options: QueryOptions): Promise<number> {
-  const pauses = await changeRestraints(options.endpoints, target, (agent) => agent.resume(scopeOf(target)));
-  return answer(pauses, options, 'Healing goes on: nothing is paused.');
+  const changed = await changeRestraints(options.endpoints, target, (agent) => agent.resume(scopeOf(target)));
+  const obstacle = whyNotResumed(changed.status);
+  const isObserving = changed.status.modes.some(({ mode }) => mode === 'observe' || mode === 'passive');
+  show(
+    changed.answer,
+    options,
+    obstacle === undefined && !isObserving ? 'Healing goes on: nothing is paused.' : 'Nothing is paused.',
+  );
+  return exitCodeWith(obstacle ?? changed.shortfall);
+}
+
+/** The pause of one subject may have ended while something wider still holds it. */
+export function whyNotResumed({
+  pauses,
+  modes,
+  killSwitch,
+}: Pick<AgentStatus, 'pauses' | 'modes' | 'killSwitch'>): string | undefined {
+  const thrown = killSwitchSentence(killSwitch);
+  if (thrown !== undefined) return `healing is not resumed: ${thrown}`;
+  const held = [...pauses, ...modes.filter(({ mode }) => typeof mode === 'object')].find(({ subject }) => subject === undefined);
+  return held && `healing is not resumed: ${held.by} has paused everything; end that with  reknit resume`;
 }
 
 const scopeOf = (subject: string | undefined): { readonly by: string; readonly subject?: string } => ({
@@ -29,13 +48,9 @@ const scopeOf = (subject: string | undefined): { readonly by: string; readonly s
   ...(subject === undefined ? {} : { subject }),
 });
 
-function answer(pauses: AgentStatus['pauses'], { json = false }: QueryOptions, none: string): number {
-  if (json) {
-    jsonDocument({ format: 1, pauses });
-    return EXIT.ok;
-  }
+function show(pauses: AgentStatus['pauses'], { json = false }: QueryOptions, none: string): void {
+  if (json) return jsonDocument({ format: 1, pauses });
   const { line, paint } = createTerminal();
   if (pauses.length === 0) line(`  ${none}`);
   for (const each of pauses) line(`  ${paint.yellow('paused')}  ${pauseSentence(each, Date.now())}`);
-  return EXIT.ok;
 }

@@ -11,6 +11,7 @@ import {
   type PlanUnderWay,
 } from '@reknit/client';
 import { CliError } from '../cli-error.js';
+import { isInEffect } from '../cluster/change-outcome.js';
 import { connectTo } from '../cluster/connections.js';
 import { findCluster } from '../cluster/find-cluster.js';
 import { EXIT } from '../exit-codes.js';
@@ -63,19 +64,34 @@ export async function carryOut(
     const id = randomUUID();
     const before = await client.configuration.show();
     const deadline = performance.now() + (options.timeout ?? TIMEOUT_MS);
+    const wanted = change(before);
     const watching = follow(client, id, terminal, deadline);
     try {
-      await ask(client, change(before), { id, deadline, terminal });
+      await ask(client, wanted, { id, deadline, terminal });
       announced(terminal, await client.configuration.show());
       if (options.wait !== false) await watching.planEnds();
     } finally {
       watching.stop();
     }
-    const after = await client.configuration.show();
+    const isAccepted = (now: ClusterConfiguration): boolean =>
+      isInEffect(wanted, now) || (options.wait === false && now.plan?.id === id);
+    const after = await showOnce(client, isAccepted);
     if (options.json === true) jsonDocument({ format: 1, id, ...shown(after) });
-    else tell(terminal, { before, after, id });
+    if (!isAccepted(after))
+      throw new CliError('the change has ended without effect: it was cancelled or overtaken', 'see  reknit member list');
+    if (isInEffect(wanted, after)) tell(terminal, { before, after, id });
+    else terminal.line(`  under way: ${planSentence(after.plan!)}; follow it with  reknit member list`);
     return EXIT.ok;
   });
+}
+
+/** The member that answers may lag behind the one that took the request, so it gets a moment to catch up. */
+async function showOnce(client: Client, isWanted: (now: ClusterConfiguration) => boolean): Promise<ClusterConfiguration> {
+  const deadline = performance.now() + ATTEMPT_MS;
+  for (; ; await sleep(LOOK_EVERY_MS)) {
+    const now = await client.configuration.show();
+    if (isWanted(now) || performance.now() >= deadline) return now;
+  }
 }
 
 /** These are the fields that `--json` promises. None may be removed. */

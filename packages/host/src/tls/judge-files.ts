@@ -13,6 +13,7 @@ export interface HostCertificateFiles {
 
 export interface FilesProblem {
   readonly kind: CertificateDefect['kind'] | 'unreadable';
+  readonly detail?: string | undefined;
   readonly problem: string;
   readonly cure: string;
   /** A command that works as printed on this machine, from any directory. */
@@ -24,6 +25,8 @@ export interface FilesVerdict {
   readonly set: CertificateSet<X509Certificate> | undefined;
   readonly problems: readonly FilesProblem[];
 }
+
+const ELSEWHERE = 'with  reknit certs renew  where the authority is kept';
 
 /** @param hosts the names and addresses at which this machine is reached */
 export function judgeCertificateFiles(files: HostCertificateFiles, hosts: readonly string[], now: Millis): FilesVerdict {
@@ -39,10 +42,12 @@ export function judgeCertificateFiles(files: HostCertificateFiles, hosts: readon
   const missing = defects.filter(({ kind }) => kind === 'host').map(({ detail = '' }) => detail.replace(/^\[|\]$/g, ''));
   const newHosts = missing.length === 0 ? [] : [...hostsOf(set.chain[0]!.subjectAltName), ...missing];
   const renew = defects.some(({ kind }) => kind === 'untrusted') ? undefined : renewCommand(files, newHosts);
-  const problems = defects.map(({ kind, problem, cure }) => ({
+  const isOurs = set.chain[0]!.issuer.startsWith('CN=Reknit CA');
+  const problems = defects.map(({ kind, detail, problem, cure }) => ({
     kind,
+    detail,
     problem: `the certificate ${files.cert} ${problem.replace('the authority file', () => files.ca)}`,
-    cure: renew === undefined ? cure : `${cure}:  ${renew}`,
+    cure: renew !== undefined ? `${cure}:  ${renew}` : kind === 'expired' && isOurs ? `${cure} ${ELSEWHERE}` : cure,
     next: renew ?? showCommand(files.cert),
   }));
   return { set, problems };
