@@ -46,6 +46,7 @@ const SLOW = [
   'packages/mvcc/test/{damaged-file,defragment,leases-crash,sorted-writes,suite/key-counts,suite/range,suite/writes}.test.ts',
   'packages/recovery/test/{agent-death,approval,clocks-apart,controller,declarations,dependants,diagnosis-properties}.test.ts',
   'packages/recovery/test/{fleet-restraints,journal,quorum-lost,random-inputs,relocation,restraint,start-retries,starts}.test.ts',
+  'packages/recovery/test/health/pages.test.ts',
   'packages/runtime/test/{node/tls,simulated/crash}.test.ts',
   'packages/simulator/test/cluster/users-and-defragment.test.ts',
   'packages/simulator/test/{browser/browser,checkers/linearizability.property,faults/disks,partial-connectivity}.test.ts',

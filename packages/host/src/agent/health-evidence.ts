@@ -1,18 +1,36 @@
 // Gives the engine's model of health what only the agent's process knows: the other hosts, the backup and the certificates.
+import type { Millis } from '@reknit/base';
 import type { BackupEvidence, CertificateEvidence, FleetLink, HealthOptions } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import type { AgentConfig } from './agent-config.js';
 import type { BackupReport } from './backup/duty.js';
+import { checkCertificates } from './certificate-check.js';
 
 export interface HealthSources {
   readonly clock: Pick<Clock, 'now' | 'wall'>;
   readonly fleet: FleetLink | undefined;
   readonly backup: () => BackupReport | undefined;
-  readonly certificates?: () => CertificateEvidence | undefined;
 }
 
-export function healthOptionsOf(config: AgentConfig, { clock, fleet, backup, certificates }: HealthSources): HealthOptions {
+/** The evidence is asked for several times a second, and unusable files are parsed anew at each check. */
+const CHECK_CERTIFICATES_EVERY_MS: Millis = 2000;
+
+export function healthOptionsOf(config: AgentConfig, { clock, fleet, backup }: HealthSources): HealthOptions {
+  let checked: { readonly at: Millis; readonly evidence: CertificateEvidence | undefined } | undefined;
+  const certificates = (): CertificateEvidence | undefined => {
+    if (checked === undefined || clock.now() - checked.at >= CHECK_CERTIFICATES_EVERY_MS)
+      checked = { at: clock.now(), evidence: certificateEvidence(config, clock.wall()) };
+    return checked.evidence;
+  };
   return { fleet, externalStore: config.store?.endpoints, backup: () => backupEvidence(backup(), clock.wall()), certificates };
+}
+
+function certificateEvidence(config: AgentConfig, now: number): CertificateEvidence | undefined {
+  const check = checkCertificates(config, now);
+  if (check === undefined) return undefined;
+  const { expiresAt, problems } = check;
+  const problem = problems.find(({ kind }) => kind === 'expired') ?? problems[0];
+  return { expiresInMs: expiresAt === undefined ? undefined : expiresAt - now, problem };
 }
 
 function backupEvidence(report: BackupReport | undefined, now: number): BackupEvidence | undefined {

@@ -9,6 +9,7 @@ import {
   type EngineSettings,
   type ExitMark,
   type FencingWatchdog,
+  type HealthOptions,
   Journal,
   type KeyValue,
   type LeaseId,
@@ -56,6 +57,8 @@ export interface WorldOptions {
   /** What its driver can do beside starting and ending processes. */
   readonly skills?: Skills;
   readonly pages?: readonly PageChannel[];
+  /** By agent. Without it the agents derive no conditions. */
+  readonly health?: (agent: string) => HealthOptions;
   /** The engine's records are in a store of its own, which always answers. */
   readonly recordsElsewhere?: boolean;
   /** Each agent has a machine of its own, by its name, and knows of no process elsewhere. */
@@ -278,6 +281,7 @@ export class Agent {
       observer: `agent of ${name}`,
       otherEndpoints: world.subjects.filter((subject) => !subjects.includes(subject)).map((subject) => `http://${subject}`),
       ...(world.options.pages === undefined ? {} : { pages: world.options.pages }),
+      ...(world.options.health === undefined ? {} : { health: world.options.health(name) }),
       killSwitch: {
         path: '/agent/kill-switch',
         read: () => (killSwitch !== undefined && (killSwitch.onlyOn ?? name) === name ? killSwitch.state : 'absent'),

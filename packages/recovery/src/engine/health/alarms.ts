@@ -178,8 +178,8 @@ export class Alarms {
       return this.#foreign.end(alarm) ? reporter.endForeignPage(alarm, pageScope(alarm), text) : undefined;
     const incident = host.journal.memory.incidents.get(alarm.incident);
     const isOwn = incident === undefined || isAboutCondition(incident);
-    // A supervisor ends its own page, unless the service is back while its instance still waits for a person.
-    if (isOwn || (alarm.isOutage && isClosed(incident))) reporter.endPage(alarm.incident, text);
+    // A supervisor's page ends with its incident. But that may have expired, or still wait for a person while the service is back.
+    if (isOwn || (alarm.isOutage ? isClosed(incident) : isFinal(incident))) reporter.endPage(alarm.incident, text);
     if (incident !== undefined && isOwn && !isFinal(incident)) incidents.resolve(incident, text);
   }
 }

@@ -1,0 +1,27 @@
+import type { HostReport } from '@reknit/recovery';
+import { expect, test } from 'vitest';
+import { FleetReports } from '../../../src/agent/gossip/fleet-reports.js';
+import { healthIn } from '../../../src/agent/gossip/health-message.js';
+
+const reportOf = (subject: string): HostReport => ({ subjects: [{ subject, activity: 'serving' }], canPage: true, alarms: [] });
+
+test('a third agent passes on a report that does not arrive directly, with its true age', () => {
+  let now = 10_000;
+  const [a, c] = [new FleetReports({ now: () => now }), new FleetReports({ now: () => now })];
+  c.note('b', { report: reportOf('b'), wants: [], relayed: [] }, 10);
+  expect(c.viewsFor('a', reportOf('c'), ['a', 'b']).relayed).toEqual([]);
+  c.note('a', a.viewsFor('c', reportOf('a'), ['b', 'c']), 0);
+  now += 500;
+  a.note('c', c.viewsFor('a', reportOf('c'), ['a', 'b']), 20);
+  expect(a.of('b')).toEqual({ ageMs: 530, report: reportOf('b') });
+  now += 6000;
+  a.note('c', c.viewsFor('a', reportOf('c'), ['a', 'b']), 20);
+  expect(a.of('b')?.ageMs).toBe(6530);
+});
+
+test('a report that this version does not understand counts as none, and unknown fields do no harm', () => {
+  const views = (report: object) => JSON.parse(JSON.stringify({ report, wants: [], relayed: [] }));
+  expect(healthIn(views({ ...reportOf('b'), later: 1 }))?.report).toMatchObject(reportOf('b'));
+  expect(healthIn(views({ ...reportOf('b'), subjects: [{ subject: 'b', activity: 'migrating' }] }))).toBeUndefined();
+  expect(healthIn(undefined)).toBeUndefined();
+});

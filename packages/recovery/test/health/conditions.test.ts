@@ -1,0 +1,230 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import {
+  ACTIVITIES,
+  deriveConditions,
+  describeCondition,
+  FRESH_MS,
+  type HealthEvidence,
+  type HostEvidence,
+  type HostReport,
+  healthOf,
+  localEvidence,
+  type MemberEvidence,
+  type SubjectReport,
+} from '../../src/index.js';
+
+const NOW = 1_000_000;
+const DAY = 86_400_000;
+const SERVED = { ageMs: 100 };
+const REFUSED = { ageMs: 100, failure: 'connection refused' };
+
+const host = (name: string, report: Partial<HostReport> = {}, more: Partial<HostEvidence> = {}): HostEvidence => ({
+  name,
+  isLocal: name === 'a',
+  ageMs: 0,
+  report: { subjects: [], canPage: true, alarms: [], ...report },
+  ...more,
+});
+const web = (number: number, activity: SubjectReport['activity'], more: Partial<SubjectReport> = {}): SubjectReport => ({
+  subject: `web-${number}`,
+  component: 'web',
+  activity,
+  ...more,
+});
+const member = (subject: string, activity: SubjectReport['activity'], more: Partial<SubjectReport> = {}): SubjectReport => ({
+  subject,
+  activity,
+  ...more,
+});
+const leaderless = (name: string): SubjectReport => member(name, 'failing', { needs: ['store'] });
+const answer = (name: string, status: MemberEvidence['status'] = 'follows-leader'): MemberEvidence => ({
+  name,
+  votes: true,
+  status,
+});
+const LOST = { ageMs: 30_000 };
+
+function derive(hosts: readonly HostEvidence[], more: Partial<HealthEvidence> = {}) {
+  const all = deriveConditions({ now: NOW, hosts, ...more });
+  return { ...Object.fromEntries(all.map((condition) => [condition.id, condition])), health: healthOf(all) };
+}
+
+describe('a component', () => {
+  const crashLoop = { problem: { text: 'it exits with code 1', next: 'reknit incident web-1-x' } };
+
+  it('is down on every host when its instances fail on other hosts', () => {
+    const seen = derive([
+      host('a', { subjects: [web(1, 'elsewhere'), web(2, 'elsewhere')] }),
+      host('b', { subjects: [web(1, 'failing', crashLoop)] }, { ageMs: 700 }),
+      host('c', { subjects: [web(2, 'failing', crashLoop)] }),
+    ]);
+    expect(seen.health).toBe('unavailable');
+    expect(seen['component/web']).toMatchObject({ state: 'down', outage: true, evidenceAt: NOW - 700, nextOn: 'b' });
+    expect(describeCondition(seen['component/web'])).toBe(
+      'web is down: 0 of 2 instances serve; web-1 on b is down: it exits with code 1; web-2 on c is down: it exits with code 1; next, on b:  reknit incident web-1-x',
+    );
+  });
+
+  it('is degraded while one instance serves', () => {
+    const seen = derive([host('a', { subjects: [web(1, 'serving'), web(2, 'failing')] })]);
+    expect(seen['component/web'].state).toBe('degraded');
+    expect(seen['component/web'].outage).toBeUndefined();
+  });
+
+  it('is unknown, not ok, when the last report of its host said that it served', () => {
+    const seen = derive([host('a'), host('b', { subjects: [web(1, 'serving')] }, LOST)]);
+    expect(seen['component/web']).toMatchObject({ state: 'unknown', outage: true, causedBy: 'host/b', evidenceAt: NOW - 30_000 });
+  });
+
+  it('is ok again once another host has taken the instance of a lost one', () => {
+    const seen = derive([host('a', { subjects: [web(1, 'serving')] }), host('b', { subjects: [web(1, 'serving')] }, LOST)]);
+    expect([seen['component/web'].state, seen['host/b'].state, seen.health]).toEqual(['ok', 'down', 'degraded']);
+  });
+
+  it.each([
+    ['a start', web(1, 'starting')],
+    ['an orderly stop', web(1, 'stopped')],
+    ['a maintenance', web(1, 'failing', { maintenanceMs: 1000 })],
+  ])('is expected to be down during %s, unless another instance has failed', (_, planned) => {
+    expect(derive([host('a', { subjects: [planned] })])['component/web']).toMatchObject({ state: 'down', expected: true });
+    expect(derive([host('a', { subjects: [planned, web(2, 'failing')] })])['component/web'].expected).toBeUndefined();
+  });
+
+  it('names a dependency as its cause, and is expected to wait for a job that runs', () => {
+    const waiting = web(1, 'failing', { needs: ['db'] });
+    const db = { subject: 'db-1', component: 'db' };
+    expect(derive([host('a', { subjects: [waiting, { ...db, activity: 'failing' }] })])['component/web'].causedBy).toBe(
+      'component/db',
+    );
+    const seen = derive([host('a', { subjects: [waiting, { ...db, activity: 'starting', isJob: true }] })]);
+    expect(seen['component/web']).toMatchObject({ causedBy: 'component/db', expected: true });
+    expect(seen['component/db'].outage).toBeUndefined();
+  });
+});
+
+describe('a host', () => {
+  it.each([
+    ['is lost', LOST, 'down', undefined],
+    ['has left', { hasLeft: true }, 'down', true],
+    ['runs an older agent', { report: undefined }, 'unknown', true],
+    ['was never heard', { report: undefined, ageMs: undefined }, 'unknown', undefined],
+  ])('that %s is not ok', (_, more, state, expected) => {
+    const condition = derive([host('a'), host('b', {}, more)])['host/b'];
+    expect([condition.state, condition.expected]).toEqual([state, expected]);
+  });
+
+  it('may be away for as long as its maintenance lasts', () => {
+    const after = (ageMs: number) => derive([host('a'), host('b', { maintenanceMs: 60_000 }, { ageMs })])['host/b'].expected;
+    expect([after(59_000), after(61_000)]).toEqual([true, undefined]);
+  });
+});
+
+describe('the store', () => {
+  it('names the external etcd that is lost, and is the cause of the instances that it ends', () => {
+    const store = { ...REFUSED, external: ['http://etcd:2379'] };
+    const seen = derive([host('a', { store, subjects: [web(1, 'failing', { needs: ['store'] })] })]);
+    expect(seen.store).toMatchObject({ state: 'down', next: 'etcdctl --endpoints http://etcd:2379 endpoint health' });
+    expect(seen['component/web'].causedBy).toBe('store');
+  });
+
+  it('is degraded while only one host cannot reach it', () => {
+    expect(derive([host('a', { store: REFUSED }), host('b', { store: SERVED })]).store).toMatchObject({
+      state: 'degraded',
+      reason: expect.stringContaining('host a cannot read'),
+    });
+  });
+
+  it('is expected to be lost after two planned stops, but not after one stop and one failure', () => {
+    const withThird = (third: SubjectReport) =>
+      derive([host('a', { store: REFUSED, subjects: [leaderless('n1'), member('n2', 'stopped'), third] })]);
+    expect(withThird(member('n3', 'stopped')).store).toMatchObject({ state: 'down', expected: true });
+    const seen = withThird(member('n3', 'failing', { problem: { text: 'its disk is full' } }));
+    expect(seen.store).toMatchObject({ reason: expect.stringContaining('n3: its disk is full'), causedBy: 'member/n3' });
+    expect([seen.store.expected, seen['member/n1'].causedBy]).toEqual([undefined, 'store']);
+  });
+
+  it('names an unusable certificate instead of a missing majority', () => {
+    const certificates = { problem: { kind: 'unusable', text: 'it lacks clientAuth', next: 'reknit certs renew' } } as const;
+    const seen = derive([host('a', { store: REFUSED, certificates, subjects: [leaderless('n1')] })]);
+    expect(seen.store).toMatchObject({ reason: 'it lacks clientAuth', next: 'reknit certs renew', causedBy: 'certificates/a' });
+  });
+
+  it('believes the direct answers of members over a report', () => {
+    const hosts = [host('a', { store: SERVED, subjects: ['n1', 'n2', 'n3'].map((name) => member(name, 'serving')) })];
+    expect(derive(hosts, { members: [answer('n1'), answer('n2'), answer('n3', 'unreachable')] }).health).toBe('degraded');
+    expect(derive(hosts, { members: [answer('n1'), answer('n2', 'no-leader'), answer('n3', 'unreachable')] }).health).toBe(
+      'unavailable',
+    );
+  });
+
+  it('is not healthy while a member of this host is missing from its list', () => {
+    const seen = derive([host('a', { store: SERVED, subjects: [member('n2', 'serving')] })], { members: [answer('n1')] });
+    expect(seen['member/n2']).toMatchObject({ state: 'degraded', reason: 'the cluster does not list it as a member' });
+  });
+});
+
+describe('the backup', () => {
+  const whole = { runsHere: true, hasRunner: true, atRiskMs: 1000, confirmedAgoMs: 5000 };
+
+  it.each([
+    ['ok', {}],
+    ['unknown', { confirmedAgoMs: 61_000 }],
+    ['unknown', { confirmedAgoMs: undefined }],
+    ['unknown', { atRiskMs: undefined }],
+    ['unknown', { hasRunner: false }],
+    ['degraded', { atRiskMs: 61_000 }],
+    ['degraded', { problem: { text: 'the bucket is full' } }],
+    ['down', { atRiskMs: undefined, problem: { text: 'the key does not fit' } }],
+  ])('is %s with %o on the host that runs it', (state, change) => {
+    const hosts = [host('a', { backup: { ...whole, runsHere: false } }), host('b', { backup: { ...whole, ...change } })];
+    expect(derive(hosts).backup.state).toBe(state);
+  });
+});
+
+it('a certificate is degraded only in its last week', () => {
+  const problem = { kind: 'expiring', text: 'it expires' } as const;
+  const withDays = (days: number) => derive([host('a', { certificates: { expiresInMs: days * DAY, problem } })]).health;
+  expect([withDays(20), withDays(6)]).toEqual(['healthy', 'degraded']);
+});
+
+it('the local verdict leaves out other hosts and their instances, but not the store', () => {
+  const local = (store: HostReport['store']) =>
+    healthOf(
+      deriveConditions(
+        localEvidence({
+          now: NOW,
+          hosts: [host('a', { store, subjects: [web(1, 'serving'), web(2, 'elsewhere')] }), host('b', {}, LOST)],
+        }),
+      ),
+    );
+  expect([local(SERVED), local(REFUSED)]).toEqual(['healthy', 'degraded']);
+});
+
+it('nothing is healthy without fresh evidence for every host, instance and the store', () => {
+  const ages = fc.constantFrom(0, 0, 0, 0, 1000, FRESH_MS + 1, undefined);
+  const activity = fc.constantFrom('serving', 'serving', 'serving', 'elsewhere', 'elsewhere', ...ACTIVITIES);
+  const anyHost = fc.record({
+    ageMs: ages,
+    store: fc.constantFrom(SERVED, SERVED, SERVED, REFUSED),
+    activities: fc.tuple(activity, activity),
+  });
+  let healthy = 0;
+  fc.assert(
+    fc.property(fc.tuple(anyHost, anyHost), (drawn) => {
+      const hosts = drawn.map(({ ageMs, store, activities }, at) =>
+        host('ab'[at], { store, subjects: activities.map((each, index) => web(index + 1, each)) }, { ageMs }),
+      );
+      const isTrue =
+        drawn.every(({ ageMs, store }) => ageMs <= FRESH_MS && store === SERVED) &&
+        [0, 1].every((index) => {
+          const claims = drawn.map(({ activities }) => activities[index]);
+          return claims.includes('serving') || (claims.includes('finished') && !claims.includes('impaired'));
+        });
+      expect(derive(hosts).health === 'healthy').toBe(isTrue);
+      healthy += Number(isTrue);
+    }),
+    { numRuns: 1000 },
+  );
+  expect(healthy).toBeGreaterThan(10);
+});
