@@ -1,9 +1,10 @@
 // One process of an agent: the production engine, drivers, gossip and backup duty, wired as `runAgent` wires them.
 import { createEtcdStoreClient } from '@reknit/drivers';
-import { Engine, Journal, type PageChannel } from '@reknit/recovery';
+import { Engine, healthOf, Journal, type PageChannel } from '@reknit/recovery';
 import type { Logger, Runtime } from '@reknit/runtime';
 import { createAgentDriver, otherUrlsOf } from '../../../packages/host/src/agent/agent-driver.js';
 import { BackupDuty } from '../../../packages/host/src/agent/backup/duty.js';
+import { healthOptionsOf } from '../../../packages/host/src/agent/health-evidence.js';
 import type { Status, StoreKind } from '../world.js';
 import type { Backups } from './backups.js';
 import { configOf } from './config.js';
@@ -26,7 +27,8 @@ export interface AgentSurroundings {
 
 export interface Agent {
   readonly engine: Engine;
-  status(): Status;
+  /** As `reknit status`, but without its own questions to the members. */
+  status(): Promise<Status>;
   /** As `reknit down`. */
   stop(): Promise<void>;
 }
@@ -40,10 +42,11 @@ export async function startAgent({ host, storeKind, store, backups, channel, log
   const config = configOf(host.name, storeKind);
   const machine = platformsOf(host, store, runtime);
   const client = createEtcdStoreClient(store.endpoints, { transport: machine.nodes.transport! });
-  const running: { engine?: Engine } = {};
+  const running: { engine?: Engine; duty?: BackupDuty } = {};
   const runsHere = (subject: string): boolean => running.engine?.runsHere(subject) ?? false;
+  const report = () => running.engine?.hostReport();
   const journal = Journal.open(runtime, '/data/agent');
-  const drivers = await createAgentDriver(config, { runtime, secret: SECRET, tls: undefined, runsHere, machine });
+  const drivers = await createAgentDriver(config, { runtime, secret: SECRET, tls: undefined, runsHere, report, machine });
   const observer = config.observer!;
   const engine = new Engine({
     runtime,
@@ -56,6 +59,7 @@ export async function startAgent({ host, storeKind, store, backups, channel, log
     fencingWatchdog: host.fencingWatchdog(clock),
     settings: { probeEveryMs: PROBE_EVERY_MS },
     pages: [channel],
+    health: healthOptionsOf(config, { clock, fleet: drivers.gossip, backup: () => running.duty?.report() }),
     onEvent: ({ text }) => log.log('info', text),
   });
   running.engine = engine;
@@ -68,14 +72,16 @@ export async function startAgent({ host, storeKind, store, backups, channel, log
   });
   const duty = new BackupDuty(
     { clock, log, store: client, engine, launch, agentId: observer, hasOtherAgents: true },
-    backups.settings,
+    storeKind === 'members' ? backups.settings : undefined,
   );
+  running.duty = duty;
   return {
     engine,
-    status: () => {
-      const { subjects, open } = engine.status();
-      const isHealthy = open.length === 0 && subjects.every(({ state }) => state === 'living' || state === 'elsewhere');
-      return { health: isHealthy ? 'healthy' : 'degraded', exitCode: isHealthy ? 0 : 1, backup: duty.report() ?? null };
+    status: async () => {
+      await engine.freshEvidence();
+      const conditions = engine.conditions();
+      const health = healthOf(conditions);
+      return { health, exitCode: health === 'healthy' ? 0 : 1, conditions, backup: duty.report() ?? null };
     },
     stop: async () => {
       await engine.stopAll('operator');

@@ -3,7 +3,7 @@ import type { AgentConfig } from '../../../packages/host/src/agent/agent-config.
 import { parseReknitFile } from '../../../packages/host/src/components/index.js';
 import { DECLARED, HOSTS, type Host, INSTANCES, type StoreKind } from '../world.js';
 import { MEMBER_COMMAND } from './machine.js';
-import { memberUrl } from './store.js';
+import { EXTERNAL_URL, memberUrl } from './store.js';
 
 const gossipAddress = (host: Host): string => `${host}:7400`;
 
@@ -51,9 +51,15 @@ export function configOf(host: Host, store: StoreKind): AgentConfig {
     dataDir: '/data',
     nodes: store === 'members' ? [member] : [],
     clientEndpoints: store === 'members' ? HOSTS.map(memberUrl) : [],
+    ...(store === 'external' && { store: { endpoints: [EXTERNAL_URL], prefix: '' } }),
     components: COMPONENTS,
     secretFile: '/secret',
     observer: `agent of ${host}`,
-    gossip: { listen: gossipAddress(host), host, seeds: HOSTS.filter((other) => other !== host).map(gossipAddress) },
+    gossip: {
+      listen: gossipAddress(host),
+      host,
+      seeds: HOSTS.filter((other) => other !== host).map(gossipAddress),
+      names: Object.fromEntries(HOSTS.map((each) => [gossipAddress(each), each])),
+    },
   };
 }

@@ -29,7 +29,7 @@ import type { Dial } from './transport.js';
 export type Caller = Host | 'outside';
 
 export const memberUrl = (host: Host): string => `http://${host}:2379`;
-const EXTERNAL_URL = 'http://etcd:2379';
+export const EXTERNAL_URL = 'http://etcd:2379';
 
 const ELECTION_MS: Millis = 1200;
 const CONNECT_MS: Millis = 300;

@@ -149,7 +149,7 @@ export class VirtualWorld implements World {
     return this.#backups.restore();
   }
 
-  async status(host: Host): Promise<Status> {
+  status(host: Host): Promise<Status> {
     return this.#agents.get(host)!.status();
   }
 
