@@ -29,7 +29,7 @@ function judgeConditions(timeline: Timeline, { from, to, host, status }: Asked):
   else if (status.exitCode === 0 && failing.length + notOk.length > 0)
     add('false-healthy', `${headline}, but these are not ok: ${[...new Set([...failing, ...notOk])].join(', ')}`);
   if (status.conditions === undefined) return violations;
-  for (const id of [...timeline.ids, 'backup']) {
+  for (const id of [...timeline.ids, ...(timeline.restores.length > 0 ? ['backup'] : [])]) {
     const condition = status.conditions.find((each) => each.id === id);
     const says = `says that ${id} is ${condition?.state} (${condition?.reason})`;
     if (condition === undefined) add('false-condition', `has no condition ${id}`);

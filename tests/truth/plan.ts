@@ -27,7 +27,7 @@ const pick = <Item>(random: Prng, items: readonly Item[]): Item => items[random.
 /** The holds add up to `durationMs` at most. */
 export function drawPlan(seed: number, durationMs: number): Plan {
   const random = new Prng(`truth plan ${seed}`);
-  const store = pick<StoreKind>(random, ['members', 'external']);
+  const store = pick<StoreKind>(random, ['members', 'external', 'members']);
   const steps: PlannedStep[] = [];
   let faults = NO_FAULTS;
   for (let leftMs = durationMs; leftMs >= HOLDS_MS[1]!; leftMs -= steps.at(-1)!.holdMs) {
@@ -58,7 +58,7 @@ function drawFaults(random: Prng, faults: Faults, store: StoreKind): Step[] {
   const host = pick(random, running);
   const component = pick(random, COMPONENTS);
   const isStoreUp = hasStore(faults, store);
-  const isBackupSound = faults.backup === undefined;
+  const isBackupSound = store === 'members' && faults.backup === undefined;
   const breakProgram = (hosts: typeof running): Step | false =>
     faults.broken[component].length === 0 && {
       kind: 'break-program',

@@ -16,7 +16,7 @@ type Recording = { -readonly [Key in 'steps' | 'samples' | 'statuses' | 'restore
 
 /** It neither starts nor ends the world. It throws if the fleet is not healthy to begin with, or a step cannot be made. */
 export async function runPlan(world: World, plan: Plan): Promise<History> {
-  const run = new Run(world);
+  const run = new Run(world, plan.store === 'members');
   const sampling = run.sampleUntilEnd();
   // A failure is thrown below, once the steps have ended.
   sampling.catch(() => {});
@@ -39,10 +39,12 @@ class Run {
   readonly recording: Recording = { steps: [], samples: [], statuses: [], restores: [] };
   faults: Faults = NO_FAULTS;
   readonly #world: World;
+  readonly #hasBackup: boolean;
   #isEnded = false;
 
-  constructor(world: World) {
+  constructor(world: World, hasBackup: boolean) {
     this.#world = world;
+    this.#hasBackup = hasBackup;
   }
 
   end(): void {
@@ -72,7 +74,7 @@ class Run {
     const world = this.#world;
     const { from, to } = await this.#timed(() => world.apply(step));
     this.recording.steps.push({ from, to, step });
-    const isBackupStep = faultsAfter(this.faults, step).backup !== this.faults.backup;
+    const isBackupStep = step.kind === 'trial' || faultsAfter(this.faults, step).backup !== this.faults.backup;
     this.faults = faultsAfter(this.faults, step);
     if (holdMs < INSPECT_FIRST_MS) return world.wait(holdMs);
     // This restore tells since when the backup has been unusable.
@@ -98,7 +100,8 @@ class Run {
       const sample = this.recording.samples.at(-1);
       if (sample === undefined || !isWhole(sample) || openPages(world.pages(), world.now()).length > 0) continue;
       const statuses = await this.#askHosts();
-      if (statuses.every(({ status }) => status.exitCode === 0 && status.backup?.verified != null)) return true;
+      if (statuses.every(({ status }) => status.exitCode === 0 && (!this.#hasBackup || status.backup?.verified != null)))
+        return true;
     }
     await this.#askHosts();
     return false;
@@ -115,6 +118,7 @@ class Run {
   }
 
   async #restore(): Promise<void> {
+    if (!this.#hasBackup) return;
     const { from, to, result } = await this.#timed(() => this.#world.restore());
     this.recording.restores.push({ from, to, restored: result });
   }

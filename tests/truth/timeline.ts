@@ -176,5 +176,6 @@ function measure({ from, to, restored }: History['restores'][number], samples: r
   const writes = new Set(restored.writes);
   const lost = samples.find(({ stored, write }) => stored && !writes.has(write));
   if (lost === undefined) return { from, to, completeUntil: Number.POSITIVE_INFINITY, text: 'a restore gives all writes' };
-  return { from, to, completeUntil: lost.to, text: `a restore lacks a write acknowledged ${seconds(from - lost.to)} before it` };
+  const lack = lost.to < from ? `lacks a write acknowledged ${seconds(from - lost.to)} before it` : 'gives all earlier writes';
+  return { from, to, completeUntil: lost.to, text: `a restore ${lack}` };
 }

@@ -11,14 +11,17 @@ export const INSTANCES = { orders: 1, web: 3 } as const;
 export type Component = keyof typeof INSTANCES;
 export const COMPONENTS: readonly Component[] = ['orders', 'web'];
 
-/** What every world declares in reknit.yaml, besides a backup folder with a key and one page channel with `resolved: true`. */
+/** What every world declares in reknit.yaml, besides one page channel with `resolved: true` and any backup. */
 export const DECLARED = {
   probe: { everyMs: 1000, timeoutMs: 2000, failures: 3 },
   startWithinMs: 15_000,
   verifyEveryMs: 30_000,
 } as const;
 
-/** `members`: each host runs a member with the host's name. `external`: the store is not supervised. */
+/**
+ * `members`: each host runs a member with the host's name, and a backup goes to a folder, with a key.
+ * `external`: the store is not supervised, so no backup can be declared.
+ */
 export type StoreKind = 'members' | 'external';
 
 /** `crash` exits at once and at every start. The others accept connections, and answer 503 or nothing. */

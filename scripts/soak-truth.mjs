@@ -1,0 +1,105 @@
+// The truth checker over many seeds. Ends with 1 when a status or a page contradicted what was true. See docs/truth-checker.md.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { build } from 'rolldown';
+import { limitsOf, runSoak } from './soak-frame.mjs';
+import { isWorker, Workers } from './soak-workers.mjs';
+
+const USAGE = `npm run soak:truth -- [--world W] [--seeds N] [--first S] [--jobs J] [--seconds T] [--launcher PATH] [--verbose] [--minutes M] [--json FILE]
+
+  --world W        virtual (default) or real
+  --seeds N        how many (default: 100 virtual, 4 real)
+  --first S        the first seed (default 1)
+  --jobs J         seeds at once (default: one a core)
+  --seconds T      how long the faults of a seed last (default: 900 virtual, 300 real)
+  --launcher PATH  the reknit.mjs that the real world runs (default: this checkout's)
+  --verbose        also print the transcripts of seeds that pass
+  --minutes M      start no seed after that
+  --json FILE      write the result there
+
+  npm run soak:truth -- --seeds 1000
+  npm run soak:truth -- --world real --seeds 20 --jobs 4`;
+
+const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const DEFAULTS = { virtual: { seeds: 100, seconds: 900 }, real: { seeds: 4, seconds: 300 } };
+
+const [string, boolean] = [{ type: 'string' }, { type: 'boolean' }];
+const texts = ['world', 'seeds', 'first', 'jobs', 'seconds', 'launcher', 'minutes', 'json'].map((name) => [name, string]);
+const { values } = parseArgs({ options: { ...Object.fromEntries(texts), verbose: boolean, help: boolean } });
+const { world = 'virtual' } = values;
+
+function refuse(message) {
+  console.error(`${message}\nSee npm run soak:truth -- --help.`);
+  process.exit(2);
+}
+
+function whole(name, fallback, least = 1) {
+  const value = Number(values[name] ?? fallback);
+  return Number.isSafeInteger(value) && value >= least ? value : refuse(`--${name} needs a whole number from ${least}.`);
+}
+
+if (!Object.hasOwn(DEFAULTS, world)) refuse(`--world ${world}: use virtual or real.`);
+if (values.launcher !== undefined && world !== 'real') refuse('--launcher needs --world real.');
+const [seeds, first] = [whole('seeds', DEFAULTS[world].seeds), whole('first', 1, 0)];
+const [jobs, seconds] = [whole('jobs', availableParallelism()), whole('seconds', DEFAULTS[world].seconds)];
+const launcher = resolve(values.launcher ?? join(ROOT, 'packages/cli/bin/reknit.mjs'));
+
+/** The checker is TypeScript, which Node 20 cannot run. */
+async function bundle(directory) {
+  await build({
+    input: { core: join(ROOT, 'tests/truth/index.ts'), world: join(ROOT, 'tests/truth', world, 'index.ts') },
+    platform: 'node',
+    transform: { target: 'node20' },
+    resolve: { conditionNames: ['source', 'node', 'import'] },
+    output: { dir: directory, format: 'esm', entryFileNames: '[name].mjs', chunkFileNames: '[name]-[hash].mjs' },
+    logLevel: 'silent',
+  });
+}
+
+async function checkSeed({ seed, directory }) {
+  const load = (name) => import(pathToFileURL(join(directory, `${name}.mjs`)).href);
+  const [{ drawPlan, judge, transcriptOf }, { runReal, runVirtual }] = await Promise.all([load('core'), load('world')]);
+  const plan = drawPlan(seed, seconds * 1000);
+  const flags = `--world ${world} --first ${seed} --seeds 1 --seconds ${seconds}${values.launcher ? ` --launcher ${launcher}` : ''}`;
+  const hints = [`replay: npm run soak:truth -- ${flags}`];
+  const title = `seed ${seed} (${plan.store})`;
+  try {
+    const onKept = (kept) => hints.push(`logs: ${kept}`);
+    const history = await (world === 'real' ? runReal(plan, { launcher, onKept }) : runVirtual(plan));
+    const violations = judge(history);
+    const kinds = [...new Set(violations.map(({ kind }) => kind))].join(', ');
+    const { steps, statuses, restores, pages } = history;
+    return {
+      lines: kinds !== '' || values.verbose ? [`${title}:`, ...transcriptOf(history, violations)] : [],
+      objections: kinds === '' ? [] : [[`${title}: ${kinds}`, ...hints].join('\n  ')],
+      figures: { steps: steps.length, statuses: statuses.length, restores: restores.length, pages: pages.length },
+    };
+  } catch (error) {
+    return { objections: [[`${title} could not be run: ${error.stack}`, ...hints].join('\n  ')] };
+  }
+}
+
+async function open() {
+  const directory = mkdtempSync(join(tmpdir(), 'reknit-soak-truth-'));
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  await bundle(directory);
+  // Real seeds wait for other processes, so this one can run them all.
+  const workers = world === 'real' ? undefined : new Workers(new URL(import.meta.url), Math.min(jobs, seeds));
+  return {
+    round: ({ number }) => {
+      const run = { seed: first + number - 1, directory };
+      return workers === undefined ? checkSeed(run) : workers.run(run);
+    },
+    close: async () => workers?.close(),
+  };
+}
+
+if (values.help) console.log(USAGE);
+else if (isWorker()) process.on('message', (run) => void checkSeed(run).then((report) => process.send(report)));
+else {
+  const soak = { name: `truth checker, ${world}`, concurrency: Math.min(jobs, seeds), open };
+  process.exitCode = await runSoak(soak, { ...limitsOf(values), rounds: seeds });
+}

@@ -1,0 +1,3 @@
+// What scripts/soak-truth.mjs needs besides a world.
+export { judge, transcriptOf } from './judge.js';
+export { drawPlan } from './plan.js';

@@ -1,0 +1,95 @@
+// Restores the backup as an operator on another machine would: to see what it holds, or to run a trial.
+import { rmSync } from 'node:fs';
+import type { Restored } from '../world.js';
+import type { Ended, Machines } from './machines.js';
+import { eventually, keysOf, put } from './requests.js';
+import type { Site } from './site.js';
+
+export const keyOfWrite = (number: number): string => `write/${number}`;
+const TRIAL_KEY = 'trial';
+
+interface Branch {
+  readonly name: string;
+  readonly lastTime: number;
+}
+
+/** The flags of a member that runs alone on a machine. */
+export function memberFlags(site: Site, machine: 'store' | 'restored'): { restore: string[]; node: string[] } {
+  const [client, peer] = [site.clientUrl(machine), site.peerUrl(machine)];
+  const identity = ['--name', machine, '--data-dir', machine];
+  const restore = [...identity, '--initial-cluster', `${machine}=${peer}`, '--initial-advertise-peer-urls', peer];
+  return {
+    restore,
+    node: [...restore, '--listen-peer-urls', peer, '--listen-client-urls', client, '--advertise-client-urls', client],
+  };
+}
+
+export class Restores {
+  readonly #site: Site;
+  readonly #machines: Machines;
+  readonly #trialBranches: Set<string> = new Set();
+
+  constructor(site: Site, machines: Machines) {
+    this.#site = site;
+    this.#machines = machines;
+  }
+
+  async read(): Promise<Restored> {
+    const site = this.#site;
+    const flags = memberFlags(site, 'restored');
+    const { code, errors } = await this.#restore('restored', [
+      '--from',
+      site.place,
+      '--key-file',
+      site.keyFile,
+      ...flags.restore,
+    ]);
+    if (code !== 0) return { ok: false, error: errors.trim().replaceAll(/\s*\n\s*/g, ' ') };
+    this.#machines.start('restored', ['node', ...flags.node]);
+    try {
+      const keys = await eventually('the restored member', (signal) =>
+        keysOf(site.clientUrl('restored'), { key: 't', end: 'x' }, signal),
+      );
+      const writes = keys.filter((key) => key !== TRIAL_KEY).map((key) => Number(key.split('/')[1]));
+      return { ok: true, writes, foreign: keys.includes(TRIAL_KEY) };
+    } finally {
+      await this.#machines.kill(['restored']);
+    }
+  }
+
+  /** There is no trial if the restore fails. `read` finds that out too. */
+  async runTrial(): Promise<void> {
+    const machines = this.#machines;
+    const flags = ['-f', 'trial.yaml', '--host', 'trial', '--data', 'trial'];
+    this.#site.writeTrialFile();
+    if ((await this.#restore('trial', flags)).code !== 0) return;
+    const before = (await this.#branches()).map(({ name }) => name);
+    machines.start('trial', ['up', ...flags]);
+    const revision = await eventually('the trial', (signal) => put(this.#site.clientUrl('trial'), TRIAL_KEY, signal));
+    await eventually("the trial's backup", async () => {
+      const { backup } = JSON.parse((await machines.run('trial', ['status', '--json'])).output);
+      return backup?.storedRevision >= revision || undefined;
+    });
+    await machines.run('trial', ['down']);
+    await machines.kill(['trial']);
+    for (const { name } of await this.#branches()) if (!before.includes(name)) this.#trialBranches.add(name);
+  }
+
+  async #restore(machine: 'restored' | 'trial', flags: readonly string[]): Promise<Ended> {
+    const attempt = (...more: string[]): Promise<Ended> => {
+      rmSync(this.#site.path(machine), { recursive: true, force: true });
+      return this.#machines.run(machine, ['restore', ...flags, ...more]);
+    };
+    const first = await attempt();
+    // Only a trial gives an operator a reason to choose.
+    if (first.code === 0 || !first.errors.includes('--branch') || this.#trialBranches.size === 0) return first;
+    const own = (await this.#branches()).filter(({ name }) => !this.#trialBranches.has(name));
+    const newest = own.toSorted((left, right) => left.lastTime - right.lastTime).at(-1);
+    return newest === undefined ? first : attempt('--branch', newest.name);
+  }
+
+  async #branches(): Promise<readonly Branch[]> {
+    const { output } = await this.#machines.run('restored', ['backup', 'list', '--storage', this.#site.place, '--json']);
+    return output === '' ? [] : (JSON.parse(output).branches ?? []);
+  }
+}

@@ -1,0 +1,19 @@
+// The truth checker on real processes. The runs mostly wait, so they run at once. `npm run soak:truth` runs more and longer seeds.
+import { test } from 'vitest';
+import { releasedLauncher } from '../../support/released-version.js';
+import { judge, transcriptOf } from '../judge.js';
+import type { Plan } from '../plan.js';
+import { runReal } from './index.js';
+
+const RELEASED = releasedLauncher('cdf68679');
+
+test
+  .runIf(RELEASED !== undefined)
+  .concurrent('the checker fails a version whose backup a trial takes over', async ({ expect }) => {
+    const plan: Plan = { seed: 0, store: 'members', steps: [{ step: { kind: 'trial' }, holdMs: 95_000 }] };
+    const history = await runReal(plan, { launcher: RELEASED! });
+    const violations = judge(history);
+    const kinds = violations.map(({ kind }) => kind);
+    const expected = ['false-healthy', 'false-backup-claim', 'missing-page'];
+    expect(kinds, transcriptOf(history, violations).join('\n')).toEqual(expect.arrayContaining(expected));
+  });
