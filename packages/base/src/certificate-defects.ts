@@ -1,6 +1,8 @@
 // Finds the reasons for which the other side of a TLS connection would refuse our own certificate. Members, agents, clients and
 // commands all judge their files with it.
+
 import type { Millis } from './brand.js';
+import { certificateTime } from './certificate-time.js';
 
 /** The part of Node's `X509Certificate` that is needed. */
 export interface CertificateView<Self> {
@@ -128,11 +130,8 @@ const hasSigned = <C extends CertificateView<C>>(issuer: C, link: C): boolean =>
   (isRoot(link) ? link.issuer === issuer.subject : (issuer.ca || isRoot(issuer)) && link.checkIssued(issuer)) &&
   link.verify(issuer.publicKey);
 
-// biome-ignore lint/style/noRestrictedGlobals: parsing a date does not read the clock
-const timeOf = (date: string): Millis => Date.parse(date);
-
 function validityDefect<C>(link: CertificateView<C>, whose: 'own' | 'authority', now: Millis): CertificateDefect | undefined {
-  const [from, to] = [timeOf(link.validFrom), timeOf(link.validTo)];
+  const [from, to] = [certificateTime(link.validFrom), certificateTime(link.validTo)];
   if (from <= now && now <= to) return undefined;
   const detail = whose === 'own' ? {} : { detail: whose };
   const lead = whose === 'own' ? '' : `has an authority (${JSON.stringify(commonNameIn(link.subject))}) that `;
