@@ -1,6 +1,6 @@
 // The truth checker over many seeds. Ends with 1 when a status or a page contradicted what was true. See docs/truth-checker.md.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -52,6 +52,8 @@ async function bundle(directory) {
   await build({
     input: { core: join(ROOT, 'tests/truth/index.ts'), world: join(ROOT, 'tests/truth', world, 'index.ts') },
     platform: 'node',
+    // Native modules cannot be bundled.
+    external: [/^@node-rs\//, 'lmdb'],
     transform: { target: 'node20' },
     resolve: { conditionNames: ['source', 'node', 'import'] },
     output: { dir: directory, format: 'esm', entryFileNames: '[name].mjs', chunkFileNames: '[name]-[hash].mjs' },
@@ -83,7 +85,9 @@ async function checkSeed({ seed, directory }) {
 }
 
 async function open() {
-  const directory = mkdtempSync(join(tmpdir(), 'reknit-soak-truth-'));
+  // Inside the checkout, the bundle finds the libraries.
+  mkdirSync(join(ROOT, 'tmp'), { recursive: true });
+  const directory = mkdtempSync(join(ROOT, 'tmp/soak-truth-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
   await bundle(directory);
   // Real seeds wait for other processes, so this one can run them all.

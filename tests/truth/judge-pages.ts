@@ -161,6 +161,8 @@ function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolea
 
 function judgeAlarm(timeline: Timeline, page: ReceivedPage): Violation[] {
   const at = page.receivedAt;
+  // A plan to go on without the majority asks for a decision, which is news beside the page of the outage.
+  if (page.text.includes('waits for an approval') && deservesPage(timeline, 'store', at)) return [];
   const deserved = idsOf(page).filter((id) => deservesPage(timeline, id, at));
   const { pages } = timeline.history;
   const earlier = openPages(pages.slice(0, pages.indexOf(page)), at);

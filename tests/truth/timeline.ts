@@ -113,7 +113,7 @@ export class Timeline {
   /** A host is `changing` while it is being ended or started. */
   stateOf(id: string, moment: Moment): 'ok' | 'degraded' | 'down' | 'changing' {
     if (id === 'store') return moment.stored ? 'ok' : 'down';
-    if (kindOf(id) === 'member') return moment.members.includes(hostOf(id)) ? 'ok' : 'down';
+    if (kindOf(id) === 'member') return moment.stored && moment.members.includes(hostOf(id)) ? 'ok' : 'down';
     if (kindOf(id) === 'host') {
       const away = moment.faults.filter(({ lost, stopped }) => [...lost, ...stopped].includes(hostOf(id)));
       return away.length === 0 ? 'ok' : away.length === moment.faults.length ? 'down' : 'changing';

@@ -159,7 +159,7 @@ describe('a later start that hangs', () => {
     world.living('n2')!.silent = true;
     await world.clock.advance(70_000);
     await agent.settled();
-    expect(told).toEqual([expect.stringMatching(/lives but has not answered for/)]);
+    expect(told).toEqual([expect.stringMatching(/lives but has not been ready for/)]);
     expect(world.collisions).toBe(0);
   });
 
@@ -184,7 +184,7 @@ describe('a first start that hangs', () => {
     await world.clock.advance(180_000);
     expect(agent.stateOf('n1')).toBe('starting');
     expect(agent.engine.incidents().map(({ phase }) => phase.kind)).toEqual(['escalated', 'escalated', 'escalated']);
-    expect(told.join()).toMatch(/lives but has not answered for/);
+    expect(told.join()).toMatch(/lives but has not been ready for/);
   });
 });
 

@@ -23,6 +23,7 @@ export interface AgentSurroundings {
   readonly backups: Backups;
   readonly channel: PageChannel;
   readonly log: Logger;
+  readonly onFatal: (reason: string, cause: unknown) => void;
 }
 
 export interface Agent {
@@ -34,9 +35,10 @@ export interface Agent {
 }
 
 /** Boots the host, unless it runs. Resolves once the agent takes commands. */
-export async function startAgent({ host, storeKind, store, backups, channel, log }: AgentSurroundings): Promise<Agent> {
+export async function startAgent(surroundings: AgentSurroundings): Promise<Agent> {
+  const { host, storeKind, store, backups, channel, log, onFatal } = surroundings;
   const ended = new AbortController();
-  const booted = host.machine.boot({ log, onEnd: () => ended.abort() });
+  const booted = host.machine.boot({ log, onFatal, onEnd: () => ended.abort() });
   const runtime: Runtime = { ...booted, processes: host.tracking(booted.processes) };
   const { clock } = runtime;
   const config = configOf(host.name, storeKind);

@@ -15,6 +15,7 @@ const REAL_WORK = /^(FSReq|FileHandleCloseReq|CloseReq|Immediate)/;
 export class VirtualTime {
   readonly #world: World;
   #hasRealWork = false;
+  #failure: Error | undefined;
 
   constructor(world: World) {
     this.#world = world;
@@ -24,6 +25,11 @@ export class VirtualTime {
   /** Says that the current event may begin work outside the simulation. */
   noteRealWork(): void {
     this.#hasRealWork = true;
+  }
+
+  /** Makes `during` reject before the next event. */
+  fail(error: Error): void {
+    this.#failure = error;
   }
 
   /** Returns the clock for a process that works with files or zlib. */
@@ -64,9 +70,11 @@ export class VirtualTime {
       const step = (): void => {
         if (isDone() || this.#hasRealWork || left-- === 0) return resolve(true);
         try {
+          if (this.#failure !== undefined) throw this.#failure;
           if (!this.#world.step()) throw new Error('the work waits for something that never happens');
           void SETTLED.then(queue);
         } catch (error) {
+          this.#failure = undefined;
           reject(error);
         }
       };

@@ -172,7 +172,9 @@ export class VirtualWorld implements World {
     const log: Logger = {
       log: (_level, text, fields) => this.#onLog?.(this.now(), name, `${text} ${JSON.stringify(fields) ?? ''}`),
     };
-    const surroundings = { storeKind: this.#storeKind, store: this.#store, backups: this.#backups, channel, log };
+    const onFatal = (reason: string, cause: unknown): void =>
+      this.time.fail(new Error(`the agent of ${name} has ended: ${reason}: ${(cause as Error | undefined)?.stack}`));
+    const surroundings = { storeKind: this.#storeKind, store: this.#store, backups: this.#backups, channel, log, onFatal };
     this.#agents.set(name, await startAgent({ host: this.#hosts[name], ...surroundings }));
   }
 

@@ -1,7 +1,7 @@
 // Gathers the facts beyond a subject's own process: the agent's other subjects, the members' reports on each other, and
 // earlier repairs. Unknown facts are left out.
 import type { ContextFacts, Neighbour, PastIncident, PeerVitals, QuorumView } from '../detect/facts.js';
-import { BACKUP_SUBJECT, type Incident, isClosed, isFinal } from '../incidents/incident.js';
+import { type Incident, isClosed, isFinal } from '../incidents/incident.js';
 import { closedAt } from '../journal/clock-shift.js';
 import { illDependencies } from './dependencies.js';
 import type { HostContext } from './host-context.js';
@@ -71,8 +71,8 @@ function neighboursOf(host: HostContext, subject: string): readonly Neighbour[] 
     ill.includes(incident.subject) ||
     ill.includes(host.policy(incident.subject).group) ||
     (!isClosed(incident) && incident.request === undefined);
-  // An incident of the backup causes no fault, and no driver knows its subject.
-  const isOther = (incident: Incident): boolean => incident.subject !== subject && incident.subject !== BACKUP_SUBJECT;
+  // An incident of the backup or of a condition causes no fault, and no driver knows its subject.
+  const isOther = (incident: Incident): boolean => incident.subject !== subject && host.supervisors.has(incident.subject);
   const open = host.incidents().filter((incident) => isOther(incident) && !isFinal(incident) && counts(incident));
   return open.map(({ id, subject: other, diagnosis, moments }) => {
     const theirs = host.policy(other).group;

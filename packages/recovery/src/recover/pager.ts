@@ -100,9 +100,16 @@ export class Pager {
       const { lastWords: _, held, incident, subject, ...rest } = page;
       const end = { ...rest, ...endOf(incident, at), subject, text: text ?? `resolved: ${subject} is healthy again` };
       if (held !== true && this.hasChannels) this.page(end);
-      // Nobody has heard of it, or nobody is left to hear of its end.
-      else for (const entry of [{ kind: 'page', page: end }, paged(page), paged(end)] as const) journal.note(entry);
+      else this.#drop(page, end);
     }
+  }
+
+  /** Nobody has heard of it, or nobody is left to hear of its end. It must not come back after a power failure. */
+  #drop(page: Page, end: Page): void {
+    const { journal } = this.#options;
+    journal.note({ kind: 'page', page: end });
+    journal.note(paged(page));
+    journal.commit(paged(end));
   }
 
   /** Drops the undelivered pages of an incident that somebody has acknowledged. */

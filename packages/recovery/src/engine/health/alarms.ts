@@ -137,6 +137,9 @@ export class Alarms {
       const last = this.#isCovered(page, review.open, conditions) ? now : this.#coveredAt.get(incident);
       if (last !== undefined) coveredAt.set(incident, last);
       if ((last !== undefined && now - last < AFTER_CAUSE_MS) || this.#isCovered(page, review.alarms, conditions)) continue;
+      const own = conditions.find(({ id }) => id === conditionIdOf(host, subject));
+      // It waits while the failure is over or excused, for example by a maintenance. The backup's condition may lag behind.
+      if (subject !== BACKUP_SUBJECT && (own?.state === 'ok' || own?.expected === true)) continue;
       const scope = scopeOf(host, subject, conditions);
       if (this.#isAgreed({ incident, subject, ...scope, stage: 'proposed' }, review))
         reporter.pager.release(page, pageScope(scope));

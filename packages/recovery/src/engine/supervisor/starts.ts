@@ -160,7 +160,7 @@ function endUnready(step: Step, process: ProcessIdentity, reason: string): void 
 /** Pages a human, unless one knows already. */
 function reportOverdue(step: Step, { process, by, since }: Starting): string {
   const why = step.view.whyNotReady();
-  const lacks = `has not ${step.policy.oneShot === true ? 'finished' : 'answered'} for ${formatSeconds(step.now - since)}`;
+  const lacks = `has not ${step.policy.oneShot === true ? 'finished' : 'been ready'} for ${formatSeconds(step.now - since)}`;
   const text = withLastWords(
     `pid ${process.pid} lives but ${lacks}${why === undefined ? '' : ` (${why})`}`,
     step.view.lastWords(),
