@@ -160,6 +160,10 @@ export class RealWorld implements World {
         return writeFileSync(site.keyFile, this.#originalKey);
       case 'trial':
         return this.#restores.runTrial();
+      case 'kill-agent':
+      case 'cut-off':
+      case 'reconnect':
+        throw new Error(`only the virtual world can make the step ${step.kind}`);
     }
   }
 
