@@ -1,7 +1,9 @@
 // The controller: one at a time, whoever is cut off or dies; and at whatever step it dies, the next one finishes.
 import { describe, expect, it } from 'vitest';
-import { FINAL_MAX } from '../src/controller/duties.js';
+import { FINAL_MAX, FINAL_MIN, RETENTION_MS } from '../src/incidents/retention.js';
 import { CONTROLLER_KEY, INCIDENT_PREFIX, type Incident, incidentKey, isFinal, openIncident } from '../src/index.js';
+import { unpublishedIncidents } from '../src/journal/backlog.js';
+import { emptyMemory, remember } from '../src/journal/entries.js';
 import { bearKilledAgents } from './support/killed-rejections.js';
 import { type Agent, World, type WorldOptions } from './support/world.js';
 
@@ -250,22 +252,57 @@ describe('an incident whose agent is gone', () => {
 });
 
 describe('the archive', () => {
-  it('keeps the last closed incidents and forgets older ones, under the controller’s epoch', async () => {
-    const world = new World();
-    for (let at = 0; at < FINAL_MAX + 100; at++) {
+  /** @returns incidents `NAME-00000` and so on, which reached their phase at that time */
+  const series = (name: string, count: number, kind: 'expired' | 'escalated', at: number): Incident[] =>
+    Array.from({ length: count }, (_, number) => {
       const phase = { kind: 'detected', at } as const;
       const opened = openIncident(
-        { subject: 'n1', phase, onset: at, onsetSource: 'found dead', evidence: '', observers: [], patient: {} },
-        `old-${`${at}`.padStart(5, '0')}`,
+        { subject: 'store', phase, onset: at, onsetSource: 'found dead', evidence: '', observers: [], patient: {} },
+        `${name}-${`${number}`.padStart(5, '0')}`,
       );
-      const value = JSON.stringify({ ...opened, phase: { kind: 'expired', at, reason: 'old' } });
-      world.store.set(`_system/${incidentKey(opened.id)}`, { value, modRevision: at + 1, createRevision: at + 1 });
+      return { ...opened, owner: 'a', phase: { kind, at, reason: 'old' } };
+    });
+
+  /** @returns the ids that the controller leaves of these, which are written in this order */
+  async function kept(incidentsAt: (now: number) => readonly Incident[]): Promise<string[]> {
+    const world = new World();
+    for (const incident of incidentsAt(world.clock.wall())) {
+      const revision = ++world.revision;
+      const record = { value: JSON.stringify(incident), modRevision: revision, createRevision: revision };
+      world.store.set(`_system/${incidentKey(incident.id)}`, record);
     }
-    world.revision = FINAL_MAX + 200;
     await world.healthy();
     await world.clock.advance(120_000);
-    const left = stored(world).map(({ id }) => id);
+    return stored(world).map(({ id }) => id);
+  }
+
+  it('keeps the last final incidents and forgets older ones, under the controller’s epoch', async () => {
+    const left = await kept((now) => series('old', FINAL_MAX + 100, 'expired', now));
     expect(left).toHaveLength(FINAL_MAX);
     expect(left[0]).toBe('old-00100');
+  });
+
+  it('forgets final incidents by age, and keeps open ones, however many and old they are', async () => {
+    const left = await kept((now) => [
+      ...series('open', 120, 'escalated', now - 2 * RETENTION_MS),
+      ...series('past', 70, 'expired', now - RETENTION_MS - 1),
+      ...series('within', FINAL_MIN + 5, 'expired', now - RETENTION_MS + 3_600_000),
+    ]);
+    const count = (name: string): number => left.filter((id) => id.startsWith(name)).length;
+    expect(['open', 'past', 'within'].map(count)).toEqual([120, 0, FINAL_MIN + 5]);
+  });
+
+  it('keeps the newest at any age', async () => {
+    const left = await kept((now) => series('old', FINAL_MIN + 20, 'expired', now - 2 * RETENTION_MS));
+    expect([left.length, left[0]]).toEqual([FINAL_MIN, 'old-00020']);
+  });
+
+  it('gets no incident from a journal that is past its retention', () => {
+    const memory = emptyMemory();
+    const incidents = [series('past', 1, 'expired', 0), series('open', 1, 'escalated', 0), series('new', 1, 'expired', 10)];
+    for (const incident of incidents.flat()) remember(memory, { kind: 'incident', incident });
+    remember(memory, { kind: 'published', id: 'forgotten', change: 1 });
+    expect(memory.published.size).toBe(0);
+    expect(unpublishedIncidents(memory, RETENTION_MS + 1).map(({ id }) => id)).toEqual(['open-00000', 'new-00000']);
   });
 });

@@ -19,6 +19,7 @@ import {
   secretPath,
 } from './layout.js';
 import { areSameComponents } from './same-components.js';
+import { changesStorageFlags, configuredStorageFlags } from './storage-flags.js';
 
 /** Members and agents start from the compiled entry point, so they never trigger a build. */
 export const MAIN: string = fileURLToPath(new URL('../main.js', import.meta.url));
@@ -32,6 +33,8 @@ export interface AgentSettings {
   readonly tls?: AgentConfig['tls'] | undefined;
   /** Settings without this field keep the backup that the directory has, so that a plain `reknit up` never ends it. */
   readonly backup?: AgentConfig['backup'];
+  /** The members' flags for compaction and quota. Settings without them keep those that the directory has. */
+  readonly storageFlags?: readonly string[] | undefined;
   readonly metricsPort?: number | undefined;
   /** This machine's place in a fleet. It is absent if the machine runs alone. */
   readonly host?: FleetHost | undefined;
@@ -42,11 +45,15 @@ export interface AgentSettings {
 /** No agent may be running in the directory. */
 export function writeAgentConfig(dataDir: string, layout: Layout, settings: AgentSettings): void {
   const last = readAgentConfig(dataDir);
-  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings });
+  const storageFlags = settings.storageFlags ?? configuredStorageFlags(last);
+  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings, storageFlags });
+  const next = { ...config, ...revisionAfter(last, config) };
+  // An unchanged cluster starts on a full disk too.
+  if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
   const directory = join(config.dataDir, 'agent');
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    writeConfigFile(agentConfigPath(dataDir), { ...config, ...revisionAfter(last, config) });
+    writeConfigFile(agentConfigPath(dataDir), next);
   } catch (error) {
     throw cannotWrite(directory, error);
   }
@@ -89,6 +96,9 @@ export function hasOtherComponents(dataDir: string, components: readonly Process
   return !areSameComponents(configuredComponents(dataDir), components);
 }
 
+export const hasOtherStorageFlags = (dataDir: string, flags: AgentSettings['storageFlags']): boolean =>
+  changesStorageFlags(readAgentConfig(dataDir), flags);
+
 export const configuredComponents = (dataDir: string): readonly ProcessComponent[] => readAgentConfig(dataDir)?.components ?? [];
 
 /** Returns the secret with which the nodes authenticate, or undefined if no agent was ever configured. */
@@ -121,7 +131,7 @@ export function specOf(
   root: string,
   layout: Layout,
   planned: LayoutNode,
-  { faultSwitches = false, host, tls }: AgentSettings = {},
+  { faultSwitches = false, host, tls, storageFlags = [] }: AgentSettings = {},
 ): AgentConfig['nodes'][number] {
   const isAway = planned.home !== undefined && planned.home.host !== host?.seat.host;
   const node = isAway && host !== undefined ? { ...planned, home: host.seat } : planned;
@@ -145,7 +155,7 @@ export function specOf(
   return {
     name: node.name,
     command: process.execPath,
-    args: [MAIN, 'node', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)],
+    args: [MAIN, 'node', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`), ...storageFlags],
     env: {},
     clientUrl: clientUrl(node),
     dataDir: nodeDirectory(root, node.name),

@@ -7,6 +7,7 @@ import { EXIT } from '../exit-codes.js';
 import { agentConfigOf } from './agent-config.js';
 import { type FleetHost, hostIn } from './fleet-host.js';
 import { isPerHost, type Layout } from './layout.js';
+import { changesStorageFlags, storageFlagsOf } from './storage-flags.js';
 
 const refusal = (what: string, cure: string): CliError =>
   new CliError(`${what}, which cannot be applied in place`, cure, EXIT.usage);
@@ -43,6 +44,8 @@ export function requireSameFleet(
   if (tls !== undefined && !isDeepStrictEqual(tls, running.tls)) throw refusal('the file changes tls', DOWN_AND_UP);
   if (metricsPort !== undefined && running.metricsListen?.endsWith(`:${metricsPort}`) !== true)
     throw refusal('the file changes metrics', DOWN_AND_UP);
+  if (changesStorageFlags(running, cluster && storageFlagsOf(cluster)))
+    throw refusal('the file changes cluster.autoCompaction or cluster.quota', DOWN_AND_UP);
   const name = running.gossip?.host;
   if (fleet === undefined && name === undefined) return undefined;
   if (fleet === undefined || name === undefined)

@@ -16,11 +16,11 @@ import type { EngineEvent, Incident } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
-import { EXIT } from '../exit-codes.js';
 import { sleep } from '../sleep.js';
-import { type AgentSettings, hasOtherComponents, specOf, writeAgentConfig } from './agent-config.js';
+import { type AgentSettings, specOf, writeAgentConfig } from './agent-config.js';
 import { AgentLauncher, findAgent } from './agent-launcher.js';
 import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
+import { checkRunningAgent } from './check-running-agent.js';
 import { type ClusterAccess, connectTo, openTls } from './connections.js';
 import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
@@ -152,7 +152,7 @@ export class SupervisedCluster {
       if (isNew) writeLayout(dataDir, layout);
       else if (isPerHost(layout) || movesToTls) updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
-    } else checkComponents(dataDir, settings, watcher.onNote);
+    } else checkRunningAgent(dataDir, settings, watcher.onNote);
     const wasRunning = agent !== undefined || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
@@ -461,22 +461,6 @@ async function proves(driver: ReturnType<typeof createNodeDriver>, name: string)
 /** Whether a process of an earlier agent still runs. */
 const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): boolean =>
   readLastKnown(dataDir)?.processes.some((process) => processes.state(process) !== 'gone') === true;
-
-/** A command that declares no components attaches to those that run. */
-function checkComponents(
-  dataDir: string,
-  { components = [], onOtherComponents }: OpenSettings,
-  tell: (text: string) => void,
-): void {
-  if (components.length === 0 || !hasOtherComponents(dataDir, components)) return;
-  if (onOtherComponents === 'attach')
-    return tell('the running agent keeps its components; change them with  reknit apply -f FILE');
-  throw new CliError(
-    `${dataDir} is at work, and not with these components`,
-    'choose another directory for them with --data, or change what runs there with  reknit apply -f FILE',
-    EXIT.usage,
-  );
-}
 
 export const livesOn = (dataDir: string): string =>
   `the nodes and their agent live on: to stop them, run  reknit down --data ${dataDir}`;

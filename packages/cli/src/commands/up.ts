@@ -20,6 +20,7 @@ import {
   withNodePerHost,
 } from '../cluster/layout.js';
 import { completeSettings, readSettingsFile } from '../cluster/settings.js';
+import { storageFlagsOf } from '../cluster/storage-flags.js';
 import { EXIT } from '../exit-codes.js';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
 import { runInForeground } from './foreground.js';
@@ -47,7 +48,8 @@ export async function up(options: UpOptions): Promise<number> {
   const host = await withJoining(plan, tls);
   const hint = unreadFileHint(file);
   if (layout.nodes.length + components.length === 0) await requireAgent(dataDir, hint);
-  const declared = file === undefined ? {} : { components, backup: read.backup };
+  const declared =
+    file === undefined ? {} : { components, backup: read.backup, storageFlags: read.cluster && storageFlagsOf(read.cluster) };
   return await runInForeground(
     { dataDir, layout, settings: { ...declared, host, tls, metricsPort, ...(pages === undefined ? {} : { pages }) } },
     {

@@ -54,7 +54,11 @@ export class ChangeHistory {
     const sound = kept?.sound === undefined ? {} : { sound: kept.sound };
     const files = Object.fromEntries(filesReadBy(component).map((path) => [path, modifiedAt(path)]));
     this.#kept = { declared, files, ...sound, ...(kept === undefined ? {} : { changedAt: steadyStamp(clock)() }) };
-    keep(disk, file, this.#kept);
+    try {
+      keep(disk, file, this.#kept);
+    } catch {
+      // A full disk must not prevent the agent's start. The next agent finds the same change again.
+    }
   }
 
   /** The component as its file declares it. */

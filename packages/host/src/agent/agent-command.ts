@@ -1,5 +1,5 @@
 // The process of `reknit agent --config FILE`.
-import { readFileSync } from 'node:fs';
+import { fstatSync, readFileSync, writeSync } from 'node:fs';
 import { printable, printableJson } from '@reknit/base';
 import type { Logger } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -36,7 +36,7 @@ export async function runAgentCommand(configFile: string, { json = false }: Agen
     const [nodes, components] = [config.nodes, config.components ?? []].map((each) => each.map(({ name }) => name));
     const ready = { kind: 'ready', nodes, components, pid: process.pid };
     const what = `${config.nodes.length} nodes, ${config.components?.length ?? 0} components`;
-    console.log(json ? printableJson(ready) : `agent ready: ${what}, pid ${process.pid}`);
+    writeLine(STDOUT, json ? printableJson(ready) : `agent ready: ${what}, pid ${process.pid}`);
     await agent.ended;
     return 0;
   } catch (error) {
@@ -65,7 +65,19 @@ function stderrLogger(): Logger {
   return {
     log: (level, message, fields) => {
       if (level === 'debug') return;
-      process.stderr.write(`${printableJson({ level, ts: new Date().toISOString(), msg: message, ...fields })}\n`);
+      writeLine(STDERR, printableJson({ level, ts: new Date().toISOString(), msg: message, ...fields }));
     },
   };
+}
+
+const [STDOUT, STDERR] = [1, 2];
+
+/** A line that a log file has no room for is dropped. Through Node's stream the error would end the agent. */
+function writeLine(descriptor: number, line: string): void {
+  try {
+    if (fstatSync(descriptor).isFile()) writeSync(descriptor, `${line}\n`);
+    else (descriptor === STDOUT ? process.stdout : process.stderr).write(`${line}\n`);
+  } catch {
+    // There is no other place to report it.
+  }
 }

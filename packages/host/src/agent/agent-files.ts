@@ -1,13 +1,14 @@
 // The paths of an agent's files. `agent.json` names the control address of the running agent.
 
 import { createHash } from 'node:crypto';
-import { lstatSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { lstatSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { KillSwitchReader } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { SECRET_BYTES_MIN } from '../secret-file.js';
 import { AgentError } from './agent-error.js';
+import { replaceSmallFile } from './small-file.js';
 
 export interface AgentFile {
   readonly process: ProcessIdentity;
@@ -41,11 +42,10 @@ export function controlAddress(dataDir: string): string {
   return `unix:${join(tmpdir(), `reknit-agent-${digest}.sock`)}`;
 }
 
-/** Writes the file atomically. */
+/** The write is atomic unless the disk is full. */
 export function writeAgentFile(dataDir: string, file: AgentFile): void {
   const path = join(agentDirectory(dataDir), 'agent.json');
-  writeFileSync(`${path}.new`, `${JSON.stringify(file)}\n`, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  replaceSmallFile(path, `${JSON.stringify(file)}\n`, ' ');
 }
 
 export function readAgentFile(dataDir: string): AgentFile | undefined {

@@ -1,21 +1,22 @@
 // The fencing watchdog ends singletons when their agent is dead or hung and another host may soon start them. It is a
 // shell that only waits, so it survives whatever brings down an agent. It reads its deadline and its instances from a
-// file that the agent rewrites every second.
+// file that the agent rewrites every second. Both work on a full disk: their two files are created early and never removed.
 //
 // The deadline is counted in time since boot, including suspend, and is rounded down, so it comes early rather than late.
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { uptime } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { ownerTag } from '@reknit/drivers';
 import type { FencingWatchdog } from '@reknit/recovery';
 import { MARKER_DESCRIPTOR, type ProcessIdentity, type Runtime } from '@reknit/runtime';
+import { replaceSmallFile } from './small-file.js';
 
 /**
  * $1 is the file. It holds the deadline and then two lines for each instance: the mark in the environment of its
  * processes, and the tag in the name of their cgroup or marker file, for programs that overwrite their environment. The
  * shell that is named in `$1.holder` is the current watchdog, and an older one exits. It also exits when nothing is left
- * to end.
+ * to end. The file may end in spaces, and may be overwritten while it is read, so a deadline that has passed is read twice.
  */
 const SCRIPT = `
 file=$1
@@ -24,23 +25,26 @@ end() {
   echo "no word from the agent in time: ending pid $1"
   kill -9 "$1"
 }
-echo $$ > "$file.holder"
-while sleep 1; do
-  read -r holder < "$file.holder" && [ "$holder" = $$ ] || exit 0
+is_due() {
   read -r until < "$file" || exit 0
   read -r now _ < /proc/uptime
-  [ "\${now%%.*}" -lt "$until" ] && continue
-  sed 1d "$file" > "$file.marks"
-  grep -v = "$file.marks" > "$file.tags"
+  [ "\${now%%.*}" -ge "$until" ]
+}
+echo $$ 1<> "$file.holder"
+while sleep 1; do
+  read -r holder < "$file.holder" && [ "$holder" = $$ ] || exit 0
+  is_due && is_due || continue
+  marks=$(sed '1d; /^ *$/d' "$file")
+  tags=$(printf '%s\\n' "$marks" | grep -v =) || exit 0
   found=
   for process in $({
-    grep -lFf "$file.tags" /proc/[0-9]*/cgroup | cut -d/ -f3
-    ls -l /proc/[0-9]*/fd/${MARKER_DESCRIPTOR} | grep -Ff "$file.tags" | grep -F '(deleted)' | cut -d/ -f3
+    grep -lFe "$tags" /proc/[0-9]*/cgroup | cut -d/ -f3
+    ls -l /proc/[0-9]*/fd/${MARKER_DESCRIPTOR} | grep -Fe "$tags" | grep -F '(deleted)' | cut -d/ -f3
   } 2> /dev/null); do
     grep -qs '^State:.Z' "/proc/$process/status" || end "$process"
   done
   for process in /proc/[0-9]*; do
-    { tr '\\0' '\\n' < "$process/environ" | grep -qxFf "$file.marks"; } 2> /dev/null && end "\${process#/proc/}"
+    { tr '\\0' '\\n' < "$process/environ" | grep -qxFe "$marks"; } 2> /dev/null && end "\${process#/proc/}"
   done
   [ -n "$found" ] || exit 0
 done`;
@@ -55,13 +59,20 @@ export interface FencingWatchdogOptions {
 export function createFencingWatchdog({ runtime, directory, markOf }: FencingWatchdogOptions): FencingWatchdog {
   // The file's name must stay the same across versions: a new agent takes over from the previous watchdog through it.
   const file = join(directory, 'leash');
+  const holderFile = `${file}.holder`;
   let holder: ProcessIdentity | undefined;
   const start = (): ProcessIdentity =>
     runtime.processes.spawn({ command: '/bin/sh', args: ['-c', SCRIPT, 'reknit-leash', file], logFile: `${file}.log` }, () => {
       holder = undefined;
     });
+  /** An existing file may belong to the watchdog of the last agent, and stays as it is. */
+  const reserve = (): void => {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    for (const path of [file, holderFile]) if (!statSync(path, { throwIfNoEntry: false })?.size) write(path, [NOBODY]);
+  };
   return {
     hold: (subjects, until) => {
+      reserve();
       if (subjects.length === 0 && holder === undefined) return;
       write(file, [
         `${deadlineOf(until - runtime.clock.now())}`,
@@ -70,17 +81,20 @@ export function createFencingWatchdog({ runtime, directory, markOf }: FencingWat
       holder ??= start();
     },
     release: () => {
-      rmSync(file, { force: true });
       if (holder !== undefined) runtime.processes.signal(holder, 'SIGKILL');
+      try {
+        // The watchdog of an earlier agent exits when it reads either.
+        if (statSync(holderFile, { throwIfNoEntry: false }) !== undefined) write(holderFile, [NOBODY]);
+      } catch {
+        rmSync(file, { force: true });
+      }
     },
   };
 }
 
+/** As a pid it names no watchdog, and as a deadline without instances it ends nothing. */
+const NOBODY = '0';
+
 const deadlineOf = (leftMs: Millis): number => Math.floor(uptime() + leftMs / 1000);
 
-/** Replaces the file atomically. */
-function write(file: string, lines: readonly string[]): void {
-  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  writeFileSync(`${file}.new`, `${lines.join('\n')}\n`, { mode: 0o600 });
-  renameSync(`${file}.new`, file);
-}
+const write = (path: string, lines: readonly string[]): void => replaceSmallFile(path, `${lines.join('\n')}\n`, ' ');

@@ -167,13 +167,17 @@ export async function runAgent(
         : result;
     },
   });
-  writeAgentFile(config.dataDir, {
-    process: runtime.processes.self,
-    address,
-    secretFile: config.secretFile,
-    followsSecret: true,
-    ...found,
-  });
+  try {
+    writeAgentFile(config.dataDir, {
+      process: runtime.processes.self,
+      address,
+      secretFile: config.secretFile,
+      followsSecret: true,
+      ...found,
+    });
+  } catch (error) {
+    runtime.log.log('error', `commands may not find this agent (${String(error)}); free some space and restart it`);
+  }
   const logs = rotateOwnLogs(config, runtime, engine);
   const expiry =
     config.tls &&

@@ -1,11 +1,13 @@
 // Reads `cluster:`, the store's own nodes. A file without components may have these settings at the top level instead.
 
-import { PORT_MAX } from './units.js';
+import { PORT_MAX, parseBytes } from './units.js';
 import type { Field, Fields } from './yaml-reader.js';
 
 const PROTOCOLS = ['raft', 'paxos', 'zab'] as const;
 const PER_HOST = 'per-host';
 export const NODES_MAX = 9;
+/** A smaller quota is more likely a number whose unit was forgotten. */
+const QUOTA_BYTES_MIN = 1_000_000;
 
 /** Holds only the settings that the file states. */
 export interface ClusterSettings {
@@ -20,15 +22,14 @@ export interface ClusterSettings {
   readonly dashboardPort?: number;
   /** How long a host must be gone before another takes over its node. It applies to a fleet with more hosts than nodes. */
   readonly replaceAfterMs?: number;
+  /** How much history of the clients' keys is kept. The default is all of it. */
+  readonly autoCompaction?: { readonly retentionMs: number } | { readonly revisions: number };
+  /** Writes are refused once the clients' data are this large. The default is no limit. */
+  readonly quotaBytes?: number;
 }
 
-const KEYS: readonly Exclude<keyof ClusterSettings, 'replaceAfterMs' | 'perHost' | 'state'>[] = [
-  'nodes',
-  'protocol',
-  'clientPort',
-  'portStep',
-  'dashboardPort',
-];
+const KEYS: readonly Exclude<keyof ClusterSettings, 'replaceAfterMs' | 'perHost' | 'state' | 'autoCompaction' | 'quotaBytes'>[] =
+  ['nodes', 'protocol', 'clientPort', 'portStep', 'dashboardPort'];
 
 /** @param wanted with 'when asked for', the result is undefined unless the file mentions the cluster */
 export function readCluster(root: Fields, wanted: 'always' | 'when asked for'): ClusterSettings | undefined {
@@ -48,8 +49,31 @@ export function readCluster(root: Fields, wanted: 'always' | 'when asked for'): 
   for (const key of ['portStep', 'replaceAfter'])
     if (perHost && fields.has(key)) fields.failAt(key, `does not apply to  nodes: ${PER_HOST} : remove it`);
   const replaceAfterMs = fields.get('replaceAfter').duration({ minMs: 1000 });
+  const storage = { ...readAutoCompaction(fields.get('autoCompaction')), ...readQuota(fields.get('quota')) };
   fields.close();
-  return { ...settings, ...(state === undefined ? {} : { state }), ...(replaceAfterMs === undefined ? {} : { replaceAfterMs }) };
+  return {
+    ...settings,
+    ...storage,
+    ...(state === undefined ? {} : { state }),
+    ...(replaceAfterMs === undefined ? {} : { replaceAfterMs }),
+  };
+}
+
+function readAutoCompaction(field: Field): ClusterSettings {
+  if (!field.isPresent || field.source === 'off') return {};
+  const revisions = /^([1-9]\d{0,14}) revisions$/.exec(field.source ?? '')?.[1];
+  if (revisions !== undefined) return { autoCompaction: { revisions: Number(revisions) } };
+  if (!/^[\d.]+ *[a-qs-zµ]/i.test(field.source ?? ''))
+    return field.wrong('the history to keep, such as 1h or 10000 revisions, or off') ?? {};
+  const retentionMs = field.duration({ minMs: 1000 });
+  return retentionMs === undefined ? {} : { autoCompaction: { retentionMs } };
+}
+
+function readQuota(field: Field): ClusterSettings {
+  if (!field.isPresent || field.source === 'off') return {};
+  const quotaBytes = parseBytes(field.source ?? '') ?? 0;
+  if (quotaBytes >= QUOTA_BYTES_MIN && Number.isSafeInteger(quotaBytes)) return { quotaBytes };
+  return field.wrong('a size of at least 1MB, such as 8GiB, or off') ?? {};
 }
 
 /** An empty `cluster:` asks for the defaults. */

@@ -16,17 +16,24 @@ export interface OpenRecord {
   readonly modRevision: number;
 }
 
+export interface FinalRecord extends KeyMark {
+  /** It is undefined for a record of a later version. */
+  readonly closedAt: number | undefined;
+}
+
 export interface ArchiveView {
   /** The incidents that are not final. */
   readonly open: readonly OpenRecord[];
   /** The final incidents, least recently written first. */
-  readonly final: readonly KeyMark[];
+  readonly final: readonly FinalRecord[];
 }
 
 export class Archive {
   readonly #store: StoreClient;
-  /** The revision of each final incident, by key. */
-  #final: Map<string, number> = new Map();
+  #final: Map<string, FinalRecord> = new Map();
+  /** The round in which each key was last read. Those that have waited longest go first, so many open records starve no other. */
+  #readIn: Map<string, number> = new Map();
+  #round = 0;
 
   constructor(store: StoreClient) {
     this.#store = store;
@@ -34,26 +41,28 @@ export class Archive {
 
   async look(): Promise<ArchiveView> {
     const marks = await this.#store.listKeys('_system', INCIDENT_PREFIX, { timeoutMs: CALL_TIMEOUT_MS });
-    const changed = marks.filter(({ key, modRevision }) => this.#final.get(key) !== modRevision);
-    const records = await Promise.all(changed.slice(0, READ_MAX).map(({ key }) => this.#read(key)));
-    const final = new Map(marks.filter((mark) => !changed.includes(mark)).map(({ key, modRevision }) => [key, modRevision]));
-    for (const record of records)
-      if (record !== undefined && record.incident === undefined) final.set(record.key, record.modRevision);
-    this.#final = final;
-    return {
-      open: records.flatMap((record) =>
-        record?.incident === undefined ? [] : [{ incident: record.incident, modRevision: record.modRevision }],
-      ),
-      final: [...final].map(([key, modRevision]) => ({ key, modRevision })).sort((a, b) => a.modRevision - b.modRevision),
-    };
+    const isKnown = ({ key, modRevision }: KeyMark): boolean => this.#final.get(key)?.modRevision === modRevision;
+    const readIn = (key: string): number => this.#readIn.get(key) ?? 0;
+    const changed = marks.flatMap((mark) => (isKnown(mark) ? [] : [mark.key])).sort((a, b) => readIn(a) - readIn(b));
+    const records = await Promise.all(changed.slice(0, READ_MAX).map((key) => this.#read(key)));
+    this.#round++;
+    this.#readIn = new Map(changed.map((key, at) => [key, at < READ_MAX ? this.#round : readIn(key)]));
+    const final = marks.filter(isKnown).flatMap(({ key }) => this.#final.get(key) ?? []);
+    const open: OpenRecord[] = [];
+    for (const record of records.filter((each) => each !== undefined))
+      if ('incident' in record) open.push(record);
+      else final.push(record);
+    this.#final = new Map(final.map((record) => [record.key, record]));
+    return { open, final: final.sort((a, b) => a.modRevision - b.modRevision) };
   }
 
-  /** `incident` is undefined if the record needs no more attention, because it is final or from a later version. */
-  async #read(key: string): Promise<{ key: string; modRevision: number; incident: Incident | undefined } | undefined> {
+  /** A record of a later version needs no attention, like a final one. */
+  async #read(key: string): Promise<OpenRecord | FinalRecord | undefined> {
     const found = await this.#store.get('_system', key, { timeoutMs: CALL_TIMEOUT_MS });
     if (found === undefined) return undefined;
-    const incident = decodeIncident(found.value);
-    const isOpen = incident !== undefined && !isFinal(incident);
-    return { key, modRevision: found.modRevision, incident: isOpen ? incident : undefined };
+    const { value, modRevision } = found;
+    const incident = decodeIncident(value);
+    if (incident !== undefined && !isFinal(incident)) return { incident, modRevision };
+    return { key, modRevision, closedAt: incident?.phase.at };
   }
 }

@@ -1,6 +1,7 @@
 // The controller's duties: finishing the incidents of agents that are gone, and keeping the archive of closed incidents
-// within its limit. All of it ends with the term, because every write compares the controller epoch.
+// within its retention. All of it ends with the term, because every write compares the controller epoch.
 import { type Incident, isClosed } from '../incidents/incident.js';
+import { expiredAmong } from '../incidents/retention.js';
 import type { KeyMark, Write } from '../store-client.js';
 import { Archive, type OpenRecord } from './archive.js';
 import { Term } from './duty-loop.js';
@@ -10,8 +11,6 @@ import { Orphan, type OrphanContext } from './orphan.js';
 
 /** A dead agent's session lasts as long, and nobody may take its work before that. */
 const ROUND_EVERY_MS = 5000;
-/** The store keeps this many final incidents of about 8 kB each. The oldest are deleted. */
-export const FINAL_MAX = 1000;
 /** This is half of what etcd allows in a transaction. */
 const DELETES_MAX = 64;
 /** This many orphans are finished at a time. Each takes seconds to verify and costs little. */
@@ -48,7 +47,7 @@ export class ControllerDuties {
   async #work(controllerEpoch: number): Promise<void> {
     if (this.#options.objection() !== undefined) return;
     const { open, final } = await this.#archive.look();
-    await this.#forget(controllerEpoch, final.slice(0, Math.min(DELETES_MAX, Math.max(0, final.length - FINAL_MAX))));
+    await this.#forget(controllerEpoch, expiredAmong(final, this.#options.clock.wall()).slice(0, DELETES_MAX));
     for (const record of await this.#orphansAmong(open))
       if (this.#underWay.size < ORPHANS_MAX) void this.#finish(controllerEpoch, record);
   }
@@ -68,7 +67,8 @@ export class ControllerDuties {
   async #forget(controllerEpoch: number, old: readonly KeyMark[]): Promise<void> {
     if (old.length === 0) return;
     const writes = old.map(({ key }): Write => ({ kind: 'delete', key }));
-    await this.#options.election.commit(controllerEpoch, old, writes);
+    const unchanged = old.map(({ key, modRevision }) => ({ key, modRevision }));
+    await this.#options.election.commit(controllerEpoch, unchanged, writes);
   }
 
   async #finish(controllerEpoch: number, { incident, modRevision }: OpenRecord): Promise<void> {

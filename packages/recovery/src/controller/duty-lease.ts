@@ -2,7 +2,8 @@
 // that, because the controller may be an older agent, or one whose file does not declare the duty.
 //
 // The holder has a key in `_system` under a lease, and keeps a report for the other agents in it. The key is written only when the
-// report changes, because the history of `_system` is never compacted. The holder ends its term before the store does.
+// report changes, because each write adds to the history of an external etcd, which Reknit never compacts. The holder ends its term
+// before the store does.
 import type { Millis } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
 import type { CallOptions, KeyValue, LeaseId, StoreClient } from '../store-client.js';

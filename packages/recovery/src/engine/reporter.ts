@@ -5,6 +5,7 @@ import { BACKUP_SUBJECT, type Incident, isClosed, isFinal } from '../incidents/i
 import { compareProgress } from '../incidents/merge.js';
 import { Publisher } from '../incidents/publisher.js';
 import { inStamp, onWallClock, withSkew } from '../incidents/wall-time.js';
+import { unpublishedIncidents } from '../journal/backlog.js';
 import { shiftAtStart } from '../journal/clock-shift.js';
 import type { Page } from '../journal/entries.js';
 import { endOf, type Notice, Pager, type PageScope } from '../recover/pager.js';
@@ -76,9 +77,8 @@ export class Reporter {
 
   /** Sends what an earlier agent could not bring to the store or to a human. */
   sendBacklog(): void {
-    const { incidents, published } = this.#host.journal.memory;
-    for (const incident of incidents.values())
-      if (incident.change > (published.get(incident.id) ?? 0)) this.#publisher.publish(onWallClock(incident));
+    for (const incident of unpublishedIncidents(this.#host.journal.memory, this.#host.stamp()))
+      this.#publisher.publish(onWallClock(incident));
     // An engine without the model of health holds no page.
     if (this.screen === undefined) for (const page of this.pager.held()) this.pager.release(page, {});
     this.pager.begin();

@@ -8,6 +8,7 @@ import { type StoreClient, StoreError } from '../store-client.js';
 import { type Incident, isFinal } from './incident.js';
 import { incidentKey } from './incident-id.js';
 import { compareProgress, decodeIncident, encodeIncident } from './merge.js';
+import { FINAL_MAX } from './retention.js';
 
 export interface PublisherCallbacks {
   readonly onPublished: (id: string, change: number) => void;
@@ -25,7 +26,7 @@ export class Publisher {
   readonly #clock: Clock;
   readonly #store: StoreClient;
   readonly #callbacks: PublisherCallbacks;
-  /** The latest copy of each incident that still has to go. One per open or recent incident: bounded by the journal. */
+  /** The latest copy of each incident that still has to go. Final ones beyond what the store keeps are dropped. */
   readonly #pending: Map<string, Incident> = new Map();
   readonly #revisions: Map<string, number> = new Map();
   readonly #refused: Set<string> = new Set();
@@ -42,7 +43,13 @@ export class Publisher {
     if (this.#store === NO_STORE) return;
     const known = this.#pending.get(incident.id);
     if (known === undefined || compareProgress(incident, known) > 0) this.#pending.set(incident.id, incident);
+    if (this.#pending.size > FINAL_MAX) this.#dropOldestFinal();
     if (this.#state.kind === 'idle') void this.#drain();
+  }
+
+  #dropOldestFinal(): void {
+    const oldest = [...this.#pending.values()].find(isFinal);
+    if (oldest !== undefined) for (const kept of [this.#pending, this.#revisions, this.#refused]) kept.delete(oldest.id);
   }
 
   end(): void {

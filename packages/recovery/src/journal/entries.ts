@@ -264,6 +264,8 @@ export function remember(memory: Memory, entry: JournalEntry): void {
       memory.published.delete(entry.id);
       return;
     case 'published':
+      // The store may answer after the incident was forgotten here.
+      if (!memory.incidents.has(entry.id)) return;
       memory.published.set(entry.id, Math.max(entry.change, memory.published.get(entry.id) ?? 0));
       return;
     case 'decision':

@@ -2,7 +2,8 @@
 // line is what a crash may leave and is cut; a damaged line elsewhere is skipped and counted, because each line is a
 // fact of its own; it is kept in a file beside the journal. Each line ends with its number and a checksum, which version 0.1
 // does not write and passes over. Lines are applied once each and in the order of their numbers, wherever the disk has put them.
-// The file is preallocated, so that a full disk does not stop the healing, and rotated before it is full.
+// The file is preallocated, so that a full disk does not stop the healing, and rotated before it is full. If it
+// fills up all the same, entries stay in memory until a rotation succeeds.
 //
 // The tail of the file is zeroes.
 import { crc32c, utf8Decode, utf8Encode } from '@reknit/base';
@@ -29,6 +30,8 @@ export class Journal {
   /** The highest number that a line has got. */
   #lastLine: number;
   #rotateAt: number;
+  /** True while the memory holds entries for which the disk had no room. */
+  #isBehind = false;
 
   private constructor(runtime: Runtime, directory: string, opened: OpenedFile) {
     this.#runtime = runtime;
@@ -74,15 +77,23 @@ export class Journal {
   /** The entry is in the page cache when this returns, so it survives the agent but not the machine. */
   note(entry: JournalEntry): void {
     remember(this.memory, entry);
-    if (this.#end > this.#rotateAt) this.#rotate();
+    if (this.#isBehind || this.#end > this.#rotateAt) this.#rotate();
+    if (this.#isBehind) return;
     const line = encodeLine(entry, ++this.#lastLine);
-    this.#file.write(this.#end, line);
-    this.#end += line.length;
+    try {
+      this.#file.write(this.#end, line);
+      this.#end += line.length;
+    } catch (error) {
+      if (!(error instanceof DiskError && error.code === 'no-space')) throw error;
+      this.#isBehind = true;
+      const text = 'the disk is full: new journal entries are lost if the agent exits; free some space';
+      this.#runtime.log.log('error', text, { path: this.#file.path });
+    }
   }
 
   /**
-   * The entry and all earlier ones are durable when this returns. After a failed sync the agent ends, as its memory is in
-   * doubt.
+   * The entry and all earlier ones are durable when this returns, unless the file and the disk are full. After a failed
+   * sync the agent ends, as its memory is in doubt.
    */
   commit(entry: JournalEntry): void {
     this.note(entry);
@@ -98,6 +109,7 @@ export class Journal {
   }
 
   close(): void {
+    if (this.#isBehind) this.#rotate();
     this.#file.close();
   }
 
@@ -116,8 +128,10 @@ export class Journal {
       this.#end = end;
       this.#lastLine = lastLine;
       this.#rotateAt = rotationMark(end);
+      this.#isBehind = false;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
+      if (this.#isBehind) return;
       this.#rotateAt += ROTATE_AGAIN_BYTES;
       this.#runtime.log.log('error', 'journal not rotated', { error: error.message });
     }
@@ -180,18 +194,23 @@ function writeCondensed(
   const { disk } = runtime;
   if (disk.exists(draft)) disk.remove(draft);
   const file = disk.open(draft, 'create');
-  file.preallocate(FILE_BYTES);
-  let end = 0;
-  let lastLine = 0;
-  for (const entry of condense(memory)) {
-    const line = encodeLine(entry, ++lastLine);
-    file.write(end, line);
-    end += line.length;
+  try {
+    file.preallocate(FILE_BYTES);
+    let end = 0;
+    let lastLine = 0;
+    for (const entry of condense(memory)) {
+      const line = encodeLine(entry, ++lastLine);
+      file.write(end, line);
+      end += line.length;
+    }
+    file.sync();
+    disk.rename(draft, pathOf(directory, number));
+    disk.syncDirectory(directory);
+    return { file, end, lastLine };
+  } catch (error) {
+    file.close();
+    throw error;
   }
-  file.sync();
-  disk.rename(draft, pathOf(directory, number));
-  disk.syncDirectory(directory);
-  return { file, end, lastLine };
 }
 
 /** Restores the size of a file that was truncated. On a full disk the journal goes on with the file as it is. */

@@ -31,6 +31,7 @@ import {
 import type { PlacementControl } from './placement-control.js';
 import { type KnownPlace, PlacementStore } from './placement-store.js';
 import { RestraintPublisher, type RestraintPublisherOptions } from './restraint-publisher.js';
+import { WatchdogCover } from './watchdog-cover.js';
 
 /** A change is noticed within this time. */
 const ROUND_EVERY_MS: Millis = 1000;
@@ -56,7 +57,7 @@ export interface HostPlacementCallbacks {
   readonly tell: (subject: string | undefined, text: string) => void;
   /**
    * These subjects must end by that monotonic time unless it is renewed, even if the agent is dead. It is called before
-   * any start.
+   * any start, and throws if it cannot ensure that.
    */
   readonly onHold: (subjects: readonly string[], until: Millis) => void;
   /**
@@ -74,6 +75,7 @@ export class HostPlacement implements PlacementControl {
   #movables: ReadonlyMap<string, Movable> = new Map();
   readonly #book: PlacementStore;
   readonly #leftovers: Leftovers;
+  readonly #cover: WatchdogCover;
   /** The subjects that the engine was told to run, so that it is told of changes only. */
   readonly #here: Set<string> = new Set();
   /** The operator who lets each subject move from its lost host, until that is in the store. */
@@ -89,6 +91,7 @@ export class HostPlacement implements PlacementControl {
     this.#options = options;
     this.#callbacks = callbacks;
     this.hold = new HostHold(options);
+    this.#cover = new WatchdogCover(options.clock, callbacks.tell);
     this.publisher = new RestraintPublisher(options);
     this.#book = new PlacementStore(options, this.hold);
     this.#leftovers = new Leftovers({
@@ -236,6 +239,11 @@ export class HostPlacement implements PlacementControl {
   }
 
   objectionTo(subject: string): string | undefined {
+    const isSingleton = this.#movables.get(subject)?.whenCutOff === 'stop';
+    return this.#whyUnconfirmed(subject) ?? (isSingleton ? this.#cover.objectionTo(subject) : undefined);
+  }
+
+  #whyUnconfirmed(subject: string): string | undefined {
     const movable = this.#movables.get(subject);
     if (movable === undefined || this.#mayRun(movable)) return undefined;
     const { namesake } = this.hold;
@@ -310,6 +318,7 @@ export class HostPlacement implements PlacementControl {
     if (this.#state === 'ended') return;
     this.#endInTime();
     this.#tellHold();
+    this.#endUncovered();
     this.publisher.review(this.#book.records);
     this.#timer = this.#options.clock.after(ROUND_EVERY_MS, () => void this.#round());
   }
@@ -325,9 +334,18 @@ export class HostPlacement implements PlacementControl {
   #endUnconfirmed(): void {
     const reason = 'no quorum of the store confirms that it may run here, and another host may begin it';
     for (const subject of this.#here) {
-      if (this.objectionTo(subject) === undefined) continue;
+      if (this.#whyUnconfirmed(subject) === undefined) continue;
       this.#here.delete(subject);
       this.#callbacks.onAway(subject, reason, 'now');
+    }
+  }
+
+  #endUncovered(): void {
+    for (const subject of this.#here) {
+      const objection = this.#whyUnconfirmed(subject) === undefined ? this.objectionTo(subject) : undefined;
+      if (objection === undefined) continue;
+      this.#here.delete(subject);
+      this.#callbacks.onAway(subject, objection, 'now');
     }
   }
 
@@ -401,17 +419,19 @@ export class HostPlacement implements PlacementControl {
   }
 
   #arrive(subject: string): void {
-    if (!this.isMovable(subject) || this.#here.has(subject) || this.objectionTo(subject) !== undefined) return;
+    if (!this.isMovable(subject) || this.#here.has(subject) || this.#whyUnconfirmed(subject) !== undefined) return;
     this.#here.add(subject);
     this.#remember(subject, true);
     this.#tellHold();
-    this.#callbacks.onHere(subject, this.movedFor(subject));
+    if (this.objectionTo(subject) === undefined) this.#callbacks.onHere(subject, this.movedFor(subject));
+    else this.#here.delete(subject);
   }
 
   /** Only singletons are passed on. Other instances may keep running while another host starts them. */
   #tellHold(): void {
     const once = [...this.#here].filter((subject) => this.#movables.get(subject)?.whenCutOff === 'stop');
-    if (this.hold.isValid) this.#callbacks.onHold(once, this.hold.watchdogFencesAt);
+    const { isValid, endsAt, watchdogFencesAt } = this.hold;
+    if (isValid) this.#cover.update(once, endsAt, () => this.#callbacks.onHold(once, watchdogFencesAt));
   }
 
   #leave(subject: string): void {

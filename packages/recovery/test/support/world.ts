@@ -128,6 +128,8 @@ export class World {
   /** Agents whose questions for lists get no answer. */
   readonly unlisted: Set<string> = new Set();
   /** By host. */
+  /** The hosts whose fencing watchdog cannot be given a new deadline. */
+  readonly failingWatchdogs: Set<string> = new Set();
   readonly fencingWatchdogs: Map<string, Timer> = new Map();
   #nextLease = 1;
   #nextPid = 100;
@@ -318,6 +320,7 @@ function fencingWatchdogOf(world: World, host: string): FencingWatchdog {
   const release = (): void => world.fencingWatchdogs.get(host)?.cancel();
   return {
     hold: (subjects, until) => {
+      if (world.failingWatchdogs.has(host)) throw new Error('no space left on device');
       release();
       const end = (): void => {
         for (const { identity, subject, host: where } of [...world.processes.values()])

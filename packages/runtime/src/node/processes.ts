@@ -32,7 +32,7 @@ function ownIdentity(): ProcessIdentity {
 }
 
 function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => void): ProcessIdentity {
-  const output = fs.openSync(options.logFile, 'a', 0o600);
+  const output = openLog(options.logFile);
   const marker = options.markerFile === undefined ? undefined : openMarker(options.markerFile);
   const beyondStreams = marker === undefined ? [] : [...new Array<'ignore'>(MARKER_DESCRIPTOR - 3).fill('ignore'), marker];
   const input = options.input === undefined ? 'ignore' : openInput(options.input, options.ids);
@@ -52,6 +52,16 @@ function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => voi
     fs.closeSync(output);
     if (marker !== undefined) fs.closeSync(marker);
     if (typeof input === 'number') fs.closeSync(input);
+  }
+}
+
+/** A full disk must not prevent the start, so the output is discarded if its file cannot be created. */
+function openLog(path: string): number {
+  try {
+    return fs.openSync(path, 'a', 0o600);
+  } catch (error) {
+    if (!['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    return fs.openSync('/dev/null', 'a');
   }
 }
 

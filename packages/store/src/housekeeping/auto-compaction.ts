@@ -41,7 +41,11 @@ export class AutoCompaction {
     group.write(Operation.compact, encodeCompactionRequest(createCompactionRequest({ revision })), {
       applied: () => {
         this.#compactAt = now + this.#period;
-        this.#log.log('info', 'the history was compacted automatically', { mode: this.#options.mode, revision });
+        this.#log.log('info', 'the history was compacted automatically', {
+          keyspace: group.name,
+          mode: this.#options.mode,
+          revision,
+        });
       },
       failed: ({ message }) => {
         this.#compactAt = now;

@@ -1,11 +1,11 @@
-// The upkeep that an operator of etcd expects: automatic compaction, defragmentation and corruption checks. The scheduled work
-// concerns only the keyspace `default`.
+// The upkeep that an operator of etcd expects: automatic compaction, defragmentation and corruption checks. The options
+// concern only the keyspace `default`; `_system` is always compacted.
 import { type ByteReader, type Millis, speaks } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group/group-set.js';
-import type { MemberOptions } from '../options.js';
+import type { KeyspaceName, MemberOptions } from '../options.js';
 import { AutoCompaction } from './auto-compaction.js';
 import { AutoDefragmentation } from './auto-defragmentation.js';
 import { CorruptionChecks, type CorruptionChecksHost } from './corruption-checks.js';
@@ -16,12 +16,19 @@ export type HousekeepingHost = DefragmenterHost &
   HashExchangeHost &
   CorruptionChecksHost & { readonly options: MemberOptions; readonly groups: GroupSet };
 
+/**
+ * Nobody watches `_system` or reads its past, except for a comparison of hashes at a revision that is moments old. A revision there
+ * holds at most a few records of about 8 kB.
+ */
+export const SYSTEM_REVISIONS_KEPT = 1000;
+
 export class Housekeeping {
   readonly #host: HousekeepingHost;
   readonly #compaction: AutoCompaction | undefined;
+  readonly #systemCompaction: AutoCompaction;
   readonly #defragmenter: Defragmenter;
   /** It is off if defragmenting fails health checks, because the operator must then choose the moment. */
-  readonly #shrinking: AutoDefragmentation | undefined;
+  readonly #shrinking: Readonly<Record<KeyspaceName, AutoDefragmentation>> | undefined;
   readonly #exchange: HashExchange;
   readonly #checks: CorruptionChecks;
 
@@ -29,8 +36,11 @@ export class Housekeeping {
     const { runtime, options } = host;
     this.#host = host;
     this.#compaction = options.autoCompaction && new AutoCompaction(options.autoCompaction, runtime.log, runtime.clock.now());
+    const kept = { mode: 'revision', revisions: SYSTEM_REVISIONS_KEPT } as const;
+    this.#systemCompaction = new AutoCompaction(kept, runtime.log, runtime.clock.now());
     this.#defragmenter = new Defragmenter(host);
-    if (options.notServingWhileDefragmenting !== true) this.#shrinking = new AutoDefragmentation(() => runtime.random.next());
+    const shrinking = (): AutoDefragmentation => new AutoDefragmentation(() => runtime.random.next());
+    if (options.notServingWhileDefragmenting !== true) this.#shrinking = { default: shrinking(), _system: shrinking() };
     this.#exchange = new HashExchange(host);
     this.#checks = new CorruptionChecks(host, this.#exchange);
   }
@@ -64,8 +74,18 @@ export class Housekeeping {
     if (group === undefined || this.#host.closed()) return;
     this.#compaction?.tick(group, now);
     this.#defragmenter.tick();
-    if (!this.defragmenting && this.#shrinking?.isDue(group.space, now) === true) this.defragment(group, () => undefined);
+    this.#shrinkIfDue(group, now);
+    const system = this.#host.groups.named('_system');
+    if (system !== undefined) {
+      this.#systemCompaction.tick(system, now);
+      this.#shrinkIfDue(system, now);
+    }
     this.#checks.tick(group, now);
     this.#exchange.tick(now, speaks(this.#host.level(), 'hash-checks'));
+  }
+
+  #shrinkIfDue(group: Group, now: Millis): void {
+    if (this.defragmenting || this.#shrinking?.[group.name].isDue(group.space, now) !== true) return;
+    this.defragment(group, () => undefined);
   }
 }

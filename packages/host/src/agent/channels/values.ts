@@ -23,7 +23,7 @@ const READ_TIMEOUT_MS = 5000;
 const readsUnderWay: Map<string, Promise<string>> = new Map();
 
 /** Returns undefined for a command. */
-export function destinationOf(spec: PageSpec): Destination | undefined {
+function destinationOf(spec: PageSpec): Destination | undefined {
   if ('command' in spec) return undefined;
   return { url: isHeartbeat(spec) ? spec.heartbeat : spec.webhook, headers: spec.headers };
 }
