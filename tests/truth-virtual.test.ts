@@ -1,15 +1,28 @@
 // The truth checker on three hosts in virtual time. `npm run soak:truth` runs many more seeds.
-import { describe, expect, it } from 'vitest';
+import { expect, test } from 'vitest';
+import { judge, transcriptOf } from './truth/judge.js';
 import type { Plan } from './truth/plan.js';
 import { runVirtual } from './truth/virtual/index.js';
 
-const LOST_STORE: Plan = { seed: 1, store: 'external', steps: [{ step: { kind: 'lose-store' }, holdMs: 35_000 }] };
+async function expectTruth(plan: Plan) {
+  const history = await runVirtual(plan);
+  const violations = judge(history);
+  expect(violations, transcriptOf(history, violations).join('\n')).toEqual([]);
+  return history;
+}
 
-describe('the virtual world', () => {
-  it('replays a plan', async () => {
-    const history = await runVirtual(LOST_STORE);
-    expect(history.samples.filter(({ stored }) => !stored).length).toBeGreaterThan(10);
-    expect(history.restores.at(-1)?.restored).toMatchObject({ ok: true, foreign: false });
-    expect(await runVirtual(LOST_STORE)).toEqual(history);
+test('a lost store is reported truly, and its plan replays', async () => {
+  const plan: Plan = { seed: 1, store: 'external', steps: [{ step: { kind: 'lose-store' }, holdMs: 35_000 }] };
+  const history = await expectTruth(plan);
+  expect(await runVirtual(plan)).toEqual(history);
+  expect(judge({ ...history, pages: [] }).map(({ kind }) => kind)).toContain('missing-page');
+});
+
+test('an agent goes on diagnosing its member while the incident of the lost store is open', async () => {
+  const { pages } = await expectTruth({
+    seed: 1,
+    store: 'members',
+    steps: [{ step: { kind: 'lose-hosts', hosts: ['a', 'c'] }, holdMs: 80_000 }],
   });
+  expect(pages.map(({ text }) => text)).toContain('b: a plan waits for an approval');
 });

@@ -71,7 +71,7 @@ test('a store that has lost two of three nodes with their data serves again afte
           .sort(),
       { interval: 500 },
     )
-    .toEqual(['n1 resolved', 'n2 resolved', 'n3 resolved']);
+    .toEqual(['n1 resolved', 'n2 resolved', 'n3 resolved', 'store resolved']);
   expect(bench.json<Status>('status').health).toBe('healthy');
   expect(bench.json<{ readonly verdict: string }>('check').verdict).toBe('equal');
 });
