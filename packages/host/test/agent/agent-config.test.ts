@@ -31,7 +31,10 @@ describe('the configuration of an agent', () => {
     expect(config.nodes[0]).toMatchObject(node('n1', 2379));
     expect(config.gossip).toBeUndefined();
     const gossip = { listen: '10.0.0.1:7400', host: 'rack-1', seeds: ['10.0.0.2:7400'] };
-    expect(parseAgentConfig(JSON.stringify({ ...whole, gossip: { ...gossip, insecure: true } })).gossip).toEqual(gossip);
+    expect(parseAgentConfig(JSON.stringify({ ...whole, gossip: { ...gossip, insecure: true } })).gossip).toEqual({
+      ...gossip,
+      insecure: true,
+    });
   });
 
   it.each([
