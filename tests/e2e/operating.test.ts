@@ -130,8 +130,9 @@ async function expireCertificates(): Promise<void> {
     ['d', '10.0.0.4'],
   ] as const)
     await expire(name, address);
-  await site.powerOff('a');
-  await site.boot('a');
+  // A running process keeps its working certificate when the file holds an expired one.
+  for (const name of ['a', 'b', 'd']) await site.powerOff(name);
+  for (const name of ['a', 'b', 'd']) await site.boot(name);
   expect(await site.type('ssh a cat journal')).toMatch(/expired on .*reknit certs renew/);
   await expect.poll(() => json('reknit status'), { interval: 500 }).toMatchObject({ health: 'unreachable' });
 }
