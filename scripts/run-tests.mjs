@@ -41,11 +41,14 @@ function summaryOf(path, module, blamed) {
     seconds: Math.round((module?.diagnostic().duration ?? 0) / 100) / 10,
     passedTests: count('passed'),
     failedTests: count('failed'),
-    firstFailure: tests.filter((test) => test.result().state === 'failed').map(describeFailure)[0],
+    firstFailure: [
+      ...tests.filter((test) => test.result().state === 'failed').map((test) => describe(test.fullName, test.result().errors[0])),
+      ...(module?.errors() ?? []).map((error) => describe('outside its tests', error)),
+    ][0],
   };
 }
 
-const describeFailure = (test) => `${test.fullName}: ${test.result().errors[0]?.message.split('\n')[0]}`.slice(0, 400);
+const describe = (where, error) => `${where}: ${error?.message.split('\n')[0]}`.slice(0, 400);
 
 async function vitest(suite, words) {
   const recorder = new Recorder();

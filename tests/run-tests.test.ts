@@ -78,7 +78,14 @@ describe('a suite in CI', () => {
       lines: ['first failure in failing.test.mjs: fails: always', 'failed: failing.test.mjs', '3 passed, 1 failed'],
     });
     expect(suite('broken').status).toBe(1);
-    expect(sum(1)).toEqual({ status: 1, lines: ['failed: broken.test.mjs', '0 passed, 1 failed'] });
+    expect(sum(1)).toEqual({
+      status: 1,
+      lines: [
+        'first failure in broken.test.mjs: outside its tests: before any test',
+        'failed: broken.test.mjs',
+        '0 passed, 1 failed',
+      ],
+    });
   });
 
   it('fails when it has no test, or a step beside the tests failed', () => {
