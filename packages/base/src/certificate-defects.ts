@@ -8,6 +8,7 @@ import { certificateTime } from './certificate-time.js';
 export interface CertificateView<Self> {
   readonly subject: string;
   readonly issuer: string;
+  readonly fingerprint256: string;
   readonly validFrom: string;
   readonly validTo: string;
   readonly ca: boolean;
@@ -103,7 +104,10 @@ export function renewalDefect<C extends CertificateView<C>>(
   );
 }
 
-/** Returns the certificates from our own to a trusted root. Of several issuers, one that is valid now is preferred, as in OpenSSL. */
+/**
+ * Returns the certificates from our own to the first one that is in the authority file, which need not be a root. Of several
+ * issuers, one that is valid now is preferred, as in OpenSSL.
+ */
 export function certificationPath<C extends CertificateView<C>>(
   { chain, authorities = [] }: CertificateSet<C>,
   now: Millis,
@@ -112,7 +116,7 @@ export function certificationPath<C extends CertificateView<C>>(
   const candidates = [...authorities, ...chain.slice(1)].sort((a, b) => Number(isCurrent(b)) - Number(isCurrent(a)));
   const extend = (path: readonly C[]): readonly C[] | undefined => {
     const last = path.at(-1)!;
-    if (isRoot(last) && authorities.includes(last)) return path;
+    if (authorities.some(({ fingerprint256 }) => fingerprint256 === last.fingerprint256)) return path;
     if (path.length === PATH_LENGTH_MAX) return undefined;
     for (const issuer of candidates) {
       const found = !path.includes(issuer) && hasSigned(issuer, last) ? extend([...path, issuer]) : undefined;

@@ -124,7 +124,9 @@ function contextOf(pems: Pems): SecureContext {
     if (pem !== undefined) naming(`tls.${name} holds no certificate in PEM`, () => new X509Certificate(pem));
   }
   if (pems.key === '') throw new TypeError('tls.key is empty');
-  return naming('tls.key is not the unencrypted private key of tls.cert', () => createSecureContext(pems));
+  // As in etcd's client, an intermediate authority is trusted without its root.
+  const options = { ...pems, allowPartialTrustChain: pems.ca !== undefined };
+  return naming('tls.key is not the unencrypted private key of tls.cert', () => createSecureContext(options));
 }
 
 function naming<T>(problem: string, make: () => T): T {

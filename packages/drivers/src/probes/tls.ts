@@ -4,7 +4,7 @@ import type { RequestOptions } from 'node:https';
 import type { SecureContext } from 'node:tls';
 import type { TlsSpec } from '@reknit/recovery';
 
-export type TlsOptions = Pick<RequestOptions, 'rejectUnauthorized' | 'ca' | 'servername'> & {
+export type TlsOptions = Pick<RequestOptions, 'rejectUnauthorized' | 'ca' | 'allowPartialTrustChain' | 'servername'> & {
   readonly secureContext?: SecureContext;
 };
 
@@ -20,7 +20,7 @@ export function tlsOptions(url: string, { insecure, ca, serverName }: TlsSpec = 
   const acceptsAny = insecure ?? (ca === undefined && serverName === undefined && LOOPBACK.test(hostname));
   return {
     ...(acceptsAny ? { rejectUnauthorized: false } : {}),
-    ...(ca === undefined ? {} : { ca: readAuthorities(ca) }),
+    ...(ca === undefined ? {} : { ca: readAuthorities(ca), allowPartialTrustChain: true }),
     ...(serverName === undefined ? {} : { servername: serverName }),
   };
 }

@@ -21,7 +21,8 @@ export function loadCredentials(settings: TlsSettings): Credentials {
   try {
     const context = createSecureContext({
       ...(key === undefined ? {} : { cert: chain.join(''), key }),
-      ...(authorities === undefined ? {} : { ca: authorities.map(String) }),
+      // As in etcd, an intermediate authority is trusted without its root, which would admit all that the root has signed.
+      ...(authorities === undefined ? {} : { ca: authorities.map(String), allowPartialTrustChain: true }),
       ...protocolOptions(settings),
       secureOptions: SECURE_OPTIONS,
       sessionIdContext: 'reknit',

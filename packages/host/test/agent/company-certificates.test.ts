@@ -1,0 +1,122 @@
+import { once } from 'node:events';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import https from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createClient } from '@reknit/client';
+import { askProbe, httpGet } from '@reknit/drivers';
+import { createNodeNetwork, createTls, type TlsSettings } from '@reknit/runtime/node';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { type CompanyCertificate, companyRoot } from '../../../../tests/support/company-certificates.js';
+import { freePorts } from '../../../../tests/support/ports.js';
+import { openClusterTls } from '../../src/agent/agent-tls.js';
+import { startEmbeddedMember } from '../../src/embedded/start-member.js';
+import { memoryStorage } from '../../src/embedded/storage.js';
+import { judgeCertificateFiles } from '../../src/tls/judge-files.js';
+
+const directory = mkdtempSync(join(tmpdir(), 'reknit-company-'));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const root = await companyRoot(directory);
+const team = await root.issue('team', { isAuthority: true });
+const sibling = await root.issue('sibling', { isAuthority: true });
+const lapsed = await root.issue('lapsed', { isAuthority: true, days: -1 });
+const alice = await team.issue('alice');
+const server = await team.issue('server');
+const stranger = await sibling.issue('stranger');
+const late = await lapsed.issue('late');
+
+const SILENT = { log: () => undefined };
+const TIMEOUT = 60_000;
+const filesOf = (own: CompanyCertificate, trusted = team) => ({ ca: trusted.aloneFile, cert: own.certFile, key: own.keyFile });
+const settingsOf = ({ certFile, keyFile }: CompanyCertificate, trusted = team): TlsSettings => ({
+  certFile,
+  keyFile,
+  trustedCaFile: trusted.aloneFile,
+});
+
+/** Resolves to `echo` if a frame comes back over a session between two peers, and otherwise to the log of the one that dials. */
+async function echo(listening: TlsSettings, dialling: TlsSettings): Promise<string> {
+  const address = `tls:127.0.0.1:${(await freePorts(1))[0]}`;
+  const lines: string[] = [];
+  const log = { log: (...line: unknown[]) => void lines.push(JSON.stringify(line)) };
+  const acceptor = createNodeNetwork({ log: SILENT, tls: createTls(listening, { log: SILENT, endpoint: 'peer' }) });
+  const dialler = createNodeNetwork({ log, tls: createTls(dialling, { log, endpoint: 'peer' }) });
+  await new Promise((ready) => {
+    const listener = acceptor.listen(address, (session) => ({ onFrame: (frame) => session.send([frame]), onClose() {} }), ready);
+    onTestFinished(() => listener.close());
+  });
+  return new Promise((resolve) => {
+    const session = dialler.connect(address, { onFrame: () => resolve('echo'), onClose: () => resolve(lines.at(-1) ?? '') });
+    session.send([Buffer.from('echo')]);
+    onTestFinished(() => session.close());
+  });
+}
+
+describe('an intermediate authority alone', () => {
+  test.each([
+    ['accept its certificates', settingsOf(server), settingsOf(alice), /^echo$/],
+    ['accept them without a chain', settingsOf(server), { ...settingsOf(alice), certFile: alice.aloneFile }, /^echo$/],
+    ["refuse a sibling's client", settingsOf(server), settingsOf(stranger), /client certificate.*stranger.*unknown authority/],
+    ["refuse a sibling's server", settingsOf(stranger), settingsOf(alice), /server certificate.*stranger.*unknown authority/],
+    ['refuse all once it has expired', settingsOf(server, lapsed), settingsOf(late), /late.*has an expired authority/],
+  ])('makes peers %s', async (_what, listening, dialling, outcome) => {
+    expect(await echo(listening, dialling)).toMatch(outcome);
+  });
+
+  test('serves a member and the client library, and neither accepts a sibling', async () => {
+    const [peer, client] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    const options = {
+      name: 'a',
+      cluster: { a: peer! },
+      clientAddress: client!,
+      storage: memoryStorage(),
+      secret: 'a secret of the test cluster',
+    };
+    await using member = await startEmbeddedMember({ ...options, tls: filesOf(server) });
+    await member.ready;
+    const put = async (tls: ReturnType<typeof filesOf>): Promise<unknown> => {
+      await using connected = createClient({ endpoints: member.endpoint, tls, retry: 'none', timeoutMs: TIMEOUT });
+      return await connected.put('key', 'value');
+    };
+    await put(filesOf(alice));
+    await expect(put(filesOf(stranger))).rejects.toThrow(/unknown authority/);
+    await expect(put(filesOf(alice, sibling))).rejects.toThrow(/set tls.ca/);
+  });
+
+  test('is enough for probes and for the requests of agents and commands', async () => {
+    const web = https.createServer({ cert: readFileSync(server.certFile), key: readFileSync(server.keyFile) }, (_, response) =>
+      response.end(),
+    );
+    await once(web.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void web.close());
+    const url = `https://127.0.0.1:${(web.address() as AddressInfo).port}/`;
+    const probe = { kind: 'http', name: 'web', url, method: 'GET', headers: {}, expectStatus: [[200, 200]] } as const;
+    expect((await askProbe({ ...probe, tls: { ca: team.aloneFile } }, TIMEOUT)).detail).toBe('200 OK');
+    expect((await askProbe({ ...probe, tls: { ca: sibling.aloneFile } }, TIMEOUT)).detail).toContain('is not accepted');
+    expect(await httpGet(url, TIMEOUT, openClusterTls(filesOf(alice), SILENT))).toMatchObject({ status: 200 });
+    expect(await httpGet(url, TIMEOUT, openClusterTls(filesOf(alice, sibling), SILENT))).toMatchObject({ kind: 'silent' });
+  });
+
+  test.each([
+    ['its certificate', filesOf(alice), []],
+    ['a certificate that is itself in the authority file', filesOf(alice, alice), []],
+    ["a sibling's certificate", filesOf(stranger), ['untrusted']],
+    ['a certificate of an expired one', filesOf(late, lapsed), ['expired']],
+  ])('lets the check of the files judge %s as a handshake does', async (_what, files, kinds) => {
+    expect(judgeCertificateFiles(files, ['127.0.0.1'], Date.now()).problems.map(({ kind }) => kind)).toEqual(kinds);
+    const settings = { trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key };
+    expect((await echo(settings, settings)) === 'echo').toBe(kinds.length === 0);
+  });
+
+  test('may replace the root in a running process', () => {
+    const trustedCaFile = join(directory, 'changing.pem');
+    copyFileSync(root.aloneFile, trustedCaFile);
+    const endpoint = createTls({ ...settingsOf(server), trustedCaFile }, { log: SILENT, endpoint: 'peer' });
+    const first = endpoint.dialContext();
+    copyFileSync(sibling.aloneFile, trustedCaFile);
+    expect(endpoint.dialContext()).toBe(first);
+    copyFileSync(team.aloneFile, trustedCaFile);
+    expect(endpoint.dialContext()).not.toBe(first);
+  });
+});
