@@ -1,5 +1,6 @@
 // A company's hierarchy: one root above several intermediate authorities. The `openssl ca` of each begins at the serial number 0x1000.
-import { KeyObject, webcrypto } from 'node:crypto';
+import { KeyObject, webcrypto, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DAY, writePem } from '../../packages/host/src/tls/index.js';
 import type { TestCertificate } from './certificates.js';
@@ -9,6 +10,8 @@ export interface CompanyCertificate extends TestCertificate {
   readonly aloneFile: string;
   /** A certificate that is no authority is valid for 127.0.0.1. A negative number of days gives one that has expired. */
   issue(name: string, options?: { readonly isAuthority?: boolean; readonly days?: number }): Promise<CompanyCertificate>;
+  /** Returns a list in PEM. @param issuer the name that the list gives as its issuer, if not this authority's own */
+  revocationList(revoked: readonly CompanyCertificate[], issuer?: string): Promise<string>;
 }
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
@@ -47,6 +50,22 @@ async function create(directory: string, name: string, issuer?: Issuer, { isAuth
     keyFile: pathOf('-key'),
     aloneFile: pathOf('-alone'),
     issue: (childName, options) => create(directory, childName, own, options),
+    async revocationList(revoked, listIssuer = certificate.subject) {
+      const entries = revoked.map(({ aloneFile }) => {
+        const { serialNumber, issuer: signer } = new X509Certificate(readFileSync(aloneFile));
+        // The entry for a certificate of another authority names that authority, as in an indirect list.
+        const names = new x509.GeneralNames([{ type: 'dn', value: signer.replace('\n', ', ') }]);
+        const isOwn = signer.endsWith(`CN=${name}`);
+        return { serialNumber, extensions: isOwn ? [] : [new x509.Extension('2.5.29.29', true, names.rawData)] };
+      });
+      const list = await x509.X509CrlGenerator.create({
+        issuer: listIssuer,
+        entries,
+        signingAlgorithm: ALGORITHM,
+        signingKey: privateKey,
+      });
+      return `${x509.PemConverter.encode(list.rawData, 'X509 CRL')}\n`;
+    },
   };
   writePem(created.aloneFile, pem, 'certificate');
   writePem(created.certFile, own.chain || pem, 'certificate');

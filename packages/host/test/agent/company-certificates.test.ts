@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -118,5 +118,39 @@ describe('an intermediate authority alone', () => {
     expect(endpoint.dialContext()).toBe(first);
     copyFileSync(team.aloneFile, trustedCaFile);
     expect(endpoint.dialContext()).not.toBe(first);
+  });
+});
+
+describe('a revocation list', () => {
+  // The certificates team, alice and stranger all have the serial number 0x1000.
+  const outcomesWith = async (list: string): Promise<readonly string[]> => {
+    const crlFile = join(directory, 'revoked.pem');
+    writeFileSync(crlFile, list);
+    const outcomes: string[] = [];
+    for (const own of [alice, server, stranger]) {
+      const outcome = await echo({ ...settingsOf(server, root), crlFile }, settingsOf(own, root));
+      outcomes.push(/has .*revoked/.exec(outcome)?.[0] ?? outcome);
+    }
+    return outcomes;
+  };
+  const [REVOKED, AUTHORITY_REVOKED] = ['has been revoked', 'has an authority that has been revoked'];
+
+  test.each([
+    ['a leaf', () => team.revocationList([alice]), [REVOKED, 'echo', 'echo']],
+    ["a sibling's leaf", () => sibling.revocationList([stranger]), ['echo', 'echo', REVOKED]],
+    ['an intermediate', () => root.revocationList([team]), [AUTHORITY_REVOKED, AUTHORITY_REVOKED, 'echo']],
+    [
+      'a leaf of an issuer that is spelled differently',
+      () => team.revocationList([alice], 'O=COMPANY, CN=Team'),
+      [REVOKED, 'echo', 'echo'],
+    ],
+    ['a leaf of another issuer', () => root.revocationList([stranger]), ['echo', 'echo', REVOKED]],
+    [
+      'leaves of two issuers',
+      async () => (await team.revocationList([server])) + (await sibling.revocationList([stranger])),
+      ['echo', REVOKED, REVOKED],
+    ],
+  ])('that names %s spares equal serial numbers of other issuers', async (_what, list, outcomes) => {
+    expect(await outcomesWith(await list())).toEqual(outcomes);
   });
 });

@@ -5,6 +5,7 @@ import { lookupService } from 'node:dns/promises';
 import { isIP, SocketAddress } from 'node:net';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { lookupLocalFirst } from '../lookup.js';
+import { type IssuerAndSerial, issuerAndSerialOf } from './revocation-list.js';
 import type { TlsSettings } from './settings.js';
 
 export type Verdict =
@@ -16,7 +17,7 @@ export const UNVERIFIED: Verdict = { kind: 'accepted', commonName: undefined, ho
 
 export interface Expectation {
   readonly settings: TlsSettings;
-  readonly revoked: ReadonlySet<bigint> | undefined;
+  readonly revoked: ReadonlySet<IssuerAndSerial> | undefined;
   /** The host that was dialled. It is undefined for an accepted connection. */
   readonly serverName?: string;
 }
@@ -39,8 +40,8 @@ export function judgeCertificate(socket: TLSSocket, { settings, revoked, serverN
   });
   const chainError = verifyError(socket);
   if (chainError !== null) return refused(explain(chainError, certificate, side));
-  if (revoked !== undefined && chainOf(certificate).some((link) => revoked.has(serialOf(link))))
-    return refused(`has been revoked (serial ${certificate.serialNumber})`);
+  const revocation = revoked && explainRevocation(certificate, revoked);
+  if (revocation !== undefined) return refused(revocation);
   if (allowedCommonNames.length > 0 && !allowedCommonNames.includes(commonName ?? ''))
     return refused('has a common name that is not allowed');
   if (allowedHostnames.length > 0 && !allowedHostnames.some((host) => isValidFor(certificate, host)))
@@ -72,8 +73,16 @@ function chainOf(certificate: DetailedPeerCertificate): readonly DetailedPeerCer
   return [...chain].filter((link) => link === certificate || link.issuerCertificate !== link);
 }
 
-const serialOf = ({ serialNumber }: DetailedPeerCertificate): bigint =>
-  serialNumber.startsWith('-') ? -BigInt(`0x${serialNumber.slice(1)}`) : BigInt(`0x${serialNumber}`);
+function explainRevocation(certificate: DetailedPeerCertificate, revoked: ReadonlySet<IssuerAndSerial>): string | undefined {
+  try {
+    const link = chainOf(certificate).find(({ raw }) => revoked.has(issuerAndSerialOf(raw)));
+    if (link === undefined) return undefined;
+    return `${link === certificate ? 'has' : 'has an authority that has'} been revoked (serial ${link.serialNumber})`;
+  } catch {
+    // OpenSSL also accepts some encodings that are not DER.
+    return 'cannot be compared with the revocation list, because its chain is not in DER';
+  }
+}
 
 /** As in Go, the common name never counts as a host name. */
 function isValidFor({ raw }: DetailedPeerCertificate, host: string): boolean {

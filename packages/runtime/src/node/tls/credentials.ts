@@ -3,7 +3,7 @@ import { constants, createPrivateKey, type KeyObject, X509Certificate } from 'no
 import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { CertificateSet } from '@reknit/base';
-import { revokedSerials } from './revocation-list.js';
+import { type IssuerAndSerial, revokedCertificates } from './revocation-list.js';
 import { printablePath, protocolOptions, TlsError, type TlsSettings } from './settings.js';
 
 export interface Credentials extends CertificateSet<X509Certificate> {
@@ -71,12 +71,12 @@ function readKey(file: string): KeyObject {
   }
 }
 
-/** Returns the revoked serial numbers. Throws TlsError. */
-export function loadRevoked(file: string): ReadonlySet<bigint> {
+/** Returns the revoked certificates. Throws TlsError. */
+export function loadRevoked(file: string): ReadonlySet<IssuerAndSerial> {
   const bytes = read(file);
   try {
     const blocks = pemBlocks(bytes.toString('latin1'), 'X509 CRL');
-    return new Set((blocks.length > 0 ? blocks : [bytes]).flatMap(revokedSerials));
+    return new Set((blocks.length > 0 ? blocks : [bytes]).flatMap(revokedCertificates));
   } catch {
     throw new TlsError(`${file} holds no complete revocation list`, 'give an X.509 CRL in DER or PEM');
   }

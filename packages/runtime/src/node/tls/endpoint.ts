@@ -11,6 +11,7 @@ import { FailureLog } from './failure-log.js';
 import { HandshakeQueue, type PacedHandshake } from './handshake-queue.js';
 import { HandshakeTimer } from './handshake-timer.js';
 import { followCredentials, Reloading } from './reloading.js';
+import type { IssuerAndSerial } from './revocation-list.js';
 import { checkTlsSettings, type TlsSettings } from './settings.js';
 import { endWith, http1Refusal, readSessionVerdict, refuseHttp2, sessionVerdict } from './verdicts.js';
 
@@ -87,7 +88,7 @@ class TlsEndpoint implements Tls {
   readonly #name: string;
   readonly #serving: Reloading<Credentials>;
   readonly #dialling: Reloading<Credentials>;
-  readonly #revoked: Reloading<ReadonlySet<bigint>> | undefined;
+  readonly #revoked: Reloading<ReadonlySet<IssuerAndSerial>> | undefined;
   readonly #failures: FailureLog;
   readonly #queue = new HandshakeQueue();
 
