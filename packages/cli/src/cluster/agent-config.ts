@@ -180,7 +180,7 @@ function placesOf(
 }
 
 /** Clients and peers must show a certificate. Peers also prove the secret, so a host with several addresses may dial from any. */
-const tlsFlags = ({ ca, cert, key }: NonNullable<AgentConfig['tls']>): Readonly<Record<string, string>> => ({
+const tlsFlags = ({ ca, cert, key, crl }: NonNullable<AgentConfig['tls']>): Readonly<Record<string, string>> => ({
   'cert-file': cert,
   'key-file': key,
   'trusted-ca-file': ca,
@@ -189,4 +189,5 @@ const tlsFlags = ({ ca, cert, key }: NonNullable<AgentConfig['tls']>): Readonly<
   'peer-key-file': key,
   'peer-trusted-ca-file': ca,
   'peer-skip-client-san-verification': 'true',
+  ...(crl === undefined ? {} : { 'client-crl-file': crl, 'peer-crl-file': crl }),
 });

@@ -1,6 +1,5 @@
 // Checks the files of `tls:` before anything is started. With a certificate that its own members refuse, `up` would wait for ever.
 
-import type { TlsFiles } from '@reknit/drivers';
 import { type AgentConfig, judgeCertificateFiles } from '@reknit/host/agent';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
@@ -9,9 +8,9 @@ import type { FleetHost } from './fleet-host.js';
 import { isSecure, type Layout } from './layout.js';
 
 /** @throws CliError */
-export function checkCertificate({ ca, cert, key }: TlsFiles = {}, host: FleetHost | undefined): void {
-  if (ca === undefined || cert === undefined || key === undefined) return;
-  const [first] = judgeCertificateFiles({ ca, cert, key }, [host?.seat.address ?? '127.0.0.1'], Date.now()).problems;
+export function checkCertificate(tls: AgentConfig['tls'], host: FleetHost | undefined): void {
+  if (tls === undefined) return;
+  const [first] = judgeCertificateFiles(tls, [host?.seat.address ?? '127.0.0.1'], Date.now()).problems;
   if (first === undefined) return;
   const mistyped =
     first.kind === 'host' && host !== undefined

@@ -53,6 +53,8 @@ export interface CertificateFiles {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
+  /** A revocation list in DER, or any number of them in PEM. */
+  readonly crl?: string;
 }
 
 /** How agents of several machines find each other. */
@@ -196,6 +198,7 @@ const parseTls = (tls: Json): CertificateFiles => ({
   ca: textOf(tls, 'ca', 'tls'),
   cert: textOf(tls, 'cert', 'tls'),
   key: textOf(tls, 'key', 'tls'),
+  ...optional('crl', tls.crl === undefined ? undefined : textOf(tls, 'crl', 'tls')),
 });
 
 function parseGossip(gossip: Json, tls: CertificateFiles | undefined): GossipConfig {

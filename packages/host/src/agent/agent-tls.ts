@@ -12,16 +12,22 @@ export interface AgentTls extends ClusterTls {
 }
 
 /** @throws TlsError if the files cannot be used */
-export const openClusterTls = (files: TlsFiles, log: Logger, hosts?: readonly string[]): AgentTls => ({
-  files,
-  endpoint: createTls({ trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key }, { log, endpoint: 'agent', hosts }),
+export const openClusterTls = (files: TlsFiles, log: Logger, hosts?: readonly string[], crlFile?: string): AgentTls => ({
+  files: clientFiles(files),
+  endpoint: createTls(
+    { trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key, crlFile },
+    { log, endpoint: 'agent', hosts },
+  ),
 });
+
+/** Leaves out the revocation list, which the client library does not take. */
+export const clientFiles = <Files extends TlsFiles>({ ca, cert, key }: Files): Pick<Files, keyof TlsFiles> => ({ ca, cert, key });
 
 /** @throws AgentError if the files cannot be used */
 export function openAgentTls(config: AgentConfig, log: Logger): AgentTls | undefined {
   const { tls } = config;
   try {
-    return tls === undefined ? undefined : openClusterTls(tls, log, ownHosts(config, tls));
+    return tls === undefined ? undefined : openClusterTls(tls, log, ownHosts(config, tls), tls.crl);
   } catch (error) {
     throw error instanceof TlsError ? new AgentError('bad-config', `tls: ${error.message}`) : error;
   }

@@ -4,7 +4,7 @@ import type { X509Certificate } from 'node:crypto';
 import { type CertificateSet, certificationPath, type Millis } from '@reknit/base';
 import { versionOfFiles } from '@reknit/runtime/node';
 import { DAY } from '../tls/issue.js';
-import { type FilesVerdict, judgeCertificateFiles, renewCommand, showCommand } from '../tls/judge-files.js';
+import { type FilesVerdict, judgeCertificateFiles, pathsOf, renewCommand, showCommand } from '../tls/judge-files.js';
 import type { AgentConfig, CertificateFiles } from './agent-config.js';
 
 export interface CertificateProblem {
@@ -38,7 +38,7 @@ interface Seen extends FilesVerdict {
 const lastSeen = new Map<string, Seen>();
 
 /**
- * Returns undefined without TLS. It never throws, and costs three `stat` calls while the files are unchanged and sound.
+ * Returns undefined without TLS. It never throws, and costs one `stat` for each file while they are unchanged and sound.
  * Files that are being copied one by one are `unusable` for that moment.
  */
 export function checkCertificates(config: AgentConfig, now: Millis): CertificateCheck | undefined {
@@ -64,7 +64,7 @@ export const ownHosts = (
 ];
 
 function look(tls: CertificateFiles, hosts: readonly string[], now: Millis): Seen {
-  const files = [tls.ca, tls.cert, tls.key];
+  const files = pathsOf(tls);
   const [key, version] = [[...files, ...hosts].join('\n'), versionOfFiles(files)];
   const last = lastSeen.get(key);
   const isCurrent = last?.version === version && last.problems.length === 0 && Math.abs(now - last.at) < VERDICT_LASTS;
@@ -88,7 +88,10 @@ function checkOf(tls: CertificateFiles, { set, problems, working }: Seen, now: M
   return { expiresAt: endOf(inUse), problems: [...problems.map(describe), ...(isExplained ? [] : expiryOf(tls, inUse, now))] };
 
   function describe({ kind, problem, cure, next }: Seen['problems'][number]): CertificateProblem {
-    const consequence = isKept ? ' (running members and agents keep the previous certificate, but must not be restarted)' : '';
+    const consequence =
+      isKept && kind !== 'revoked'
+        ? ' (running members and agents keep the previous certificate, but must not be restarted)'
+        : '';
     return { kind: kind === 'expired' && !isKept ? 'expired' : 'unusable', text: `${problem}${consequence}; ${cure}`, next };
   }
 }

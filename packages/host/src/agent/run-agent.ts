@@ -25,7 +25,7 @@ import {
   writeAgentFile,
 } from './agent-files.js';
 import { takeLock } from './agent-lock.js';
-import { openAgentTls } from './agent-tls.js';
+import { clientFiles, openAgentTls } from './agent-tls.js';
 import type { BackupReport } from './backup/duty.js';
 import { startBackup } from './backup/start-backup.js';
 import { watchExpiry } from './certificate-expiry.js';
@@ -230,7 +230,7 @@ function othersOf(gossip: Gossip | undefined): Partial<Pick<AgentStatus, 'otherA
 
 /** Returns undefined if there are neither nodes nor an existing etcd. */
 function openStore({ store, clientEndpoints, tls }: AgentConfig, secret: ClusterSecret): EtcdStoreClient | undefined {
-  const over = { tls, secret };
+  const over = { tls: tls && clientFiles(tls), secret };
   if (store !== undefined) return createExistingEtcdClient(store, clientEndpoints, over);
   return clientEndpoints.length === 0 ? undefined : createEtcdStoreClient(clientEndpoints, over);
 }

@@ -23,7 +23,7 @@ export function readTls(field: Field, url: string | undefined, scope: Scope): { 
   };
 }
 
-/** Reads the certificate of the members and the agent: a folder that `reknit certs init` has made, or the three files. */
+/** Reads the certificate of the members and the agent: a folder that `reknit certs init` has made, or single files. */
 export function readCertificateFiles(field: Field, directory: string): CertificateFiles | undefined {
   const expected = 'a folder with ca.pem, cert.pem and key.pem, or a map with ca, cert and key';
   if (!field.isMap) {
@@ -41,6 +41,7 @@ export function readCertificateFiles(field: Field, directory: string): Certifica
     );
   };
   const files = { ca: pathOf('ca'), cert: pathOf('cert'), key: pathOf('key') };
+  const revoked = fields.has('crl') ? { crl: pathOf('crl') } : {};
   fields.close();
-  return files;
+  return { ...files, ...revoked };
 }

@@ -1,18 +1,26 @@
-// Judges the three files of `tls:`. One certificate serves the members and the agent of a host, as a server and as a client.
+// Judges the files of `tls:`. One certificate serves the members and the agent of a host, as a server and as a client.
 import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { type CertificateDefect, type CertificateSet, certificateDefects, type Millis, shellWord } from '@reknit/base';
-import { hostsOf, loadCredentials, TlsError } from '@reknit/runtime/node';
+import {
+  type CertificateDefect,
+  type CertificateSet,
+  certificateDefects,
+  certificationPath,
+  type Millis,
+  shellWord,
+} from '@reknit/base';
+import { hostsOf, issuerAndSerialOf, loadCredentials, loadRevoked, TlsError } from '@reknit/runtime/node';
 
 export interface HostCertificateFiles {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
+  readonly crl?: string | undefined;
 }
 
 export interface FilesProblem {
-  readonly kind: CertificateDefect['kind'] | 'unreadable';
+  readonly kind: CertificateDefect['kind'] | 'unreadable' | 'revoked';
   readonly detail?: string | undefined;
   readonly problem: string;
   readonly cure: string;
@@ -31,8 +39,10 @@ const ELSEWHERE = 'with  reknit certs renew  where the authority is kept';
 /** @param hosts the names and addresses at which this machine is reached */
 export function judgeCertificateFiles(files: HostCertificateFiles, hosts: readonly string[], now: Millis): FilesVerdict {
   let set: CertificateSet<X509Certificate>;
+  let revoked: ReadonlySet<string> | undefined;
   try {
     set = loadCredentials({ trustedCaFile: files.ca, certFile: files.cert, keyFile: files.key });
+    revoked = files.crl === undefined ? undefined : loadRevoked(files.crl);
   } catch (error) {
     if (!(error instanceof TlsError)) throw error;
     const problem = `the certificate files cannot be used: ${error.problem}`;
@@ -50,7 +60,21 @@ export function judgeCertificateFiles(files: HostCertificateFiles, hosts: readon
     cure: renew !== undefined ? `${cure}:  ${renew}` : kind === 'expired' && isOurs ? `${cure} ${ELSEWHERE}` : cure,
     next: renew ?? showCommand(files.cert),
   }));
-  return { set, problems };
+  return { set, problems: [...(revoked === undefined ? [] : revocationOf(files, set, revoked, now)), ...problems] };
+}
+
+function revocationOf(
+  { cert, crl }: HostCertificateFiles,
+  set: CertificateSet<X509Certificate>,
+  revoked: ReadonlySet<string>,
+  now: Millis,
+): readonly FilesProblem[] {
+  // As in a handshake, a root cannot be revoked.
+  const links = [...set.chain, ...(certificationPath(set, now) ?? [])].filter(({ subject, issuer }) => subject !== issuer);
+  const link = [set.chain[0]!, ...links].find(({ raw }) => revoked.has(issuerAndSerialOf(raw)));
+  if (link === undefined) return [];
+  const problem = `the certificate ${cert} ${link === set.chain[0] ? 'is' : 'has an authority that is'} revoked in ${crl}`;
+  return [{ kind: 'revoked', problem, cure: 'have a new one issued', next: showCommand(cert) }];
 }
 
 /** Returns undefined unless the files are those of `reknit certs init`, with the authority's key beside them. */
@@ -63,4 +87,11 @@ export function renewCommand({ cert }: HostCertificateFiles, hosts: readonly str
 export const showCommand = (file: string): string => `reknit certs show ${shellWord(file)}`;
 
 /** Sizes, times and owners show which file is incomplete, old or unreadable. */
-const listCommand = ({ ca, cert, key }: HostCertificateFiles): string => `ls -lL ${[ca, cert, key].map(shellWord).join(' ')}`;
+const listCommand = (files: HostCertificateFiles): string => `ls -lL ${pathsOf(files).map(shellWord).join(' ')}`;
+
+export const pathsOf = ({ ca, cert, key, crl }: HostCertificateFiles): readonly string[] => [
+  ca,
+  cert,
+  key,
+  ...(crl === undefined ? [] : [crl]),
+];

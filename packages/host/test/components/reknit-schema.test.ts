@@ -19,6 +19,7 @@ const RIGHT: readonly string[] = [
   '',
   'nodes: 5\nprotocol: zab\ndata: /srv/five\nclientPort: 3379\nportStep: 4\ndashboardPort: 7401',
   'cluster: { nodes: 1 }',
+  'tls: { ca: a, cert: b, key: c, crl: d }',
   'backup: /mnt/backup',
   'backup: { to: "s3://a/b", endpoint: "http://c", region: d, envFile: e, keyFile: f, every: 1m, keep: 90d, verifyEvery: 1d }',
   'cluster:\ncomponents:',
@@ -64,6 +65,7 @@ const RIGHT: readonly string[] = [
 const WRONG: readonly string[] = [
   '- a',
   'nodes: 10',
+  'tls: { ca: a, cert: b, key: c, crl: [d] }',
   'pages: [{ webhook: { env: A, file: b } }]',
   'pages: [{ command: [a], headers: { B: c } }]',
   'pages: [{ heartbeat: "http://a/", resolved: true }]',

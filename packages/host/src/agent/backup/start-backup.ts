@@ -9,6 +9,7 @@ import type { Engine, StoreClient } from '@reknit/recovery';
 import type { Clock, Runtime, Timer } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { agentDirectory } from '../agent-files.js';
+import { clientFiles } from '../agent-tls.js';
 import type { Specification } from '../desired/specification.js';
 import { BackupDuty } from './duty.js';
 import type { Failure, Job, Message } from './messages.js';
@@ -30,7 +31,8 @@ export interface BackupParts {
 export function startBackup(config: AgentConfig, parts: BackupParts): Pick<BackupDuty, 'report' | 'end'> {
   const { runtime, store, engine, specification } = parts;
   const { clock, log } = runtime;
-  const { clientEndpoints: endpoints, tls, secretFile } = config;
+  const { clientEndpoints: endpoints, secretFile } = config;
+  const tls = config.tls && clientFiles(config.tls);
   const scratch = join(agentDirectory(config.dataDir), 'backup-scratch');
   const cleared = remove(scratch);
   let launches = 0;
