@@ -86,9 +86,11 @@ test('a leader that loses its lease exits, and the next one leads', async () => 
   expect(await client.get('schedule')).toBe(`${second.child.pid}`);
 });
 
-test('configuration reloads', async () => {
+test('configuration reloads, also after a malformed value', async () => {
   const { nextLine } = start('Configuration');
   expect(await nextLine()).toBe('level info');
+  await cluster.client().put('config/web', '{ level:');
+  expect(await nextLine()).toMatch(/^ignored .*web$/);
   await cluster.client().putJson('config/web', { level: 'debug' });
   expect(await nextLine()).toBe('level debug');
 });

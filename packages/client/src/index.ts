@@ -70,7 +70,7 @@ export type {
 } from './transport.js';
 export { bytesCodec, type Codec, DecodeError, jsonCodec, textCodec } from './values/codecs.js';
 export type { TxnBuilder, TxnResult } from './values/txn-builder.js';
-export type { Entry, PendingValue, PutOptions, TextValues, Values } from './values/values.js';
+export type { Entry, FollowOptions, PendingValue, PutOptions, TextValues, Values } from './values/values.js';
 export type { WatchBatch, WatchEvent, WatchInput } from './watch/events.js';
 export type { Watch, WatchOptions } from './watch/watch.js';
 export type { Subscription, WatchHandlers } from './watch/watcher.js';

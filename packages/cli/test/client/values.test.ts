@@ -99,6 +99,14 @@ describe('values', () => {
     expect(skipped).toBeGreaterThan(0);
     await followed.return?.();
   });
+
+  test('that cannot be decoded end a follower, unless it takes the error', async () => {
+    await client.put('k', new Uint8Array([0xff]));
+    await expect(client.follow('k').next()).rejects.toBeInstanceOf(DecodeError);
+    const followed = client.follow('k', { onDecodeError: ({ key }) => void client.put(key, 'mended') });
+    expect((await followed.next()).value).toBe('mended');
+    await followed.return?.();
+  });
 });
 
 describe('the transaction builder', () => {

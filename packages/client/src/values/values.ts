@@ -8,7 +8,7 @@ import type { Bytes } from '../inputs.js';
 import type { ReadOptions } from '../kv.js';
 import { followRange } from '../watch/follow.js';
 import type { WatchOptions } from '../watch/watch.js';
-import { bytesCodec, type Codec, decodeValue, jsonCodec, keyText, textCodec } from './codecs.js';
+import { bytesCodec, type Codec, type DecodeError, decodeValue, jsonCodec, keyText, textCodec } from './codecs.js';
 import { type TxnBuilder, txnBuilder } from './txn-builder.js';
 
 /** The pause after a conflict doubles from 1 ms up to this. */
@@ -44,8 +44,13 @@ export interface Values<Value, Input = Value> {
    */
   update(key: Bytes, change: (current: Value | undefined) => Value & Input, options?: PutOptions): Promise<Value>;
   /** Yields the present value and then each new one, or undefined while the key is absent. It outlasts failures and compactions. */
-  follow(key: Bytes, options?: WatchOptions): AsyncIterableIterator<Value | undefined, void>;
+  follow(key: Bytes, options?: FollowOptions): AsyncIterableIterator<Value | undefined, void>;
   txn(): TxnBuilder<Value, Input>;
+}
+
+export interface FollowOptions extends WatchOptions {
+  /** Is told of a value that the codec refuses, which is then skipped. Without it such a value ends the loop with the error. */
+  readonly onDecodeError?: ((error: DecodeError) => void) | undefined;
 }
 
 /** The result of one read, which is text if it is awaited. */
@@ -89,14 +94,22 @@ export function valuesOf<Value, Input>(context: ClientContext, codec: Codec<Valu
       (await kv.put({ key, value: codec.encode(value), lease }, options)).header?.revision ?? 0,
     delete: async (key, options) => (await kv.deleteRange({ key }, options)).deleted > 0,
     update: (key, change, options = {}) => update(context, codec, key, change, options),
-    async *follow(key, { signal } = {}) {
+    async *follow(key, { signal, onDecodeError } = {}) {
       let lastRevision: number | undefined;
       for await (const update of followRange(context, { key }, signal)) {
         const found = update.kind === 'state' ? update.kvs[0] : update.events.find(({ type }) => type === 'put')?.kv;
         // The state that is read again after a compaction may hold nothing new.
         if ((found?.modRevision ?? 0) === lastRevision) continue;
         lastRevision = found?.modRevision ?? 0;
-        yield decode(found);
+        let value: Value | undefined;
+        try {
+          value = decode(found);
+        } catch (error) {
+          if (onDecodeError === undefined) throw error;
+          onDecodeError(error as DecodeError);
+          continue;
+        }
+        yield value;
       }
     },
     txn: () => txnBuilder(kv, codec),
