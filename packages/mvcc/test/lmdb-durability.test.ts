@@ -30,6 +30,12 @@ vi.mock('node:fs', async (original) => {
   };
 });
 
+// Fake timers replace only the global functions.
+vi.mock('node:timers', async (original) => ({
+  ...(await original<object>()),
+  setImmediate: (callback: () => void) => setImmediate(callback),
+}));
+
 let directory: string;
 beforeEach(() => {
   directory = realpathSync(mkdtempSync(join(tmpdir(), 'reknit-durability-')));

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { testAuthority } from '../../../../tests/support/certificates.js';
 import { freeLoopbackPorts } from '../../src/embed/free-ports.js';
 import { createClient, directoryStorage, type LocalCluster, memoryStorage, startCluster, startMember } from '../../src/index.js';
@@ -21,6 +21,18 @@ const stored = async (cluster: LocalCluster, key: string, endpoint?: string): Pr
   text((await cluster.client().kv.range({ key }, { endpoint })).kvs[0]?.value);
 
 describe.each(['memory', 'disk'] as const)('a cluster with its state in %s', (storage) => {
+  test("starts, serves and elects a leader while the application's timers are fake", async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    await using cluster = await startCluster({ storage });
+    await cluster.client().put('k', 'v');
+    await cluster.leader!.kill();
+    await expect.poll(() => cluster.leader).toBeDefined();
+    const next = cluster.leader!;
+    await cluster.client({ endpoints: [next.endpoint] }).put('k', 'w');
+    expect(await stored(cluster, 'k', next.endpoint)).toBe('w');
+  });
+
   test('serves on every node what was written on one', async () => {
     const cluster = opened(await startCluster({ storage }));
     const [first] = cluster.endpoints;

@@ -1,5 +1,8 @@
 // The server accepts connections, secures them, hands each to HTTP/1 or HTTP/2, and routes the requests that are not gRPC.
+
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from 'node:timers';
 import type { CallEnvironment } from '../call.js';
 import { Gateway } from '../gateway/gateway.js';
 import { DISCARD, HandlerExchange, type HandlerOptions, type HttpOutput, type HttpReceiver } from '../http-exchange.js';

@@ -1,6 +1,9 @@
 // This file connects sockets to the HTTP/2 implementation in ../framed. That is several times as fast as node:http2, because one
 // read becomes one batch of calls, and all responses of a turn become one write.
+
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import type { CallEnvironment } from '../call.js';
 import { Backlog } from '../framed/backlog.js';
 import { FramedConnection } from '../framed/connection.js';

@@ -1,7 +1,9 @@
 // One port speaks HTTP/2 with prior knowledge and HTTP/1, and possibly TLS as well. The first bytes tell which. They are read
 // and put back, so that the socket goes on as if nobody had touched it. A client that sends nothing in time is dropped.
+
 import { METHODS } from 'node:http';
 import type { Socket } from 'node:net';
+import { clearTimeout, setTimeout } from 'node:timers';
 
 /** The preface of HTTP/2 begins like this, and every method of HTTP/1 differs within these bytes. */
 const PREFACE_START = Buffer.from('PRI ');

@@ -1,6 +1,7 @@
 // A client that reads as fast as the server writes never fills its socket, so a large response would leave in one turn and block
 // the event loop for tens of milliseconds. Once much has been written, the pacer pauses each writer, and resumes them in order
 // in the following turns.
+import { setImmediate } from 'node:timers';
 
 /** Writing this much takes a millisecond or less. */
 const TURN_BYTES = 1024 * 1024;

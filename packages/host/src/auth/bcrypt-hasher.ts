@@ -1,6 +1,8 @@
 // Hashes passwords with bcrypt in worker threads. A thread starts when it is needed and ends when it has been idle, so a member
 // without users has none.
+
 import { availableParallelism } from 'node:os';
+import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import { Worker } from 'node:worker_threads';
 import type { PasswordHasher } from '@reknit/store';
 import type { PasswordTask } from './password-thread.js';

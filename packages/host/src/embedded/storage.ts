@@ -1,4 +1,5 @@
 // The storage of an embedded member. It outlives the member, which continues where it stopped when it is started on it again.
+import { setImmediate } from 'node:timers';
 import { memoryPagesHome, type PagesHome } from '@reknit/mvcc';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { type Clock, createMemoryDisk, type Disk, type Runtime } from '@reknit/runtime';

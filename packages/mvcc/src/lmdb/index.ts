@@ -2,6 +2,7 @@
 // replaced by writing a new file, syncing it, renaming it over the old one and syncing the directory, so at every instant
 // exactly one whole generation is current. What another generation left behind is removed at the next start or creation: but
 // only once the current one is known and open, for without CURRENT any of them may be all that there is.
+
 import {
   closeSync,
   existsSync,
@@ -15,6 +16,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { setImmediate } from 'node:timers';
 import { crc32c, utf8Encode } from '@reknit/base';
 import { AccessError, DamagedStateError, FormatError } from '../errors.js';
 import type { Pages, PagesBuilder, PagesHome } from '../pages.js';

@@ -5,6 +5,7 @@
 // allows a crash to leave. Only one is under way at a time, so that none follows a failed one, and the next is gathered meanwhile.
 //
 // LMDB itself has no checksums; the records above carry theirs.
+import { setImmediate, setTimeout } from 'node:timers';
 import { open, type RootDatabase } from 'lmdb';
 import { CorruptRecordError } from '../errors.js';
 import { RECORDS, TABLES } from '../page-keys.js';

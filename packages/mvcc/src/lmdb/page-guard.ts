@@ -4,7 +4,9 @@
 //
 // The guard may follow a newer transaction than the view that it protects. That is safe, because LMDB reuses no page of a newer
 // transaction while the view is open.
+
 import { close, closeSync, fstatSync, openSync } from 'node:fs';
+import { clearTimeout, setTimeout } from 'node:timers';
 import { CorruptRecordError } from '../errors.js';
 import { META } from '../page-keys.js';
 import { DirectEntries, LeafWalk } from './leaf-walk.js';

@@ -4,7 +4,11 @@
 //
 // A late timer fires only after the sockets have been read: the loop has stalled, and the answer that a time-out is waiting for
 // may have arrived meanwhile.
+//
+// A member imports its timers, because an application's tests may replace the global ones with fakes that stand still.
+
 import { performance } from 'node:perf_hooks';
+import { clearImmediate, clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import type { Clock, Timer } from '../clock.js';
 
 /** `setTimeout` fires at once for a longer delay, so longer waits are made of several timers. */

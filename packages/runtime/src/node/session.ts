@@ -1,7 +1,9 @@
 // One session over one socket. Frames sent within a turn of the event loop leave in one system call: small batches are
 // copied into one buffer, large ones go out as a vector. `onClose` comes exactly once, from an event of the socket,
 // never from within a call. A killed peer is noticed at once, because its kernel ends the connection.
+
 import type { Socket } from 'node:net';
+import { clearTimeout, setTimeout } from 'node:timers';
 import { assert } from '@reknit/base';
 import { formatAddress } from '../address.js';
 import {

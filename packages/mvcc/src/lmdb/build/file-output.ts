@@ -1,5 +1,7 @@
 // Appends to a file off the event loop. Bytes are copied into large buffers, which are reused once they are written.
+
 import { close, fdatasync, writev } from 'node:fs';
+import { setImmediate } from 'node:timers';
 
 const BUFFER_BYTES = 1024 * 1024;
 /** With this many buffers waiting, the disk has work until its writer is called again. */

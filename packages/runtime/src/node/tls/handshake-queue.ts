@@ -3,6 +3,7 @@
 //
 // A handshake has two costly halves. The first runs when it is started here. The second runs when the client's answer is read, and
 // answers may arrive in a burst. So once a turn has finished its share, the other handshakes stop reading until their turn comes.
+import { setImmediate } from 'node:timers';
 
 /** The number of first halves, and of second halves, in one turn. */
 const PER_TURN = 2;
