@@ -12,7 +12,7 @@ export interface Faults {
   readonly isStoreLost: boolean;
   /** The hosts on which each program is broken. */
   readonly broken: Readonly<Record<Component, readonly Host[]>>;
-  readonly backup: 'place' | 'key' | undefined;
+  readonly backup: 'place' | 'key' | 'trial' | undefined;
 }
 
 export const NO_FAULTS: Faults = {
@@ -33,7 +33,6 @@ export const isRunning = ({ lost, stopped }: Faults, host: Host): boolean => !lo
 export function faultsAfter(faults: Faults, step: Step): Faults {
   switch (step.kind) {
     case 'nothing':
-    case 'trial':
       return faults;
     case 'lose-hosts':
       return { ...faults, lost: [...faults.lost, ...step.hosts] };
@@ -62,11 +61,16 @@ export function faultsAfter(faults: Faults, step: Step): Faults {
       return { ...faults, backup: 'place' };
     case 'change-key':
       return { ...faults, backup: 'key' };
+    case 'trial':
+      return { ...faults, backup: 'trial' };
     case 'mend-place':
     case 'restore-key':
+    case 'remove-trial':
       return { ...faults, backup: undefined };
   }
 }
+
+const BACKUP_MENDS = { place: 'mend-place', key: 'restore-key', trial: 'remove-trial' } as const;
 
 /** The steps that end all faults. Hosts and the store come first, because the other steps need them. */
 export function mendsOf({ lost, cutOff, stopped, inMaintenance, isStoreLost, broken, backup }: Faults): Step[] {
@@ -78,7 +82,7 @@ export function mendsOf({ lost, cutOff, stopped, inMaintenance, isStoreLost, bro
     ...inMaintenance.map((host): Step => ({ kind: 'end-maintenance', host })),
     broken.orders.length > 0 && { kind: 'mend-program', component: 'orders' },
     broken.web.length > 0 && { kind: 'mend-program', component: 'web' },
-    backup !== undefined && { kind: backup === 'place' ? 'mend-place' : 'restore-key' },
+    backup !== undefined && { kind: BACKUP_MENDS[backup] },
   ];
   return steps.filter((step) => step !== false);
 }

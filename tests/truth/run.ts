@@ -74,7 +74,7 @@ class Run {
     const world = this.#world;
     const { from, to } = await this.#timed(() => world.apply(step));
     this.recording.steps.push({ from, to, step });
-    const isBackupStep = step.kind === 'trial' || faultsAfter(this.faults, step).backup !== this.faults.backup;
+    const isBackupStep = faultsAfter(this.faults, step).backup !== this.faults.backup;
     this.faults = faultsAfter(this.faults, step);
     if (holdMs < INSPECT_FIRST_MS) return world.wait(holdMs);
     // This restore tells since when the backup has been unusable.

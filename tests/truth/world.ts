@@ -63,7 +63,9 @@ export type Step =
   | { readonly kind: 'change-key' }
   | { readonly kind: 'restore-key' }
   /** Restores the backup elsewhere, runs it with the same place and key until it has backed up a write of its own, and stops it. */
-  | { readonly kind: 'trial' };
+  | { readonly kind: 'trial' }
+  /** `reknit backup prune --remove-branch` with the trial's branch. */
+  | { readonly kind: 'remove-trial' };
 
 /** What the checker's own requests find. None of it comes from Reknit's reports. */
 export interface Reality {

@@ -160,6 +160,8 @@ export class RealWorld implements World {
         return writeFileSync(site.keyFile, this.#originalKey);
       case 'trial':
         return this.#restores.runTrial();
+      case 'remove-trial':
+        return this.#restores.removeTrial();
       case 'kill-agent':
       case 'cut-off':
       case 'reconnect':

@@ -75,6 +75,13 @@ export class Restores {
     for (const { name } of await this.#branches()) if (!before.includes(name)) this.#trialBranches.add(name);
   }
 
+  /** The judge sees whether that helped. */
+  async removeTrial(): Promise<void> {
+    for (const name of this.#trialBranches)
+      await this.#machines.run('restored', ['backup', 'prune', '--storage', this.#site.place, '--remove-branch', name]);
+    this.#trialBranches.clear();
+  }
+
   async #restore(machine: 'restored' | 'trial', flags: readonly string[]): Promise<Ended> {
     const attempt = (...more: string[]): Promise<Ended> => {
       rmSync(this.#site.path(machine), { recursive: true, force: true });

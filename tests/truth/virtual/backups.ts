@@ -3,7 +3,15 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BackupError, type Materialized, materialize, readKeyFile } from '@reknit/backup';
+import {
+  BackupError,
+  type Branch,
+  type Materialized,
+  materialize,
+  readCatalogue,
+  readKeyFile,
+  removeBranch,
+} from '@reknit/backup';
 import { type Millis, utf8Decode } from '@reknit/base';
 import { type Client, createClient } from '@reknit/client';
 import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
@@ -46,6 +54,7 @@ export class Backups {
   readonly #clock: Clock;
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'reknit-truth-'));
   readonly #jobs: Set<Promise<void>> = new Set();
+  #trialBranches: readonly string[] = [];
   #names = 0;
 
   /** @param clock it outlives the hosts, so that the job of a lost one still closes its files */
@@ -102,6 +111,7 @@ export class Backups {
       error instanceof BackupError ? undefined : Promise.reject(error),
     );
     if (made === undefined) return;
+    const before = (await this.#branches()).map(({ name }) => name);
     const member = new SoloMember(this.#world.machine(`trial-${++this.#names}`), token);
     await member.restore(file, 'jump', made.highestRevision);
     await this.#serving(member, async (client, dial) => {
@@ -117,6 +127,16 @@ export class Backups {
       while (storedRevision < revision && this.#clock.now() < deadline) await sleep(this.#clock, 1000);
       await worker.stop();
     });
+    this.#trialBranches = (await this.#branches()).map(({ name }) => name).filter((name) => !before.includes(name));
+  }
+
+  /** The judge sees what follows from a refusal. */
+  async removeTrial(): Promise<void> {
+    for (const branch of this.#trialBranches)
+      await removeBranch({ storage: this.place.seenFrom('elsewhere'), branch }).catch((error) => {
+        if (!(error instanceof BackupError)) throw error;
+      });
+    this.#trialBranches = [];
   }
 
   /** The agents must have ended. */
@@ -173,7 +193,19 @@ export class Backups {
   async #materialize(file: string): Promise<Materialized> {
     this.#time.noteRealWork();
     const key = await readKeyFile(this.settings.keyFile);
-    return await materialize({ storage: this.place.seenFrom('elsewhere'), key, file });
+    const options = { storage: this.place.seenFrom('elsewhere'), key, file };
+    try {
+      return await materialize(options);
+    } catch (error) {
+      // Only a trial gives an operator a reason to choose.
+      if (!(error instanceof BackupError && error.fault === 'other-cluster') || this.#trialBranches.length === 0) throw error;
+      const own = (await this.#branches()).find(({ name }) => !this.#trialBranches.includes(name));
+      return await materialize({ ...options, branch: own?.name });
+    }
+  }
+
+  async #branches(): Promise<readonly Branch[]> {
+    return (await readCatalogue(this.place.seenFrom('elsewhere'))).branches;
   }
 
   #newPath(): string {

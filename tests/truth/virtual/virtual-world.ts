@@ -128,6 +128,8 @@ export class VirtualWorld implements World {
         return this.#backups.setKey('original');
       case 'trial':
         return await this.#backups.trial(this.#random.chance(0.5) ? 'trial' : undefined);
+      case 'remove-trial':
+        return await this.#backups.removeTrial();
     }
   }
 
