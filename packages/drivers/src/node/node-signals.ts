@@ -94,7 +94,7 @@ export class NodeSignals {
     const told = [...this.#alarms].flatMap(([speaker, { at, alarms }]) =>
       alarms
         .filter(({ member = speaker }) => member === subject)
-        .map(({ alarm, detail }): Signal => ({ kind: 'store', at, alarm, detail })),
+        .map(({ member: _, ...alarm }): Signal => ({ kind: 'store', at, ...alarm })),
     );
     const newest = new Map(told.map((signal) => [signalKey(signal), signal]));
     return [...(this.#members.get(subject)?.signals ?? []), ...newest.values()];

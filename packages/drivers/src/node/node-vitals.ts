@@ -22,6 +22,7 @@ export interface NodeAlarm {
   /** The affected member. Undefined means the member that reports the alarm. */
   readonly member: string | undefined;
   readonly detail: string;
+  readonly refusesWrites?: true;
 }
 
 /** Returns undefined if the answer does not come from a member. */
@@ -64,8 +65,10 @@ const isAlarm = (name: unknown): name is StoreAlarm => typeof name === 'string' 
 
 function alarmIn(entry: unknown): readonly NodeAlarm[] {
   if (typeof entry !== 'object' || entry === null) return [];
-  const { alarm, member, detail } = entry as Readonly<Record<string, unknown>>;
-  return isAlarm(alarm) ? [{ alarm, member: typeof member === 'string' ? member : undefined, detail: String(detail) }] : [];
+  const { alarm, member, detail, refusesWrites } = entry as Readonly<Record<string, unknown>>;
+  if (!isAlarm(alarm)) return [];
+  const effect = refusesWrites === true ? ({ refusesWrites } as const) : {};
+  return [{ alarm, member: typeof member === 'string' ? member : undefined, detail: String(detail), ...effect }];
 }
 
 function parseObject(body: string): Readonly<Record<string, unknown>> | undefined {

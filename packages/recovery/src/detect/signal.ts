@@ -142,6 +142,8 @@ export interface StoreSignal {
   readonly at: number;
   readonly alarm: StoreAlarm;
   readonly detail: string;
+  /** Every member refuses writes until the alarm is disarmed. */
+  readonly refusesWrites?: true;
 }
 
 /** Signals of one key replace one another: the newest of each is kept. */

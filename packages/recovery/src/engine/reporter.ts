@@ -22,6 +22,8 @@ export interface PageScreen {
   scopeOf(page: Page): PageScope;
   /** A page is held in the journal until `Pager.release` is called. */
   onHeld(): void;
+  /** Whether the conditions contradict an announcement that the subject is healthy again. */
+  isStillUnwell(subject: string): boolean;
 }
 
 export class Reporter {
@@ -86,7 +88,7 @@ export class Reporter {
 
   /** Reports what no supervisor does: the end of what was paged, and a wall clock that was set. */
   review(): void {
-    this.pager.resolve(this.#host.wall(), (page) => this.#isOver(page));
+    this.pager.resolve(this.#host.wall(), (page) => this.#isOver(page) && this.screen?.isStillUnwell(page.subject) !== true);
     const stepMs = this.#noteSkew(this.#host.skewMs());
     if (stepMs === 0) return;
     // An open incident moves with the clock, so that its age stays right.

@@ -21,6 +21,8 @@ export interface HealthCondition {
   readonly nextOn?: string;
   /** The store or a service serves nobody, as far as anybody knows. */
   readonly outage?: true;
+  /** The store serves reads, but an alarm makes it refuse writes. */
+  readonly refusesWrites?: true;
   /** Nobody is paged for it: a maintenance, an orderly stop, a start within its limit, or an agent of an older version. */
   readonly expected?: true;
   /** The id of the condition that explains this one. */
@@ -44,12 +46,13 @@ export interface Judgement {
   readonly next?: string | undefined;
   readonly nextOn?: string | undefined;
   readonly outage?: boolean | undefined;
+  readonly refusesWrites?: boolean | undefined;
   readonly expected?: boolean | undefined;
   readonly causedBy?: string | undefined;
 }
 
 export function conditionOf(kind: ConditionKind, name: string, judgement: Judgement): HealthCondition {
-  const { state, reason, evidenceAt, next, nextOn, outage, expected, causedBy } = judgement;
+  const { state, reason, evidenceAt, next, nextOn, outage, refusesWrites, expected, causedBy } = judgement;
   return {
     id: conditionId(kind, name),
     kind,
@@ -60,6 +63,7 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     next: next ?? null,
     ...(next === undefined || nextOn === undefined ? {} : { nextOn }),
     ...(outage === true ? { outage } : {}),
+    ...(refusesWrites === true ? { refusesWrites } : {}),
     ...(expected === true && state !== 'ok' ? { expected } : {}),
     ...(causedBy === undefined ? {} : { causedBy }),
   };

@@ -35,6 +35,8 @@ export interface SubjectReport {
   readonly problem?: Problem | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob?: boolean | undefined;
+  /** An alarm about this member makes the whole store refuse writes. */
+  readonly refusesWrites?: boolean | undefined;
   /** The components, or `store`, whose failure would explain its own. */
   readonly needs?: readonly string[] | undefined;
   /** The host that has it, if it is `elsewhere`. */

@@ -32,9 +32,11 @@ interface Episode {
 /** An outage is an episode of its own, beside that of the condition that has become one. */
 export type Episodes = ReadonlyMap<string, Episode>;
 
+/** Clients fail now, so the page does not wait for the usual grace period. */
+const isUrgent = ({ outage, refusesWrites }: HealthCondition): boolean => outage === true || refusesWrites === true;
 const outageKey = ({ id }: HealthCondition): string => `${id} outage`;
 export const episodeOf = (episodes: Episodes, condition: HealthCondition): Episode | undefined =>
-  episodes.get(condition.outage === true ? outageKey(condition) : condition.id);
+  episodes.get(isUrgent(condition) ? outageKey(condition) : condition.id);
 const isPageable = ({ state, expected }: HealthCondition): boolean => state !== 'ok' && expected !== true;
 
 export interface Situation {
@@ -49,7 +51,7 @@ export function followEpisodes(before: Episodes, { now, conditions, alarms }: Si
   const after = new Map([...before].filter(([, { lastSeenAt }]) => now - lastSeenAt < SETTLED_MS));
   for (const condition of conditions.filter(isPageable)) {
     const isCovered = alarms.some((alarm) => covers(alarm, condition, conditions));
-    for (const key of condition.outage ? [condition.id, outageKey(condition)] : [condition.id]) {
+    for (const key of isUrgent(condition) ? [condition.id, outageKey(condition)] : [condition.id]) {
       const { since = now, coveredAt = Number.NEGATIVE_INFINITY } = after.get(key) ?? {};
       after.set(key, { since, lastSeenAt: now, coveredAt: isCovered ? now : coveredAt });
     }
@@ -74,7 +76,7 @@ export function duePages(episodes: Episodes, { now, conditions, alarms }: Situat
     .filter((condition) => !alarms.some((alarm) => covers(alarm, condition, conditions)));
   const isDue = (condition: HealthCondition): boolean =>
     hasLasted(episodes.get(condition.id), GRACE_MS[condition.kind], now) ||
-    (condition.outage === true && hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now));
+    (isUrgent(condition) && hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now));
   const causes = new Set(open.filter(isDue).map((condition) => causeOf(condition, conditions)));
   return [...causes].map((cause) => {
     const group = open.filter((condition) => causeOf(condition, conditions) === cause);

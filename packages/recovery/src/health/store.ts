@@ -15,6 +15,8 @@ interface Member extends Judgement {
   readonly votes: boolean;
   /** Its process runs, so a lost majority explains why it does not serve. */
   readonly needsMajority: boolean;
+  /** An alarm about it makes the store refuse writes. */
+  readonly hasAlarm: boolean;
 }
 
 /**
@@ -53,7 +55,7 @@ function membersOf(
     const isOutsider = answer === undefined && isListKnown && reported?.state === 'ok';
     const judgement = isOutsider ? { ...reported, ...NOT_LISTED } : withAnswer(reported, answer, now);
     const needsMajority = answer?.status === 'no-leader' || (subject?.activity === 'failing' && subject.needs.includes('store'));
-    return [{ ...judgement, name, votes: answer?.votes ?? true, needsMajority }];
+    return [{ ...judgement, name, votes: answer?.votes ?? true, needsMajority, hasAlarm: subject?.refusesWrites === true }];
   });
 }
 
@@ -119,6 +121,12 @@ function judgeStore(facts: StoreFacts): Judgement {
 type Verdict = Omit<Judgement, 'evidenceAt'>;
 
 function whileServing({ members, known }: StoreFacts, read: readonly ReportingHost[]): Verdict {
+  const alarmed = members.find(({ hasAlarm }) => hasAlarm);
+  if (alarmed !== undefined) {
+    const { name, expected } = alarmed;
+    const reason = `it serves reads, but refuses writes because of an alarm about ${name}`;
+    return { state: 'degraded', reason, refusesWrites: true, expected, causedBy: conditionId('member', name) };
+  }
   const unwell = members.filter(({ state }) => state !== 'ok');
   const first = unwell.find(({ expected }) => expected !== true) ?? unwell[0];
   if (first !== undefined) {

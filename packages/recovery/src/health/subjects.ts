@@ -11,7 +11,7 @@ import {
   type SubjectReport,
 } from './evidence.js';
 
-export interface KnownSubject extends Pick<SubjectReport, 'subject' | 'component' | 'isJob'> {
+export interface KnownSubject extends Pick<SubjectReport, 'subject' | 'component' | 'isJob' | 'refusesWrites'> {
   /** `unknown` means that no host with a fresh report has it. */
   readonly activity: Exclude<Activity, 'elsewhere'> | 'unknown';
   readonly host: string | undefined;
@@ -49,13 +49,14 @@ export function knownSubjects(evidence: HealthEvidence, hosts: readonly HealthCo
 }
 
 function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubject {
-  const { subject, component, isJob, problem, needs = [] } = report;
+  const { subject, component, isJob, refusesWrites, problem, needs = [] } = report;
   // The caller has left out the subjects that are elsewhere.
   const activity = report.activity as KnownSubject['activity'];
   return {
     subject,
     component,
     isJob,
+    refusesWrites,
     activity,
     host: host.name,
     reason: problem?.text ?? activity,

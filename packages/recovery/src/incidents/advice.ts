@@ -30,6 +30,7 @@ const DAMAGED_DATA: ReadonlySet<Verdict> = new Set<Verdict>(['corruption', 'dive
 const NOT_CURED_BY_RESTART: ReadonlySet<Verdict> = new Set<Verdict>([
   'clock-jump',
   'correlated',
+  'disk-full',
   'full-partition',
   'leaked-lock',
   'observer-fault',

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { type HostEvidence, type HumanPage, healthOf, type PageChannel, type Policy } from '../../src/index.js';
 import { failing } from '../support/components.js';
 import { fleet, HOSTS, hostsOf, stored } from '../support/fleet.js';
-import type { World } from '../support/world.js';
+import { skills } from '../support/skills.js';
+import { World } from '../support/world.js';
 
 const WAIT_LONG = [['wait'], ['page']] as const;
 
@@ -225,4 +226,46 @@ it('the incident of a condition can be acknowledged, and stays the only one', as
   expect(engine.acknowledge(engine.status().open[0].id, 'ada').acknowledged).toMatchObject({ by: 'ada' });
   expect(await within(60_000)).toEqual([]);
   expect([...agents.values()].flatMap((agent) => agent.engine.status().open)).toHaveLength(1);
+});
+
+async function pagedHost(options: object) {
+  const pages: HumanPage[] = [];
+  const world = new World({
+    ...options,
+    pages: [{ name: 'pager', resolved: true, send: async (page) => void pages.push(page) }],
+  });
+  const { engine } = await world.healthy();
+  const within = async (ms: number): Promise<string[]> => {
+    await world.clock.advance(ms);
+    return pages.splice(0).map(({ text }) => text);
+  };
+  return { world, engine, within };
+}
+
+it('a store that refuses writes is paged within 20 s, and once, even if nothing may repair it', async () => {
+  let isFull = false;
+  const alarm = { kind: 'store', alarm: 'nospace', detail: 'it stands', refusesWrites: true } as const;
+  const signals = (subject: string) => (isFull && subject === 'n2' ? [{ ...alarm, at: world.clock.wall() }] : []);
+  const { world, engine, within } = await pagedHost({ hasHealth: true, skills: skills({ actions: [], signals }) });
+  engine.setMode({ mode: 'observe', by: 'ada' });
+  isFull = true;
+  expect(await within(20_000)).toEqual([expect.stringMatching(/^member n2 is degraded: .* the store refuses writes/)]);
+  expect(await within(600_000)).toEqual([]);
+  isFull = false;
+  expect(await within(60_000)).toEqual([expect.stringMatching(/^resolved: /)]);
+});
+
+it('the backup is not announced as healthy when one problem gives way to another', async () => {
+  const backup = { runsHere: true, hasRunner: true, atRiskMs: 1000, confirmedAgoMs: 0, problem: undefined };
+  const { engine, within } = await pagedHost({ health: () => ({ backup: () => backup }) });
+  const report = (kind?: string): void => {
+    backup.problem = kind && { text: kind };
+    engine.reportBackup(kind === undefined ? [] : [{ kind, text: kind }], () => false);
+  };
+  report('storage-away');
+  expect(await within(10_000)).toEqual(['backup: storage-away']);
+  report('undecryptable');
+  expect(await within(10_000)).toEqual(['backup: undecryptable']);
+  report();
+  expect(await within(10_000)).toEqual(['resolved: backup is healthy again', 'resolved: backup is healthy again']);
 });

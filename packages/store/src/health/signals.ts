@@ -12,6 +12,8 @@ export interface StoreSignal {
   readonly member?: string;
   /** A description for people. */
   readonly detail: string;
+  /** The alarm stands in the replicated state, so every member refuses writes. */
+  readonly refusesWrites?: true;
 }
 
 /** The part of a member from which its signals are read. */
@@ -40,7 +42,7 @@ export function storeSignals(member: SignalSources): readonly StoreSignal[] {
     if (log.damaged.length > 0) damage.add(describeDamage(name, log.damaged));
     for (const { member: raiser, kind } of alarms.raised) {
       const detail = `the alarm of member ${raiser} stands in keyspace ${name} until it is disarmed`;
-      signals.push({ alarm: kind, ...about(member, raiser), detail });
+      signals.push({ alarm: kind, ...about(member, raiser), detail, refusesWrites: true });
     }
   }
   for (const detail of damage) signals.push({ alarm: 'rot', detail });

@@ -31,6 +31,7 @@ const SUBJECT: Readonly<Record<keyof SubjectReport, Check>> = {
   activity: isOneOf(...ACTIVITIES),
   problem: optional(has(PROBLEM)),
   isJob: optional(isFlag),
+  refusesWrites: optional(isFlag),
   needs: optional(isTexts),
   placedOn: optional(isText),
   maintenanceMs: optional(isTime),

@@ -3,7 +3,7 @@
 //
 // A supervisor's page for a failure that it cannot repair is held in the journal while another page covers its cause.
 import type { Millis } from '@reknit/base';
-import { describeState, type HealthCondition, nounOf } from '../../health/condition.js';
+import { BACKUP_ID, describeState, type HealthCondition, nounOf } from '../../health/condition.js';
 import { deriveConditions } from '../../health/derive.js';
 import { type Alarm, type HealthEvidence, isReporting } from '../../health/evidence.js';
 import {
@@ -75,6 +75,7 @@ export class Alarms {
     reporter.screen = {
       scopeOf: (page) => this.#scopeOfUnheld(page),
       onHeld: () => host.runtime.clock.soon(() => host.hasEnded || this.review()),
+      isStillUnwell: (subject) => this.#isStillUnwell(subject),
     };
   }
 
@@ -142,7 +143,7 @@ export class Alarms {
       if (subject !== BACKUP_SUBJECT && (own?.state === 'ok' || own?.expected === true)) continue;
       const scope = scopeOf(host, subject, conditions);
       if (this.#isAgreed({ incident, subject, ...scope, stage: 'proposed' }, review))
-        reporter.pager.release(page, pageScope(scope));
+        reporter.pager.release(withRefusal(page, own, conditions), pageScope(scope));
     }
     this.#coveredAt = coveredAt;
   }
@@ -167,6 +168,13 @@ export class Alarms {
     return { conditions: [conditionIdOf(host, page.subject) ?? []].flat() };
   }
 
+  /** One problem of the backup may end as another begins, and a restart of a member ends its incident but not its alarm. */
+  #isStillUnwell(subject: string): boolean {
+    const evidence = this.#options.evidence();
+    if (subject === BACKUP_SUBJECT) return deriveConditions(evidence).some(({ id, state }) => id === BACKUP_ID && state !== 'ok');
+    return evidence.hosts.some(({ report }) => report?.subjects.some((each) => each.subject === subject && each.refusesWrites));
+  }
+
   /** @param isComplete all hosts report */
   #endCleared(alarms: readonly Alarm[], { now, conditions }: Review, isComplete: boolean): void {
     const cleared = alarms.filter((alarm) => isCleared(alarm, conditions, isComplete));
@@ -185,6 +193,12 @@ export class Alarms {
     if (isOwn || (alarm.isOutage ? isClosed(incident) : isFinal(incident))) reporter.endPage(alarm.incident, text);
     if (incident !== undefined && isOwn && !isFinal(incident)) incidents.resolve(incident, text);
   }
+}
+
+/** A supervisor's page names only its fault class, although the clients of the whole store fail. */
+function withRefusal(page: Page, own: HealthCondition | undefined, conditions: readonly HealthCondition[]): Page {
+  if (own === undefined || !conditions.some(({ refusesWrites, causedBy }) => refusesWrites && causedBy === own.id)) return page;
+  return { ...page, text: `${describeState(own)}: ${own.reason}`, next: own.next ?? 'reknit status' };
 }
 
 function describeEnd({ conditions: [id], isOutage }: Alarm, conditions: readonly HealthCondition[]): string {

@@ -1,6 +1,6 @@
 // Describes one supervised subject for the model of health. A living process is not enough: it serves only while its probes pass.
 import type { Millis } from '@reknit/base';
-import { badAmong, describeSignal, type Signal } from '../../detect/signal.js';
+import { badAmong, describeSignal, type Signal, type StoreSignal } from '../../detect/signal.js';
 import { classOf } from '../../faults/catalogue.js';
 import type { Problem, SubjectReport } from '../../health/evidence.js';
 import { lastWordsOf } from '../../incidents/advice.js';
@@ -23,7 +23,7 @@ export interface SubjectSources {
   readonly probe: StoreProbe;
 }
 
-type Finding = Pick<SubjectReport, 'activity' | 'problem' | 'needs' | 'placedOn'>;
+type Finding = Pick<SubjectReport, 'activity' | 'problem' | 'needs' | 'placedOn' | 'refusesWrites'>;
 
 /** Returns undefined for a subject that no longer counts, such as a removed member. */
 export function subjectReport(sources: SubjectSources): SubjectReport | undefined {
@@ -69,6 +69,9 @@ function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living)
     if (read === undefined) return { activity: 'starting', problem: { text: 'it has not served a read yet' } };
     if (read.failure !== undefined)
       return { activity: 'failing', problem: advised(sources, `it serves no reads (${read.failure})`), needs: ['store'] };
+    const refusal = signals.find((signal) => signal.kind === 'store' && signal.refusesWrites === true);
+    if (refusal?.kind === 'store')
+      return { activity: 'impaired', problem: whyWritesAreRefused(refusal, sources), refusesWrites: true };
   }
   const record = incident ?? handedOver;
   // Without a probe, a program in a crash loop looks well for a moment after each start.
@@ -79,6 +82,15 @@ function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living)
   if (complaint === undefined && record === undefined && !isUnwell) return { activity: 'serving' };
   const text = complaint === undefined ? record && describeIncident(record) : describeSignal(complaint);
   return { activity: 'impaired', problem: advised(sources, text ?? 'it is suspected'), needs };
+}
+
+function whyWritesAreRefused({ alarm }: StoreSignal, { host, supervisor: { subject } }: SubjectSources): Problem {
+  if (alarm !== 'nospace')
+    return { text: 'its data differ from those of the others, so the store refuses writes', next: 'reknit check' };
+  return {
+    text: 'its quota or its disk is full, so the store refuses writes; delete keys and compact, raise cluster.quota or free space, and then disarm the alarm',
+    next: `etcdctl --endpoints ${host.driver.endpoint(subject)} alarm disarm`,
+  };
 }
 
 function whileNotLiving(sources: SubjectSources): Finding {

@@ -1,0 +1,58 @@
+// A cluster whose live keys fill its quota. It still serves reads, so only the alarm shows that its clients fail.
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
+import { createClient } from '@reknit/client';
+import { expect, onTestFinished, test } from 'vitest';
+import { requireShape } from '../support/json-shapes.js';
+import { freePortBlock } from '../support/ports.js';
+import { Workbench } from '../support/reknit-command.js';
+
+test('a full quota is named in the status and paged, and is resolved only when writes work', async () => {
+  const bench = new Workbench();
+  onTestFinished(() => bench.close());
+  const pages: { text: string; resolved?: boolean }[] = [];
+  const pager = createServer(async (request, response) => response.end(void pages.push(await json(request))));
+  await once(pager.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void pager.close().closeAllConnections());
+  const clientPort = await freePortBlock();
+  const up = async (quota: string) => {
+    const webhook = `http://127.0.0.1:${(pager.address() as AddressInfo).port}/`;
+    const file = { cluster: { nodes: 1, clientPort, quota }, pages: [{ webhook, resolved: true }] };
+    writeFileSync(bench.path('reknit.yaml'), JSON.stringify(file));
+    await bench.start('up', '-f', 'reknit.yaml').said(/Ctrl-C/);
+  };
+  const status = async () => JSON.parse((await bench.start('status', '--json').ended()).output);
+  await up('1MiB');
+  await using client = createClient({ endpoints: `127.0.0.1:${clientPort}`, timeoutMs: 60_000 });
+  let keys = 0;
+  const put = () => client.kv.put({ key: `key-${keys++}`, value: 'x'.repeat(100_000) }).then(() => 'stored', String);
+
+  // The agent disarms the alarm once, so the client has to go on trying.
+  await expect.poll(async () => [await put(), pages.length], { interval: 200 }).toEqual([expect.stringContaining('space'), 1]);
+  expect(pages[0].text).toContain('its quota or its disk is full, so the store refuses writes');
+  const full = await status();
+  requireShape('status', full);
+  expect(full.conditions).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({ id: 'store', state: 'degraded', refusesWrites: true }),
+      expect.objectContaining({
+        id: 'member/n1',
+        reason: expect.stringContaining('cluster.quota'),
+        next: expect.stringMatching(/alarm disarm$/),
+      }),
+    ]),
+  );
+
+  await bench.start('down').ended();
+  await up('1GiB');
+  await expect.poll(async () => (await status()).conditions.find(({ id }) => id === 'member/n1').state).toMatch(/ok|degraded/);
+  const announced = pages.filter(({ resolved }) => resolved).length;
+  expect([announced, await put()]).not.toEqual([1, expect.stringContaining('space')]);
+  await client.maintenance.disarmNoSpace();
+  await expect.poll(() => pages.at(-1).resolved).toBe(true);
+  expect(await put()).toBe('stored');
+  await expect.poll(async () => (await status()).health).toBe('healthy');
+});
