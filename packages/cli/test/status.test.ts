@@ -9,7 +9,7 @@ import { rememberUp } from '../src/cluster/last-up.js';
 import { LAYOUT_DEFAULTS, nodeLog, planLayout, writeLayout } from '../src/cluster/layout.js';
 import { status } from '../src/commands/status.js';
 import { startCluster } from '../src/embed/start-cluster.js';
-import { adviceOf } from '../src/output/status-advice.js';
+import { adviceOf, noteOnOtherDirectory } from '../src/output/status-advice.js';
 
 let home: string;
 let output: string;
@@ -113,4 +113,17 @@ test('one more try of what was given up is not called "still starting"', () => {
   const agent = { process: { pid: 1 }, since: 0, subjects, open } as unknown as AgentStatus;
   const asked = { cluster: { endpoints: [], dataDir: home }, layout: undefined, members: [], agent };
   expect(adviceOf(asked, 60_000)).toBe('A human is needed for web-1: see  reknit incident web-1-x');
+});
+
+test('no human is asked for while all conditions are ok', () => {
+  const open = [{ id: 'backup-x', subject: 'backup', phase: { kind: 'escalated' } }];
+  const agent = { process: { pid: 1 }, since: 0, subjects: [], open } as unknown as AgentStatus;
+  const asked = { cluster: { endpoints: [], dataDir: home }, layout: undefined, members: [], agent, isHealthy: true };
+  expect(adviceOf(asked, 60_000)).toBe('The problem is gone. Its incident closes by itself if that lasts.');
+});
+
+test('the status says so if it is not that of the data directory in the current folder', () => {
+  const noteOn = (dataDir: string, nearby: string) => noteOnOtherDirectory({ endpoints: [], dataDir }, nearby);
+  expect(noteOn('/trial', home)).toBe(`this is the status of /trial; for the one in this folder, set  REKNIT_DATA=${home}`);
+  expect([noteOn(home, home), noteOn('/trial', `${home}/absent`)]).toEqual([undefined, undefined]);
 });

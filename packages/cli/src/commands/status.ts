@@ -19,7 +19,7 @@ import { formatBytes, formatCount } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
 import { rolloutSentence } from '../output/rollout.js';
-import { adviceOf, whyUnreachable } from '../output/status-advice.js';
+import { adviceOf, noteOnOtherDirectory, whyUnreachable } from '../output/status-advice.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Paint, type Terminal } from '../output/terminal.js';
 import { paintRole } from './member-table.js';
@@ -200,10 +200,12 @@ function show(terminal: Terminal, report: Report): void {
   }
   if (plan !== undefined) terminal.line(`  ${paint.yellow('under way')}  ${planSentence(plan)}`);
   if (upgrade?.waitsFor.length === 0) terminal.line(`  ${paint.yellow('upgrade')}  ${UPGRADED}`);
-  const asked = { cluster, layout: layoutIn(cluster), members, agent };
+  const asked = { cluster, layout: layoutIn(cluster), members, agent, isHealthy: health === 'healthy' };
   for (const line of whyUnreachable(asked)) terminal.line(`  ${paint.red('unreachable')}  ${line}`);
   if (agent?.backup !== undefined) for (const line of backupLines(paint, agent.backup, Date.now())) terminal.line(line);
   showAgent(terminal, agent);
+  const note = noteOnOtherDirectory(cluster);
+  if (note !== undefined) terminal.line(`  ${paint.yellow('note')}  ${note}`);
   terminal.line(`  ${report.silentPid === undefined ? adviceOf(asked, Date.now()) : silentAgentSentence(report.silentPid)}`);
 }
 

@@ -1,6 +1,9 @@
 // The advice that `reknit status` prints below its tables: why nothing answers, and what to do.
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { AgentStatus } from '@reknit/host/agent';
 import { isClosed } from '@reknit/recovery';
+import { DATA_DEFAULT } from '../cluster/deployment.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { lastRefusal } from '../cluster/last-refusal.js';
 import type { Layout } from '../cluster/layout.js';
@@ -13,6 +16,8 @@ export interface Asked {
   readonly layout: Layout | undefined;
   readonly members: readonly MemberView[];
   readonly agent: AgentStatus | undefined;
+  /** All conditions are ok, so an incident that is still open waits only for that to last. */
+  readonly isHealthy?: boolean;
 }
 
 /** Gives the reason why each member is unreachable, if no agent can say more. */
@@ -23,6 +28,12 @@ export const whyUnreachable = ({ members, agent }: Asked): readonly string[] =>
         reason === undefined ? [] : [`${name}  ${MEANS.find(([sign]) => sign.test(reason))?.[1] ?? reason}`],
       );
 
+/** Commands go to the cluster of the last `reknit up`, which after a trial is not the one in the current folder. */
+export function noteOnOtherDirectory({ dataDir }: FoundCluster, nearby: string = resolve(DATA_DEFAULT)): string | undefined {
+  if (dataDir === undefined || dataDir === nearby || !existsSync(nearby)) return undefined;
+  return `this is the status of ${dataDir}; for the one in this folder, set  REKNIT_DATA=${nearby}`;
+}
+
 const MEANS: readonly (readonly [RegExp, string])[] = [
   [/refused/, 'connection refused: nothing listens there'],
   [/Protocol error/, 'something listens there that is no member: is it a client URL?'],
@@ -31,7 +42,9 @@ const MEANS: readonly (readonly [RegExp, string])[] = [
 
 const BEGINS: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['new', 'looking', 'launching', 'starting']);
 
-export function adviceOf({ cluster: { dataDir }, layout, members, agent }: Asked, now: number): string {
+export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealthy }: Asked, now: number): string {
+  if (isHealthy === true && agent?.open.some(isClosed))
+    return 'The problem is gone. Its incident closes by itself if that lasts.';
   if (agent !== undefined) return ofAgent(agent, members, now);
   const isServed = members.some(({ role }) => role !== 'unreachable');
   if (dataDir === undefined)
