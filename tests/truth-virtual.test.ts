@@ -1,7 +1,7 @@
 // The truth checker on three hosts in virtual time. `npm run soak:truth` runs many more seeds.
 import { expect, test } from 'vitest';
 import { judge, transcriptOf } from './truth/judge.js';
-import type { Plan } from './truth/plan.js';
+import { drawPlan, type Plan } from './truth/plan.js';
 import { runVirtual } from './truth/virtual/index.js';
 
 async function expectTruth(plan: Plan) {
@@ -25,4 +25,10 @@ test('an agent goes on diagnosing its member while the incident of the lost stor
     steps: [{ step: { kind: 'lose-hosts', hosts: ['a', 'c'] }, holdMs: 80_000 }],
   });
   expect(pages.map(({ text }) => text)).toContain('b: a plan waits for an approval');
+});
+
+// Seed 12 has a trial restore, and 85 starts two hosts that have not heard the third yet.
+test.each([12, 37, 85])('the drawn plan of seed %i is reported truly', async (seed) => {
+  const { statuses } = await expectTruth(drawPlan(seed, 150_000));
+  expect(statuses.length).toBeGreaterThan(9);
 });

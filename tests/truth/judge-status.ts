@@ -1,5 +1,5 @@
 // Compares each status with what was true. Pure.
-import { BACKUP_LAG_MS, isWhole, kindOf, lagOf, seconds, type Timeline, type Violation } from './timeline.js';
+import { BACKUP_LAG_MS, hostOf, isWhole, kindOf, lagOf, seconds, type Timeline, type Violation } from './timeline.js';
 import { DECLARED, type History, HOSTS } from './world.js';
 
 type Asked = History['statuses'][number];
@@ -32,6 +32,9 @@ function judgeConditions(timeline: Timeline, { from, to, host, status }: Asked):
   for (const id of [...timeline.ids, ...(timeline.restores.length > 0 ? ['backup'] : [])]) {
     const condition = status.conditions.find((each) => each.id === id);
     const says = `says that ${id} is ${condition?.state} (${condition?.reason})`;
+    // An agent learns of the member of another host from that host.
+    const isHostUnknown = status.conditions.some((each) => each.id === `host/${hostOf(id)}` && each.state === 'unknown');
+    if (condition === undefined && kindOf(id) === 'member' && isHostUnknown) continue;
     if (condition === undefined) add('false-condition', `has no condition ${id}`);
     else if (condition.state === 'ok' && failing.includes(id)) add('false-condition', `${says}, but it is not`);
     else if (condition.state === 'degraded' && kindOf(id) === 'component' && stayed(id, ['down']))

@@ -11,7 +11,7 @@ export function componentConditions(
   known: readonly HealthCondition[],
 ): readonly HealthCondition[] {
   const names = [...new Set(subjects.flatMap(({ component }) => component ?? []))];
-  const hasFleet = known.filter(({ kind }) => kind === 'host').length > 1;
+  const hosts = known.filter(({ kind }) => kind === 'host');
   const done = new Map<string, HealthCondition | undefined>();
   const lookUp = (name: string): HealthCondition | undefined => {
     if (!names.includes(name)) return name === STORE_ID ? known.find(({ id }) => id === STORE_ID) : undefined;
@@ -19,7 +19,7 @@ export function componentConditions(
     // The files of two hosts could form a circle of dependencies, which ends at this entry.
     done.set(name, undefined);
     const instances = subjects.filter(({ component }) => component === name).map((each) => withCause(each, failedAmong));
-    done.set(name, conditionOf('component', name, judgeComponent(instances, hasFleet)));
+    done.set(name, conditionOf('component', name, judgeComponent(instances, hosts)));
     return done.get(name);
   };
   // A dependency explains a failure if it serves nobody, or if it is a job that has not finished.
@@ -41,7 +41,7 @@ function withCause(instance: KnownSubject, failedAmong: (needs: readonly string[
   return { ...instance, causedBy: cause.id, isExpected: cause.expected === true };
 }
 
-function judgeComponent(instances: readonly KnownSubject[], hasFleet: boolean): Judgement {
+function judgeComponent(instances: readonly KnownSubject[], hosts: readonly HealthCondition[]): Judgement {
   const times = instances.flatMap(({ evidenceAt }) => evidenceAt ?? []);
   const evidenceAt = times.length === 0 ? undefined : Math.min(...times);
   const serving = instances.filter(serves).length;
@@ -52,7 +52,10 @@ function judgeComponent(instances: readonly KnownSubject[], hasFleet: boolean): 
   const leading = [...unexpected, ...unwell.filter(({ isExpected }) => isExpected)];
   const first = leading.find(({ next }) => next !== undefined);
   const isJob = instances.some((each) => each.isJob === true);
-  const isUnknown = unwell.some(({ activity }) => activity === 'unknown');
+  // An instance that the store has not given to this host may run on one that has never reported.
+  const mayRunElsewhere = ({ needs }: KnownSubject): boolean =>
+    needs.includes(STORE_ID) && hosts.some(({ state }) => state === 'unknown');
+  const isUnknown = unwell.some((each) => each.activity === 'unknown' || mayRunElsewhere(each));
   const causes = (unexpected.length > 0 ? unexpected : unwell).map(({ causedBy }) => causedBy);
   return {
     state:
@@ -61,7 +64,7 @@ function judgeComponent(instances: readonly KnownSubject[], hasFleet: boolean): 
         : isUnknown
           ? 'unknown'
           : 'down',
-    reason: `${isJob ? 'it has not finished' : count}; ${describeInstances(leading, hasFleet)}`,
+    reason: `${isJob ? 'it has not finished' : count}; ${describeInstances(leading, hosts.length > 1)}`,
     evidenceAt,
     next: first?.next,
     nextOn: first?.nextOn,

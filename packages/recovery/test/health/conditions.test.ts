@@ -66,6 +66,12 @@ describe('a component', () => {
     );
   });
 
+  it('is unknown while an instance that is not confirmed here may run on a host that was never heard', () => {
+    const here = host('a', { subjects: [web(1, 'failing', { needs: ['store'] })] });
+    expect(derive([here, { name: 'b' }])['component/web']).toMatchObject({ state: 'unknown', outage: true });
+    expect(derive([here, host('b')])['component/web'].state).toBe('down');
+  });
+
   it('is degraded while one instance serves', () => {
     const seen = derive([host('a', { subjects: [web(1, 'serving'), web(2, 'failing')] })]);
     expect(seen['component/web'].state).toBe('degraded');
