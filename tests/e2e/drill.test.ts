@@ -25,7 +25,9 @@ test('each class of fault is rightly named and dealt with, what is no fault is l
     .map((line) => JSON.parse(line));
   for (const line of lines) requireShape('drill', line);
   const rounds = lines.filter(({ kind }) => kind === 'round');
-  expect(rounds.flatMap(({ objections }) => objections)).toEqual([]);
+  const objections = rounds.flatMap(({ fault, objections: all = [] }) => all.map((text) => `${fault}: ${text}`));
+  // The gate repeats only the first line of a failure, in which vitest shortens the values.
+  expect(objections, objections.join('; ').replaceAll('\n', ' ')).toEqual([]);
   expect(Object.fromEntries(rounds.map(({ fault, diagnosedAs }) => [fault, diagnosedAs]))).toMatchObject({
     crash: 'crash',
     hang: 'hang',
