@@ -2,6 +2,7 @@
 // Several machines, as agents of several hosts on this one: real processes, one store that they share.
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import { createClient } from '@reknit/client';
 import { connectAgent } from '@reknit/host/agent';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -136,6 +137,11 @@ test('a node of the store whose host is lost is replaced on a spare host, under 
   for (const each of [a!, b!, c!, d!]) await each.said(/Ctrl-C stops/);
   const { clock } = createNodeRuntime({ log: { log: () => undefined } });
   const endpoints = [`http://127.0.0.1:${port}`, `http://127.0.0.3:${port + 20}`];
+  // A member follows a leader before it has published its client URL, and until then it cannot be asked.
+  const client = createClient({ endpoints });
+  const published = async () => (await client.cluster.memberList()).members.map(({ name }) => name).toSorted();
+  await expect.poll(published).toEqual(['n1', 'n2', 'n3']);
+  client.close();
   const load = new CheckedLoad({ endpoints, clock, clients: 6 });
   load.start();
   await b!.kill();

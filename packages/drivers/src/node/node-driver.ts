@@ -181,7 +181,7 @@ export function createNodeDriver(options: NodeDriverOptions): Driver {
       otherUrls.length === 0
         ? undefined
         : await lackWithout(
-            subject,
+            specOf(subject),
             members.map(({ clientUrl }) => clientUrl),
             connection,
           ),

@@ -3,12 +3,13 @@
 import type { Millis } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import type { ConnectionOptions } from './clients.js';
+import { type ActingNode, flagOf } from './node-actions.js';
 
 const ASK_TIMEOUT_MS: Millis = 2000;
 
 /** Returns why the others would be no majority, or undefined if they would be one. Rejects if no quorum answers. */
 export async function lackWithout(
-  name: string,
+  node: ActingNode,
   endpoints: readonly string[],
   connection: ConnectionOptions,
 ): Promise<string | undefined> {
@@ -22,8 +23,10 @@ export async function lackWithout(
         );
   try {
     const { members } = await client.cluster.memberList({ timeoutMs: ASK_TIMEOUT_MS });
-    const voters = members.filter(({ isLearner }) => !isLearner);
-    const others = voters.filter((member) => member.name !== name);
+    const voters = members
+      .filter(({ isLearner }) => !isLearner)
+      .map((member) => ({ ...member, name: member.name || declaredName(node, member.peerURLs) }));
+    const others = voters.filter((member) => member.name !== node.name);
     const answers = await Promise.all(others.map(({ clientURLs }) => follows(clientURLs[0])));
     const left = answers.filter(Boolean).length;
     const silent = others.filter((_, at) => answers[at] !== true).map((member) => member.name);
@@ -32,4 +35,10 @@ export async function lackWithout(
   } finally {
     client.close();
   }
+}
+
+/** The list has no name for a member that has not published its attributes yet, but the node's flags may have one. */
+function declaredName(node: ActingNode, peerUrls: readonly string[]): string {
+  const peers = (flagOf(node, 'initial-cluster') ?? '').split(',').map((entry) => entry.split('='));
+  return peers.find(([, url = '']) => peerUrls.includes(url))?.[0] ?? peerUrls.join(',');
 }
