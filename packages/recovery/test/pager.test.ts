@@ -1,8 +1,11 @@
 // The last rung: a human is told, at least once, and by every way that there is.
+import { createWorld } from '@reknit/runtime/simulated';
 import { describe, expect, it } from 'vitest';
-import type { HumanPage, PageChannel } from '../src/index.js';
+import { type HumanPage, Journal, type PageChannel } from '../src/index.js';
+import { Pager } from '../src/recover/pager.js';
 import { components, failing } from './support/components.js';
 import { fleet, hostsOf } from './support/fleet.js';
+import { MemoryDisk } from './support/memory-disk.js';
 
 interface Post extends PageChannel {
   readonly got: HumanPage[];
@@ -136,4 +139,21 @@ describe('the end of a paged incident', () => {
     await world.clock.advance(60_000);
     expect(heard(asking)).toEqual(['alarm', 'resolved']);
   });
+});
+
+it('a held page outlasts a power failure, but does not come back once its incident is over', () => {
+  const [disk, channel] = [new MemoryDisk(), post('a')];
+  const runtime = { ...createWorld({ seed: 'pager' }).machine('a').boot(), disk };
+  const afterPowerFailure = (): Pager => {
+    for (const file of disk.files.values()) file.bytes = file.synced.slice();
+    const pager = new Pager({ runtime, journal: Journal.open(runtime, '/agent'), channels: [channel], onTold: () => undefined });
+    pager.begin();
+    return pager;
+  };
+  const page = { key: 'n2-x/1', at: 1, incident: 'n2-x', subject: 'n2', text: 'it is down', held: true } as const;
+  afterPowerFailure().page(page);
+  const pager = afterPowerFailure();
+  expect(pager.held()).toEqual([page]);
+  pager.resolve(2, () => true);
+  expect([afterPowerFailure().held(), channel.got]).toEqual([[], []]);
 });

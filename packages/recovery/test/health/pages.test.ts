@@ -199,6 +199,17 @@ describe('a service', () => {
     expect(pages.at(-1)).toMatchObject({ subject: 'n3', verdict: 'unhealthy' });
   });
 
+  it('keeps a held page back during a maintenance, and sends it afterwards', async () => {
+    const { world, agents, ill, within } = await linkedFleet({ ladder: WAIT_LONG });
+    for (const subject of world.subjects) ill.add(subject);
+    await within(120_000);
+    agents.get('c').engine.pause({ forMs: 100_000, by: 'ada' });
+    ill.delete('n1');
+    ill.delete('n2');
+    expect(await within(90_000)).toEqual(['a: resolved component/web']);
+    expect(await within(30_000)).toEqual(['c: component/web']);
+  });
+
   it('that is degraded and only observed is paged after five minutes, and again when it goes down', async () => {
     const { agents, ill, within } = await linkedFleet();
     for (const { engine } of agents.values()) engine.setMode({ mode: 'observe', by: 'ada' });

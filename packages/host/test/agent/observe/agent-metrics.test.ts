@@ -1,12 +1,15 @@
 import {
   amend,
+  deriveConditions,
   type EngineEvent,
   type EngineStatus,
   enter,
+  type HostEvidence,
   type Incident,
   incidentId,
   openIncident,
   type Signal,
+  type SubjectReport,
 } from '@reknit/recovery';
 import { expect, test } from 'vitest';
 import { EventLog } from '../../../src/agent/event-log.js';
@@ -117,6 +120,28 @@ test('what detectors have concluded is told as they stand when asked', async () 
   expect(text).toContain('reknit_signal_bad{subject="n1",signal="probe health"} 1');
   expect(text).toContain('reknit_probe_duration_seconds{subject="n1",probe="health"} 0.25');
   expect(text).toContain('reknit_probe_failures_in_a_row{subject="n1",probe="health"} 4');
+});
+
+test('reknit_condition and reknit_healthy follow the conditions, and keep no earlier state', async () => {
+  const host = (name: string, ageMs: number, subjects: readonly SubjectReport[] = []): HostEvidence => ({
+    name,
+    ageMs,
+    report: { subjects, canPage: false, alarms: [] },
+  });
+  let hosts: readonly HostEvidence[] = [];
+  const render = createAgentMetrics({ ...sourceOf(new EventLog()), conditions: () => deriveConditions({ now: 60_000, hosts }) });
+  const series = async (activity: SubjectReport['activity'], ageOfB = 0): Promise<readonly string[]> => {
+    hosts = [host('a', 0, [{ subject: 'web-1', component: 'web', activity }]), host('b', ageOfB)];
+    return (await render()).text.split('\n').filter((line) => /^reknit_(condition|healthy)\b/.test(line));
+  };
+  const condition = (kind: string, name: string, state: string, expected = false): string =>
+    `reknit_condition{kind="${kind}",name="${name}",state="${state}",expected="${expected}"} 1`;
+  const [a, b, web] = [condition('host', 'a', 'ok'), condition('host', 'b', 'ok'), condition('component', 'web', 'ok')];
+  expect(await series('serving')).toEqual([a, b, web, 'reknit_healthy 1']);
+  expect(await series('failing')).toEqual([a, b, condition('component', 'web', 'down'), 'reknit_healthy 0']);
+  expect(await series('stopped')).toEqual([a, b, condition('component', 'web', 'down', true), 'reknit_healthy 0']);
+  expect(await series('serving', 30_000)).toEqual([a, condition('host', 'b', 'down'), web, 'reknit_healthy 0']);
+  expect(await series('serving')).toEqual([a, b, web, 'reknit_healthy 1']);
 });
 
 test('a port that is taken costs the port, not the metrics', async () => {
