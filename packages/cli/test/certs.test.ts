@@ -90,6 +90,17 @@ test('renew writes nothing when a file is damaged', async () => {
 });
 
 test.each([
+  { missing: ['member', 'clients'], words: [], message: /holds no certificate to renew; .*reknit certs init/ },
+  { missing: ['member'], words: ['--hosts', 'a'], message: /--hosts changes .*member, which does not exist/ },
+])('renew $words without $missing claims no renewal', async ({ missing, words, message }) => {
+  await certs('init');
+  for (const folder of missing) rmSync(join(dir, folder), { recursive: true });
+  const before = contents();
+  await expect(certs('renew', ...words)).rejects.toMatchObject({ exitCode: 2, message: expect.stringMatching(message) });
+  expect(contents()).toEqual(before);
+});
+
+test.each([
   ['--hosts', 'https://a:2379'],
   ['--hosts', 'a,,b'],
   ['--clients', '../member'],

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AgentStatus } from '@reknit/host/agent';
+import type { HostEvidence, HostReport, SubjectReport } from '@reknit/recovery';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../tests/support/ports.js';
 import { writeAgentConfig } from '../src/cluster/agent-config.js';
@@ -10,6 +11,8 @@ import { LAYOUT_DEFAULTS, nodeLog, planLayout, writeLayout } from '../src/cluste
 import { status } from '../src/commands/status.js';
 import { startCluster } from '../src/embed/start-cluster.js';
 import { adviceOf, noteOnOtherDirectory } from '../src/output/status-advice.js';
+import { runProgram } from '../src/program.js';
+import { scriptedAgent } from './scripted-agent.js';
 
 let home: string;
 let output: string;
@@ -27,6 +30,7 @@ beforeEach(() => {
   vi.spyOn(console, 'log').mockImplementation((text) => void note(`${text}\n`));
 });
 afterEach(() => {
+  vi.useRealTimers();
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
   rmSync(home, { recursive: true, force: true });
@@ -82,6 +86,38 @@ test('members that came later, and those that are not named, are asked too', asy
   output = '';
   await status({ json: true, endpoints: endpoints.join().replaceAll('127.0.0.1', 'localhost') });
   expect(namesIn(output)).toEqual(['n1', 'n2', 'n3']);
+});
+
+const web = (number: number, activity: SubjectReport['activity']): SubjectReport => ({
+  subject: `web-${number}`,
+  component: 'web',
+  activity,
+});
+const WELL: HostReport = { subjects: [web(1, 'serving'), web(2, 'elsewhere')], store: { ageMs: 0 }, canPage: false, alarms: [] };
+
+test.each<[string, number, number, Partial<HostReport>, Partial<HostEvidence>]>([
+  ['nothing wrong', 0, 0, {}, {}],
+  ['another host lost', 1, 0, {}, { ageMs: 30_000 }],
+  ['a failing instance on another host', 1, 0, {}, { report: { ...WELL, subjects: [web(2, 'failing')] } }],
+  ['a failing instance here', 1, 1, { subjects: [web(1, 'failing'), web(2, 'elsewhere')] }, {}],
+  ['a store that does not serve this host', 1, 1, { store: { ageMs: 0, failure: 'connection refused' } }, {}],
+])('with %s status exits with %i, and with --local with %i', async (_, ofFleet, ofHost, here, there) => {
+  const dataDir = join(home, 'run');
+  const hosts = [
+    { name: 'a', isLocal: true, ageMs: 0, report: { ...WELL, ...here } },
+    { name: 'b', ageMs: 0, report: { ...WELL, subjects: [web(2, 'serving')] }, ...there },
+  ];
+  await scriptedAgent(dataDir, { status: { evidence: { now: Date.now(), hosts } } });
+  // The time that a command grants the agent does not run, so a slow machine cannot make it silent.
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const ask = async (...flags: readonly string[]): Promise<readonly unknown[]> => {
+    output = '';
+    const code = await runProgram(['status', '--json', ...flags]);
+    const { conditions }: { conditions: readonly { kind: string; name: string }[] } = JSON.parse(output);
+    return [code, conditions.filter(({ kind }) => kind === 'host').map(({ name }) => name)];
+  };
+  expect(await ask()).toEqual([ofFleet, ['a', 'b']]);
+  expect(await ask('--local')).toEqual([ofHost, ['a']]);
 });
 
 test('what is still starting is said to be', () => {

@@ -1,0 +1,42 @@
+// What an agent does to an etcd that only holds its records. Both servers are scripted, and count the calls that they get.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createNodeRuntime } from '@reknit/runtime/node';
+import { expect, onTestFinished, test } from 'vitest';
+import { answersRange, RANGE, startMember } from '../../client/test/support.js';
+import { createAgentDriver } from '../../host/src/agent/agent-driver.js';
+import { agentConfigOf } from '../src/cluster/agent-config.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/layout.js';
+
+const COMPACT = '/etcdserverpb.KV/Compact';
+
+const startServer = () =>
+  startMember({ [RANGE]: answersRange, [COMPACT]: (_request, _context, reply) => reply.ok(new Uint8Array()) });
+
+test('the repair of a full disk compacts the members, and never the external etcd, even if no member answers', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'reknit-external-'));
+  const [member, etcd] = [await startServer(), await startServer()];
+  const clientPort = Number(member.endpoint.split(':')[1]);
+  const layout = planLayout({ ...LAYOUT_DEFAULTS, nodes: 1, clientPort, store: `http://${etcd.endpoint}` }, 'cluster');
+  const config = agentConfigOf(dataDir, layout, {});
+  const runtime = createNodeRuntime({ log: { log: () => undefined } });
+  const { driver, end } = await createAgentDriver(config, {
+    runtime,
+    secret: Buffer.alloc(32),
+    tls: undefined,
+    runsHere: () => true,
+  });
+  onTestFinished(async () => {
+    end();
+    await Promise.all([member.stop(), etcd.stop()]);
+    rmSync(dataDir, { recursive: true });
+  });
+  const compact = () =>
+    driver.act?.('n1', 'compact', { incident: 'n1-full', step: 0, attempt: 1, expiresAt: Date.now() + 600_000 });
+  expect(config.store?.endpoints).toEqual([`http://${etcd.endpoint}`]);
+  expect(await compact()).toMatchObject({ kind: 'done' });
+  await member.stop();
+  expect(await compact()).toMatchObject({ kind: 'retry' });
+  expect([member.seen(COMPACT), etcd.seen(COMPACT)]).toEqual([1, 0]);
+});
