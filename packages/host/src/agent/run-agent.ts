@@ -43,6 +43,7 @@ import type { Gossip } from './gossip/gossip.js';
 import { healthOptionsOf } from './health-evidence.js';
 import { fieldsOf, levelOf } from './observe/event-line.js';
 import { startObservation } from './observe/observation.js';
+import { delayingOrderlyExits } from './orderly-exits.js';
 import { rotateOwnLogs } from './own-logs.js';
 import { pendingStop } from './stop-mark.js';
 import { takeGroupStop } from './watchdog.js';
@@ -90,7 +91,9 @@ export async function runAgent(
   const channels = new AgentChannels(runtime, config.pages ?? []);
   const engine = new Engine({
     runtime,
-    driver: reportingExits(driver, (subject, exit) => running.desired?.noteExit(subject, exit)),
+    driver: reportingExits(delayingOrderlyExits(driver, runtime.clock), (subject, exit) =>
+      running.desired?.noteExit(subject, exit),
+    ),
     store: store ?? etcd ?? NO_STORE,
     journal,
     observer: config.observer ?? `agent of ${hostname()}`,

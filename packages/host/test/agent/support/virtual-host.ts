@@ -1,7 +1,16 @@
 // The components of a reknit.yaml under the real engine, driver and detectors, in virtual time. The test says how they answer.
-import { ProcessDriver, type ProcessPlatform } from '@reknit/drivers';
-import { Detectors, Engine, type Instruments, Journal, NO_STORE, type ProbeAnswer, type ProbeSpec } from '@reknit/recovery';
-import { type ProcessIdentity, type Runtime, sleep } from '@reknit/runtime';
+import { combineDrivers, ProcessDriver, type ProcessPlatform } from '@reknit/drivers';
+import {
+  Detectors,
+  type Driver,
+  Engine,
+  type Instruments,
+  Journal,
+  NO_STORE,
+  type ProbeAnswer,
+  type ProbeSpec,
+} from '@reknit/recovery';
+import { type Clock, type ProcessExit, type ProcessIdentity, type Runtime, sleep } from '@reknit/runtime';
 import { createWorld } from '@reknit/runtime/simulated';
 import { ManualClock } from '../../../../recovery/test/support/manual-clock.js';
 import { parseReknitFile } from '../../../src/components/index.js';
@@ -23,11 +32,12 @@ export class VirtualHost {
   readonly stopped: Set<number> = new Set();
   reply: (probe: ProbeSpec) => Reply = () => GOOD;
   metrics: () => string = () => '';
+  exitWhenSignalled: Partial<ProcessExit> = { signal: 'SIGKILL' };
   /** Of the living processes, by pid. */
-  readonly #onExit: Map<number, () => void> = new Map();
+  readonly #onExit: Map<number, (exit: ProcessExit) => void> = new Map();
 
   /** @param components by name, the fields of each beside its driver and its command */
-  constructor(components: Readonly<Record<string, string>>) {
+  constructor(components: Readonly<Record<string, string>>, wrap?: (driver: Driver, clock: Clock) => Driver) {
     const lines = Object.entries(components).map(([name, rest]) => `  ${name}: { driver: process, command: ${name}, ${rest} }`);
     const read = parseReknitFile(['components:', ...lines].join('\n'), '/');
     if (!read.ok) throw new Error(JSON.stringify(read.problems));
@@ -44,7 +54,11 @@ export class VirtualHost {
     const journal = Journal.open(runtime, '/agent');
     this.engine = new Engine({
       runtime,
-      driver,
+      driver:
+        wrap?.(
+          combineDrivers(() => [driver]),
+          this.clock,
+        ) ?? driver,
       journal,
       store: NO_STORE,
       observer: 'test',
@@ -65,13 +79,20 @@ export class VirtualHost {
     return this.clock.now() - since;
   }
 
+  /** @returns whether the process was there */
+  exit(pid: number, { code, signal }: Partial<ProcessExit>): boolean {
+    const onExit = this.#onExit.get(pid);
+    if (onExit !== undefined) this.clock.soon(() => onExit({ code, signal }));
+    return this.#onExit.delete(pid);
+  }
+
   #runtime(): Runtime {
     const base = createWorld({ seed: 'virtual host' }).machine('a').boot();
     const processes: Runtime['processes'] = {
       self: base.processes.self,
       spawn: ({ command }, onExit) => {
         const pid = this.started.push(command);
-        this.#onExit.set(pid, () => onExit({ code: undefined, signal: 'SIGKILL' }));
+        this.#onExit.set(pid, onExit);
         return { pid, startTime: 1 };
       },
       identify: (pid) => (this.#onExit.has(pid) ? { pid, startTime: 1 } : undefined),
@@ -83,9 +104,7 @@ export class VirtualHost {
   }
 
   #end({ pid }: ProcessIdentity): boolean {
-    const onExit = this.#onExit.get(pid);
-    if (onExit !== undefined) this.clock.soon(onExit);
-    return this.#onExit.delete(pid);
+    return this.exit(pid, this.exitWhenSignalled);
   }
 
   #platform(): ProcessPlatform {
