@@ -18,7 +18,8 @@ const TAG_BYTES = 16;
 
 /** The key is text or random bytes. White space around a text does not count, so an editor that changes the line's end does not change the key. */
 export async function readKeyFile(path: string): Promise<BackupKey> {
-  const cure = 'Make a key with `openssl rand -hex 32`, and keep a copy on another machine.';
+  const cure =
+    'If a backup exists, put its key back. Otherwise make a key with `openssl rand -hex 32`, and keep a copy on another machine.';
   const bytes = await readFile(path).catch((error) =>
     Promise.reject(new BackupError('bad-setting', `The key file cannot be read: ${messageOf(error)}. Check its path and owner.`)),
   );

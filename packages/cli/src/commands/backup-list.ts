@@ -54,6 +54,8 @@ export async function listBackup(repository: Repository, terminal: Terminal): Pr
 function problemOf(branches: readonly DescribedBranch[], { storage, key }: Repository): string | undefined {
   const [newest] = branches;
   const snapshot = newest?.snapshots.at(-1);
+  if (newest === undefined)
+    return `${storage.place} holds no backup; if it had one, check its path and its mount, else make one with  reknit backup now`;
   if (snapshot === undefined) return `${storage.place} holds no snapshot of the newest data; make one with  reknit backup now`;
   if (branches.some(({ relation }) => relation === 'competing'))
     return 'several clusters wrote here, so a restore needs --branch; remove the branch of a trial with  reknit backup prune --remove-branch NAME';

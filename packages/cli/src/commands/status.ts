@@ -220,6 +220,7 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   for (const pause of agent?.pauses ?? []) terminal.line(`  ${paint.yellow('paused')}  ${pauseSentence(pause, Date.now())}`);
   for (const mark of agent?.modes ?? []) terminal.line(`  ${paint.yellow('mode')}  ${modeSentence(mark)}`);
   if (agent?.unsharedRestraints !== undefined) terminal.line(`  ${paint.red('warning')}  ${agent.unsharedRestraints}`);
+  if (agent?.undeliveredPage !== undefined) terminal.line(`  ${paint.red('warning')}  ${agent.undeliveredPage}`);
   const thrown = killSwitchSentence(agent?.killSwitch);
   if (thrown !== undefined) terminal.line(`  ${paint.red('kill switch')}  ${thrown}`);
   for (const { name, host, standing } of agent?.otherAgents ?? [])

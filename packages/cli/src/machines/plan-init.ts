@@ -93,7 +93,7 @@ function refuseOtherAddress(dir: string, settings: InitSettings, machine: Machin
   if (known === hostPort(machine, settings.agentPort)) return;
   throw new CliError(
     `${path} has ${machine.name} at ${known ?? 'no address'}, not at ${machine.address}`,
-    `give a new machine a new name; to correct a mistake before the cluster has begun, use  rm -r ${shellWord(dir)} , run this again with all its flags, and copy each machine's folder anew`,
+    `give a new machine a new name; to correct a mistake before the cluster has begun, use  rm -r ${shellWord(dir)} , run this again with all its flags, and copy each machine's folder anew; a machine that had started then prints the  mv  command that it needs`,
     EXIT.usage,
   );
 }

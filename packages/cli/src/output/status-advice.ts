@@ -73,7 +73,7 @@ function ofAgent(
   const givenUp = open.filter(isClosed);
   const [first] = givenUp;
   if (first !== undefined)
-    return `A human is needed for ${givenUp.map(({ subject }) => subject).join(', ')}: see  reknit incident ${first.id}`;
+    return `A human is needed for ${[...new Set(givenUp.map(({ subject }) => subject))].join(', ')}: see  reknit incident ${first.id}`;
   const begins = [...new Set([...subjects.filter(({ state }) => BEGINS.has(state)).map(({ subject }) => subject), ...unled])];
   if (begins.length > 0) return `Still starting: ${begins.join(', ')}. Ask again in a moment.`;
   const incidents = open.length === 0 ? 'no open incident' : plural(open.length, 'open incident');

@@ -36,6 +36,9 @@ export class RequestRefused extends Error {
   override readonly name: string = 'RequestRefused';
 }
 
+/** A channel that does not answer delays a stop by this much. */
+const LAST_PAGES_MS = 3000;
+
 export class Engine {
   readonly #host: HostContext;
   readonly #reporter: Reporter;
@@ -116,6 +119,7 @@ export class Engine {
     const killSwitch = this.#host.killSwitch?.read();
     const controller = this.#election.known();
     const unsharedRestraints = this.#placement?.whyUnshared();
+    const undeliveredPage = this.#reporter.pager.whyUndelivered();
     return {
       observer: this.#host.observer,
       since: this.#since + this.#host.skewMs(),
@@ -124,6 +128,7 @@ export class Engine {
       pauses: this.#host.restraints.pauses(),
       modes: this.#host.restraints.modes(),
       ...(unsharedRestraints === undefined ? {} : { unsharedRestraints }),
+      ...(undeliveredPage === undefined ? {} : { undeliveredPage }),
       ...(controller === undefined ? {} : { controller }),
       ...(killSwitch === undefined ? {} : { killSwitch: { path: killSwitch.path, state: killSwitch.state } }),
     };
@@ -296,8 +301,11 @@ export class Engine {
   }
 
   /** Stops every subject, dependants first; they start again when an agent does. */
-  stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
-    return this.#shutdown.stopAll(by);
+  async stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
+    // A failed start ends with this stop, and its page must not wait for the next start.
+    this.#health?.reviewAlone();
+    const [outcomes] = await Promise.all([this.#shutdown.stopAll(by), this.#reporter.pager.whenTried(LAST_PAGES_MS)]);
+    return outcomes;
   }
 
   async #begin(subjects: readonly string[]): Promise<void> {

@@ -56,6 +56,9 @@ export class Pager {
   readonly #told: Set<string> = new Set();
   #timer: Timer | undefined;
   #sending = false;
+  /** The latest attempt to send all waiting pages. */
+  #attempt: Promise<void> = Promise.resolve();
+  #refusal: string | undefined;
   #failures = 0;
   #ended = false;
 
@@ -121,7 +124,21 @@ export class Pager {
 
   /** Starts sending, including the pages that an earlier agent did not deliver. */
   begin(): void {
-    if (!this.#sending && !this.#ended) void this.#sendAll();
+    if (!this.#sending && !this.#ended) this.#attempt = this.#sendAll();
+  }
+
+  /** Resolves once the pages that are being sent have been tried, or the time is over. */
+  whenTried(limitMs: Millis): Promise<void> {
+    if (!this.#sending) return Promise.resolve();
+    return new Promise((resolve) => {
+      const timer = this.#options.runtime.clock.after(limitMs, resolve);
+      void this.#attempt.then(() => timer.cancel()).then(resolve);
+    });
+  }
+
+  /** Says why a page has not been delivered. Returns undefined if none has failed. */
+  whyUndelivered(): string | undefined {
+    return this.#failures > 0 && this.#next(new Set()) !== undefined ? this.#refusal : undefined;
   }
 
   end(): void {
@@ -177,6 +194,7 @@ export class Pager {
       return true;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
+      this.#refusal = `${channel.name} has not taken a page: ${reason}`;
       if (this.#failures === 0) onTold(page, `${channel.name} did not take the page, it is tried again: ${reason}`);
       return false;
     }

@@ -333,7 +333,8 @@ function otherRepair(_action: Intent, { subject, incident, view }: WhyNotQuestio
 function brakes(action: Intent, question: WhyNotQuestion): readonly Reason[] {
   const asked = brakeQuestion(action, question);
   if (asked === undefined) return [];
-  const next = `reknit restart ${question.subject}`;
+  // A restart frees no space and disarms no alarm.
+  const next = action === 'compact' || action === 'alarm' ? 'reknit status' : `reknit restart ${question.subject}`;
   return paceBrakes(asked, question.view.brakes?.settings).map((brake) => ({ kind: 'brake', ...brake, next }));
 }
 

@@ -280,3 +280,27 @@ it('the backup is not announced as healthy when one problem gives way to another
   report();
   expect(await within(10_000)).toEqual(['resolved: backup is healthy again', 'resolved: backup is healthy again']);
 });
+
+it('a page that waits for the other hosts is delivered before its agent stops', async () => {
+  const { world, agents, ill, pages } = await linkedFleet({ ladder: [['page']] });
+  const { engine } = agents.get('a');
+  ill.add('n1');
+  await world.clock.until(() => engine.hostReport().alarms.some(({ stage }) => stage === 'proposed'));
+  expect(pages).toEqual([]);
+  let delivered: string[] | undefined;
+  void engine.stopAll('up after a failed start').then(() => (delivered = pages.map(({ subject }) => subject)));
+  await world.clock.until(() => delivered !== undefined);
+  expect(delivered).toEqual(['n1']);
+});
+
+it('a channel that refuses a page is shown in the status until it takes it', async () => {
+  const { agents, ill, mute, within } = await linkedFleet({ ladder: [['page']] });
+  const shown = () => agents.get('a').engine.status().undeliveredPage;
+  mute.add('a');
+  ill.add('n1');
+  await within(20_000);
+  expect(shown()).toBe('pager has not taken a page: no route');
+  mute.clear();
+  await within(60_000);
+  expect(shown()).toBeUndefined();
+});

@@ -80,7 +80,7 @@ export class Alarms {
   }
 
   /** Sends and ends what is due. Returns the conditions that it has found. */
-  review(): readonly HealthCondition[] {
+  review(manner: 'by-agreement' | 'alone' = 'by-agreement'): readonly HealthCondition[] {
     const { host, name, reporter, fleet } = this.#options;
     const now = host.runtime.clock.now();
     const evidence = this.#options.evidence();
@@ -91,7 +91,7 @@ export class Alarms {
     const open = [...own, ...foreign.open];
     this.#open = open;
     this.#episodes = followEpisodes(this.#episodes, { now, conditions, alarms: open });
-    const hasPeers = others.some(isReporting);
+    const hasPeers = manner === 'by-agreement' && others.some(isReporting);
     const review: Review = { now, conditions, open, alarms: [...open, ...foreign.coming], hasPeers, proposals: new Map() };
     this.#releaseHeld(review);
     for (const group of duePages(this.#episodes, review)) this.#raise(group, review);

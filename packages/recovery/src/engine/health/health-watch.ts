@@ -50,6 +50,11 @@ export class HealthWatch {
     this.#timer = this.#options.host.runtime.clock.after(isWell ? REVIEW_EVERY_MS : URGENT_EVERY_MS, () => this.begin());
   }
 
+  /** Sends what is due without waiting for the other hosts to agree, because this agent is about to stop. */
+  reviewAlone(): void {
+    if (this.#last === undefined) this.#alarms.review('alone');
+  }
+
   end(): void {
     this.#last ??= this.report();
     this.#timer?.cancel();
