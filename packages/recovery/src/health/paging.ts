@@ -46,11 +46,15 @@ export interface Situation {
   readonly alarms: readonly Alarm[];
 }
 
-/** Returns the episodes after this look at the conditions. */
-export function followEpisodes(before: Episodes, { now, conditions, alarms }: Situation): Episodes {
+/**
+ * Returns the episodes after this look at the conditions.
+ * @param fresh the pages that were not open at the last look. They cover all that they name, even if their cause has just ended.
+ */
+export function followEpisodes(before: Episodes, { now, conditions, alarms }: Situation, fresh: readonly Alarm[]): Episodes {
   const after = new Map([...before].filter(([, { lastSeenAt }]) => now - lastSeenAt < SETTLED_MS));
   for (const condition of conditions.filter(isPageable)) {
-    const isCovered = alarms.some((alarm) => covers(alarm, condition, conditions));
+    const isNamed = fresh.some((alarm) => alarm.conditions.includes(condition.id) && (alarm.isOutage || !condition.outage));
+    const isCovered = isNamed || alarms.some((alarm) => covers(alarm, condition, conditions));
     for (const key of isUrgent(condition) ? [condition.id, outageKey(condition)] : [condition.id]) {
       const { since = now, coveredAt = Number.NEGATIVE_INFINITY } = after.get(key) ?? {};
       after.set(key, { since, lastSeenAt: now, coveredAt: isCovered ? now : coveredAt });

@@ -89,8 +89,9 @@ export class Alarms {
     const foreign = this.#foreign.look(others, { name, canPage: reporter.pager.hasChannels }, now);
     const own = ownAlarms(host, reporter.pager, conditions);
     const open = [...own, ...foreign.open];
+    const fresh = open.filter(({ incident }) => !this.#open.some((known) => known.incident === incident));
     this.#open = open;
-    this.#episodes = followEpisodes(this.#episodes, { now, conditions, alarms: open });
+    this.#episodes = followEpisodes(this.#episodes, { now, conditions, alarms: open }, fresh);
     const hasPeers = manner === 'by-agreement' && others.some(isReporting);
     const review: Review = { now, conditions, open, alarms: [...open, ...foreign.coming], hasPeers, proposals: new Map() };
     this.#releaseHeld(review);
