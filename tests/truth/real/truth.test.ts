@@ -1,11 +1,22 @@
 // The truth checker on real processes. The runs mostly wait, so they run at once. `npm run soak:truth` runs more and longer seeds.
+import { fileURLToPath } from 'node:url';
 import { test } from 'vitest';
 import { releasedLauncher } from '../../support/released-version.js';
 import { judge, transcriptOf } from '../judge.js';
-import type { Plan } from '../plan.js';
+import { drawPlan, type Plan } from '../plan.js';
 import { runReal } from './index.js';
 
 const RELEASED = releasedLauncher('cdf68679');
+const LAUNCHER = fileURLToPath(new URL('../../../packages/cli/bin/reknit.mjs', import.meta.url));
+
+test.concurrent.for([19, 20])('the drawn plan of seed %i is reported truly', async (seed, { expect }) => {
+  const history = await runReal(drawPlan(seed, 80_000), { launcher: LAUNCHER });
+  const violations = judge(history);
+  expect(
+    violations.map(({ text }) => text),
+    transcriptOf(history, violations).join('\n'),
+  ).toEqual([]);
+});
 
 test
   .runIf(RELEASED !== undefined)

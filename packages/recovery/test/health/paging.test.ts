@@ -5,8 +5,13 @@ import { AFTER_CAUSE_MS, duePages, followEpisodes } from '../../src/health/pagin
 it('a service that a page has named gets its time to recover, although the store was back at the next look', () => {
   const down = { state: 'down', reason: '', evidenceAt: 0, outage: true } as const;
   const lost = [conditionOf('store', 'store', down), conditionOf('component', 'web', { ...down, causedBy: 'store' })];
-  const conditions = [conditionOf('store', 'store', { state: 'ok', reason: '', evidenceAt: 0 }), conditionOf('component', 'web', down)];
-  const alarms = [{ incident: 'i', subject: 'store', conditions: ['store', 'component/web'], isOutage: true, stage: 'sent' }] as const;
+  const conditions = [
+    conditionOf('store', 'store', { state: 'ok', reason: '', evidenceAt: 0 }),
+    conditionOf('component', 'web', down),
+  ];
+  const alarms = [
+    { incident: 'i', subject: 'store', conditions: ['store', 'component/web'], isOutage: true, stage: 'sent' },
+  ] as const;
   let episodes = followEpisodes(new Map(), { now: 0, conditions: lost, alarms: [] }, []);
   for (let now = 1000; now <= 10_000; now += 1000) episodes = followEpisodes(episodes, { now, conditions: lost, alarms: [] }, []);
   episodes = followEpisodes(episodes, { now: 10_500, conditions, alarms }, alarms);
