@@ -15,6 +15,9 @@ export interface Ended {
   readonly errors: string;
 }
 
+/** The operator's own machine has the backup's share, but no cluster. */
+export const WORKSTATION = 'workstation';
+
 export class Machines {
   readonly #directory: string;
   readonly #launcher: string;
@@ -75,7 +78,7 @@ export class Machines {
     const env = {
       PATH: process.env.PATH,
       [MARK]: home,
-      REKNIT_DATA: home,
+      REKNIT_DATA: machine === WORKSTATION ? undefined : home,
       REKNIT_CGROUPS: 'off',
       XDG_STATE_HOME: join(this.#directory, 'state', machine),
       TMPDIR: join(this.#directory, 'tmp'),

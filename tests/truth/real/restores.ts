@@ -1,7 +1,7 @@
 // Restores the backup as an operator on another machine would: to see what it holds, or to run a trial.
 import { rmSync } from 'node:fs';
 import type { Restored } from '../world.js';
-import type { Ended, Machines } from './machines.js';
+import { type Ended, type Machines, WORKSTATION } from './machines.js';
 import { eventually, keysOf, put } from './requests.js';
 import type { Site } from './site.js';
 
@@ -78,7 +78,7 @@ export class Restores {
   /** The judge sees whether that helped. */
   async removeTrial(): Promise<void> {
     for (const name of this.#trialBranches)
-      await this.#machines.run('restored', ['backup', 'prune', '--storage', this.#site.place, '--remove-branch', name]);
+      await this.#machines.run(WORKSTATION, ['backup', 'prune', '--storage', this.#site.place, '--remove-branch', name]);
     this.#trialBranches.clear();
   }
 
@@ -96,7 +96,8 @@ export class Restores {
   }
 
   async #branches(): Promise<readonly Branch[]> {
-    const { output } = await this.#machines.run('restored', ['backup', 'list', '--storage', this.#site.place, '--json']);
-    return output === '' ? [] : (JSON.parse(output).branches ?? []);
+    const { output, errors } = await this.#machines.run(WORKSTATION, ['backup', 'list', '--storage', this.#site.place, '--json']);
+    if (output === '') throw new Error(`the backup cannot be listed: ${errors}`);
+    return JSON.parse(output).branches;
   }
 }
