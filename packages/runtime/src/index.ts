@@ -17,4 +17,5 @@ export {
 export type { ProcessExit, Processes, ProcessIdentity, ProcessState, SpawnOptions } from './processes.js';
 export { MARKER_DESCRIPTOR } from './processes.js';
 export type { Random } from './random.js';
+export { type ReplaceOptions, replaceFile } from './replace-file.js';
 export type { Runtime } from './runtime.js';

@@ -1,6 +1,7 @@
 // The file from which a killed move goes on. It may be behind, because the target's own history tells what was written since.
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceNodeFile } from '@reknit/runtime/node';
 import { BEGIN_AGAIN, MoveError } from './move-error.js';
 import type { MoveResult, Position } from './types.js';
 
@@ -32,7 +33,5 @@ export function readProgress(directory: string): Progress | undefined {
 }
 
 export function writeProgress(directory: string, progress: Progress): void {
-  const path = pathIn(directory);
-  writeFileSync(`${path}.new`, `${JSON.stringify(progress)}\n`, { flush: true });
-  renameSync(`${path}.new`, path);
+  replaceNodeFile(pathIn(directory), `${JSON.stringify(progress)}\n`);
 }

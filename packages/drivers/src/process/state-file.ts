@@ -2,8 +2,7 @@
 //
 // An unreadable file counts as missing. Its content is then found out again, or the instance returns to its default port.
 import { dirname } from 'node:path';
-import { utf8Encode } from '@reknit/base';
-import type { Disk } from '@reknit/runtime';
+import { type Disk, replaceFile } from '@reknit/runtime';
 import { readEnd } from '../node/exit-files.js';
 
 export function readStateFile(disk: Disk, path: string): unknown {
@@ -19,16 +18,6 @@ export function readStateFile(disk: Disk, path: string): unknown {
  * secrets.
  */
 export function keep(disk: Disk, path: string, value: object, durability: 'cached' | 'synced' = 'cached'): void {
-  const draft = `${path}.new`;
   disk.makeDirectory(dirname(path));
-  if (disk.exists(draft)) disk.remove(draft);
-  const file = disk.open(draft, 'create');
-  try {
-    file.write(0, utf8Encode(`${JSON.stringify(value)}\n`));
-    if (durability === 'synced') file.sync();
-  } finally {
-    file.close();
-  }
-  disk.rename(draft, path);
-  if (durability === 'synced') disk.syncDirectory(dirname(path));
+  replaceFile(disk, path, `${JSON.stringify(value)}\n`, { durability });
 }

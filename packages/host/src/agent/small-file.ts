@@ -1,5 +1,6 @@
 // Replaces a small file of the agent, also on a full disk.
-import { closeSync, fstatSync, openSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, writeSync } from 'node:fs';
+import { replaceNodeFile } from '@reknit/runtime/node';
 
 /** A file occupies whole blocks, so it can grow to the end of its last one without new space. */
 const BLOCK_BYTES = 4096;
@@ -10,12 +11,9 @@ const BLOCK_BYTES = 4096;
  * @throws if the file has no room for the text either, or the file system copies on write
  */
 export function replaceSmallFile(path: string, text: string, filler: string): void {
-  const draft = `${path}.new`;
   try {
-    writeFileSync(draft, text, { mode: 0o600 });
-    renameSync(draft, path);
+    replaceNodeFile(path, text, { durability: 'cached' });
   } catch (error) {
-    rmSync(draft, { force: true });
     if (!overwrite(path, Buffer.from(text), filler)) throw error;
   }
 }

@@ -1,9 +1,9 @@
 // Writes and describes the files of certificates.
 import type { X509Certificate } from 'node:crypto';
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Millis } from '@reknit/base';
-import { hostsOf, readCertificates } from '@reknit/runtime/node';
+import { hostsOf, readCertificates, replaceNodeFile } from '@reknit/runtime/node';
 
 export interface CertificateSummary {
   readonly file: string;
@@ -35,9 +35,6 @@ function summaryOf(file: string, certificate: X509Certificate): CertificateSumma
 
 /** Replaces the file atomically, because a running member may read it at any moment. Only its owner may read a key. */
 export function writePem(file: string, text: string, kind: 'certificate' | 'key'): void {
-  const temporary = `${file}.tmp`;
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  rmSync(temporary, { force: true });
-  writeFileSync(temporary, text, { flag: 'wx', mode: kind === 'key' ? 0o600 : 0o644, flush: true });
-  renameSync(temporary, file);
+  replaceNodeFile(file, text, { mode: kind === 'key' ? 0o600 : 0o644 });
 }

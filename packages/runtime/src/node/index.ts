@@ -5,6 +5,7 @@ export { borrowLock } from './lock.js';
 export { createNodeNetwork, type NodeNetworkOptions } from './network.js';
 export { createNodeProcesses } from './processes.js';
 export { createNodeRandom } from './random.js';
+export { type ReplaceNodeFileOptions, replaceNodeFile } from './replace-file.js';
 export { createNodeRuntime, type NodeRuntimeOptions } from './runtime.js';
 export { hostsOf } from './tls/certificate-checks.js';
 export { loadCredentials, loadRevoked, readCertificates } from './tls/credentials.js';

@@ -3,7 +3,7 @@
 // The last line of each is its CRC-32C, written as 32 spaces and tabs. A member of the object would not do: version 0.1 copies unknown
 // members into what it writes next, which would then carry a wrong checksum. White space is dropped by every JSON parser.
 import { crc32c, MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
-import { type Disk, DiskError, type DiskFile, type Runtime } from '@reknit/runtime';
+import { type Disk, DiskError, type DiskFile, type Runtime, replaceFile } from '@reknit/runtime';
 
 const CHECKSUM_LINE = /[ \t]{32}\n$/;
 
@@ -56,15 +56,8 @@ export function replaceJsonFile(disk: Disk, directory: string, name: string, val
 }
 
 function replace(disk: Disk, directory: string, name: string, value: unknown): void {
-  const temporary = `${directory}/${name}.tmp`;
-  if (disk.exists(temporary)) disk.remove(temporary);
-  const file = disk.open(temporary, 'create');
   const text = `${JSON.stringify(value, undefined, 2)}\n`;
-  file.write(0, utf8Encode(text + checksumLine(text)));
-  file.sync();
-  file.close();
-  disk.rename(temporary, `${directory}/${name}`);
-  disk.syncDirectory(directory);
+  replaceFile(disk, `${directory}/${name}`, text + checksumLine(text));
 }
 
 // The reserve is a file that only takes up space. It is deleted when a full disk must still take a small file, such as a
