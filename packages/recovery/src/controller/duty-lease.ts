@@ -6,14 +6,13 @@
 // before the store does.
 import type { Millis } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
-import type { CallOptions, KeyValue, LeaseId, StoreClient } from '../store-client.js';
+import { Lease, repeatRounds } from '../lease.js';
+import type { CallOptions, KeyValue, StoreClient } from '../store-client.js';
 
 /** A dead holder is replaced after this time. It outlasts several elections of the store's leader. */
 const LEASE_MS: Millis = 10_000;
 const ROUND_EVERY_MS: Millis = 1000;
 const CALL: CallOptions = { timeoutMs: 2000 };
-/** This share of the lease's time allows for clocks that run at different speeds. */
-const MARGIN = 0.1;
 /** An agent that has resigned does not compete for this long. The others try every second. */
 const STAND_BACK_MS: Millis = 5000;
 
@@ -33,8 +32,7 @@ export interface DutyLeaseOptions<Report> {
 }
 
 interface Session {
-  readonly lease: LeaseId;
-  validUntil: Millis;
+  readonly lease: Lease;
   holdsKey: boolean;
 }
 
@@ -43,17 +41,17 @@ export class DutyLease<Report> {
   #session: Session | undefined;
   #other: { readonly holder: DutyHolder<Report>; readonly seenAt: Millis } | undefined;
   #standsBackUntil: Millis = Number.NEGATIVE_INFINITY;
-  #timer: Timer | undefined;
+  readonly #rounds: Timer;
   #ended = false;
 
   constructor(options: DutyLeaseOptions<Report>) {
     this.#options = options;
-    void this.#round();
+    this.#rounds = repeatRounds(options.clock, ROUND_EVERY_MS, () => this.#step());
   }
 
   /** How much longer this agent may do the duty without hearing from the store. It is 0 unless it is the holder. */
   heldForMs(): Millis {
-    return this.#session?.holdsKey === true ? Math.max(0, this.#session.validUntil - this.#options.clock.now()) : 0;
+    return this.#session?.holdsKey === true ? this.#session.lease.remainingMs : 0;
   }
 
   /** Returns the other agent that does the duty, if the store has named one lately. */
@@ -77,20 +75,14 @@ export class DutyLease<Report> {
   /** Gives up the lease, so that nobody has to wait for it to expire. Never rejects. */
   end(): Promise<void> {
     this.#ended = true;
-    this.#timer?.cancel();
+    this.#rounds.cancel();
     return this.#release();
   }
 
   async #release(): Promise<void> {
     const session = this.#session;
     this.#session = undefined;
-    // If this fails the lease expires, because nobody renews it any more.
-    if (session !== undefined) await this.#options.store.revokeLease('_system', session.lease, CALL).catch(() => undefined);
-  }
-
-  async #round(): Promise<void> {
-    await this.#step().catch(() => undefined);
-    if (!this.#ended) this.#timer = this.#options.clock.after(ROUND_EVERY_MS, () => void this.#round());
+    await session?.lease.revoke();
   }
 
   /** Throws if the store does not answer. The term then lasts until its deadline. */
@@ -105,26 +97,18 @@ export class DutyLease<Report> {
   }
 
   async #renew(): Promise<void> {
-    const { clock, store } = this.#options;
-    const session = this.#session;
-    if (session === undefined) return;
-    const sentAt = clock.now();
-    const ttlMs = await store.keepLease('_system', session.lease, CALL);
-    if (ttlMs === undefined) this.#session = undefined;
-    else session.validUntil = sentAt + ttlMs * (1 - MARGIN);
+    if ((await this.#session?.lease.renew()) === 'expired') this.#session = undefined;
   }
 
   async #grant(): Promise<Session> {
-    const sentAt = this.#options.clock.now();
-    const { id, ttlMs } = await this.#options.store.grantLease('_system', LEASE_MS, CALL);
-    this.#session = { lease: id, validUntil: sentAt + ttlMs * (1 - MARGIN), holdsKey: false };
+    this.#session = { lease: await Lease.grant(this.#options, LEASE_MS, CALL), holdsKey: false };
     return this.#session;
   }
 
   async #write(session: Session, found: KeyValue | undefined): Promise<void> {
     if (this.#ended) return await this.#release();
     const { store, key, agentId, report } = this.#options;
-    const { lease } = session;
+    const lease = session.lease.id;
     const value = JSON.stringify({ format: 1, agentId, lease, report: report() });
     if (found === undefined) session.holdsKey = false;
     const when = [{ key, modRevision: found?.modRevision ?? 0 }];

@@ -3,12 +3,13 @@
 // create revision of that key. It only rises, and every write of the controller is a transaction that compares it, so the
 // pending writes of a deposed controller change nothing.
 //
-// The controller ends its own term before the store does. It counts its lease from before the last keep-alive was *sent*,
-// on its own monotonic clock and less a margin, so two agents never both believe that they are the controller.
+// The controller ends its own term before the store does (see `Lease`), so two agents never both believe that they are the
+// controller.
 import { type Millis, newestLevel } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
+import { Lease, repeatRounds } from '../lease.js';
 import { NO_STORE } from '../no-store.js';
-import type { CallOptions, Committed, Condition, GrantedLease, KeyValue, LeaseId, StoreClient, Write } from '../store-client.js';
+import type { CallOptions, Committed, Condition, KeyValue, LeaseId, StoreClient, Write } from '../store-client.js';
 import { AgentsLevel } from './agents-level.js';
 import { agentKey, CONTROLLER_KEY } from './keys.js';
 
@@ -20,8 +21,6 @@ const ROUND_EVERY_MS: Millis = 1000;
 const CALL_TIMEOUT_MS: Millis = 900;
 /** An agent that has resigned does not run for this long. The others try every second. */
 const STAND_BACK_MS: Millis = 10_000;
-/** This share of the lease's time allows for clocks that run at different speeds. */
-const MARGIN = 0.1;
 
 export interface ControllerRecord {
   readonly agentId: string;
@@ -65,7 +64,8 @@ export class ControllerElection {
   readonly #callbacks: ControllerElectionCallbacks;
   readonly #level: AgentsLevel;
   #role: Role = { kind: 'none' };
-  #validUntil: Millis = Number.NEGATIVE_INFINITY;
+  /** The lease of the role's session. */
+  #lease: Lease | undefined;
   #standsBackUntil: Millis = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #ended = false;
@@ -78,34 +78,32 @@ export class ControllerElection {
 
   /** Does nothing without a store, because there is no election then. */
   begin(): void {
-    if (this.#options.store !== NO_STORE) void this.#round();
+    if (this.#options.store !== NO_STORE)
+      this.#timer = repeatRounds(this.#options.clock, ROUND_EVERY_MS, () => this.#step().finally(() => this.#dropOverdue()));
   }
 
   /** Gives up the session, so that nobody has to wait for it to expire. Never rejects. */
   async end(): Promise<void> {
     this.#ended = true;
     this.#timer?.cancel();
-    const role = this.#role;
+    const lease = this.#lease;
     this.#role = { kind: 'none' };
-    if (role.kind !== 'none') await this.#options.store.revokeLease('_system', role.session, this.#call()).catch(() => undefined);
+    this.#lease = undefined;
+    await lease?.revoke();
   }
 
   /** Steps down because the controller's work makes no progress here. Another agent may do better, and so may this one later. */
   resign(controllerEpoch: number): void {
-    const { clock, store } = this.#options;
-    const role = this.#role;
+    const [role, lease] = [this.#role, this.#lease];
     if (role.kind !== 'controller' || role.controllerEpoch !== controllerEpoch) return;
-    this.#standsBackUntil = clock.now() + STAND_BACK_MS;
+    this.#standsBackUntil = this.#options.clock.now() + STAND_BACK_MS;
     this.#lose('it has got nothing done for too long, and leaves the office to another agent');
-    // If this fails the lease expires, because nobody renews it any more.
-    void store.revokeLease('_system', role.session, this.#call()).catch(() => undefined);
+    void lease?.revoke();
   }
 
   /** Returns the controller epoch if this agent is the controller at this very moment. */
   epoch(): number | undefined {
-    return this.#role.kind === 'controller' && this.#options.clock.now() < this.#validUntil
-      ? this.#role.controllerEpoch
-      : undefined;
+    return this.#role.kind === 'controller' && (this.#lease?.remainingMs ?? 0) > 0 ? this.#role.controllerEpoch : undefined;
   }
 
   /** Returns the controller, as far as this agent knows. */
@@ -131,13 +129,6 @@ export class ControllerElection {
     return this.#options.store.transact('_system', { when: [guard, ...when], writes }, this.#call());
   }
 
-  async #round(): Promise<void> {
-    await this.#step().catch(() => undefined);
-    if (this.#ended) return;
-    this.#dropOverdue();
-    this.#timer = this.#options.clock.after(ROUND_EVERY_MS, () => void this.#round());
-  }
-
   /** Throws if the store does not answer. The session then lasts until its deadline. */
   async #step(): Promise<void> {
     this.#level.lookIfDue(this.#call());
@@ -146,7 +137,7 @@ export class ControllerElection {
     // Both calls need a majority. Sent together, they share one quorum round.
     const [holder] = await Promise.all([
       this.#options.store.get('_system', CONTROLLER_KEY, this.#call()),
-      session.kind === 'none' ? undefined : this.#keepSession(session.session),
+      session.kind === 'none' ? undefined : this.#keepSession(),
     ]);
     const role = this.#current();
     if (role.kind === 'none') return;
@@ -160,30 +151,21 @@ export class ControllerElection {
   }
 
   async #openSession(): Promise<void> {
-    const { clock, store, agentId, observer, subjects, host } = this.#options;
+    const { store, agentId, observer, subjects, host } = this.#options;
     await this.#level.look(this.#call());
     const { objection } = this.#level;
     if (objection !== undefined) return this.#callbacks.onOutdated?.(objection);
-    const sentAt = clock.now();
-    const lease = await store.grantLease('_system', SESSION_MS, this.#call());
-    if (this.#ended) return void store.revokeLease('_system', lease.id, this.#call()).catch(() => undefined);
+    const lease = await Lease.grant(this.#options, SESSION_MS, this.#call());
+    if (this.#ended) return void lease.revoke();
     const value = JSON.stringify({ agentId, observer, subjects, session: lease.id, level: newestLevel(), host });
     const write: Write = { kind: 'put', key: agentKey(agentId), value, lease: lease.id };
     await store.transact('_system', { when: [], writes: [write] }, this.#call());
-    this.#extend(sentAt, lease);
+    this.#lease = lease;
     this.#role = { kind: 'candidate', session: lease.id, controller: undefined };
   }
 
-  async #keepSession(session: LeaseId): Promise<void> {
-    const { clock, store } = this.#options;
-    const sentAt = clock.now();
-    const ttlMs = await store.keepLease('_system', session, this.#call());
-    if (ttlMs === undefined) return this.#lose('its lease has expired in the store');
-    this.#extend(sentAt, { ttlMs });
-  }
-
-  #extend(sentAt: Millis, { ttlMs }: Pick<GrantedLease, 'ttlMs'>): void {
-    this.#validUntil = sentAt + ttlMs * (1 - MARGIN);
+  async #keepSession(): Promise<void> {
+    if ((await this.#lease?.renew()) === 'expired') this.#lose('its lease has expired in the store');
   }
 
   async #campaign(session: LeaseId): Promise<void> {
@@ -228,11 +210,11 @@ export class ControllerElection {
   #lose(reason: string): void {
     this.#depose(reason);
     this.#role = { kind: 'none' };
+    this.#lease = undefined;
   }
 
   #dropOverdue(): void {
-    if (this.#role.kind !== 'none' && this.#options.clock.now() >= this.#validUntil)
-      this.#lose('its lease could not be kept alive');
+    if (!this.#ended && this.#lease?.remainingMs === 0) this.#lose('its lease could not be kept alive');
   }
 
   #call(): CallOptions {

@@ -5,11 +5,9 @@
 // - At 0.7 of the lease's time the agent ends them.
 // - At 0.85 the fencing watchdog does, if the agent cannot.
 // - At 1 another host may start them.
-//
-// All of this is counted from before the keep-alive was *sent*, on this machine's monotonic clock. The store counts from
-// its receipt, so the lease never expires there first.
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
+import { Lease } from '../lease.js';
 import type { CallOptions, LeaseId, StoreClient } from '../store-client.js';
 import { type Declaration, decodeHost, type HostRecord, hostKey } from './place.js';
 
@@ -28,13 +26,11 @@ export interface HostHoldOptions {
 }
 
 interface Session {
-  readonly lease: LeaseId;
+  readonly lease: Lease;
   /** The revision of the host's key. A transaction that compares it knows that this session has not ended. */
   readonly modRevision: number;
   /** The key's value, or undefined after a write whose outcome is unknown. */
   readonly value: string | undefined;
-  readonly sentAt: Millis;
-  readonly ttlMs: Millis;
 }
 
 export class HostHold {
@@ -51,7 +47,7 @@ export class HostHold {
 
   /** Identifies the session. Anything that was read under another session has to be read again. */
   get session(): LeaseId | undefined {
-    return this.#session?.lease;
+    return this.#session?.lease.id;
   }
 
   get modRevision(): number {
@@ -79,14 +75,12 @@ export class HostHold {
 
   /** Rejects when the store does not answer. */
   async renew(): Promise<void> {
-    const { clock, store } = this.#options;
     const session = this.#session;
     if (session === undefined) return this.#open();
-    const sentAt = clock.now();
-    const ttlMs = await store.keepLease('_system', session.lease, this.#call());
+    const outcome = await session.lease.renew();
     if (this.#session !== session) return;
-    this.#session = ttlMs === undefined ? undefined : { ...session, sentAt, ttlMs };
-    if (this.#session !== undefined && this.#session.value !== this.#value()) await this.#restate(this.#session);
+    if (outcome === 'expired') this.#session = undefined;
+    else if (session.value !== this.#value()) await this.#restate(session);
   }
 
   /** Rewrites the host's record under the same lease, so that the hold never lapses. */
@@ -99,7 +93,7 @@ export class HostHold {
     if (this.#session !== session) return;
     const outcome = await store.transact(
       '_system',
-      { when, writes: [{ kind: 'put', key, value, lease: session.lease }] },
+      { when, writes: [{ kind: 'put', key, value, lease: session.lease.id }] },
       this.#call(),
     );
     if (outcome.committed && this.#session === session) this.#session = { ...session, modRevision: outcome.revision, value };
@@ -131,28 +125,30 @@ export class HostHold {
     const key = hostKey(host);
     const when = [{ key, modRevision: await this.#revisionOf(session) }];
     const { committed } = await store.transact('_system', { when, writes: [{ kind: 'put', key, value }] }, this.#call());
-    if (committed) void store.revokeLease('_system', session.lease, this.#call()).catch(() => undefined);
+    if (committed) void session.lease.revoke();
     return committed;
   }
 
   async #open(): Promise<void> {
-    const { clock, store, host, agentId } = this.#options;
+    const { store, host, agentId } = this.#options;
     const key = hostKey(host);
     const found = await store.get('_system', key, this.#call());
     const holder = found === undefined ? undefined : decodeHost(found.value);
     this.namesake = holder === undefined || holder.agentId === agentId || holder.left !== undefined ? undefined : holder.observer;
     if (this.namesake !== undefined) return;
-    const sentAt = clock.now();
-    const { id, ttlMs } = await store.grantLease('_system', HOLD_MS, this.#call());
+    const lease = await Lease.grant(this.#options, HOLD_MS, this.#call());
     const value = this.#value();
     const when = [{ key, modRevision: found?.modRevision ?? 0 }];
-    const outcome = await store.transact('_system', { when, writes: [{ kind: 'put', key, value, lease: id }] }, this.#call());
-    if (outcome.committed) this.#session = { lease: id, modRevision: outcome.revision, value, sentAt, ttlMs };
+    const outcome = await store.transact(
+      '_system',
+      { when, writes: [{ kind: 'put', key, value, lease: lease.id }] },
+      this.#call(),
+    );
+    if (outcome.committed) this.#session = { lease, modRevision: outcome.revision, value };
   }
 
   #after(share: number): Millis {
-    const session = this.#session;
-    return session === undefined ? Number.NEGATIVE_INFINITY : session.sentAt + session.ttlMs * share;
+    return this.#session?.lease.timeAt(share) ?? Number.NEGATIVE_INFINITY;
   }
 
   #call(): CallOptions {

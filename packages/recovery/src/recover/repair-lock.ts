@@ -5,7 +5,8 @@
 // agent. Its holder checks the other voters only after it has got the lock.
 import type { Millis } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
-import type { CallOptions, LeaseId, StoreClient } from '../store-client.js';
+import { Lease } from '../lease.js';
+import type { CallOptions, StoreClient } from '../store-client.js';
 
 /** A dead agent's lock blocks the others for this long. */
 const LOCK_TTL_MS: Millis = 10_000;
@@ -32,7 +33,7 @@ interface Lock {
   /** Resolves with the reason for a refusal, or with undefined if the lock was granted. */
   readonly answer: Promise<string | undefined>;
   givenAt: Millis | undefined;
-  lease: LeaseId | undefined;
+  lease: Lease | undefined;
 }
 
 export class RepairLock {
@@ -106,10 +107,9 @@ export class RepairLock {
     if (!isShared) return undefined;
     const key = turnKey(group);
     try {
-      const { id: lease } = await store.grantLease('_system', LOCK_TTL_MS, this.#call());
-      lock.lease = lease;
+      lock.lease = await Lease.grant(this.#options, LOCK_TTL_MS, this.#call());
       const value = `${lock.subject} is in hand of the ${observer}`;
-      const writes = [{ kind: 'put', key, value, lease }] as const;
+      const writes = [{ kind: 'put', key, value, lease: lock.lease.id }] as const;
       const { committed } = await store.transact('_system', { when: [{ key, createRevision: 0 }], writes }, this.#call());
       if (!committed) return (await store.get('_system', key, this.#call()))?.value ?? 'another one was in hand until now';
       return undefined;
@@ -119,21 +119,20 @@ export class RepairLock {
   }
 
   #keep(group: string, lock: Lock): void {
-    const { clock, store } = this.#options;
+    const { clock } = this.#options;
     clock.after(KEEP_EVERY_MS, () => {
       if (this.#locks.get(group) !== lock) return;
       if (lock.givenAt !== undefined && clock.now() - lock.givenAt > BEGUN_WITHIN_MS) this.review(lock.subject);
-      if (lock.lease !== undefined) void store.keepLease('_system', lock.lease, this.#call()).catch(() => undefined);
+      // It does not wait for the answer, so that a slow store cannot delay the next keep-alive.
+      void lock.lease?.renew().catch(() => undefined);
       this.#keep(group, lock);
     });
   }
 
   #drop(group: string, lock: Lock): void {
     if (this.#locks.get(group) === lock) this.#locks.delete(group);
-    const { lease } = lock;
+    void lock.lease?.revoke();
     lock.lease = undefined;
-    // If this fails, the lease expires.
-    if (lease !== undefined) void this.#options.store.revokeLease('_system', lease, this.#call()).catch(() => undefined);
   }
 
   #call(): CallOptions {
