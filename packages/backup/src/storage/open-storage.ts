@@ -1,6 +1,7 @@
 // Turns the settings of a user into a storage.
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { EnvFileError, parseEnvFile } from '@reknit/runtime/node';
 import { BackupError, messageOf } from '../errors.js';
 import { type BackupClock, systemClock } from '../time.js';
 import { folderStorage } from './folder.js';
@@ -82,13 +83,11 @@ async function readEnvFile(path: string): Promise<Environment> {
   const bytes = await readFile(path).catch((error) =>
     Promise.reject(refuse(`The file with the S3 credentials cannot be read: ${messageOf(error)}. Check its path and owner.`)),
   );
-  const lines = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8').split(/\r\n?|\n/);
-  const env: Record<string, string> = {};
-  for (const [at, line] of lines.map((text) => text.trim()).entries()) {
-    if (line === '' || line.startsWith('#')) continue;
-    const found = /^(?:export\s+)?(\w+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s"']+))?(?:\s+#.*)?$/.exec(line.replace(/\s+/g, ' '));
-    if (found === null) throw refuse(`Line ${at + 1} of ${path} is not of the form NAME=value. Correct it.`);
-    env[found[1]!] = found[2] ?? found[3] ?? found[4] ?? '';
+  try {
+    return parseEnvFile(bytes, 'credentials');
+  } catch (error) {
+    throw error instanceof EnvFileError
+      ? refuse(`Line ${error.line} of ${path} is not of the form NAME=value. Correct it.`)
+      : error;
   }
-  return env;
 }

@@ -1,10 +1,20 @@
 // Finds the secrets of a backup, so that they can be removed from messages and bundles.
-import { envFileEntries } from '@reknit/drivers';
+import { readFileSync, statSync } from 'node:fs';
+import { parseEnvFile } from '@reknit/runtime/node';
 import type { BackupSettings } from './settings.js';
 
 const SECRET_NAME = /^AWS_.*(?:KEY|TOKEN)/;
 
 export const backupCredentials = ({ envFile }: BackupSettings, environment: NodeJS.ProcessEnv): readonly string[] =>
-  [...envFileEntries({ envFiles: envFile === undefined ? [] : [envFile] }), ...Object.entries(environment)].flatMap(
-    ([name, value]) => (SECRET_NAME.test(name) && value !== undefined ? [value] : []),
+  [...entriesOf(envFile), ...Object.entries(environment)].flatMap(([name, value]) =>
+    SECRET_NAME.test(name) && value !== undefined ? [value] : [],
   );
+
+/** The backup cannot have used a file that is unreadable. Opening a named pipe would block. */
+function entriesOf(path: string | undefined): readonly (readonly [string, string])[] {
+  try {
+    return path !== undefined && statSync(path).isFile() ? Object.entries(parseEnvFile(readFileSync(path), 'credentials')) : [];
+  } catch {
+    return [];
+  }
+}
