@@ -27,8 +27,8 @@ test('an agent goes on diagnosing its member while the incident of the lost stor
   expect(pages.map(({ text }) => text)).toContain('b: a plan waits for an approval');
 });
 
-// Seed 12 has a trial restore, and 85 starts two hosts that have not heard the third yet.
-test.each([12, 37, 85])('the drawn plan of seed %i is reported truly', async (seed) => {
+// Seed 12 has a trial restore, 85 starts two hosts that have not heard the third yet, and 128 swaps the place before a verification.
+test.each([12, 85, 128])('the drawn plan of seed %i is reported truly', async (seed) => {
   const { statuses } = await expectTruth(drawPlan(seed, 150_000));
   expect(statuses.length).toBeGreaterThan(9);
 });

@@ -16,7 +16,7 @@ export type { SwitchRequest } from './move/following.js';
 export { moveCluster } from './move/move.js';
 export type { MoveError } from './move/move-error.js';
 export type { MoveEvent, MoveResult } from './move/types.js';
-export type { PlaceMemory, PlaceRecord } from './place.js';
+export { inKnownPlace, type PlaceMemory, type PlaceRecord } from './place.js';
 export { type Pruned, type PruneOptions, prune, removeBranch } from './prune.js';
 export { mapInBatches } from './read-files.js';
 export { readEarlierFiles } from './restore/earlier-files.js';

@@ -2,7 +2,7 @@
 // file is another one, such as the empty mount point of a share, and nothing is written to it.
 import { randomBytes } from 'node:crypto';
 import { type Catalogue, placeNameOf } from './catalogue.js';
-import { BackupError, isFileFault } from './errors.js';
+import { BackupError, isFileFault, messageOf } from './errors.js';
 import { type Chunks, chunksOf, collect, isRemote, type Storage, type StoredFile } from './storage/storage.js';
 
 export interface PlaceRecord {
@@ -47,6 +47,26 @@ export async function adoptPlace(
   const place = places[0] ?? randomId();
   if (places.length === 0) await storage.write(placeNameOf(place), chunksOf(Buffer.from('{"version":1}\n')), signal);
   return memory.replace(previous, { place, history }, signal);
+}
+
+/**
+ * Does the work on the place that the cluster remembers. In another place it fails with `other-place`, also if the place is swapped
+ * meanwhile, and not with whatever the work finds missing there.
+ */
+export async function inKnownPlace<Result>(
+  { storage, memory, signal }: { readonly storage: Storage; readonly memory: PlaceMemory; readonly signal: AbortSignal },
+  work: (storage: Storage) => Promise<Result>,
+): Promise<Result> {
+  const known = await memory.recall(signal).catch((cause) => {
+    if (cause instanceof BackupError) throw cause;
+    throw new BackupError('cluster-away', `The cluster does not tell its backup's place: ${messageOf(cause)}.`, { cause });
+  });
+  if (known === undefined) return work(storage);
+  const guarded = new GuardedStorage(storage, known.place);
+  return work(guarded).catch(async (error) => {
+    if (error instanceof BackupError) await guarded.list(signal);
+    throw error;
+  });
 }
 
 /** A storage that refuses changes while it is not the place with the given id. */

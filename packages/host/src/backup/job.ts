@@ -4,6 +4,7 @@ import {
   type BackupClock,
   BackupError,
   backupNow,
+  inKnownPlace,
   isMarkCompared,
   type PlaceMemory,
   type Repository,
@@ -90,7 +91,8 @@ async function perform(job: Job, platform: JobPlatform, signal: AbortSignal): Pr
   const client = platform.connect(job, 'default');
   const memory = placeMemoryIn(platform.connect(job, '_system'), settings);
   const work = { storage, ...keys, client, memory, scratchDirectory, signal, clock, tell, restoreMember };
-  await (task.kind === 'store' ? store(work, settings, credentials) : verify(work, task));
+  if (task.kind === 'store') await store(work, settings, credentials);
+  else await inKnownPlace(work, (known) => verify({ ...work, storage: known }, task));
 }
 
 function failureOf(error: unknown): Failure {

@@ -45,7 +45,7 @@ const REFUTING: ReadonlySet<ProblemKind> = new Set(['damaged', 'incomplete', 'un
 /** These faults lie in the place, so another host would meet them too. */
 const SAME_ON_EVERY_HOST: ReadonlySet<string> = new Set(['competing', 'old-key']);
 /** With these a verification has not reached a verdict. */
-const INCONCLUSIVE: ReadonlySet<string> = new Set(['cluster-away', 'storage-away', 'not-compared']);
+const INCONCLUSIVE: ReadonlySet<string> = new Set(['cluster-away', 'storage-away', 'other-place', 'not-compared']);
 
 /** One kind of process: running, or waiting for its next start. */
 interface Slot {
