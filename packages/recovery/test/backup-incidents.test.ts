@@ -43,6 +43,13 @@ describe('a problem of the backup', () => {
     expect([world.starts.length, world.fenced.length]).toEqual([3, 0]);
   });
 
+  it('is paged with the command that the status names for it', async () => {
+    const { world, agent, pages } = await paged();
+    agent.engine.reportBackup([{ ...FULL, next: 'reknit backup prune --dry-run' }], decided);
+    await world.clock.advance(3000);
+    expect(pages.map(({ next }) => next)).toEqual(['reknit backup prune --dry-run']);
+  });
+
   it('stays open across a restart of the agent until it is known to be over, each kind by itself', async () => {
     const { world, agent, pages } = await paged();
     agent.engine.reportBackup([FULL, DAMAGED], decided);

@@ -13,6 +13,8 @@ export interface OngoingProblem {
   readonly kind: string;
   /** Its cause and its cure. */
   readonly text: string;
+  /** The command that its page names. */
+  readonly next?: string;
 }
 
 export interface ConditionPage {
@@ -39,7 +41,7 @@ export class ProblemIncidents {
     const open = this.#host.incidents().filter((incident) => incident.subject === subject && !isFinal(incident));
     for (const problem of problems)
       if (!open.some((each) => kindOf(each) === problem.kind))
-        this.#open(subject, problem, { text: `${subject}: ${problem.text}` });
+        this.#open(subject, problem, { ...problem, text: `${subject}: ${problem.text}` });
     for (const incident of open) {
       const kind = kindOf(incident);
       if (!problems.some((problem) => problem.kind === kind) && !isUndecided(kind))
