@@ -8,6 +8,9 @@ const PURE = [
   'engine/supervisor.ts',
   ...readdirSync(join(SOURCES, 'engine/supervisor')).map((name) => `engine/supervisor/${name}`),
   'recover/why-not.ts',
+  ...readdirSync(join(SOURCES, 'rollout'))
+    .filter((name) => !['components.ts', 'executor.ts', 'exits.ts', 'index.ts'].includes(name))
+    .map((name) => `rollout/${name}`),
 ];
 const IMPURE = /\b(async|await|Promise|Driver|Runtime|Clock|Journal|StoreClient|HostContext|Executor)\b(?!-)/;
 

@@ -20,7 +20,7 @@ import {
   type ToAgent,
   UNKNOWN_COMMAND,
 } from './control-protocol.js';
-import type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
+import type { ApplyAnswer, ApplyRequest } from './desired/rollout.js';
 import type { RolloutReport } from './desired/specification.js';
 
 export interface AgentConnection {

@@ -11,7 +11,7 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import type { BackupReport } from './backup/duty.js';
 import type { PageSpec } from './channels/spec.js';
 import type { PagesTest } from './channels/test-pages.js';
-import type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
+import type { ApplyAnswer, ApplyRequest } from './desired/rollout.js';
 import type { RolloutReport } from './desired/specification.js';
 
 export type Command =

@@ -2,19 +2,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import { unreachable } from '@reknit/base';
 import { BACKUP_SUBJECT, conditionsNamed, type Engine, type Incident, type Mode } from '@reknit/recovery';
+import type { RolloutExecutor } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
 import { parseDeclaration, parsePages } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { testPages } from './channels/test-pages.js';
 import { findPageProblems } from './channels/values.js';
 import type { Command, Results } from './control-protocol.js';
-import type { DesiredState } from './desired/desired-state.js';
 import type { Specification } from './desired/specification.js';
 
 export interface AgentParts {
   readonly engine: Engine;
   readonly runtime: Runtime;
-  readonly desired: DesiredState;
+  readonly rollouts: RolloutExecutor;
   readonly specification: Specification;
   /** Ends the agent. */
   readonly stop: () => void;
@@ -22,7 +22,7 @@ export interface AgentParts {
 
 export async function executeCommand(
   command: Exclude<Command, { kind: 'subscribe' }>,
-  { engine, runtime, desired, specification, stop }: AgentParts,
+  { engine, runtime, rollouts, specification, stop }: AgentParts,
 ): Promise<Results[keyof Results]> {
   switch (command.kind) {
     case 'status': {
@@ -66,8 +66,11 @@ export async function executeCommand(
     case 'reload':
       requireSubject(engine, command.subject);
       return { incident: await engine.mend(command.subject, { action: 'reload', by: command.by, force: false }) };
-    case 'apply':
-      return desired.apply({ ...command, declaration: parseDeclaration(command.declaration) });
+    case 'apply': {
+      const declaration = parseDeclaration(command.declaration);
+      specification.requireWritable();
+      return rollouts.apply({ ...command, declaration });
+    }
     case 'rollout':
       return await specification.reportAfter(command.after);
     case 'check-pages':
@@ -78,7 +81,7 @@ export async function executeCommand(
       return { isApplied: isDeepStrictEqual(pages, declared), channels: await testPages(pages, command.by) };
     }
     case 'stop-all': {
-      desired.interrupt();
+      rollouts.interrupt();
       const outcomes = await engine.stopAll(command.by);
       // The answer must be sent before the agent stops.
       runtime.clock.after(STOP_AFTER_ANSWER_MS, stop);

@@ -1,3 +1,4 @@
+export { type Change, currentStep, isUnderWay, type Rollout, type Step } from '@reknit/recovery/rollout';
 export { exposedSecretWarning, followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
 export { judgeCertificateFiles } from '../tls/judge-files.js';
 export { runAgentCommand } from './agent-command.js';
@@ -15,8 +16,7 @@ export { findPageProblems, pageSecrets } from './channels/values.js';
 export { type AgentConnection, connectAgent, type ModeSetting, type PauseScope } from './connect-agent.js';
 export type { AgentStatus } from './control-protocol.js';
 export { agentConfigPath, writeConfigFile } from './desired/config-file.js';
-export type { ApplyAnswer, ApplyRequest } from './desired/desired-state.js';
-export { type Change, currentStep, type Declaration, isUnderWay, type Rollout, type Step } from './desired/rollout.js';
+export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export { type RunningAgent, runAgent } from './run-agent.js';

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { ClusterSecret } from '@reknit/base';
 import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '@reknit/drivers';
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
+import { RolloutExecutor, reportingExits } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
 import { isLoopback } from '../member/loopback.js';
 import { findOwnershipProblem } from '../own-directory.js';
@@ -33,8 +34,7 @@ import { AgentChannels } from './channels/agent-channels.js';
 import type { AgentStatus } from './control-protocol.js';
 import { startControlServer } from './control-server.js';
 import { agentConfigPath } from './desired/config-file.js';
-import { DesiredState } from './desired/desired-state.js';
-import { reportingExits } from './desired/exits.js';
+import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
 import { Specification } from './desired/specification.js';
 import { EventLog } from './event-log.js';
 import { executeCommand } from './execute-command.js';
@@ -79,7 +79,7 @@ export async function runAgent(
   onLocked?.();
   const journal = Journal.open(runtime, journalDirectory(config.dataDir));
   const events = new EventLog();
-  const running: { engine?: Engine; desired?: DesiredState; backup?: () => BackupReport | undefined } = {};
+  const running: { engine?: Engine; rollouts?: RolloutExecutor; backup?: () => BackupReport | undefined } = {};
   const etcd = store === undefined ? openStore(config, secret) : undefined;
   const { driver, processDriver, gossip, fencingWatchdog, ...instruments } = await createAgentDriver(config, {
     runtime,
@@ -92,7 +92,7 @@ export async function runAgent(
   const engine = new Engine({
     runtime,
     driver: reportingExits(delayingOrderlyExits(driver, runtime.clock), (subject, exit) =>
-      running.desired?.noteExit(subject, exit),
+      running.rollouts?.noteExit(subject, exit),
     ),
     store: store ?? etcd ?? NO_STORE,
     journal,
@@ -109,25 +109,26 @@ export async function runAgent(
       events.add(event);
     },
   });
-  const specification = new Specification(config, ownFile(config, configFile), runtime.log);
-  const desired = new DesiredState({
+  const specification = new Specification(config, ownFile(config, configFile));
+  const rollouts = new RolloutExecutor({
     runtime,
     engine,
-    specification,
+    journal: specification,
+    rules: COMPONENT_RULES,
     driver: processDriver,
-    setPages: (specs) => channels.declare(specs),
+    onDeclared: ({ pages }: Declaration) => channels.declare(pages),
     soakMs: config.soakMs ?? ENGINE_DEFAULTS.verification.soakMs,
   });
   running.engine = engine;
-  running.desired = desired;
+  running.rollouts = rollouts;
   let end: () => void = () => undefined;
   const ended = new Promise<void>((resolve) => {
     end = resolve;
   });
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
   await engine.start({ afterGroupStop, stoppingFor: stopRequest?.by });
-  if (stopRequest === undefined) desired.resume();
-  else desired.interrupt();
+  if (stopRequest === undefined) rollouts.resume();
+  else rollouts.interrupt();
   const backup = startBackup(config, { runtime, store: store ?? etcd ?? NO_STORE, engine, specification });
   running.backup = backup.report;
   const { metricsUrl, ...observation } = await startObservation({
@@ -163,7 +164,7 @@ export async function runAgent(
     secret,
     events,
     execute: async (command) => {
-      const result = await executeCommand(command, { engine, runtime, desired, specification, stop: () => agent.stop() });
+      const result = await executeCommand(command, { engine, runtime, rollouts, specification, stop: () => agent.stop() });
       if (command.kind === 'why' && gossip !== undefined) return withVotes(engine.why(command.subject), gossip, driver.subjects);
       return command.kind === 'status'
         ? { ...result, ...found, ...elsewhere, ...othersOf(gossip), backup: backup.report() }
@@ -198,7 +199,7 @@ export async function runAgent(
     stop: () => {
       if (stopped) return;
       stopped = true;
-      desired.end();
+      rollouts.end();
       const told = engine.stop();
       instruments.end();
       logs.end();

@@ -1,6 +1,7 @@
+import { difference } from '@reknit/recovery/rollout';
 import { describe, expect, it } from 'vitest';
 import { parseAgentConfig } from '../../src/agent/agent-config.js';
-import { difference } from '../../src/agent/desired/difference.js';
+import { COMPONENT_RULES } from '../../src/agent/desired/rollout.js';
 import { parseReknitFile } from '../../src/components/reknit-file.js';
 
 const HOUR = 3_600_000;
@@ -80,7 +81,7 @@ describe('backup: in reknit.yaml', () => {
       [one, none],
       [one, one],
     ] as const;
-    expect(pairs.flatMap(([before, after]) => difference(before!, after!, []))).toEqual(
+    expect(pairs.flatMap(([before, after]) => difference(COMPONENT_RULES, before!, after!, []))).toEqual(
       ['added', 'refreshed', 'removed'].map((kind) => ({ kind, subjects: [], causes: ['backup'] })),
     );
   });

@@ -1,7 +1,8 @@
 // `agent/config.json`, the durable copy of what is declared. `reknit up` writes it while no agent runs, and the agent from then on.
 // The declaration, the previous one and the rollout between them stand in one file, so that they change together or not at all.
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { replaceNodeFile } from '@reknit/runtime/node';
 import type { AgentConfig } from '../agent-config.js';
 import { agentDirectory } from '../agent-files.js';
 
@@ -9,28 +10,10 @@ export const agentConfigPath = (dataDir: string): string => join(agentDirectory(
 
 /** Writes the file atomically and durably. Only this user can read it: it holds the environment of the programs. */
 export function writeConfigFile(path: string, config: AgentConfig): void {
-  const draft = `${path}.new`;
-  try {
-    writeFileSync(draft, `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 });
-    sync(draft);
-    renameSync(draft, path);
-  } catch (error) {
-    rmSync(draft, { force: true });
-    throw error;
-  }
-  sync(dirname(path));
+  replaceNodeFile(path, `${JSON.stringify(config, null, 2)}\n`);
 }
 
 /** Keeps every other field as it stands in the file, also those that this version does not read. */
 export function updateConfigFile(path: string, fields: Partial<AgentConfig>): void {
   writeConfigFile(path, { ...JSON.parse(readFileSync(path, 'utf8')), ...fields });
-}
-
-function sync(path: string): void {
-  const descriptor = openSync(path, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

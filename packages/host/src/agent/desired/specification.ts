@@ -1,9 +1,9 @@
-// Holds the agent's goal: the declaration with its revision, the previous one, and the rollout between them. Every change
-// is written to the configuration file first, and then told to whoever follows the rollout.
-import type { Logger } from '@reknit/runtime';
+// Stores the record of the rollouts in the agent's configuration file, and tells whoever follows a rollout of each change.
+import type { Rollout, RolloutJournal, RolloutRecord } from '@reknit/recovery/rollout';
 import type { AgentConfig } from '../agent-config.js';
+import { AgentError } from '../agent-error.js';
 import { updateConfigFile } from './config-file.js';
-import type { Declaration, Rollout } from './rollout.js';
+import type { Declaration } from './rollout.js';
 
 export interface RolloutReport {
   /** It rises with each change of this report and starts again with each agent process. */
@@ -16,42 +16,25 @@ export interface RolloutReport {
   readonly restraint?: string;
 }
 
-type Kept = Declaration & Pick<AgentConfig, 'previous' | 'rollout'> & { readonly revision: number };
-
-export class Specification {
-  readonly #file: string | undefined;
-  readonly #log: Logger;
+export class Specification implements RolloutJournal {
+  readonly path: string | undefined;
+  record: RolloutRecord<Declaration>;
   readonly #followers: Set<() => void> = new Set();
-  #kept: Kept;
   #restraint: string | undefined;
   #sequence = 1;
 
-  /** @param file undefined if the agent may not change its configuration */
-  constructor(
-    { components = [], pages = [], backup, revision = 1, previous, rollout }: AgentConfig,
-    file: string | undefined,
-    log: Logger,
-  ) {
-    this.#file = file;
-    this.#log = log;
-    this.#kept = { components, pages, backup, revision, ...(previous && { previous }), ...(rollout && { rollout }) };
-  }
-
-  get canChange(): boolean {
-    return this.#file !== undefined;
+  /** @param path undefined if the agent may not change its configuration */
+  constructor({ components = [], pages = [], backup, revision = 1, previous, rollout }: AgentConfig, path: string | undefined) {
+    this.path = path;
+    this.record = { declaration: { components, pages, ...(backup && { backup }) }, revision, previous, rollout };
   }
 
   get declaration(): Declaration {
-    const { components, pages, backup } = this.#kept;
-    return { components, pages, ...(backup && { backup }) };
-  }
-
-  get previous(): Declaration | undefined {
-    return this.#kept.previous;
+    return this.record.declaration;
   }
 
   get report(): RolloutReport {
-    const { revision, rollout } = this.#kept;
+    const { revision, rollout } = this.record;
     const restraint = this.#restraint;
     return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...(restraint === undefined ? {} : { restraint }) };
   }
@@ -62,50 +45,30 @@ export class Specification {
     return this.report;
   }
 
-  /** Begins the next revision. @throws if it cannot be written, and then nothing has changed */
-  revise(declaration: Declaration, rollout: Rollout): void {
-    const next = this.#revised(declaration, rollout);
-    this.#write(next);
-    this.#take(next);
+  /** @throws AgentError 'refused' */
+  requireWritable(): void {
+    if (this.path !== undefined) return;
+    throw new AgentError(
+      'refused',
+      'this agent was started with a configuration of its own; change that file, and start the agent again',
+    );
   }
 
-  /** Begins the next revision, also on a full disk: a broken program must not stay because of that. */
-  restore(declaration: Declaration, rollout: Rollout): void {
-    this.#keep(this.#revised(declaration, rollout));
+  write({ declaration: { components, pages, backup }, revision, previous, rollout }: RolloutRecord<Declaration>): void {
+    if (this.path !== undefined)
+      updateConfigFile(this.path, {
+        components,
+        pages,
+        backup,
+        revision,
+        ...(previous && { previous }),
+        ...(rollout && { rollout }),
+      });
   }
 
-  /** Progress that cannot be written only makes the next agent look at a step again. */
-  noteProgress(rollout: Rollout): void {
-    this.#keep({ ...this.#kept, rollout });
-  }
-
-  noteRestraint(restraint: string | undefined): void {
-    if (restraint === this.#restraint) return;
+  publish(record: RolloutRecord<Declaration>, restraint: string | undefined): void {
+    this.record = record;
     this.#restraint = restraint;
-    this.#take(this.#kept);
-  }
-
-  #revised({ components, pages, backup }: Declaration, rollout: Rollout): Kept {
-    const { revision } = this.#kept;
-    return { components, pages, backup, revision: revision + 1, previous: { revision, ...this.declaration }, rollout };
-  }
-
-  #keep(next: Kept): void {
-    try {
-      this.#write(next);
-    } catch (error) {
-      const cause = error instanceof Error ? error.message : String(error);
-      this.#log.log('warn', `${this.#file} cannot be written (${cause}); once it can, apply the file that should run again`);
-    }
-    this.#take(next);
-  }
-
-  #write(next: Kept): void {
-    if (this.#file !== undefined) updateConfigFile(this.#file, next);
-  }
-
-  #take(next: Kept): void {
-    this.#kept = next;
     this.#sequence++;
     for (const follower of this.#followers) follower();
     this.#followers.clear();

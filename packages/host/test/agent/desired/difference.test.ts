@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { type InstanceDrift, LOG_DEFAULTS, type ProcessComponent } from '@reknit/drivers';
+import { difference, findPortConflict, planSteps } from '@reknit/recovery/rollout';
 import { describe, expect, it } from 'vitest';
-import { difference } from '../../../src/agent/desired/difference.js';
-import { findPortConflict, planSteps } from '../../../src/agent/desired/plan-steps.js';
+import { COMPONENT_RULES } from '../../../src/agent/desired/rollout.js';
 
 const component = (
   name: string,
@@ -41,7 +40,7 @@ const instance = (subject: string, changed: Partial<InstanceDrift> = {}): Instan
 type Components = readonly ProcessComponent[];
 
 const changesOf = (before: Components, after: Components, drift: readonly InstanceDrift[]) =>
-  difference({ components: before, pages: [] }, { components: after, pages: [] }, drift);
+  difference(COMPONENT_RULES, { components: before, pages: [] }, { components: after, pages: [] }, drift);
 
 function plan(
   before: Components,
@@ -49,7 +48,13 @@ function plan(
   drift: readonly InstanceDrift[],
   unwell: readonly string[] = [],
 ): readonly string[] {
-  const steps = planSteps({ before, after, drift, changes: changesOf(before, after, drift), unwell: new Set(unwell) });
+  const steps = planSteps(COMPONENT_RULES, {
+    before,
+    after,
+    drift,
+    changes: changesOf(before, after, drift),
+    unwell: new Set(unwell),
+  });
   return steps.map(({ action, subject }) => `${action} ${subject}`);
 }
 
@@ -122,6 +127,7 @@ describe('the difference', () => {
 
   it('says that pages have changed, and not where they go', () => {
     const changes = difference(
+      COMPONENT_RULES,
       { components: [web], pages: [] },
       { components: [web], pages: [{ webhook: 'https://secret' }] },
       both,
@@ -163,9 +169,4 @@ describe('the steps', () => {
     const drift = [instance('web-1', { port: 1, nextPort: 2 }), instance('web-2', { port: 2, nextPort: 3 })];
     expect(findPortConflict(drift)).toBe('port 2 would pass from web-2 to web-1');
   });
-});
-
-it.each(['difference', 'plan-steps', 'reconcile', 'rollout'])('%s is pure', (name) => {
-  const source = readFileSync(new URL(`../../../src/agent/desired/${name}.ts`, import.meta.url), 'utf8');
-  expect(source).not.toMatch(/\b(async|await|Promise|Clock|Date|ProcessDriver|Engine)\b|'node:/);
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { type Decision, HELD_FOR_MS, reconcile, type StepView } from '../../../src/agent/desired/reconcile.js';
-import type { Step } from '../../../src/agent/desired/rollout.js';
+import { type Decision, HELD_FOR_MS, reconcile, type StepView } from '../../src/rollout/reconcile.js';
+import type { Step } from '../../src/rollout/record.js';
 
 const VERIFIED: StepView = {
   state: 'living',

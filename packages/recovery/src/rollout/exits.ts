@@ -1,12 +1,9 @@
 // Tells a listener of every process that ends or cannot be started, before the engine hears of it: at that moment the driver still has
 // that process's last words.
-import type { Driver, ProcessEnd } from '@reknit/recovery';
+import type { Driver, ProcessEnd } from '../driver.js';
+import type { Exit } from './contract.js';
 
-export type Exit =
-  | { readonly kind: 'ended'; readonly exit: ProcessEnd['exit'] }
-  | { readonly kind: 'not-started'; readonly cause: string };
-
-export type ExitListener = (subject: string, exit: Exit) => void;
+type ExitListener = (subject: string, exit: Exit) => void;
 
 /** @param driver a plain object, as `combineDrivers` makes it */
 export function reportingExits(driver: Driver, listener: ExitListener): Driver {

@@ -1,23 +1,40 @@
-// Computes, without side effects, the changes that lead from what runs to a declaration. Pure. Which field costs a
-// restart is stated once, beside `ProcessComponent`.
+// Computes, without side effects, the changes that lead from what runs to a declaration. `ComponentRules` says which field
+// costs a restart.
 //
 // Restarts follow from what each instance really runs, not from the last declaration. So the same file can be
 // applied again to finish a change that was left half done.
-import { changedFields, type InstanceDrift, type ProcessComponent } from '@reknit/drivers';
-import type { Change, Declaration } from './rollout.js';
+import type { Component, ComponentRules, Declaration, InstanceDrift } from './components.js';
+import type { Change } from './record.js';
 
 /** @param drift how each instance differs from `after` */
-export function difference(before: Declaration, after: Declaration, drift: readonly InstanceDrift[]): readonly Change[] {
+export function difference(
+  rules: ComponentRules,
+  before: Declaration,
+  after: Declaration,
+  drift: readonly InstanceDrift[],
+): readonly Change[] {
   const names = new Set([...after.components.map(({ name }) => name), ...drift.map(({ component }) => component)]);
   const changes = [...names].flatMap((name) => {
     const [old, next] = [before, after].map(({ components }) => components.find((each) => each.name === name));
     const instances = drift.filter(({ component }) => component === name);
-    return changesOf(old, next, instances).map((change) => ({ ...change, component: name }));
+    return changesOf(rules, old, next, instances).map((change) => ({ ...change, component: name }));
   });
   const samePages = JSON.stringify(before.pages) === JSON.stringify(after.pages);
   const ofPages: readonly Change[] = samePages ? [] : [{ kind: 'refreshed', subjects: [], causes: ['pages'] }];
   return [...changes, ...ofPages, ...changeOfBackup(before, after)];
 }
+
+export const isSame = (rules: ComponentRules, one: Declaration, other: Declaration): boolean =>
+  JSON.stringify([one.pages, one.backup]) === JSON.stringify([other.pages, other.backup]) &&
+  one.components.length === other.components.length &&
+  one.components.every((component) =>
+    other.components.some(
+      (each) =>
+        each.name === component.name &&
+        each.instances === component.instances &&
+        rules.changedFields(each, component).length === 0,
+    ),
+  );
 
 function changeOfBackup({ backup: old }: Declaration, { backup: next }: Declaration): readonly Change[] {
   if (JSON.stringify(old) === JSON.stringify(next)) return [];
@@ -25,8 +42,9 @@ function changeOfBackup({ backup: old }: Declaration, { backup: next }: Declarat
 }
 
 function changesOf(
-  old: ProcessComponent | undefined,
-  next: ProcessComponent | undefined,
+  rules: ComponentRules,
+  old: Component | undefined,
+  next: Component | undefined,
   instances: readonly InstanceDrift[],
 ): readonly Change[] {
   if (next === undefined) return change('removed', instances, []);
@@ -40,7 +58,7 @@ function changesOf(
   const from = instances.filter(({ presence }) => presence !== 'added').length;
   const scaled = instances.filter(({ presence }) => presence !== 'kept');
   const restartCauses = causesOf(restarted);
-  const refreshCauses = refreshedFields(old, next, { restartCauses, isScaled: scaled.length > 0 });
+  const refreshCauses = refreshedFields(rules, old, next, { restartCauses, isScaled: scaled.length > 0 });
   const inPlace = kept.filter((each) => !restarted.includes(each)).map(({ subject }) => subject);
   return [
     ...change('scaled', scaled, []).map((each) => ({ ...each, instances: { from, to: next.instances } })),
@@ -54,9 +72,14 @@ function changesOf(
  * Lists the changed fields that are not reported as a restart or a scaling. If there is neither, every change must show
  * here or it is lost.
  */
-function refreshedFields(old: ProcessComponent | undefined, next: ProcessComponent, reported: Reported): readonly string[] {
+function refreshedFields(
+  rules: ComponentRules,
+  old: Component | undefined,
+  next: Component,
+  reported: Reported,
+): readonly string[] {
   const { restartCauses, isScaled } = reported;
-  const fields = (old === undefined ? [] : changedFields(old, next))
+  const fields = (old === undefined ? [] : rules.changedFields(old, next))
     .filter(({ cost }) => cost === 'refresh' || restartCauses.length === 0)
     .map(({ name }) => name)
     // More instances come with more ports, and a port that changes is named with its restart.

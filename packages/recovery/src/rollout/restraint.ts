@@ -1,6 +1,6 @@
 // Checks whether an operator has told the agent to leave an instance alone. A change is not begun then, and one that is
 // under way waits.
-import type { EngineStatus } from '@reknit/recovery';
+import type { EngineStatus } from '../engine/status.js';
 
 /** Returns a sentence with the cure, or undefined if nothing restrains any of these subjects. */
 export function restraintOn({ killSwitch, pauses, modes }: EngineStatus, subjects: readonly string[]): string | undefined {

@@ -3,8 +3,8 @@
 // Nothing here depends on what an earlier agent has done about the step. An instance that is outdated is
 // restarted, and one that is not is verified, so a new agent simply begins the step again.
 import type { Millis } from '@reknit/base';
-import type { SubjectStatus } from '@reknit/recovery';
-import { isRemoval, type Step } from './rollout.js';
+import type { SubjectStatus } from '../engine/status.js';
+import { isRemoval, type Step } from './record.js';
 
 export interface StepView {
   readonly state: SubjectStatus['state'];

@@ -1,20 +1,20 @@
 // Orders the steps of a change, without side effects. Dependencies come before their dependants, new instances before
 // restarts, and removals last, so that after a failure everything that was to be removed still runs.
-import { type InstanceDrift, type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import type { Change, Step } from './rollout.js';
+import type { Component, ComponentRules, InstanceDrift } from './components.js';
+import type { Change, Step } from './record.js';
 
 export interface Situation {
-  readonly before: readonly ProcessComponent[];
-  readonly after: readonly ProcessComponent[];
+  readonly before: readonly Component[];
+  readonly after: readonly Component[];
   readonly changes: readonly Change[];
   readonly drift: readonly InstanceDrift[];
   /** Subjects that do not serve. They go first, so that those that do serve are not put at risk. */
   readonly unwell: ReadonlySet<string>;
 }
 
-export function planSteps({ before, after, changes, drift, unwell }: Situation): readonly Step[] {
+export function planSteps(rules: ComponentRules, { before, after, changes, drift, unwell }: Situation): readonly Step[] {
   const wantedPorts = new Set(drift.flatMap(({ nextPort }) => nextPort ?? []));
-  const oldOrder = dependenciesFirst(before).flatMap(subjectsOf);
+  const oldOrder = dependenciesFirst(before).flatMap((each) => rules.subjectsOf(each));
   const removals = drift
     .filter(({ presence }) => presence === 'surplus')
     .toSorted((a, b) => oldOrder.indexOf(b.subject) - oldOrder.indexOf(a.subject))
@@ -60,9 +60,9 @@ const stepsOf = (action: Step['action'], subjects: readonly string[]): readonly 
   subjects.map((subject) => ({ action, subject }));
 
 /** Sorts dependencies first and otherwise keeps the order of the file. */
-function dependenciesFirst(components: readonly ProcessComponent[]): readonly ProcessComponent[] {
-  const visited = new Set<ProcessComponent>();
-  const visit = (component: ProcessComponent): readonly ProcessComponent[] => {
+function dependenciesFirst(components: readonly Component[]): readonly Component[] {
+  const visited = new Set<Component>();
+  const visit = (component: Component): readonly Component[] => {
     if (visited.has(component)) return [];
     visited.add(component);
     return [...components.filter(({ name }) => component.policy.dependsOn.includes(name)).flatMap(visit), component];

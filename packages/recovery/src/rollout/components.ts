@@ -1,0 +1,77 @@
+// All that a rollout knows of components, whatever their kind. Declarations pass through a rollout unchanged, so whoever
+// implements these interfaces may narrow them to its own type of component.
+import type { Millis } from '@reknit/base';
+import type { HookOutcome } from '../driver.js';
+import type { Boot } from '../incidents/incident.js';
+import type { Policy } from '../recover/actions.js';
+import type { Answer } from '../verify/check.js';
+
+export interface Component {
+  readonly name: string;
+  readonly instances: number;
+  readonly policy: Policy;
+  /** This is present if it can read changed files without a restart. */
+  readonly reload?: unknown;
+}
+
+/** A rollout only compares `pages` and `backup`. */
+export interface Declaration {
+  readonly components: readonly Component[];
+  readonly pages: readonly unknown[];
+  readonly backup?: object | undefined;
+}
+
+export interface ChangedField {
+  /** The name as in reknit.yaml, for example `command` or `env.NODE_ENV`. It never holds a value, since values may be secrets. */
+  readonly name: string;
+  /** A field costs a `restart` if the process got it at its start, and a `refresh` if only the agent reads it. */
+  readonly cost: 'restart' | 'refresh';
+}
+
+/** Pure functions of declarations. */
+export interface ComponentRules {
+  changedFields(before: Component, after: Component): readonly ChangedField[];
+  subjectsOf(component: Component): readonly string[];
+  /** Whether the engine's roll-back undoes a change of this field. */
+  isProgramField(name: string): boolean;
+}
+
+/** The difference between one instance and a declaration. */
+export interface InstanceDrift {
+  readonly subject: string;
+  readonly component: string;
+  /** `added`: only the declaration has it. `surplus`: only the driver has it. */
+  readonly presence: 'added' | 'kept' | 'surplus';
+  /** The fields that it takes up only by a restart. */
+  readonly outdatedFields: readonly string[];
+  /** The `config` files that have changed since it has read them. */
+  readonly outdatedFiles: readonly string[];
+  /** The env files that have changed since its start. No reload takes them up. */
+  readonly outdatedEnvFiles: readonly string[];
+  /** The port of its current or last incarnation. */
+  readonly port: number | undefined;
+  /** The port of its next start. */
+  readonly nextPort: number | undefined;
+  /** The engine has undone the declared command, and an earlier one runs in its place. */
+  readonly isRolledBack: boolean;
+}
+
+/** These calls answer at once and change nothing. */
+export interface InstanceFacts {
+  /** Covers every instance that the driver holds or that these components declare. */
+  drift(components: readonly Component[]): readonly InstanceDrift[];
+  policy(subject: string): Policy;
+  lastLines(subject: string): readonly string[];
+}
+
+/** A rollout starts and stops nothing through the driver: it asks the engine. */
+export interface RolloutDriver extends InstanceFacts {
+  readonly subjects: readonly string[];
+  /** A running instance keeps its declaration until its next start. One that is declared no more stays until `forget`. */
+  declare(components: readonly Component[]): void;
+  forget(subjects: readonly string[]): void;
+  identify(subject: string, timeoutMs: Millis): Promise<Boot | undefined>;
+  whyNotReady(subject: string): string | undefined;
+  verify(subject: string, timeoutMs: Millis): Promise<Answer>;
+  hook(subject: string, hook: 'check', incident: undefined): Promise<HookOutcome>;
+}

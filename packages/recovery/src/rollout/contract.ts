@@ -1,0 +1,99 @@
+// The inputs, the view and the effects of the rollout machine. The rules for their order stand in machine.ts.
+import type { Millis } from '@reknit/base';
+import type { ProcessEnd, StopOutcome } from '../driver.js';
+import type { EngineStatus } from '../engine/status.js';
+import type { Incident } from '../incidents/incident.js';
+import type { ComponentRules, Declaration, InstanceFacts } from './components.js';
+import type { Change, Rollout, RolloutRecord } from './record.js';
+
+export interface ApplyRequest<Declared extends Declaration = Declaration> {
+  readonly declaration: Declared;
+  readonly by: string;
+  /** With `instances`, instances are only added and removed, and the remaining ones are left as they are. */
+  readonly scope: 'everything' | 'instances';
+  readonly dryRun: boolean;
+  /** The revision that the declaration was derived from. It is refused if another one is in force. */
+  readonly basedOn?: number;
+}
+
+export interface ApplyAnswer {
+  readonly changes: readonly Change[];
+  /** The ports that it needs and that no instance has now. */
+  readonly newPorts: readonly { readonly subject: string; readonly port: number }[];
+  /** The revision of the declaration that is in force. */
+  readonly revision: number;
+  /** This is absent for a dry run, or if there is nothing to do. */
+  readonly rollout?: Rollout;
+}
+
+export type Response = ApplyAnswer | { readonly refusal: string };
+
+export type Exit =
+  | { readonly kind: 'ended'; readonly exit: ProcessEnd['exit'] }
+  | { readonly kind: 'not-started'; readonly cause: string };
+
+export type Input =
+  /** The agent has started, and its engine has looked for every subject. */
+  | { readonly kind: 'resume' }
+  | { readonly kind: 'apply'; readonly request: ApplyRequest }
+  | { readonly kind: 'exit'; readonly subject: string; readonly exit: Exit }
+  | { readonly kind: 'answer'; readonly id: number; readonly result: Results[keyof Results] }
+  /** The command, or the decision that followed its answer, has thrown. */
+  | { readonly kind: 'error'; readonly message: string }
+  /** Everything is about to be stopped: the rollout ends for good, and no other one begins. */
+  | { readonly kind: 'interrupt' }
+  /** The agent ends; the next one goes on. */
+  | { readonly kind: 'end' };
+
+/** The world at the moment of one input. */
+export interface RolloutView {
+  readonly now: Millis;
+  /** The soak time for components that declare none. */
+  readonly soakMs: Millis;
+  readonly rules: ComponentRules;
+  status(): EngineStatus;
+  instances(): InstanceFacts;
+}
+
+export type Command =
+  /** Writes the record of a new rollout. Unlike `journal`, it must succeed. */
+  | { readonly kind: 'commit'; readonly record: RolloutRecord; readonly answer: ApplyAnswer }
+  /** The driver and the engine learn of a new declaration, and forget the instances that were removed. */
+  | { readonly kind: 'declare'; readonly declaration: Declaration | undefined; readonly forget: readonly string[] }
+  | { readonly kind: 'wait'; readonly forMs: Millis; readonly for: 'instance' | 'restraint' }
+  | { readonly kind: 'remove'; readonly subject: string; readonly by: string }
+  | { readonly kind: 'stop'; readonly subject: string; readonly by: string; readonly forMs: Millis }
+  | {
+      readonly kind: 'restart' | 'reload';
+      readonly subject: string;
+      readonly by: string;
+      readonly ifRefused: 'fail' | 'stop-first' | 'go-on';
+    }
+  | { readonly kind: 'check' | 'probe'; readonly subject: string };
+
+type Failed = { readonly failure: string };
+
+export interface Results {
+  readonly commit: Failed | undefined;
+  readonly declare: undefined;
+  readonly wait: undefined;
+  readonly remove: StopOutcome | undefined;
+  readonly stop: undefined;
+  readonly restart: Failed | { readonly incident: Incident };
+  readonly reload: Results['restart'];
+  readonly check: Failed | undefined;
+  readonly probe: Failed | undefined;
+}
+
+/** A command with its result. */
+export type Answered<Kind extends Command['kind'] = Command['kind']> = {
+  [Each in Kind]: Command & { readonly kind: Each; readonly result: Results[Each] };
+}[Kind];
+
+export type Effect =
+  /** Writes the record durably. On a full disk the rollout goes on: a broken program must not stay because of that. */
+  | { readonly kind: 'journal'; readonly record: RolloutRecord }
+  | { readonly kind: 'publish'; readonly record: RolloutRecord; readonly restraint: string | undefined }
+  | { readonly kind: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly text: string; readonly subject?: string }
+  | { readonly kind: 'respond'; readonly response: Response }
+  | { readonly kind: 'command'; readonly id: number; readonly command: Command };

@@ -1,0 +1,183 @@
+// Feeds the rollout machine and carries out its effects through the engine, the driver and the journal. It decides nothing.
+import { assert, type Millis, unreachable } from '@reknit/base';
+import { type Runtime, sleep } from '@reknit/runtime';
+import { type Engine, RequestRefused } from '../engine/engine.js';
+import type { EngineStatus } from '../engine/status.js';
+import type { ComponentRules, Declaration, RolloutDriver } from './components.js';
+import type { ApplyAnswer, ApplyRequest, Command, Effect, Exit, Input, Response, Results } from './contract.js';
+import { RolloutMachine } from './machine.js';
+import type { RolloutRecord } from './record.js';
+
+export interface RolloutJournal {
+  /** Names the file in messages. */
+  readonly path: string | undefined;
+  /** The record that an earlier agent has left. */
+  readonly record: RolloutRecord;
+  /** Replaces the record atomically and durably. @throws if it cannot, and then nothing has changed */
+  write(record: RolloutRecord): void;
+  /** Tells whoever follows the rollout. @param restraint why it waits: a pause, or the kill switch */
+  publish(record: RolloutRecord, restraint: string | undefined): void;
+}
+
+export interface RolloutOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'log'>;
+  readonly engine: Engine;
+  readonly journal: RolloutJournal;
+  readonly rules: ComponentRules;
+  /** The soak time for components that declare none. */
+  readonly soakMs: Millis;
+  /** The driver of the components; the first call may make it. */
+  driver(): RolloutDriver;
+  /** A declaration has taken effect. */
+  onDeclared?(declaration: Declaration): void;
+  /** A hook for transcripts. It is called before the effects are carried out. */
+  onStep?(input: Input, effects: readonly Effect[]): void;
+  /** A hook for simulations. It is called after each effect; of a command, only the start has happened. */
+  onEffect?(effect: Effect): void;
+}
+
+const PROBE_TIMEOUT_MS: Millis = 5000;
+
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+export class RolloutExecutor {
+  readonly #options: RolloutOptions;
+  readonly #machine: RolloutMachine;
+  #response: Response | undefined;
+
+  constructor(options: RolloutOptions) {
+    this.#options = options;
+    this.#machine = new RolloutMachine(options.journal.record);
+  }
+
+  /** Call it once the engine has started. */
+  resume(): void {
+    this.#send({ kind: 'resume' });
+  }
+
+  /** Answers as soon as the declaration is durable. @throws RequestRefused, and then nothing has changed */
+  apply(request: ApplyRequest): ApplyAnswer {
+    this.#send({ kind: 'apply', request });
+    const response = this.#response;
+    this.#response = undefined;
+    assert(response !== undefined, 'a request is answered at once');
+    if ('refusal' in response) throw new RequestRefused(response.refusal);
+    return response;
+  }
+
+  noteExit(subject: string, exit: Exit): void {
+    this.#send({ kind: 'exit', subject, exit });
+  }
+
+  interrupt(): void {
+    this.#send({ kind: 'interrupt' });
+  }
+
+  end(): void {
+    this.#send({ kind: 'end' });
+  }
+
+  #send(input: Input): void {
+    const { runtime, engine, rules, soakMs, driver, onStep, onEffect } = this.#options;
+    let known: EngineStatus | undefined;
+    const status = (): EngineStatus => (known ??= engine.status());
+    const effects = this.#machine.step(input, { now: runtime.clock.now(), soakMs, rules, status, instances: driver });
+    onStep?.(input, effects);
+    for (const effect of effects) {
+      this.#carryOut(effect);
+      onEffect?.(effect);
+    }
+  }
+
+  #carryOut(effect: Effect): void {
+    const { runtime, journal } = this.#options;
+    switch (effect.kind) {
+      case 'journal': {
+        const cause = this.#write(effect.record)?.failure;
+        if (cause !== undefined)
+          runtime.log.log(
+            'warn',
+            `${journal.path} cannot be written (${cause}); once it can, apply the file that should run again`,
+          );
+        return;
+      }
+      case 'publish':
+        return journal.publish(effect.record, effect.restraint);
+      case 'log':
+        return runtime.log.log(effect.level, effect.text, effect.subject === undefined ? undefined : { subject: effect.subject });
+      case 'respond':
+        this.#response = effect.response;
+        return;
+      case 'command': {
+        const { id, command } = effect;
+        // No other request may come between the check of a request and its record.
+        if (command.kind === 'commit') return this.#send({ kind: 'answer', id, result: this.#write(command.record) });
+        return void this.#run(command)
+          .then((result) => this.#send({ kind: 'answer', id, result }))
+          .catch((error) => this.#send({ kind: 'error', message: messageOf(error) }));
+      }
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #write(record: RolloutRecord): Results['commit'] {
+    try {
+      return void this.#options.journal.write(record);
+    } catch (error) {
+      return { failure: messageOf(error) };
+    }
+  }
+
+  async #run(command: Exclude<Command, { readonly kind: 'commit' }>): Promise<Results[keyof Results]> {
+    const { runtime, engine, onDeclared } = this.#options;
+    const driver = this.#options.driver();
+    switch (command.kind) {
+      case 'declare': {
+        const { declaration, forget } = command;
+        const subjects = driver.subjects.length;
+        if (declaration !== undefined) {
+          driver.declare(declaration.components);
+          onDeclared?.(declaration);
+        }
+        driver.forget(forget);
+        if (declaration !== undefined || driver.subjects.length !== subjects) await engine.refreshSubjects();
+        return undefined;
+      }
+      case 'wait':
+        return void (await sleep(runtime.clock, command.forMs));
+      case 'remove':
+        return (await engine.remove([command.subject], command.by)).get(command.subject);
+      case 'stop':
+        return void (await engine.plannedStop(command.subject, command.forMs, command.by));
+      case 'restart':
+      case 'reload':
+        return await this.#order(command.kind, command.subject, command.by);
+      case 'check': {
+        const { ok, detail } = await driver.hook(command.subject, 'check', undefined);
+        return ok ? undefined : { failure: detail };
+      }
+      case 'probe': {
+        const isReady = (await driver.identify(command.subject, PROBE_TIMEOUT_MS)) !== undefined;
+        const answer = isReady ? await driver.verify(command.subject, PROBE_TIMEOUT_MS) : undefined;
+        if (answer?.kind === 'good') return undefined;
+        return { failure: answer?.detail ?? driver.whyNotReady(command.subject) ?? 'it is not ready' };
+      }
+      default:
+        return unreachable(command);
+    }
+  }
+
+  async #order(action: 'restart' | 'reload', subject: string, by: string): Promise<Results['restart']> {
+    const { engine } = this.#options;
+    const request = { by, force: false };
+    try {
+      return {
+        incident: await (action === 'reload' ? engine.mend(subject, { ...request, action }) : engine.restart(subject, request)),
+      };
+    } catch (error) {
+      if (!(error instanceof RequestRefused)) throw error;
+      return { failure: error.message };
+    }
+  }
+}

@@ -1,0 +1,186 @@
+// The state machine of rollouts: inputs in, effects out. It works towards a new declaration one step at a time, and a step that
+// fails leads back to the previous declaration. It has no clock, no driver and no callbacks, and it never waits. The transcripts in
+// the simulator's test/rollout/golden show it at work.
+//
+// The contract with the executor:
+//  1. The effects of an input are carried out in order. At most one is a command, and it comes last.
+//  2. At most one command is awaited. `step` drops the answers to others.
+//  3. Records come before changes. A declaration and all its steps are durable before the driver learns of it, and the outcome of a
+//     step before the next one starts.
+//  4. The record holds intents and outcomes, not progress. The next agent can go on from any prefix of the effects: it attempts the
+//     first step without an outcome, and compares that instance with the declaration before it orders anything.
+import { type Millis, unreachable } from '@reknit/base';
+import { Attempt, type Next } from './attempt.js';
+import type { Answered, ApplyRequest, Command, Effect, Input, RolloutView } from './contract.js';
+import { isSame } from './difference.js';
+import { admit, plan, planRestore } from './plan.js';
+import {
+  currentStep,
+  isRemoval,
+  isUnderWay,
+  type Rollout,
+  type RolloutRecord,
+  revised,
+  type Step,
+  withOutcome,
+} from './record.js';
+
+export class RolloutMachine {
+  readonly #readyAt: Map<string, Millis> = new Map();
+  #record: RolloutRecord;
+  #attempt: Attempt | undefined;
+  #awaited: { readonly id: number; readonly command: Command } | undefined;
+  #lastId = 0;
+  /** The revision that the driver was last told. */
+  #declaredRevision: number | undefined;
+  #restraint: string | undefined;
+  #hasEnded = false;
+
+  constructor(record: RolloutRecord) {
+    this.#record = record;
+  }
+
+  step(input: Input, view: RolloutView): readonly Effect[] {
+    const { rollout } = this.#record;
+    const active = isUnderWay(rollout) ? rollout : undefined;
+    switch (input.kind) {
+      case 'resume':
+        return active === undefined ? [] : this.#resume(view, active);
+      case 'apply':
+        return this.#apply(view, input.request);
+      case 'exit':
+        this.#attempt?.exited(view, input.subject, input.exit);
+        return [];
+      case 'answer': {
+        if (this.#awaited?.id !== input.id) return [];
+        const { command } = this.#awaited;
+        this.#awaited = undefined;
+        // The executor answers each kind of command with the result that `Results` names for it.
+        return this.#answered(view, { ...command, result: input.result } as Answered);
+      }
+      case 'error':
+        return active === undefined || this.#hasEnded ? [] : this.#giveUp(active, input.message);
+      case 'interrupt':
+      case 'end':
+        this.#hasEnded = true;
+        this.#dropAttempt();
+        return input.kind === 'end' || active === undefined ? [] : this.#journal({ ...active, phase: 'interrupted' });
+      default:
+        return unreachable(input);
+    }
+  }
+
+  /** Goes on with the rollout of an earlier agent, or plans the one that `reknit up` has asked for. */
+  #resume(view: RolloutView, rollout: Rollout): readonly Effect[] {
+    if (rollout.steps !== undefined) return this.#startStep(view);
+    const { declaration } = this.#record;
+    const { changes, steps } = plan(view, declaration, declaration, 'declaration');
+    return [...this.#journal({ ...rollout, changes, steps }), ...this.#startStep(view)];
+  }
+
+  #apply(view: RolloutView, request: ApplyRequest): readonly Effect[] {
+    const record = this.#record;
+    const response = admit(view, { record, hasEnded: this.#hasEnded }, request);
+    if ('refusal' in response || response.rollout === undefined || response.revision <= record.revision)
+      return [{ kind: 'respond', response }];
+    return [this.#send({ kind: 'commit', record: revised(record, request.declaration, response.rollout), answer: response })];
+  }
+
+  #answered(view: RolloutView, answer: Answered): readonly Effect[] {
+    if (answer.kind === 'declare') return this.#attemptStep(view);
+    if (answer.kind !== 'commit') return this.#follow(view, this.#attempt!.answered(view, answer));
+    if (answer.result !== undefined) {
+      const refusal = `the declaration cannot be written (${answer.result.failure}); make room in the data directory`;
+      return [{ kind: 'respond', response: { refusal } }];
+    }
+    this.#record = answer.record;
+    this.#readyAt.clear();
+    return [this.#publish(), { kind: 'respond', response: answer.answer }, ...this.#startStep(view)];
+  }
+
+  /** The declaration takes effect once room is made for it. */
+  #startStep(view: RolloutView): readonly Effect[] {
+    const { declaration, revision } = this.#record;
+    const rollout = this.#rollout;
+    const isNew = this.#declaredRevision !== revision;
+    const forget = (rollout.steps ?? [])
+      .filter((step) => isRemoval(step) && step.outcome !== undefined)
+      .map(({ subject }) => subject);
+    if (currentStep(rollout)?.action === 'make-room' || (!isNew && forget.length === 0)) return this.#attemptStep(view);
+    this.#declaredRevision = revision;
+    return [this.#send({ kind: 'declare', declaration: isNew ? declaration : undefined, forget })];
+  }
+
+  #attemptStep(view: RolloutView): readonly Effect[] {
+    const rollout = this.#rollout;
+    const step = currentStep(rollout);
+    if (step === undefined) return this.#finish(rollout, rollout.phase === 'applying' ? 'applied' : 'restored');
+    this.#attempt = new Attempt(step, { ...this.#record, rollout, readyAt: this.#readyAt }, view);
+    return this.#follow(view, this.#attempt.look(view));
+  }
+
+  #follow(view: RolloutView, next: Next): readonly Effect[] {
+    const restraint = 'command' in next ? next.restraint : undefined;
+    const isNews = restraint !== this.#restraint;
+    this.#restraint = restraint;
+    if ('finished' in next) return this.#finishStep(view, next.finished);
+    return [...(isNews ? [this.#publish()] : []), this.#send(next.command)];
+  }
+
+  #finishStep(view: RolloutView, step: Step): readonly Effect[] {
+    const { action, subject, outcome, detail } = step;
+    const { previous, declaration } = this.#record;
+    const rollout = withOutcome(this.#rollout, step);
+    const text = `revision ${rollout.revision}: ${action} of ${subject} ${outcome}${detail === undefined ? '' : `: ${detail}`}`;
+    const log: Effect = { kind: 'log', level: outcome === 'failed' ? 'warn' : 'info', text, subject };
+    this.#dropAttempt();
+    if (outcome !== 'failed') return [log, ...this.#journal(rollout), ...this.#startStep(view)];
+    const canRestore = rollout.phase === 'applying' && rollout.onFailure === 'restore' && previous !== undefined;
+    if (!canRestore || isSame(view.rules, previous, declaration)) return [log, ...this.#finish(rollout, 'failed')];
+    const past = (rollout.steps ?? []).filter((each) => each.outcome !== undefined);
+    const steps = [...past, ...planRestore(view, declaration, previous, step)];
+    const restoring: Rollout = { ...rollout, phase: 'restoring', steps };
+    this.#record = revised(this.#record, previous, restoring);
+    return [log, ...this.#journal(restoring), ...this.#startStep(view)];
+  }
+
+  #giveUp(rollout: Rollout, message: string): readonly Effect[] {
+    const step: Step = currentStep(rollout) ?? { action: 'start', subject: 'the agent' };
+    this.#dropAttempt();
+    return [
+      { kind: 'log', level: 'error', text: `revision ${rollout.revision} cannot go on: ${message}` },
+      ...this.#finish(withOutcome(rollout, { ...step, outcome: 'failed', detail: message }), 'failed'),
+    ];
+  }
+
+  #finish(rollout: Rollout, phase: 'applied' | 'restored' | 'failed'): readonly Effect[] {
+    return [
+      { kind: 'log', level: phase === 'applied' ? 'info' : 'warn', text: `revision ${rollout.revision} has ended as ${phase}` },
+      ...this.#journal({ ...rollout, phase }),
+    ];
+  }
+
+  #journal(rollout: Rollout): readonly Effect[] {
+    this.#record = { ...this.#record, rollout };
+    return [{ kind: 'journal', record: this.#record }, this.#publish()];
+  }
+
+  #publish(): Effect {
+    return { kind: 'publish', record: this.#record, restraint: this.#restraint };
+  }
+
+  #send(command: Command): Effect {
+    this.#awaited = { id: ++this.#lastId, command };
+    return { kind: 'command', ...this.#awaited };
+  }
+
+  #dropAttempt(): void {
+    this.#attempt = undefined;
+    this.#awaited = undefined;
+  }
+
+  /** Only a record with a rollout has steps to carry out. */
+  get #rollout(): Rollout {
+    return this.#record.rollout!;
+  }
+}

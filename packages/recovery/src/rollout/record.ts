@@ -1,0 +1,89 @@
+// The record of one change of the declaration, as plain data. It is kept in the agent's configuration, so that the next agent goes on
+// with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
+import type { Declaration } from './components.js';
+
+/** All that is durable. It is written as a whole, so its parts change together or not at all. */
+export interface RolloutRecord<Declared extends Declaration = Declaration> {
+  readonly declaration: Declared;
+  readonly revision: number;
+  readonly previous?: (Declared & { readonly revision: number }) | undefined;
+  /** The latest rollout. */
+  readonly rollout?: Rollout | undefined;
+}
+
+export interface Change {
+  readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
+  /** This is absent if the change is about `pages` or `backup`, which `causes` then names. */
+  readonly component?: string;
+  /** The instances that it starts, stops or touches. */
+  readonly subjects: readonly string[];
+  /** Fields as reknit.yaml names them, and paths of `config` files. */
+  readonly causes: readonly string[];
+  /** The instance counts of a `scaled` change. */
+  readonly instances?: { readonly from: number; readonly to: number };
+}
+
+export interface Step {
+  /** `make-room` is a removal before the new declaration takes effect, because the port is needed. `probe` tries changed probes. */
+  readonly action: 'make-room' | 'start' | 'restart' | 'reload' | 'probe' | 'remove';
+  readonly subject: string;
+  /** It leads back to the previous declaration. */
+  readonly isRestoring?: true;
+  /** This is absent while the step is under way or still to come. */
+  readonly outcome?: 'done' | 'skipped' | 'failed';
+  /** Why it was skipped, or how it failed. */
+  readonly detail?: string;
+  /** The program's last output, without secrets, if the step failed. */
+  readonly lastWords?: readonly string[];
+}
+
+export type RolloutPhase =
+  | 'applying'
+  | 'restoring'
+  | 'applied'
+  /** A step has failed, and the previous declaration runs again. */
+  | 'restored'
+  /** A step has failed, and there was nothing to go back to, or going back has failed too. */
+  | 'failed'
+  /** Everything was stopped meanwhile. */
+  | 'interrupted';
+
+export interface Rollout {
+  /** The revision that it applies. */
+  readonly revision: number;
+  readonly by: string;
+  readonly phase: RolloutPhase;
+  /** The reaction to a failed step. `reknit up` runs the file that it is given, so it never goes back to another. */
+  readonly onFailure: 'restore' | 'stop';
+  readonly changes: readonly Change[];
+  /** The steps in order. They are absent if `reknit up` has asked for the rollout and the agent has not planned it yet. */
+  readonly steps?: readonly Step[];
+}
+
+export const isUnderWay = (rollout: Rollout | undefined): boolean =>
+  rollout?.phase === 'applying' || rollout?.phase === 'restoring';
+
+export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.find(({ outcome }) => outcome === undefined);
+
+export const isRemoval = ({ action }: Step): boolean => action === 'remove' || action === 'make-room';
+
+/** The instances that it has not stopped yet, though they are declared no more. */
+export const leavingSubjects = (rollout: Rollout | undefined): readonly string[] =>
+  (rollout?.steps ?? []).filter((step) => isRemoval(step) && step.outcome === undefined).map(({ subject }) => subject);
+
+/** Gives the current step its outcome. */
+export function withOutcome(rollout: Rollout, finished: Step): Rollout {
+  const { steps = [] } = rollout;
+  const at = steps.findIndex(({ outcome }) => outcome === undefined);
+  return { ...rollout, steps: at < 0 ? [...steps, finished] : steps.with(at, finished) };
+}
+
+/** Returns the record of the next revision. */
+export function revised(
+  { declaration, revision }: RolloutRecord,
+  { components, pages, backup }: Declaration,
+  rollout: Rollout,
+): RolloutRecord {
+  const next = { components, pages, ...(backup && { backup }) };
+  return { declaration: next, revision: revision + 1, previous: { revision, ...declaration }, rollout };
+}
