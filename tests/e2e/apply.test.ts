@@ -17,6 +17,7 @@ const test = base.extend<{ site: Site }>({
 
 const APPLY = ['apply', '-f', 'reknit.yaml'];
 const FIRST_RELEASE = releasedLauncher('a98d1f5');
+const LAST_RELEASE = releasedLauncher('cdf68679');
 const CLIENTS = 4;
 
 const story = (steps: readonly Step[]): readonly string[] =>
@@ -284,5 +285,35 @@ describe.concurrent('a declaration', () => {
     await site.begin();
     expect(await site.served()).toEqual(before);
     expect(story((await site.apply({ web: site.web('v2') })).steps)).toEqual(['restart web-1 done', 'restart web-2 done']);
+  });
+
+  test('passes half applied from a released agent to this one and back, and nothing restarts twice', async ({ site, expect }) => {
+    if (LAST_RELEASE === undefined) return;
+    const agent = ['agent', '--config', site.path('.reknit/agent/config.json')];
+    const other = site.web('other', { instances: 1, ports: site.port + 3 });
+    site.declare({ web: site.web('v1', { instances: 3 }), other });
+    const up = site.startScript(LAST_RELEASE, 'up', '-f', 'reknit.yaml');
+    await up.said(/Ctrl-C stops/);
+    await up.kill();
+    for (const held of ['web-1', 'web-2']) site.write(`hold-v2-${held}`);
+    site.declare({ web: site.web('v2', { instances: 3 }) });
+    const apply = site.startScript(LAST_RELEASE, ...APPLY);
+    await expect.poll(() => site.versions(4)).toEqual(['v2', 'v1', 'v1', 'other']);
+    const [first, , third, removed] = await site.served(4);
+    await apply.kill();
+    process.kill(site.agent(), 'SIGKILL');
+
+    const current = site.start(...agent);
+    rmSync(site.path('hold-v2-web-1'));
+    await expect.poll(() => site.versions(2)).toEqual(['v2', 'v2']);
+    const [, second] = await site.served();
+    await current.kill();
+    expect(site.config().rollout?.steps?.map(({ outcome }) => outcome)).toEqual(['done', undefined, undefined, undefined]);
+    expect(await site.served(4)).toEqual([first, second, third, removed]);
+
+    site.startScript(LAST_RELEASE, ...agent);
+    rmSync(site.path('hold-v2-web-2'));
+    await expect.poll(() => site.config().rollout?.phase).toBe('applied');
+    expect(await site.served(4)).toEqual([first, second, expect.objectContaining({ version: 'v2' }), undefined]);
   });
 });
