@@ -1,0 +1,110 @@
+// The programs of a simulated rollout, and the production driver for them. They outlive the agent that started them.
+import { LOG_DEFAULTS, type ProcessComponent, ProcessDriver } from '@reknit/drivers';
+import type { Instruments } from '@reknit/recovery';
+import type { ProcessIdentity, Runtime } from '@reknit/runtime';
+import type { Machine, World } from '@reknit/runtime/simulated';
+
+const READY_AFTER_MS = 60;
+
+/** The version `broken` exits before it is ready, and `broken:SUBJECT` does so for that instance only. */
+export const isBroken = (subject: string, version: string): boolean => ['broken', `broken:${subject}`].includes(version);
+
+export const program = (name: string, version: string, instances: number): ProcessComponent => ({
+  driver: 'process',
+  name,
+  instances,
+  command: ['program', `\${subject}`, version],
+  cwd: '/',
+  env: {},
+  ports: [],
+  stop: { signal: 'SIGTERM' },
+  log: LOG_DEFAULTS,
+  config: [],
+  detect: [
+    { kind: 'probe', probe: { kind: 'tcp', name: 'port', address: `\${subject}` }, everyMs: 200, timeoutMs: 400, failures: 3 },
+  ],
+  verify: { probes: [] },
+  policy: { mode: 'active', dependsOn: [], maxConcurrent: 1, group: name, soakMs: 200 },
+});
+
+export interface Launched {
+  readonly subject: string;
+  readonly version: string;
+  readonly process: ProcessIdentity;
+  readonly env: Readonly<Record<string, string>>;
+  isReady: boolean;
+}
+
+export class Programs {
+  readonly launched: Launched[] = [];
+  readonly #machine: Machine;
+
+  constructor(world: World, machine: Machine) {
+    this.#machine = machine;
+    world.program('program', ({ clock, processes: { self } }) => {
+      clock.after(READY_AFTER_MS, () => {
+        const own = this.launched.find(({ process }) => process.pid === self.pid)!;
+        if (isBroken(own.subject, own.version)) machine.find(self)?.end({ code: 7, signal: undefined }, 'ended');
+        else own.isReady = true;
+      });
+    });
+  }
+
+  get living(): readonly Launched[] {
+    return this.launched.filter(({ process }) => this.#machine.find(process) !== undefined);
+  }
+
+  /** The version with which each instance serves. */
+  get serving(): ReadonlyMap<string, string> {
+    return new Map(this.living.filter(({ isReady }) => isReady).map(({ subject, version }) => [subject, version]));
+  }
+
+  driver(runtime: Runtime, components: readonly ProcessComponent[], surplus: readonly string[]): ProcessDriver {
+    const own = runtime.processes;
+    const processes: Runtime['processes'] = {
+      self: own.self,
+      identify: (pid) => own.identify(pid),
+      state: (process) => own.state(process),
+      signal: (process, signal) => own.signal(process, signal),
+      watch: (process, onGone) => own.watch(process, onGone),
+      spawn: (options, onExit) => {
+        const [subject = '', version = ''] = options.args;
+        const process = own.spawn(options, onExit);
+        this.launched.push({ subject, version, process, env: options.env ?? {}, isReady: false });
+        return process;
+      },
+    };
+    const instruments: Instruments = {
+      ask: (probe) =>
+        new Promise((resolve) => {
+          runtime.clock.after(1, () => {
+            const outcome = probe.kind === 'tcp' && this.serving.has(probe.address) ? 'good' : 'refused';
+            resolve({ outcome, detail: outcome });
+          });
+        }),
+      scrape: async () => ({ kind: 'none', detail: 'nobody here has metrics' }),
+      tail: () => ({ read: () => ({ lines: [], skippedBytes: 0, position: undefined }), close: () => undefined }),
+      room: async () => undefined,
+    };
+    return new ProcessDriver({
+      runtime: { ...runtime, processes },
+      components,
+      surplus,
+      instruments,
+      directory: '/components',
+      platform: {
+        groups: {
+          isAlive: ({ leader }) => own.state(leader) !== 'gone',
+          signal: ({ leader }, signal) => own.signal(leader, signal === 'SIGKILL' || signal === 'SIGCONT' ? signal : 'SIGTERM'),
+          marked: (name) => new Map(this.living.map(({ env, process: { pid } }) => [env[name] ?? '', [{ pid, group: pid }]])),
+          variableOf: (pid, name) => this.living.find(({ process }) => process.pid === pid)?.env[name],
+        },
+        modifiedAt: () => 0,
+        endOf: () => undefined,
+        rotate: () => undefined,
+        readEffort: () => undefined,
+        lookAt: () => [],
+      },
+    });
+  }
+}

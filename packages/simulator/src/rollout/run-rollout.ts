@@ -1,0 +1,107 @@
+// Runs one rollout with the production machine, engine and driver in virtual time. The agent can be killed after any effect.
+import { assert, type Millis } from '@reknit/base';
+import { changedFields, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { Engine, Journal, NO_STORE } from '@reknit/recovery';
+import {
+  isUnderWay,
+  leavingSubjects,
+  RolloutExecutor,
+  type RolloutOptions,
+  type RolloutRecord,
+  reportingExits,
+} from '@reknit/recovery/rollout';
+import { createWorld } from '@reknit/runtime/simulated';
+import { brokenPromises, type RolloutHistory } from './checkers.js';
+import { Programs } from './programs.js';
+
+export interface RolloutRun extends Pick<RolloutHistory, 'before' | 'after'> {
+  /** The agent is killed after its effect with this number, counted from 1. The next agent starts after `downMs`. */
+  readonly kill?: { readonly afterEffect: number; readonly downMs: Millis };
+  /** Changes what each agent's executor is given, to watch it or to break it. */
+  readonly adapt?: (options: RolloutOptions) => RolloutOptions;
+}
+
+const LIMIT_MS: Millis = 60_000;
+/** The run goes on for this long after the rollout, so that a late restart is seen. */
+const AFTERMATH_MS: Millis = 1000;
+const PROMISE_TURNS = 32;
+/** This is thrown through the executor, so that the remaining effects of a step do not happen. */
+const KILLED = new Error('the agent is killed');
+
+export async function runRollout(run: RolloutRun): Promise<{ readonly effects: number; readonly violations: readonly string[] }> {
+  const { before, after, kill, adapt = (options) => options } = run;
+  const world = createWorld({ seed: 1 });
+  const machine = world.machine('host');
+  const programs = new Programs(world, machine);
+  const moments: RolloutHistory['moments'][number][] = [];
+  const writes: RolloutHistory['writes'][number][] = [];
+  const stored = (): RolloutRecord => writes.at(-1)?.record ?? { declaration: { components: before, pages: [] }, revision: 1 };
+  let effects = 0;
+  let isDying = false;
+
+  const startAgent = (): RolloutExecutor => {
+    const runtime = machine.boot();
+    const record = stored();
+    const components = record.declaration.components as readonly ProcessComponent[];
+    const driver = programs.driver(runtime, components, leavingSubjects(record.rollout));
+    // `reportingExits` needs a plain object.
+    const names = Object.getOwnPropertyNames(Object.getPrototypeOf(driver));
+    const members = names.map((name) => [name, Reflect.get(driver, name)?.bind?.(driver)]);
+    const plain = Object.defineProperty(Object.fromEntries(members), 'subjects', { get: () => driver.subjects });
+    const engine = new Engine({
+      runtime,
+      driver: reportingExits(plain, (subject, exit) => executor.noteExit(subject, exit)),
+      store: NO_STORE,
+      journal: Journal.open(runtime, '/agent'),
+      observer: 'agent',
+    });
+    const write = (next: RolloutRecord): void => {
+      const living = programs.living.map(({ subject }) => subject);
+      writes.push({ record: JSON.parse(JSON.stringify(next)), serving: programs.serving, living });
+    };
+    const executor: RolloutExecutor = new RolloutExecutor(
+      adapt({
+        runtime,
+        engine,
+        journal: { path: undefined, record, write, publish: () => undefined },
+        rules: { changedFields, subjectsOf, isProgramField: (name) => name === 'command' },
+        soakMs: 0,
+        driver: () => driver,
+        onEffect: () => {
+          if (++effects !== kill?.afterEffect) return;
+          isDying = true;
+          executor.end();
+          throw KILLED;
+        },
+      }),
+    );
+    void engine.start().then(() => executor.resume());
+    return executor;
+  };
+
+  const advance = async (forMs: Millis, isOver: () => boolean = () => false): Promise<void> => {
+    for (const end = world.now + forMs; world.now < end && !isOver(); world.step()) {
+      for (let turn = 0; turn < PROMISE_TURNS; turn++) await undefined;
+      moments.push(programs.serving);
+      if (!isDying) continue;
+      isDying = false;
+      machine.kill();
+      world.after(kill?.downMs ?? 0, startAgent);
+    }
+  };
+
+  const first = startAgent();
+  await advance(AFTERMATH_MS);
+  for (let turn = 0; turn < PROMISE_TURNS; turn++) await undefined;
+  assert(programs.serving.size === before.flatMap(subjectsOf).length, 'every instance serves before the rollout');
+  const earlier = programs.launched.length;
+  moments.length = 0;
+  try {
+    first.apply({ declaration: { components: after, pages: [] }, by: 'ada', scope: 'everything', dryRun: false });
+  } catch (error) {
+    if (error !== KILLED) throw error;
+  }
+  await advance(LIMIT_MS, () => !isUnderWay(stored().rollout));
+  await advance(AFTERMATH_MS + (kill?.downMs ?? 0));
+  return { effects, violations: brokenPromises({ before, after, moments, writes, started: programs.launched.slice(earlier) }) };
+}

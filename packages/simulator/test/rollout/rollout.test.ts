@@ -1,0 +1,103 @@
+// Whole rollouts in virtual time. `UPDATE_GOLDEN=1` rewrites the transcripts in golden/: `>` marks an input, and its effects follow.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Effect, Input, RolloutDriver, RolloutOptions } from '@reknit/recovery/rollout';
+import { describe, expect, it } from 'vitest';
+import { program } from '../../src/rollout/programs.js';
+import { type RolloutRun, runRollout } from '../../src/rollout/run-rollout.js';
+
+const cache = program('cache', 'v1', 1);
+const before = [program('web', 'v1', 2), cache];
+const STORIES = {
+  restart: { before, after: [program('web', 'v2', 2), cache] },
+  'add-and-remove': { before, after: [program('web', 'v1', 3), program('queue', 'v1', 1)] },
+  'first-instance-fails': { before, after: [program('web', 'broken', 2), cache] },
+  'last-instance-fails': { before, after: [program('queue', 'v1', 1), program('web', 'broken:web-2', 2)] },
+} satisfies Record<string, RolloutRun>;
+
+function inputLine(input: Input): string {
+  if (input.kind === 'exit') return `exit ${input.subject} ${JSON.stringify(input.exit)}`;
+  if (input.kind !== 'answer' || input.result === undefined) return input.kind;
+  const { result } = input;
+  return `answer ${typeof result === 'string' ? result : 'failure' in result ? result.failure : 'accepted'}`;
+}
+
+function effectLine(effect: Effect): string {
+  if (effect.kind === 'log') return `log ${effect.text}`;
+  const what = effect.kind === 'command' ? effect.command : effect;
+  if (what.kind === 'journal' || what.kind === 'commit') {
+    const { revision, rollout } = what.record;
+    const steps = rollout?.steps?.map(({ action, subject, outcome = 'open' }) => `${action} ${subject} ${outcome}`);
+    return `${what.kind} revision ${revision} ${rollout?.phase}: ${steps?.join(', ')}`;
+  }
+  if (what.kind === 'declare') return [what.declaration === undefined ? 'forget' : 'declare', ...what.forget].join(' ');
+  return 'subject' in what ? `${what.kind} ${what.subject}` : what.kind;
+}
+
+async function transcriptOf(run: RolloutRun): Promise<string> {
+  const steps: string[] = [];
+  const onStep = (input: Input, effects: readonly Effect[]): void => {
+    const text = [`> ${inputLine(input)}`, ...effects.map((effect) => `    ${effectLine(effect)}`)].join('\n');
+    if (steps.at(-1) !== text) steps.push(text);
+  };
+  expect((await runRollout({ ...run, adapt: (options) => ({ ...options, onStep }) })).violations).toEqual([]);
+  return `${steps.join('\n')}\n`;
+}
+
+const TRANSCRIPTS = { ...STORIES, 'agent-dies': { ...STORIES.restart, kill: { afterEffect: 7, downMs: 100 } } };
+
+it.each(Object.entries(TRANSCRIPTS))('%s goes as its transcript says', async (name, run) => {
+  const text = await transcriptOf(run);
+  const path = join(import.meta.dirname, 'golden', `${name}.txt`);
+  if (process.env.UPDATE_GOLDEN === '1') writeFileSync(path, text);
+  expect(text).toBe(readFileSync(path, 'utf8'));
+});
+
+it.each(Object.entries(STORIES))('%s keeps its promises with the agent killed after every effect', async (_name, run) => {
+  const { effects } = await runRollout(run);
+  expect(effects).toBeGreaterThan(20);
+  const found: string[] = [];
+  for (let afterEffect = 1; afterEffect <= effects; afterEffect++)
+    for (const downMs of [5, 500]) {
+      const { violations } = await runRollout({ ...run, kill: { afterEffect, downMs } });
+      found.push(...violations.map((each) => `killed after effect ${afterEffect} for ${downMs} ms: ${each}`));
+    }
+  expect(found).toEqual([]);
+});
+
+describe('the checkers notice', () => {
+  type Adapt = (options: RolloutOptions) => RolloutOptions;
+  const withDriver =
+    (change: (driver: RolloutDriver) => Partial<RolloutDriver>): Adapt =>
+    (options) => {
+      const driver = options.driver();
+      const changed = change(driver);
+      const get = (_: object, name: string): unknown => {
+        const member = Reflect.get(changed, name) ?? Reflect.get(driver, name);
+        return typeof member === 'function' ? member.bind(driver) : member;
+      };
+      return { ...options, driver: () => new Proxy(driver, { get }) };
+    };
+  const alsoRestarting =
+    (subject: string): Adapt =>
+    (options) => ({ ...options, onDeclared: () => void options.engine.restart(subject, { by: 'ada', force: false }) });
+  const withoutDrift = withDriver((driver) => ({
+    drift: (components) => driver.drift(components).map((each) => ({ ...each, outdatedFields: [] })),
+  }));
+  const withoutPrevious: Adapt = ({ journal, ...options }) => ({
+    ...options,
+    journal: { ...journal, record: { ...journal.record, previous: undefined } },
+  });
+  const withSilentProbes = withDriver(() => ({ verify: () => new Promise(() => undefined) }));
+  const killed = { ...STORIES['first-instance-fails'], kill: { afterEffect: 1, downMs: 5 } };
+
+  it.each<[string, RolloutRun, Adapt, RegExp]>([
+    ['two instances that are out', STORIES.restart, alsoRestarting('web-2'), /at most one instance/],
+    ['a needless restart', STORIES.restart, alsoRestarting('cache-1'), /needlessly/],
+    ['a lost previous declaration', killed, withoutPrevious, /leads back/],
+    ['a change that is only reported', STORIES.restart, withoutDrift, /only when it is true/],
+    ['a step that waits for ever', STORIES.restart, withSilentProbes, /it ends/],
+  ])('%s', async (_name, run, adapt, promise) => {
+    expect((await runRollout({ ...run, adapt })).violations).toContainEqual(expect.stringMatching(promise));
+  });
+});
