@@ -260,6 +260,32 @@ describe.concurrent('a declaration', () => {
     expect(await site.command('status')).toMatchObject({ code: 0, output: expect.stringMatching(/job-1 +– +finished/) });
   });
 
+  test('starts nothing new before its changed job has finished, also under the next agent', async ({ site, expect }) => {
+    const declare = (version: string, instances: number): void => {
+      const script = `echo ${version} >> begun; while test -e hold; do sleep 0.1; done`;
+      const migrate = { driver: 'process', oneShot: true, command: ['/bin/sh', '-c', script] };
+      site.declare({ migrate, web: site.web(version, { instances, recover: { dependsOn: ['migrate'] } }) });
+    };
+    const instances = async (): Promise<readonly string[]> => {
+      const status = JSON.parse((await site.command('status', '--json')).output);
+      return status.instances.map(({ name }: { name: string }) => name);
+    };
+    declare('v1', 1);
+    const up = await site.begin();
+    site.write('hold');
+    declare('v2', 2);
+    const apply = site.start(...APPLY);
+    await expect.poll(() => readFileSync(site.path('begun'), 'utf8')).toBe('v1\nv2\n');
+    expect(await instances()).toEqual(['migrate-1', 'web-1']);
+    process.kill(site.agent(), 'SIGKILL');
+    await up.said(/the agent is back/);
+    expect(await instances()).toEqual(['migrate-1', 'web-1']);
+    expect(await site.versions()).toEqual(['v1', undefined]);
+    rmSync(site.path('hold'));
+    expect(await apply.ended()).toMatchObject({ code: 0 });
+    expect(await site.versions()).toEqual(['v2', 'v2']);
+  });
+
   test('that up is given while an older one still runs is rolled out', async ({ site, expect }) => {
     site.declare({ web: site.web('v1') });
     await (await site.begin()).kill();

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { ClusterSecret } from '@reknit/base';
 import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '@reknit/drivers';
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
-import { RolloutExecutor, reportingExits } from '@reknit/recovery/rollout';
+import { componentsInEffect, RolloutExecutor, reportingExits } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
 import { isLoopback } from '../member/loopback.js';
 import { findOwnershipProblem } from '../own-directory.js';
@@ -81,7 +81,9 @@ export async function runAgent(
   const events = new EventLog();
   const running: { engine?: Engine; rollouts?: RolloutExecutor; backup?: () => BackupReport | undefined } = {};
   const etcd = store === undefined ? openStore(config, secret) : undefined;
-  const { driver, processDriver, gossip, fencingWatchdog, ...instruments } = await createAgentDriver(config, {
+  const specification = new Specification(config, ownFile(config, configFile));
+  const inEffect = { ...config, components: componentsInEffect(COMPONENT_RULES, specification.record) };
+  const { driver, processDriver, gossip, fencingWatchdog, ...instruments } = await createAgentDriver(inEffect, {
     runtime,
     secret,
     tls,
@@ -109,7 +111,6 @@ export async function runAgent(
       events.add(event);
     },
   });
-  const specification = new Specification(config, ownFile(config, configFile));
   const rollouts = new RolloutExecutor({
     runtime,
     engine,

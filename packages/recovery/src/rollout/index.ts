@@ -3,5 +3,6 @@ export type { ApplyAnswer, ApplyRequest, Effect, Input } from './contract.js';
 export { difference } from './difference.js';
 export { RolloutExecutor, type RolloutJournal, type RolloutOptions } from './executor.js';
 export { reportingExits } from './exits.js';
+export { componentsInEffect } from './in-effect.js';
 export { findPortConflict, planSteps } from './plan-steps.js';
 export { type Change, currentStep, isUnderWay, leavingSubjects, type Rollout, type RolloutRecord, type Step } from './record.js';

@@ -13,6 +13,7 @@ import { type Millis, unreachable } from '@reknit/base';
 import { Attempt, type Next } from './attempt.js';
 import type { Answered, ApplyRequest, Command, Effect, Input, RolloutView } from './contract.js';
 import { isSame } from './difference.js';
+import { componentsInEffect } from './in-effect.js';
 import { admit, plan, planRestore } from './plan.js';
 import {
   currentStep,
@@ -31,8 +32,8 @@ export class RolloutMachine {
   #attempt: Attempt | undefined;
   #awaited: { readonly id: number; readonly command: Command } | undefined;
   #lastId = 0;
-  /** The revision that the driver was last told. */
-  #declaredRevision: number | undefined;
+  /** The components that the driver was last told, as JSON, with their revision. */
+  #declared: string | undefined;
   #restraint: string | undefined;
   #hasEnded = false;
 
@@ -102,13 +103,15 @@ export class RolloutMachine {
   #startStep(view: RolloutView): readonly Effect[] {
     const { declaration, revision } = this.#record;
     const rollout = this.#rollout;
-    const isNew = this.#declaredRevision !== revision;
+    const components = componentsInEffect(view.rules, this.#record);
+    const declared = JSON.stringify([revision, components]);
+    const isNew = this.#declared !== declared;
     const forget = (rollout.steps ?? [])
       .filter((step) => isRemoval(step) && step.outcome !== undefined)
       .map(({ subject }) => subject);
     if (currentStep(rollout)?.action === 'make-room' || (!isNew && forget.length === 0)) return this.#attemptStep(view);
-    this.#declaredRevision = revision;
-    return [this.#send({ kind: 'declare', declaration: isNew ? declaration : undefined, forget })];
+    this.#declared = declared;
+    return [this.#send({ kind: 'declare', declaration: isNew ? { ...declaration, components } : undefined, forget })];
   }
 
   #attemptStep(view: RolloutView): readonly Effect[] {

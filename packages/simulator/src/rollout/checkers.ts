@@ -3,7 +3,7 @@ import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import { isUnderWay, type RolloutRecord } from '@reknit/recovery/rollout';
 import { isBroken, type Launched } from './programs.js';
 
-/** The version of each instance. */
+/** The version of each instance, without the jobs. */
 type Versions = ReadonlyMap<string, string>;
 
 export interface RolloutHistory {
@@ -18,7 +18,11 @@ export interface RolloutHistory {
 }
 
 const versionsOf = (components: RolloutRecord['declaration']['components']): Versions =>
-  new Map((components as readonly ProcessComponent[]).flatMap((each) => subjectsOf(each).map((one) => [one, each.command[2]!])));
+  new Map(
+    (components as readonly ProcessComponent[])
+      .filter(({ policy }) => policy.oneShot !== true)
+      .flatMap((each) => subjectsOf(each).map((one) => [one, each.command[2]!])),
+  );
 
 const areEqual = (one: Versions, other: Versions): boolean =>
   one.size === other.size && [...one].every(([subject, version]) => other.get(subject) === version);
@@ -28,8 +32,9 @@ const CHECKERS: Readonly<Record<string, (history: RolloutHistory) => boolean>> =
     const kept = [...versionsOf(before).keys()].filter((subject) => versionsOf(after).has(subject));
     return moments.every((serving) => kept.filter((subject) => !serving.has(subject)).length <= 1);
   },
-  // The engine may try a broken version again before the rollout has noticed its exit.
-  'nothing is restarted needlessly or twice': ({ before, after, started }) => {
+  // The engine may try a broken version again before the rollout has noticed its exit. A job runs at least once.
+  'nothing is restarted needlessly or twice': ({ before, after, started: all }) => {
+    const started = all.filter(({ finishedAt }) => finishedAt === undefined);
     const [old, next] = [versionsOf(before), versionsOf(after)];
     const sound = started.filter(({ subject, version }) => !isBroken(subject, version));
     const isRepeated = new Set(sound.map(({ subject, version }) => `${subject} ${version}`)).size < sound.length;
@@ -48,6 +53,15 @@ const CHECKERS: Readonly<Record<string, (history: RolloutHistory) => boolean>> =
       if (last?.outcome !== 'done') return true;
       const { subject } = last;
       return declared.has(subject) ? serving.get(subject) === declared.get(subject) : !living.includes(subject);
+    }),
+  'a changed job finishes before a new version of its dependants starts': ({ after, started }) =>
+    after.every((component) => {
+      const startsOf = (each: ProcessComponent): readonly Launched[] =>
+        started.filter(({ subject, version }) => subjectsOf(each).includes(subject) && version === each.command[2]);
+      const jobs = after.filter(({ name, policy }) => policy.oneShot === true && component.policy.dependsOn.includes(name));
+      const hasFinished = (job: ProcessComponent, by: number): boolean =>
+        startsOf(job).some(({ finishedAt }) => finishedAt !== undefined && finishedAt <= by);
+      return jobs.every((job) => startsOf(component).every(({ at }) => hasFinished(job, at)));
     }),
   'it ends': ({ writes }) => writes.length > 0 && !isUnderWay(writes.at(-1)?.record.rollout),
 };

@@ -1,10 +1,12 @@
 // The programs of a simulated rollout, and the production driver for them. They outlive the agent that started them.
+import type { Millis } from '@reknit/base';
 import { LOG_DEFAULTS, type ProcessComponent, ProcessDriver } from '@reknit/drivers';
 import type { Instruments } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import type { Machine, World } from '@reknit/runtime/simulated';
 
 const READY_AFTER_MS = 60;
+const JOB_MS = 300;
 
 /** The version `broken` exits before it is ready, and `broken:SUBJECT` does so for that instance only. */
 export const isBroken = (subject: string, version: string): boolean => ['broken', `broken:${subject}`].includes(version);
@@ -27,25 +29,38 @@ export const program = (name: string, version: string, instances: number): Proce
   policy: { mode: 'active', dependsOn: [], maxConcurrent: 1, group: name, soakMs: 200 },
 });
 
+export const job = (name: string, version: string): ProcessComponent => {
+  const { policy, ...rest } = program(name, version, 1);
+  return { ...rest, command: [...rest.command, 'job'], detect: [], policy: { ...policy, oneShot: true } };
+};
+
 export interface Launched {
   readonly subject: string;
   readonly version: string;
   readonly process: ProcessIdentity;
   readonly env: Readonly<Record<string, string>>;
+  readonly at: Millis;
   isReady: boolean;
+  /** The time at which a job has finished. */
+  finishedAt?: Millis;
 }
 
 export class Programs {
   readonly launched: Launched[] = [];
+  readonly #world: World;
   readonly #machine: Machine;
 
   constructor(world: World, machine: Machine) {
+    this.#world = world;
     this.#machine = machine;
-    world.program('program', ({ clock, processes: { self } }) => {
-      clock.after(READY_AFTER_MS, () => {
+    world.program('program', ({ clock, processes: { self } }, [, , kind]) => {
+      clock.after(kind === 'job' ? JOB_MS : READY_AFTER_MS, () => {
         const own = this.launched.find(({ process }) => process.pid === self.pid)!;
         if (isBroken(own.subject, own.version)) machine.find(self)?.end({ code: 7, signal: undefined }, 'ended');
-        else own.isReady = true;
+        else if (kind === 'job') {
+          own.finishedAt = world.now;
+          machine.find(self)?.end({ code: 0, signal: undefined }, 'ended');
+        } else own.isReady = true;
       });
     });
   }
@@ -70,7 +85,7 @@ export class Programs {
       spawn: (options, onExit) => {
         const [subject = '', version = ''] = options.args;
         const process = own.spawn(options, onExit);
-        this.launched.push({ subject, version, process, env: options.env ?? {}, isReady: false });
+        this.launched.push({ subject, version, process, env: options.env ?? {}, at: this.#world.now, isReady: false });
         return process;
       },
     };

@@ -3,6 +3,7 @@ import { assert, type Millis } from '@reknit/base';
 import { changedFields, type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import { Engine, Journal, NO_STORE } from '@reknit/recovery';
 import {
+  componentsInEffect,
   isUnderWay,
   leavingSubjects,
   RolloutExecutor,
@@ -21,6 +22,9 @@ export interface RolloutRun extends Pick<RolloutHistory, 'before' | 'after'> {
   readonly adapt?: (options: RolloutOptions) => RolloutOptions;
 }
 
+const RULES: RolloutOptions['rules'] = { changedFields, subjectsOf, isProgramField: (name) => name === 'command' };
+/** The engine looks every two seconds whether an instance that waits for a job may start. */
+const WARM_UP_MS: Millis = 3000;
 const LIMIT_MS: Millis = 60_000;
 /** The run goes on for this long after the rollout, so that a late restart is seen. */
 const AFTERMATH_MS: Millis = 1000;
@@ -42,7 +46,7 @@ export async function runRollout(run: RolloutRun): Promise<{ readonly effects: n
   const startAgent = (): RolloutExecutor => {
     const runtime = machine.boot();
     const record = stored();
-    const components = record.declaration.components as readonly ProcessComponent[];
+    const components = componentsInEffect(RULES, record) as readonly ProcessComponent[];
     const driver = programs.driver(runtime, components, leavingSubjects(record.rollout));
     // `reportingExits` needs a plain object.
     const names = Object.getOwnPropertyNames(Object.getPrototypeOf(driver));
@@ -64,7 +68,7 @@ export async function runRollout(run: RolloutRun): Promise<{ readonly effects: n
         runtime,
         engine,
         journal: { path: undefined, record, write, publish: () => undefined },
-        rules: { changedFields, subjectsOf, isProgramField: (name) => name === 'command' },
+        rules: RULES,
         soakMs: 0,
         driver: () => driver,
         onEffect: () => {
@@ -91,9 +95,12 @@ export async function runRollout(run: RolloutRun): Promise<{ readonly effects: n
   };
 
   const first = startAgent();
-  await advance(AFTERMATH_MS);
+  await advance(WARM_UP_MS);
   for (let turn = 0; turn < PROMISE_TURNS; turn++) await undefined;
-  assert(programs.serving.size === before.flatMap(subjectsOf).length, 'every instance serves before the rollout');
+  assert(
+    programs.serving.size === before.filter(({ policy }) => policy.oneShot !== true).flatMap(subjectsOf).length,
+    'every instance serves before the rollout',
+  );
   const earlier = programs.launched.length;
   moments.length = 0;
   try {

@@ -3,12 +3,17 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Effect, Input, RolloutDriver, RolloutOptions } from '@reknit/recovery/rollout';
 import { describe, expect, it } from 'vitest';
-import { program } from '../../src/rollout/programs.js';
+import { job, program } from '../../src/rollout/programs.js';
 import { type RolloutRun, runRollout } from '../../src/rollout/run-rollout.js';
 
 const cache = program('cache', 'v1', 1);
 const before = [program('web', 'v1', 2), cache];
+const migrated = (version: string, instances: number) => {
+  const web = program('web', version, instances);
+  return [job('migrate', version), { ...web, policy: { ...web.policy, dependsOn: ['migrate'] } }];
+};
 const STORIES = {
+  migration: { before: migrated('v1', 1), after: migrated('v2', 2) },
   restart: { before, after: [program('web', 'v2', 2), cache] },
   'add-and-remove': { before, after: [program('web', 'v1', 3), program('queue', 'v1', 1)] },
   'first-instance-fails': { before, after: [program('web', 'broken', 2), cache] },
@@ -89,6 +94,7 @@ describe('the checkers notice', () => {
     journal: { ...journal, record: { ...journal.record, previous: undefined } },
   });
   const withSilentProbes = withDriver(() => ({ verify: () => new Promise(() => undefined) }));
+  const declaringAtOnce = withDriver((driver) => ({ declare: () => driver.declare(STORIES.migration.after) }));
   const killed = { ...STORIES['first-instance-fails'], kill: { afterEffect: 1, downMs: 5 } };
 
   it.each<[string, RolloutRun, Adapt, RegExp]>([
@@ -96,6 +102,7 @@ describe('the checkers notice', () => {
     ['a needless restart', STORIES.restart, alsoRestarting('cache-1'), /needlessly/],
     ['a lost previous declaration', killed, withoutPrevious, /leads back/],
     ['a change that is only reported', STORIES.restart, withoutDrift, /only when it is true/],
+    ['a dependant that overtakes its job', STORIES.migration, declaringAtOnce, /a changed job finishes/],
     ['a step that waits for ever', STORIES.restart, withSilentProbes, /it ends/],
   ])('%s', async (_name, run, adapt, promise) => {
     expect((await runRollout({ ...run, adapt })).violations).toContainEqual(expect.stringMatching(promise));
