@@ -286,6 +286,38 @@ describe.concurrent('a declaration', () => {
     expect(await site.versions()).toEqual(['v2', 'v2']);
   });
 
+  test('is changed behind nginx with default settings, and no request fails', async ({ site, expect }) => {
+    const front = site.port + 2;
+    const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${kind};`);
+    site.write(
+      'nginx.conf',
+      `daemon off; pid nginx.pid; events {}
+      http {
+        access_log off; ${temporary.join(' ')}
+        upstream web { server 127.0.0.1:${site.port}; server 127.0.0.1:${site.port + 1}; }
+        server { listen 127.0.0.1:${front}; location / { proxy_pass http://web; } }
+      }`,
+    );
+    const nginx = { driver: 'process', command: ['/usr/sbin/nginx', '-e', 'stderr', '-p', site.path('.'), '-c', 'nginx.conf'] };
+    const version = (): Promise<string> =>
+      fetch(`http://127.0.0.1:${front}`).then(async (response) => {
+        const body = await response.text();
+        return response.ok ? JSON.parse(body).version : `status ${response.status}`;
+      });
+    site.declare({ web: site.web('v1', { verify: undefined }), nginx });
+    await site.begin();
+    await expect.poll(version).toBe('v1');
+    let isApplying = true;
+    const applied = site.apply({ web: site.web('v2', { verify: undefined }), nginx }).finally(() => {
+      isApplying = false;
+    });
+    const seen = new Set<string>();
+    // The pause is the pace of the load.
+    for (; isApplying; await sleep(10)) seen.add(await version());
+    expect(story((await applied).steps)).toEqual(['restart web-1 done', 'restart web-2 done']);
+    expect([...seen]).toEqual(['v1', 'v2']);
+  });
+
   test('that up is given while an older one still runs is rolled out', async ({ site, expect }) => {
     site.declare({ web: site.web('v1') });
     await (await site.begin()).kill();

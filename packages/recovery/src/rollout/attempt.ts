@@ -14,6 +14,12 @@ const PROBE_PAUSE_MS = { first: 250, max: 8000 };
 /** The engine's own limits for a start, a stop and a verification end a step first. This is for whatever they do not cover. */
 const STEP_LIMIT_MS = { service: 10 * 60_000, job: 60 * 60_000 };
 
+/**
+ * By default nginx avoids an upstream for 10 s after a failed request, and it counts in whole seconds. If the next instance
+ * stopped within that time, nginx would have none left.
+ */
+const PROXY_SOAK_MS: Millis = 12_000;
+
 export type Next = { readonly command: Command; readonly restraint?: string | undefined } | { readonly finished: Step };
 
 export interface AttemptContext extends RolloutRecord {
@@ -185,11 +191,24 @@ export class Attempt {
       isOutdated,
       isOrdered,
       failure: this.#failure?.detail,
-      hasSoaked: now - (readyAt.get(bootId) ?? now) >= (policy.soakMs ?? view.soakMs),
+      hasSoaked: now - (readyAt.get(bootId) ?? now) >= (policy.soakMs ?? this.#defaultSoakMs(view, drift)),
       probes: this.#probes,
       ageMs: now - this.#since,
       limitMs: STEP_LIMIT_MS[policy.oneShot === true ? 'job' : 'service'] + (policy.startWithinMs ?? 0) + (policy.soakMs ?? 0),
     };
+  }
+
+  /** An instance with a port that was out must be back in its proxy before another one of its component stops. */
+  #defaultSoakMs({ soakMs, rules }: RolloutView, drift: InstanceDrift | undefined): Millis {
+    const { declaration, previous, rollout } = this.#context;
+    if (drift?.port === undefined || !['start', 'restart'].includes(this.#step.action)) return soakMs;
+    const siblings = [...declaration.components, ...(previous?.components ?? [])]
+      .filter(({ name }) => name === drift.component)
+      .flatMap((each) => rules.subjectsOf(each))
+      .filter((subject) => subject !== drift.subject);
+    const stopsSibling = ({ action, subject, outcome }: Step): boolean =>
+      outcome === undefined && (action === 'restart' || action === 'remove') && siblings.includes(subject);
+    return rollout.steps?.some(stopsSibling) === true ? Math.max(soakMs, PROXY_SOAK_MS) : soakMs;
   }
 
   #noteEngineFailure(view: RolloutView, { incident, escalated, reason }: SubjectStatus, drift: InstanceDrift): void {

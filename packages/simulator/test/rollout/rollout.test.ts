@@ -70,6 +70,30 @@ it.each(Object.entries(STORIES))('%s keeps its promises with the agent killed af
   expect(found).toEqual([]);
 });
 
+it.each([
+  ['with a port and no declared soak', [8001, 8002], {}, true],
+  ['without a port', [], {}, false],
+  ['with a declared soak', [8001, 8002], { soakMs: 200 }, false],
+])('whether a proxy gets 11 s between two restarts of instances %s', async (_name, ports, soak, isGiven) => {
+  const web = (version: string) => {
+    const {
+      policy: { soakMs: _, ...policy },
+      ...rest
+    } = program('web', version, 2);
+    return [{ ...rest, ports, policy: { ...policy, ...soak } }];
+  };
+  // In virtual time.
+  const times: number[] = [];
+  const adapt = (options: RolloutOptions): RolloutOptions => ({
+    ...options,
+    onStep: (_input, effects) => {
+      if (effects.some((effect) => /^restart|has ended/.test(effectLine(effect)))) times.push(options.runtime.clock.now());
+    },
+  });
+  expect((await runRollout({ before: web('v1'), after: web('v2'), adapt })).violations).toEqual([]);
+  expect(times.slice(1).map((time, at) => time - times[at]! > 11_000)).toEqual([isGiven, false]);
+});
+
 describe('the checkers notice', () => {
   type Adapt = (options: RolloutOptions) => RolloutOptions;
   const withDriver =
