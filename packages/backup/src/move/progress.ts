@@ -1,7 +1,6 @@
 // The file from which a killed move goes on. It may be behind, because the target's own history tells what was written since.
-import { readFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceNodeFile } from '@reknit/runtime/node';
 import { BEGIN_AGAIN, MoveError } from './move-error.js';
 import type { MoveResult, Position } from './types.js';
 
@@ -33,5 +32,7 @@ export function readProgress(directory: string): Progress | undefined {
 }
 
 export function writeProgress(directory: string, progress: Progress): void {
-  replaceNodeFile(pathIn(directory), `${JSON.stringify(progress)}\n`);
+  const path = pathIn(directory);
+  writeFileSync(`${path}.new`, `${JSON.stringify(progress)}\n`, { flush: true });
+  renameSync(`${path}.new`, path);
 }

@@ -1,7 +1,7 @@
 // Turns the settings of a user into a storage.
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { EnvFileError, parseEnvFile } from '@reknit/runtime/node';
+import { EnvFileError, parseCredentials } from '@reknit/base';
 import { BackupError, messageOf } from '../errors.js';
 import { type BackupClock, systemClock } from '../time.js';
 import { folderStorage } from './folder.js';
@@ -84,7 +84,7 @@ async function readEnvFile(path: string): Promise<Environment> {
     Promise.reject(refuse(`The file with the S3 credentials cannot be read: ${messageOf(error)}. Check its path and owner.`)),
   );
   try {
-    return parseEnvFile(bytes, 'credentials');
+    return parseCredentials(bytes);
   } catch (error) {
     throw error instanceof EnvFileError
       ? refuse(`Line ${error.line} of ${path} is not of the form NAME=value. Correct it.`)

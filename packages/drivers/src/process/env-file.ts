@@ -1,6 +1,6 @@
 // Reads an `envFile`. Errors name the file and the line, and never show a value.
 import { readFileSync, statSync } from 'node:fs';
-import { parseEnvFile, type Variables } from '@reknit/runtime/node';
+import { parseEnvFile, type Variables } from '@reknit/base';
 
 export type { Variables };
 
@@ -10,7 +10,7 @@ const FILE_BYTES_MAX = 1024 * 1024;
 /** @throws when it cannot be read, or has a line that is no assignment */
 export function readEnvFile(path: string): Variables {
   try {
-    return parseEnvFile(readBounded(path), 'program');
+    return parseEnvFile(decode(readBounded(path)), 'program');
   } catch (cause) {
     throw new Error(`envFile ${path} ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
   }
@@ -28,4 +28,18 @@ function readBounded(path: string): Buffer {
     throw new Error(text, { cause });
   }
   throw new Error('is no regular file of 1 MiB or less: name a file with NAME=value lines');
+}
+
+/** Windows PowerShell writes UTF-16. The decoder drops a byte order mark. */
+function decode(bytes: Buffer): string {
+  const mark = bytes.toString('hex', 0, 2);
+  try {
+    const text = new TextDecoder(mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8', { fatal: true }).decode(
+      bytes,
+    );
+    if (!text.includes('\0')) return text;
+  } catch {
+    // The error is reported below.
+  }
+  throw new Error('is not UTF-8 text: save it as UTF-8');
 }

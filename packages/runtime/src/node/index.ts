@@ -1,6 +1,5 @@
 export { createNodeClock } from './clock.js';
 export { createNodeDisk } from './disk.js';
-export { EnvFileError, type EnvFileMode, parseEnvFile, type Variables } from './env-file.js';
 export { exitFatally, FATAL_EXIT_CODE, type FatalHook } from './fatal.js';
 export { borrowLock } from './lock.js';
 export { createNodeNetwork, type NodeNetworkOptions } from './network.js';

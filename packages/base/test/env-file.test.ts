@@ -1,10 +1,11 @@
+import { parseEnv } from 'node:util';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type EnvFileError, parseEnvFile } from '../../src/node/index.js';
+import { type EnvFileError, parseEnvFile } from '../src/index.js';
 
 function outcome(text: string, mode: 'program' | 'credentials') {
   try {
-    return parseEnvFile(Buffer.from(text), mode);
+    return parseEnvFile(text, mode);
   } catch (error) {
     return (error as EnvFileError).line;
   }
@@ -58,5 +59,16 @@ test('credentials are read as the released version reads them', () => {
         expect(outcome(text, 'credentials')).toEqual(releasedCredentials(text));
     }),
     { seed: 1, numRuns: 5000 },
+  );
+});
+
+test('a quoted value of a program means what it means to Node.js', () => {
+  const text = fc.array(fc.constantFrom('x', ' ', '#', '\\', 'n', '\n', '$', '=', '`'), { maxLength: 6 });
+  fc.assert(
+    fc.property(fc.constantFrom('"', "'"), text, (quote, pieces) => {
+      const line = `A=${quote}${pieces.join('')}${quote}`;
+      expect(outcome(line, 'program')).toEqual({ ...parseEnv(line) });
+    }),
+    { seed: 1, numRuns: 2000 },
   );
 });

@@ -1,8 +1,6 @@
 // Parses a file of `NAME=value` lines. Errors name the line, and never show a value.
 //
-// `parseEnv` of Node.js gets one checked value at a time. Given a whole file it makes a byte order mark, an indented
-// comment or a line without `=` part of the next name, and says nothing.
-import { parseEnv } from 'node:util';
+// `parseEnv` of Node.js will not do: it makes an indented comment or a line without `=` part of the next name, and says nothing.
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -40,7 +38,7 @@ const GRAMMARS: Readonly<Record<EnvFileMode, Grammar>> = {
     name: /[^\S\n]*(?:export[ \t]+)?([A-Za-z_][\w.-]*)[ \t]*=/y,
     quoted: /[ \t]*("[^"]*"|'[^']*')/y,
     afterQuote: BLANK,
-    unquote: (quoted) => (parseEnv(`V=${quoted}`) as Variables).V!,
+    unquote: (quoted) => (quoted.startsWith('"') ? quoted.replaceAll('\\n', '\n') : quoted).slice(1, -1),
     bare: (rest, fail) => {
       const value = rest.split(/[ \t]#/, 1)[0]!.trim();
       if (/^["']/.test(value)) fail('a quote is not closed');
@@ -59,9 +57,9 @@ const GRAMMARS: Readonly<Record<EnvFileMode, Grammar>> = {
   },
 };
 
-/** @throws EnvFileError, or Error if a `program` file is no text */
-export function parseEnvFile(bytes: Buffer, mode: EnvFileMode): Variables {
-  const text = decode(bytes, mode);
+/** @throws EnvFileError */
+export function parseEnvFile(content: string, mode: EnvFileMode): Variables {
+  const text = content.replace(/\r\n?/g, '\n');
   const grammar = GRAMMARS[mode];
   const variables = new Map<string, string>();
   let at = 0;
@@ -86,15 +84,6 @@ export function parseEnvFile(bytes: Buffer, mode: EnvFileMode): Variables {
   return Object.fromEntries(variables);
 }
 
-/** Windows PowerShell writes UTF-16. The decoder drops a byte order mark. */
-function decode(bytes: Buffer, mode: EnvFileMode): string {
-  const mark = bytes.toString('hex', 0, 2);
-  const fatal = mode === 'program';
-  try {
-    const text = new TextDecoder(mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8', { fatal }).decode(bytes);
-    if (!(fatal && text.includes('\0'))) return text.replace(/\r\n?/g, '\n');
-  } catch {
-    // The error is reported below.
-  }
-  throw new Error('is not UTF-8 text: save it as UTF-8');
-}
+/** Windows PowerShell writes UTF-16. @throws EnvFileError */
+export const parseCredentials = (bytes: ArrayLike<number> & { toString(encoding: 'utf16le' | 'utf8'): string }): Variables =>
+  parseEnvFile(bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8'), 'credentials');
