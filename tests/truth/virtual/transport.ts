@@ -37,7 +37,8 @@ export function transportOver(dial: Dial, clock: Clock): Transport {
         },
       }),
     now: () => clock.now(),
-    after: (delayMs, callback) => clock.after(delayMs, callback),
+    // As in Node.js, a timer takes at least 1 ms. A rounding error as the delay would repeat a retry at one instant for ever.
+    after: (delayMs, callback) => clock.after(Math.max(1, delayMs), callback),
     onConnectionEvent: (listener) => {
       listeners.add(listener);
       return () => void listeners.delete(listener);
