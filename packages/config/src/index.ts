@@ -1,1 +1,1 @@
-export {};
+export { closestWord } from './closest-word.js';

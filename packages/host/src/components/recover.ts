@@ -1,9 +1,9 @@
 // Reads `recover:`, which says what may be done about a component: how much (mode), in which order (ladder), how often
 // (budget, cooldown), and after which other components (dependsOn).
 import { parseLenientDuration } from '@reknit/base';
+import { closestWord } from '@reknit/config';
 import type { DeclaredCommand } from '@reknit/drivers';
 import { ACTIONS, type Action, type Ladder, type Policy, type Rung } from '@reknit/recovery';
-import { closestWord } from './closest-word.js';
 import { readCommand } from './commands.js';
 import type { Scope } from './templates.js';
 import type { Field, Fields } from './yaml-reader.js';

@@ -1,7 +1,8 @@
 // Checks the variables in templates. An unknown name, or a port that the component does not have, is reported when the
 // file is read instead of when the text is used.
+
+import { closestWord } from '@reknit/config';
 import { fillIn, VARIABLES, variablesIn } from '@reknit/drivers';
-import { closestWord } from './closest-word.js';
 import type { Field } from './yaml-reader.js';
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: it is what stands in the file

@@ -3,8 +3,8 @@
 //
 // Reading continues after a mistake, so anything that was built from a document with mistakes must not be used.
 import { formatDuration, parseLenientDuration } from '@reknit/base';
+import { closestWord } from '@reknit/config';
 import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, type Pair, type YAMLMap } from 'yaml';
-import { closestWord } from './closest-word.js';
 import { parseYaml, type YamlDocument } from './yaml-document.js';
 
 export interface Problem {
