@@ -37,7 +37,7 @@ const SLOW = [
   'packages/client/test/silent-session.test.ts',
   'packages/consensus/test/{paxos,reconfiguration}/random.test.ts',
   'packages/consensus/test/{paxos,raft,reconfiguration,zab}/{exhaustive,failover}.test.ts',
-  'packages/drivers/test/{conformance,declared-commands,process-driver}.test.ts',
+  'packages/drivers/test/{conformance,declared-commands,kinds/*,process-driver}.test.ts',
   'packages/etcd-api/test/codec.test.ts',
   'packages/failure-detector/test/swim.test.ts',
   'packages/hashring/test/{algorithms,bounded-loads}.test.ts',

@@ -2,6 +2,8 @@ export { combineDrivers } from './combine.js';
 export { createExistingEtcdClient, type ExistingEtcd, levelIn } from './etcd/existing-etcd.js';
 export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
 export { isLinear } from './expressions/is-linear.js';
+export { KINDS } from './kinds/built-in.js';
+export { type Expansion, expandKind } from './kinds/expand-kind.js';
 export type { ClusterTls, TlsFiles } from './node/cluster-tls.js';
 export { readRefusal, readRemoval } from './node/exit-files.js';
 export { LAUNCH_VARIABLE } from './node/find-launched.js';

@@ -65,7 +65,16 @@ export type {
   VoteSignal,
 } from './detect/signal.js';
 export { badAmong, describeSignal, isBadSignal, signalKey } from './detect/signal.js';
-export type { Comparison, DetectSpec, FailureShare, ProbeSpec, ProbeTiming, TlsSpec, VerifySpec } from './detect/spec.js';
+export type {
+  Comparison,
+  DetectSpec,
+  DriverTarget,
+  FailureShare,
+  ProbeSpec,
+  ProbeTiming,
+  TlsSpec,
+  VerifySpec,
+} from './detect/spec.js';
 export { steadyStamp, wallSkew } from './detect/stamp.js';
 export { describeThreshold, MetricJudge, type ParsedThreshold, parseThreshold, type Threshold } from './detect/threshold.js';
 export type { Cause } from './diagnose/cause.js';

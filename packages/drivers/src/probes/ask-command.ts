@@ -26,7 +26,7 @@ export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe
     const said = new Said();
     const settle = (answer: ProbeAnswer): void => {
       clearTimeout(timer);
-      endGroup(child);
+      killGroup(child);
       // A grandchild may hold the other end for ever.
       child.stdout?.destroy();
       child.stderr?.destroy();
@@ -56,7 +56,7 @@ function answerOf(code: number | null, signal: string | null, said: string): Pro
   return { outcome: 'bad', detail: said === '' ? ended : `${ended}: ${said}` };
 }
 
-function endGroup({ pid }: ChildProcess): void {
+export function killGroup({ pid }: ChildProcess): void {
   if (pid === undefined) return;
   try {
     process.kill(-pid, 'SIGKILL');

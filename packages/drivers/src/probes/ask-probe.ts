@@ -2,6 +2,7 @@
 // nothing behind.
 import { type Millis, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
+import { askKind } from '../kinds/ask-kind.js';
 import { askCommand } from './ask-command.js';
 import { askGrpc } from './ask-grpc.js';
 import { askHttp } from './ask-http.js';
@@ -26,6 +27,8 @@ function ask(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer> {
       return askGrpc(probe, timeoutMs);
     case 'command':
       return askCommand(probe, timeoutMs);
+    case 'driver':
+      return askKind(probe, timeoutMs);
     default:
       return unreachable(probe);
   }

@@ -41,7 +41,14 @@ const recoverPartOf = (policy: ProcessComponent['policy']): object =>
 
 /** One entry for each key, so that a new field of `ProcessComponent` does not compile until its cost is stated here. */
 const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
-  driver: ignored,
+  // If a change of these two needs a restart, the command or the environment changes with it.
+  driver: whole('driver', 'refresh'),
+  kind: ({ kind: before }, { kind: after }) => [
+    ...Object.keys({ ...before?.settings, ...after?.settings }).flatMap((name) =>
+      differs(name, 'refresh', before?.settings[name], after?.settings[name]),
+    ),
+    ...differs('driver actions', 'refresh', before?.actions ?? [], after?.actions ?? []),
+  ],
   name: ignored,
   // Adds or removes instances, and changes none.
   instances: ignored,

@@ -2,7 +2,7 @@
 // templates: `${port}`, `${instance}`, `${subject}` and `${component}` are filled in for each instance when it starts, so
 // that an instance that moves to another port takes everything with it.
 import type { Millis } from '@reknit/base';
-import type { DetectSpec, Hook, Policy, VerifySpec } from '@reknit/recovery';
+import type { Action, DetectSpec, Hook, Policy, VerifySpec } from '@reknit/recovery';
 
 export type StopSignal = 'SIGTERM' | 'SIGINT' | 'SIGHUP' | 'SIGQUIT' | 'SIGUSR1' | 'SIGUSR2';
 
@@ -41,7 +41,10 @@ export interface ProcessOptions {
 }
 
 export interface ProcessComponent extends ProcessOptions {
-  readonly driver: 'process';
+  /** The name of a built-in kind, or the absolute path of a module. */
+  readonly driver: string;
+  /** The kind's own fields and repair actions. This is absent if it has none. */
+  readonly kind?: { readonly settings: Readonly<Record<string, unknown>>; readonly actions: readonly Action[] };
   /** Its instances are `NAME-1`, `NAME-2`, … */
   readonly name: string;
   readonly instances: number;

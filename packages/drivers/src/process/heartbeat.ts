@@ -17,7 +17,7 @@ export type PacedProbe = Extract<DetectSpec, { readonly kind: 'probe' }>;
 export function heartbeatProbe(detect: readonly DetectSpec[]): PacedProbe | undefined {
   const probes = detect.filter((spec): spec is PacedProbe => spec.kind === 'probe');
   const first = (...kinds: readonly ProbeSpec['kind'][]) => probes.find(({ probe }) => kinds.includes(probe.kind));
-  return first('http', 'grpc') ?? first('tcp') ?? probes[0];
+  return first('driver', 'http', 'grpc') ?? first('tcp') ?? probes[0];
 }
 
 /** Returns the tolerated silence. A silence counts as the number of failed probes that would have fitted into it. */
@@ -63,8 +63,7 @@ export class Heartbeat {
     if (leftMs > 0) await sleep(this.#clock, Math.min(leftMs, PULSE_MS));
     if (leftMs > 0 && this.#goodAt.get(subject) === goodAt) {
       if (leftMs > PULSE_MS) return STILL_WELL;
-      if ((detectedAt?.() ?? 0) > (detected ?? 0))
-        return { ...STILL_WELL, connect: probe.kind === 'command' ? 'not-tried' : 'accepted' };
+      if ((detectedAt?.() ?? 0) > (detected ?? 0)) return { ...STILL_WELL, connect: isOpaque(probe) ? 'not-tried' : 'accepted' };
     }
     const answer = await this.#instruments.ask(probe, timeoutMs);
     if (answer.outcome === 'good') this.#goodAt.set(subject, this.#clock.now());
@@ -80,7 +79,7 @@ export class Heartbeat {
 
   /** After a silence, checks whether at least the kernel accepts a connection. That tells a hang from a host that is gone. */
   async #connectOf(probe: ProbeSpec, { outcome }: ProbeAnswer, withinMs: Millis): Promise<Probe['connect']> {
-    if (probe.kind === 'command') return 'not-tried';
+    if (isOpaque(probe)) return 'not-tried';
     if (outcome === 'refused') return 'refused';
     if (outcome !== 'silent') return 'accepted';
     const address = addressOf(probe);
@@ -90,6 +89,9 @@ export class Heartbeat {
     return connected.outcome === 'refused' ? 'refused' : 'no-answer';
   }
 }
+
+/** Such a probe does not tell whether a connection was accepted. */
+const isOpaque = ({ kind }: ProbeSpec): boolean => kind === 'command' || kind === 'driver';
 
 /** Returns the port of the heartbeat's probe. */
 export function probedPort(detect: readonly DetectSpec[]): number | undefined {

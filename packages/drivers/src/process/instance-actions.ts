@@ -9,6 +9,7 @@ import { type ManagedInstance, takeNextDeclaration } from './managed-instance.js
 const FENCE_BEFORE_MOVE_MS: Millis = 5000;
 /** A port of this machine accepts or refuses at once. */
 const PORT_PROBE_MS: Millis = 200;
+const KIND_ACTION_MS: Millis = 75_000;
 
 type Fence = (subject: string, process: ProcessIdentity, withinMs: Millis) => Promise<FenceOutcome>;
 
@@ -24,18 +25,29 @@ export class InstanceActions {
   }
 
   possible(subject: string): ReadonlySet<Action> {
-    const { assignments, changes, isSurplus } = this.#managed(subject);
+    const { assignments, changes, component, isSurplus } = this.#managed(subject);
     if (isSurplus) return new Set();
     return new Set<Action>([
       ...(assignments.free.length > 0 ? (['relocate'] as const) : []),
       ...(changes.canRollBack ? (['roll-back'] as const) : []),
+      ...(component.kind?.actions ?? []),
     ]);
   }
 
   async carryOut(subject: string, action: Action, order: Order): Promise<ActOutcome> {
     if (action === 'relocate') return await this.#relocate(subject, order);
     if (action === 'roll-back') return this.#rollBack(subject);
-    return { kind: 'nowhere', detail: `a process cannot ${action}` };
+    const {
+      component,
+      instance: { target },
+    } = this.#managed(subject);
+    if (target === undefined || !component.kind?.actions.includes(action))
+      return { kind: 'nowhere', detail: `a process cannot ${action}` };
+    const { outcome, detail, skipped } = await this.#instruments.ask(
+      { kind: 'driver', name: action, call: action, target },
+      KIND_ACTION_MS,
+    );
+    return { kind: outcome === 'good' && skipped === undefined ? 'done' : 'failed', detail };
   }
 
   #managed(subject: string): ManagedInstance {

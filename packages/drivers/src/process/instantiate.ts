@@ -2,7 +2,7 @@
 //
 // An unknown variable is left as it stands, because the reader of reknit.yaml has already refused it.
 import { ownValue } from '@reknit/base';
-import type { DetectSpec, ProbeSpec, VerifySpec } from '@reknit/recovery';
+import type { DetectSpec, DriverTarget, ProbeSpec, VerifySpec } from '@reknit/recovery';
 import { type OutputLog, type ProcessComponent, type ProcessOptions, subjectsOf } from './component.js';
 
 /** Everything that is needed to run, watch and verify one instance. */
@@ -16,6 +16,8 @@ export interface ProcessInstance extends ProcessOptions {
   readonly log: OutputLog;
   readonly detect: readonly DetectSpec[];
   readonly verify: VerifySpec;
+  /** What the repair actions of its kind are told. */
+  readonly target?: DriverTarget;
 }
 
 export interface InstanceSlot {
@@ -39,17 +41,21 @@ export function instantiate(component: ProcessComponent, { instance, port }: Ins
   const [command = '', ...args] = fill(component.command);
   const options = fill(optionsOf(component));
   const verify = fill(component.verify);
+  const cwd = fill(component.cwd);
+  const env = { ...(port === undefined ? {} : { PORT: `${port}` }), ...fill(component.env) };
+  const target = { driver: component.driver, subject, settings: fill(component.kind?.settings ?? {}), port, cwd, env };
   return {
     ...options,
     subject,
     command,
     args,
-    cwd: fill(component.cwd),
-    env: { ...(port === undefined ? {} : { PORT: `${port}` }), ...fill(component.env) },
+    cwd,
+    env,
+    ...(component.kind === undefined ? {} : { target }),
     port,
     log: fill(component.log),
-    detect: fill(component.detect).map((spec) => (spec.kind === 'probe' ? asUser(spec, options) : spec)),
-    verify: { ...verify, probes: verify.probes.map((spec) => asUser(spec, options)) },
+    detect: fill(component.detect).map((spec) => (spec.kind === 'probe' ? forInstance(spec, options, target) : spec)),
+    verify: { ...verify, probes: verify.probes.map((spec) => forInstance(spec, options, target)) },
   };
 }
 
@@ -59,7 +65,12 @@ function optionsOf({ user, group, envFiles, limits, hooks, reload, runs }: Proce
 }
 
 /** A probe's command runs as the program does: the program's user may be able to change it. */
-function asUser<Spec extends { readonly probe: ProbeSpec }>(spec: Spec, { user, group }: ProcessOptions): Spec {
+function forInstance<Spec extends { readonly probe: ProbeSpec }>(
+  spec: Spec,
+  { user, group }: ProcessOptions,
+  target: DriverTarget,
+): Spec {
+  if (spec.probe.kind === 'driver') return { ...spec, probe: { ...spec.probe, target } };
   if (spec.probe.kind !== 'command' || (user === undefined && group === undefined)) return spec;
   return { ...spec, probe: { ...spec.probe, runAs: { user, group } } };
 }

@@ -3,6 +3,7 @@
 //
 // The program need not cooperate. Without a probe it counts as ready as soon as it runs, and a new agent adopts it
 // without asking it: the kernel proves its identity, and a probe only its health.
+import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
 import type {
   Action,
@@ -32,7 +33,6 @@ import { sameProcess } from '@reknit/recovery';
 import { DiskError, type ProcessIdentity, type ProcessState, type Runtime, type SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { digestOf } from './change-history.js';
-import { changedFields } from './changed-fields.js';
 import type { ProcessComponent } from './component.js';
 import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
 import { Heartbeat, heartbeatProbe, probedPort, toleratedSilence, withoutProbe } from './heartbeat.js';
@@ -128,12 +128,12 @@ export class ProcessDriver implements Driver {
    * @throws DiskError, and then nothing has changed
    */
   declare(components: readonly ProcessComponent[]): void {
-    const before = new Map([...this.#registry.bySubject].map(([subject, { component }]) => [subject, component]));
+    const before = new Map([...this.#registry.bySubject].map(([subject, { instance }]) => [subject, instance.detect]));
     this.#registry.declare(components);
     for (const [subject, managed] of this.#registry.bySubject) {
       const old = before.get(subject);
       if (old === undefined) this.#incarnations.adoptRecorded(subject);
-      else if (changedFields(old, managed.component).some(({ name }) => name === 'detect')) this.#detectAnew(subject, managed);
+      else if (!isDeepStrictEqual(old, managed.instance.detect)) this.#detectAnew(subject, managed);
     }
   }
 
@@ -243,10 +243,12 @@ export class ProcessDriver implements Driver {
     if (incarnation === undefined) return undefined;
     const heartbeat = heartbeatProbe(this.#managed(subject).instance.detect);
     if (heartbeat !== undefined) {
-      const { outcome, detail } = await this.#instruments.ask(heartbeat.probe, heartbeat.timeoutMs);
+      const { outcome, detail, skipped } = await this.#instruments.ask(heartbeat.probe, heartbeat.timeoutMs);
       if (this.#incarnations.current(subject)?.bootId !== incarnation.bootId) return undefined;
       const managed = this.#managed(subject);
-      if (outcome !== 'good') managed.notReady = `${heartbeat.probe.name}: ${detail}`;
+      // An adopted process does not wait for its driver to load, because that would count as a failure.
+      const isEarly = skipped === 'loading' && managed.earlierListeners !== undefined;
+      if (outcome !== 'good' || isEarly) managed.notReady = `${heartbeat.probe.name}: ${detail}`;
       else managed.notReady = this.#isAnsweredByAnother(subject) ? 'another process answers on its port' : undefined;
       if (managed.notReady !== undefined) return undefined;
     }

@@ -8,8 +8,8 @@ export async function verifyDeclared(
   withinMs: Millis,
 ): Promise<Answer> {
   for (const { probe, timeoutMs } of probes) {
-    const { outcome, detail } = await instruments.ask(probe, Math.min(timeoutMs, withinMs));
-    if (outcome !== 'good') return { kind: 'wait', detail: `${probe.name}: ${detail}` };
+    const { outcome, detail, skipped } = await instruments.ask(probe, Math.min(timeoutMs, withinMs));
+    if (outcome !== 'good' || skipped !== undefined) return { kind: 'wait', detail: `${probe.name}: ${detail}` };
   }
   return { kind: 'good', detail: `answered well: ${probes.map(({ probe }) => probe.name).join(', ')}` };
 }

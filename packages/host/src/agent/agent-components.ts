@@ -1,12 +1,13 @@
 // Checks the components in an agent's configuration. Mistakes were already reported when reknit.yaml was read, so this
 // only makes sure that they are declarations of this version.
-import type { ProcessComponent } from '@reknit/drivers';
+import { KINDS, type ProcessComponent } from '@reknit/drivers';
 
 /** Returns what is wrong with the value, or undefined if it is a component. */
 export function objectionTo(value: unknown): string | undefined {
   if (typeof value !== 'object' || value === null) return 'is not an object';
   const fields = value as Readonly<Record<string, unknown>>;
-  if (fields.driver !== 'process') return `has driver ${JSON.stringify(fields.driver)}: expected "process"`;
+  if (typeof fields.driver !== 'string' || !(Object.hasOwn(KINDS, fields.driver) || fields.driver.startsWith('/')))
+    return `has driver ${JSON.stringify(fields.driver)}: expected "${Object.keys(KINDS).join('", "')}" or an absolute path`;
   const wrong = Object.entries(SHAPE).find(([name, isRight]) => !isRight(fields[name]));
   return wrong === undefined ? undefined : `has no ${wrong[0]} as this version writes it: let  reknit up  write it anew`;
 }
@@ -25,7 +26,9 @@ const optional =
     value === undefined || isRight(value);
 
 /** There is one check for each field that the driver reads. */
-const SHAPE: Readonly<Record<Exclude<keyof ProcessComponent, 'driver' | 'observe' | 'rollBack'>, (value: unknown) => boolean>> = {
+const SHAPE: Readonly<
+  Record<Exclude<keyof ProcessComponent, 'driver' | 'kind' | 'observe' | 'rollBack'>, (value: unknown) => boolean>
+> = {
   name: isText,
   instances: isCount,
   command: isWords,

@@ -56,7 +56,7 @@ export async function createAgentDriver(
   { runtime, secret, tls, runsHere, report, machine }: AgentDriverContext,
 ): Promise<AgentDriver> {
   const { nodes, components = [], dataDir } = config;
-  const instruments = machine?.instruments ?? createInstruments();
+  const instruments = machine?.instruments ?? createInstruments(runtime.log);
   const otherClocks = (): Gossip['clocks'] => gossip?.clocks ?? [];
   const lastResort = lastResortOf(secret);
   const platform = machine?.nodes ?? provingPlatform(createNodePlatform(tls), secret);

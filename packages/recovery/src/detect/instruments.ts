@@ -9,6 +9,8 @@ export interface ProbeAnswer {
   readonly outcome: ProbeOutcome;
   /** One line for people. */
   readonly detail: string;
+  /** The subject was not asked, because the code of the probe is still loading or has failed. The outcome is then `good`. */
+  readonly skipped?: 'loading' | 'failed';
 }
 
 /** A page of metrics, or why there is none. */

@@ -51,7 +51,27 @@ export type ProbeSpec =
       readonly env: Readonly<Record<string, string>>;
       /** The user and group as names or numbers. The default is the agent's. */
       readonly runAs?: { readonly user?: string | undefined; readonly group?: string | undefined };
+    }
+  | {
+      /** It calls a function of the component's kind. */
+      readonly kind: 'driver';
+      readonly name: string;
+      /** `probe`, `verify` or the name of an action. */
+      readonly call: string;
+      /** This is filled in for each instance. */
+      readonly target?: DriverTarget;
     };
+
+/** What a kind is told about an instance. */
+export interface DriverTarget {
+  /** The name of a built-in kind, or the absolute path of a module. */
+  readonly driver: string;
+  readonly subject: string;
+  readonly settings: Readonly<Record<string, unknown>>;
+  readonly port?: number | undefined;
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string>>;
+}
 
 /** How much of a window of time must have failed. */
 export interface FailureShare {
