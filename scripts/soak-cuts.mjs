@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { createClient } from 'reknit';
-import { BareMembers } from '../packages/cli/dist/load/bare-members.js';
+import { BareMembers } from '../packages/drill/dist/load/bare-members.js';
 import { enterOwnNetwork, routedHosts } from './routed-hosts.mjs';
 import { LIMIT_OPTIONS, limitsOf, runSoak } from './soak-frame.mjs';
 

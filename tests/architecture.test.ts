@@ -17,7 +17,7 @@ const floors: ReadonlyMap<string, number> = new Map(
 );
 /** Entry points that touch the platform; only the outermost packages choose them. */
 const platformEntries = ['runtime/node', 'mvcc/lmdb', 'grpc/node', 'grpc/node-http2', 'grpc/framed'];
-const outermost = ['host', 'reknit'];
+const outermost = ['host', 'operations', 'drill', 'reknit'];
 
 interface Package {
   readonly name: string;

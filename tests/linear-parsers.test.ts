@@ -9,14 +9,14 @@ import { parseReknitFile } from '@reknit/host/components';
 import { parseSample, parseThreshold, samplesNamed } from '@reknit/recovery';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { secretValues } from '../packages/cli/src/bundle/redact.js';
-import { parseEndpoints } from '../packages/cli/src/cluster/find-cluster.js';
 import { sanitize } from '../packages/cli/src/output/sanitize.js';
 import { wrap } from '../packages/cli/src/output/table.js';
 import { parseCommandLine } from '../packages/host/src/components/command-line.js';
 import { isAddress, parseBytes, parseShare } from '../packages/host/src/components/units.js';
 import { Flags, flagsFromWords } from '../packages/host/src/member/flags/given-flags.js';
 import { readSettings } from '../packages/host/src/member/flags/read-settings.js';
+import { secretValues } from '../packages/operations/src/bundle/redact.js';
+import { parseEndpoints } from '../packages/operations/src/cluster/find-cluster.js';
 
 const SHORT = 300;
 const TIMES_LONGER = 320;

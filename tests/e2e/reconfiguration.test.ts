@@ -2,7 +2,7 @@
 import { createClient } from '@reknit/client';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, expect, test } from 'vitest';
-import { CheckedLoad } from '../../packages/cli/src/load/checked-load.js';
+import { CheckedLoad } from '../../packages/drill/src/load/checked-load.js';
 import { RealCluster, type RealNode } from '../support/real-cluster.js';
 import { Workbench } from '../support/reknit-command.js';
 

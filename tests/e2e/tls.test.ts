@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createClient } from '@reknit/client';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, expect, test } from 'vitest';
-import { CheckedLoad } from '../../packages/cli/src/load/checked-load.js';
+import { CheckedLoad } from '../../packages/drill/src/load/checked-load.js';
 import { testAuthority } from '../support/certificates.js';
 import { type NodeFlags, RealCluster, type RealNode } from '../support/real-cluster.js';
 

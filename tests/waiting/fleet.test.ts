@@ -6,7 +6,7 @@ import { createClient } from '@reknit/client';
 import { connectAgent } from '@reknit/host/agent';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { CheckedLoad } from '../../packages/cli/src/load/checked-load.js';
+import { CheckedLoad } from '../../packages/drill/src/load/checked-load.js';
 import { freePortBlock } from '../support/ports.js';
 import { killQuietly, type Running, Workbench } from '../support/reknit-command.js';
 

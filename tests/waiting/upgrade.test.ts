@@ -7,7 +7,7 @@ import { newestLevel } from '@reknit/base';
 import { verifySnapshotFile } from '@reknit/etcd-snapshot/node';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { CheckedLoad } from '../../packages/cli/src/load/checked-load.js';
+import { CheckedLoad } from '../../packages/drill/src/load/checked-load.js';
 import { requireShape } from '../support/json-shapes.js';
 import { canHaveMachines, Site } from '../support/machines/site.js';
 import { freePortBlock } from '../support/ports.js';

@@ -1,5 +1,6 @@
-// The error with which a command gives up: one line with the cause and the cure, and an exit code. Any other error that reaches
+// The error that leaves the package: the message of an operation's error, and the exit code for it. Any other error that reaches
 // the top is a bug, and REKNIT_TRACE shows its stack.
+import { OperationError, type OperationErrorCode } from '@reknit/operations/common';
 import { EXIT, type ExitCode } from './exit-codes.js';
 
 export class CliError extends Error {
@@ -15,22 +16,15 @@ export class CliError extends Error {
 /** It compares the name, because each bundle has its own copy of the class. */
 export const isCliError = (error: unknown): error is CliError => error instanceof Error && error.name === 'CliError';
 
-export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
-/** Returns the reason without the path and the system call, which the caller's message names. */
-export function systemReason(error: unknown): string {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : undefined;
-  return (code === undefined ? undefined : REASONS[code]) ?? reasonOf(error);
-}
-
-const REASONS: Readonly<Record<string, string>> = {
-  EACCES: 'permission denied',
-  EPERM: 'permission denied',
-  EROFS: 'the file system is read-only',
-  ENOTDIR: 'a part of the path is a file, not a directory',
-  EEXIST: 'a file stands in its place',
-  ENOSPC: 'the disk is full',
-  EDQUOT: 'the disk quota is used up',
-  ENOENT: 'there is no such file or directory',
-  EISDIR: 'it is a directory',
+const EXIT_CODE_OF: Readonly<Record<OperationErrorCode, ExitCode>> = {
+  failed: EXIT.failed,
+  invalid: EXIT.usage,
+  unreachable: EXIT.unreachable,
 };
+
+/** Throws an operation's error as a CliError, and any other as it is. */
+export function rethrow(error: unknown): never {
+  if (!(error instanceof OperationError)) throw error;
+  const { code, message, stack, cause } = error;
+  throw Object.assign(new CliError('', '', EXIT_CODE_OF[code], cause === undefined ? {} : { cause }), { message, stack });
+}

@@ -1,7 +1,6 @@
 // Parsers for the values of flags. An error says what is wrong and what would be right.
 import { formatDuration, parseLenientDuration } from '@reknit/base';
-import { CliError } from './cli-error.js';
-import { EXIT } from './exit-codes.js';
+import { OperationError } from '@reknit/operations/common';
 
 /** The help text of --endpoints in every command. */
 export const ENDPOINTS: string =
@@ -12,7 +11,7 @@ export const whole =
   (text) => {
     const value = Number(text);
     if (/^\d+$/.test(text) && value >= min && value <= max) return value;
-    throw new CliError(`${flag} is ${JSON.stringify(text)}`, `use a whole number from ${min} to ${max}`, EXIT.usage);
+    throw new OperationError(`${flag} is ${JSON.stringify(text)}`, `use a whole number from ${min} to ${max}`, 'invalid');
   };
 
 /** The parser carries its choices for the shell completion. */
@@ -20,7 +19,7 @@ export function oneOf<Choice extends string>(flag: string, choices: readonly Cho
   const parse = (text: string): Choice => {
     const found = choices.find((choice) => choice === text);
     if (found !== undefined) return found;
-    throw new CliError(`${flag} is ${JSON.stringify(text)}`, `use ${choices.join(' or ')}`, EXIT.usage);
+    throw new OperationError(`${flag} is ${JSON.stringify(text)}`, `use ${choices.join(' or ')}`, 'invalid');
   };
   return Object.assign(parse, { choices });
 }
@@ -34,10 +33,10 @@ export const durationFrom =
   (text) => {
     const ms = parseLenientDuration(text);
     if (ms !== undefined && ms >= minMs && ms <= maxMs) return ms;
-    throw new CliError(
+    throw new OperationError(
       `${flag} is ${JSON.stringify(text)}`,
       `use a duration from ${formatDuration(minMs)} to ${formatDuration(maxMs)}, for example 90s, 10m or 1h30m`,
-      EXIT.usage,
+      'invalid',
     );
   };
 
@@ -51,10 +50,10 @@ export const moment =
     const ago = /[a-z]/.test(text) ? parseLenientDuration(text.replace(/ ago$/, '')) : undefined;
     const time = exists ? Date.parse(`${day}T${clock}`) : Math.floor(now() - (ago ?? Number.NaN));
     if (time >= 0 && time <= now()) return time;
-    throw new CliError(
+    throw new OperationError(
       `${flag} is ${JSON.stringify(text)}${time > now() ? ', which is in the future' : ''}`,
       'use a past time such as 2030-01-31T14:05:00Z, the local "2030-01-31 14:05", or 10m for ten minutes ago',
-      EXIT.usage,
+      'invalid',
     );
   };
 

@@ -1,5 +1,10 @@
 // The entry point of the package `reknit`. The demo and the soaks need the simulator, so they are loaded only when they are called.
+
+import type { Soak, SoakOptions } from '@reknit/drill/soak';
+import { rethrow } from './cli-error.js';
+
 export * from '@reknit/client';
+export type { Soak, SoakFault, SoakOptions, SoakReport, StallSoak, StallSoakOptions } from '@reknit/drill/soak';
 export {
   directoryStorage,
   type EmbeddedMember,
@@ -14,14 +19,18 @@ export type { Logger } from '@reknit/runtime';
 export { CliError } from './cli-error.js';
 export type { DemoOptions, DemoParts } from './demo/run-demo.js';
 export { type ClusterNode, type ClusterOptions, type LocalCluster, startCluster } from './embed/start-cluster.js';
-export type { Soak, SoakFault, SoakOptions, SoakReport } from './load/soak.js';
-export type { StallSoak, StallSoakOptions } from './load/stall-soak.js';
 
 export const runDemo: typeof import('./demo/run-demo.js').runDemo = async (...parameters) =>
-  (await import('./demo/run-demo.js')).runDemo(...parameters);
+  (await import('./demo/run-demo.js')).runDemo(...parameters).catch(rethrow);
 
-export const openSoak: typeof import('./load/soak.js').openSoak = async (...parameters) =>
-  (await import('./load/soak.js')).openSoak(...parameters);
+export async function openSoak(options?: SoakOptions): Promise<Soak> {
+  const soak = await (await import('@reknit/drill/soak')).openSoak(options).catch(rethrow);
+  return {
+    round: (fault) => soak.round(fault).catch(rethrow),
+    conclude: () => soak.conclude().catch(rethrow),
+    close: () => soak.close().catch(rethrow),
+  };
+}
 
-export const openStallSoak: typeof import('./load/stall-soak.js').openStallSoak = async (...parameters) =>
-  (await import('./load/stall-soak.js')).openStallSoak(...parameters);
+export const openStallSoak: typeof import('@reknit/drill/soak').openStallSoak = async (...parameters) =>
+  (await import('@reknit/drill/soak')).openStallSoak(...parameters).catch(rethrow);

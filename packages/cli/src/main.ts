@@ -1,7 +1,6 @@
 // The entry point of the `reknit` command. `node` and `agent` run all the time in a cluster, so they load only their own code.
 // `node` gets its arguments unparsed, because etcd's flags follow Go's rules.
 import process from 'node:process';
-import { isCliError, reasonOf } from './cli-error.js';
 import { EXIT } from './exit-codes.js';
 import { packed } from './packed.js';
 import { ownVersion } from './version.js';
@@ -44,6 +43,8 @@ process.stdout.write('', () => process.exit());
 /** @returns the exit code */
 async function printError(error: unknown): Promise<number> {
   const { printable } = await import('@reknit/base');
+  const { isCliError } = await import('./cli-error.js');
+  const { reasonOf } = await import('@reknit/operations/common');
   if (isCliError(error)) {
     console.error(`reknit: ${printable(error.message)}`);
     return error.exitCode;

@@ -1,9 +1,10 @@
 // The command tree. Each command's code is loaded when it runs, so that `--help` and quick commands stay quick.
 
+import { ALL_DISKS_LOST, DRILL_WORDS, parseSubject } from '@reknit/drill/subjects';
+import { LAYOUT_DEFAULTS, PROTOCOLS, parseEndpoints } from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import { Command, CommanderError, Option } from 'commander';
-import { CliError } from './cli-error.js';
-import { parseEndpoints } from './cluster/find-cluster.js';
-import { LAYOUT_DEFAULTS, PROTOCOLS } from './cluster/layout.js';
+import { rethrow } from './cli-error.js';
 import { addBackup } from './commands/declare-backup.js';
 import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
@@ -18,7 +19,6 @@ import { addRestore } from './commands/declare-restore.js';
 import { addRing } from './commands/declare-ring.js';
 import { addTrust } from './commands/declare-trust.js';
 import { addUpgrade } from './commands/declare-upgrade.js';
-import { ALL_DISKS_LOST, DRILL_WORDS, parseSubject } from './drill/subjects.js';
 import { EXIT } from './exit-codes.js';
 import { duration, durationFrom, ENDPOINTS, oneOf, whole } from './flag-values.js';
 import { sanitize } from './output/sanitize.js';
@@ -41,7 +41,7 @@ export async function runProgram(words: readonly string[]): Promise<number> {
     await program.parseAsync([...words], { from: 'user' });
     return result.code;
   } catch (error) {
-    if (!(error instanceof CommanderError)) throw error;
+    if (!(error instanceof CommanderError)) return rethrow(error);
     return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
   }
 }
@@ -283,7 +283,7 @@ function addRestart(program: Command, done: Done): void {
     .option('--endpoints <list>', ENDPOINTS)
     .option('--json', 'as JSON: schemas/restart.schema.json')
     .addHelpText('after', '\nExamples:\n  $ reknit restart n2\n  $ reknit restart n2 --no-wait --json')
-    .action(async (target, options) => done(await (await import('./commands/restart.js')).restart(target, options)));
+    .action(async (target, options) => done(await (await import('./commands/order.js')).order('restart', target, options)));
 }
 
 /** No maintenance takes longer than this. A longer pause must be renewed. */
@@ -383,10 +383,10 @@ function addDrill(program: Command, done: Done): void {
       '\nExamples:\n  $ reknit drill crash --rounds 3\n  $ reknit drill hang,slow-disk,one-way\n  $ reknit drill all --rounds 5 --seed 7\n  $ reknit drill all-disks-lost',
     )
     .action(async (fault, options) => {
-      if (fault === ALL_DISKS_LOST) return done(await (await import('./drill/all-disks-lost/run.js')).runAllDisksLost(options));
+      if (fault === ALL_DISKS_LOST) return done(await (await import('./drill/all-disks-lost.js')).runAllDisksLost(options));
       const parsed = parseSubject(fault);
       if (fault.split(',').includes(ALL_DISKS_LOST))
-        throw new CliError(`${ALL_DISKS_LOST} cannot be joined with other faults`, 'run it alone', EXIT.usage);
+        throw new OperationError(`${ALL_DISKS_LOST} cannot be joined with other faults`, 'run it alone', 'invalid');
       if ('unknown' in parsed) return void oneOf('the fault', [...DRILL_WORDS, ALL_DISKS_LOST])(parsed.unknown);
       done(await (await import('./drill/run-drill.js')).runDrill(parsed.subject, options));
     });

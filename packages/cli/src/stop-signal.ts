@@ -1,7 +1,8 @@
 // SIGINT, SIGTERM, SIGHUP and the end of the npx or npm that started a command ask it to end in order. A second SIGINT or SIGTERM ends it
 // at once, saying what lives on. Under nohup a closed terminal asks for nothing, although it kills npm.
+
+import type { OperationError } from '@reknit/operations/common';
 import { createNodeProcesses } from '@reknit/runtime/node';
-import type { CliError } from './cli-error.js';
 import { EXIT } from './exit-codes.js';
 import { findWrappers, isUnderNohup } from './invocation.js';
 
@@ -9,7 +10,7 @@ export type CommandEnd =
   | { readonly kind: 'signal'; readonly cause: 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'wrapper' }
   /** Another command stopped the cluster. */
   | { readonly kind: 'elsewhere' }
-  | { readonly kind: 'failed'; readonly error: CliError };
+  | { readonly kind: 'failed'; readonly error: OperationError };
 
 export interface StopSignal {
   readonly ended: Promise<CommandEnd>;

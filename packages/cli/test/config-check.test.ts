@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseAgentConfig } from '@reknit/host/agent';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { agentConfigOf } from '../src/cluster/agent-config.js';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout.js';
-import { readSettingsFile } from '../src/cluster/settings.js';
+import { agentConfigOf } from '../../operations/src/cluster/agent-config.js';
+import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../operations/src/cluster/layout.js';
+import { readSettingsFile } from '../../operations/src/cluster/settings.js';
 import { configCheck } from '../src/commands/config.js';
 import { planUp } from '../src/commands/up.js';
 

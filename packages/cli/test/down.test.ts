@@ -51,7 +51,7 @@ test('without an agent it fails if a process survives, and names it', async () =
   writeDeployment(dataDir, {});
   const pid = await startInstance();
   outlastSignals();
-  await expect(down({})).rejects.toMatchObject({ exitCode: 1, message: `not everything has stopped; see  ps -lp ${pid}` });
+  await expect(down({})).rejects.toMatchObject({ code: 'failed', message: `not everything has stopped; see  ps -lp ${pid}` });
   expect(output).not.toContain('Stopped.');
 });
 
@@ -69,6 +69,6 @@ test('it fails if a process survives the stop of its agent, and names it', async
     },
   });
   const message = expect.stringContaining(`process ${process.pid} has not ended`);
-  await expect(down({})).rejects.toMatchObject({ exitCode: 1, message });
+  await expect(down({})).rejects.toMatchObject({ code: 'failed', message });
   expect(output).not.toContain('Stopped.');
 });

@@ -1,14 +1,15 @@
 import { expect, test } from 'vitest';
-import { FAULTS, HARMLESS_FAULTS } from '../src/drill/faults/catalogue.js';
-import { CRASH_LOOP } from '../src/drill/faults/in-process.js';
-import { DEPENDENCY_DOWN } from '../src/drill/faults/sample-services.js';
-import { CRASH, NOTHING } from '../src/drill/faults/signals.js';
-import { type Finding, findingOf, type RoundObservations } from '../src/drill/finding.js';
-import { planRounds } from '../src/drill/plan.js';
+import { FAULTS, HARMLESS_FAULTS } from '../../drill/src/drill/faults/catalogue.js';
+import { CRASH_LOOP } from '../../drill/src/drill/faults/in-process.js';
+import { DEPENDENCY_DOWN } from '../../drill/src/drill/faults/sample-services.js';
+import { CRASH, NOTHING } from '../../drill/src/drill/faults/signals.js';
+import { type Finding, findingOf, type RoundObservations } from '../../drill/src/drill/finding.js';
+import { planRounds } from '../../drill/src/drill/plan.js';
+import { parseSubject } from '../../drill/src/drill/subjects.js';
+import { type RoundResult, tally } from '../../drill/src/drill/tally.js';
+import { healedIncident } from '../../operations/test/support.js';
 import { showHead, showReport, showRound } from '../src/drill/show.js';
-import { parseSubject } from '../src/drill/subjects.js';
-import { type RoundResult, tally } from '../src/drill/tally.js';
-import { cleanVerdict, healedIncident, recordingTerminal } from './support.js';
+import { cleanVerdict, recordingTerminal } from './support.js';
 
 test.each([1, 2, 5])('of %i rounds of all, at least a fifth are faults of no class', (rounds) => {
   const plan = planRounds('all', rounds, 7);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { requireExecutables } from '../src/cluster/executables.js';
+import { requireExecutables } from '../../operations/src/cluster/executables.js';
 import { componentOf } from '../src/commands/run-component.js';
 
 let directory: string;

@@ -1,7 +1,7 @@
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
-import { agentConfigOf } from '../src/cluster/agent-config.js';
-import { refuseOtherCluster, requireSameFleet } from '../src/cluster/fixed-settings.js';
+import { agentConfigOf } from '../../operations/src/cluster/agent-config.js';
+import { refuseOtherCluster, requireSameFleet } from '../../operations/src/cluster/fixed-settings.js';
 import { planUp } from '../src/commands/up.js';
 
 const DATA = '/nowhere/reknit';

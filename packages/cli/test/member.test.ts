@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import type { SupervisedCluster } from '../../operations/src/cluster/supervised-cluster.js';
 import { CliError } from '../src/cli-error.js';
-import { type SupervisedCluster, startCluster } from '../src/embed/start-cluster.js';
+import { startCluster } from '../src/embed/start-cluster.js';
 import { runProgram } from '../src/program.js';
 
 let cluster: SupervisedCluster;

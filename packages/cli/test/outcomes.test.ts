@@ -2,9 +2,8 @@
 import type { ClusterConfiguration, ConfigurationChange } from '@reknit/client';
 import type { Incident } from '@reknit/recovery';
 import { expect, test } from 'vitest';
-import { isInEffect } from '../src/cluster/change-outcome.js';
-import { type OrderKind, whyUnfulfilled } from '../src/cluster/order-outcome.js';
-import { exitCodeAfter } from '../src/commands/order.js';
+import { isInEffect } from '../../operations/src/cluster/change-outcome.js';
+import { isSuccess, type OrderKind, whyUnfulfilled } from '../../operations/src/cluster/order-outcome.js';
 import { whyNotResumed } from '../src/commands/pause.js';
 
 const [OLD, NEW] = [10, 11];
@@ -34,8 +33,8 @@ test.each<[OrderKind, number, string, string, RegExp | undefined]>([
 
 test('an order that is not waited for fails only if it has failed already', () => {
   const inPhase = (kind: string): Incident => ({ phase: { kind } }) as Incident;
-  expect(['recovering', 'escalated'].map((phase) => exitCodeAfter('repair', inPhase(phase), false))).toEqual([0, 1]);
-  expect(['resolved', 'recovering'].map((phase) => exitCodeAfter('repair', inPhase(phase), true))).toEqual([0, 1]);
+  expect(['recovering', 'escalated'].map((phase) => isSuccess('repair', inPhase(phase), false))).toEqual([true, false]);
+  expect(['resolved', 'recovering'].map((phase) => isSuccess('repair', inPhase(phase), true))).toEqual([true, false]);
 });
 
 const CONFIGURATION = {

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import type { AgentStatus } from '@reknit/host/agent';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { soundAndServerOnly } from '../../../tests/support/server-only-certificate.js';
-import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/layout.js';
-import { restart } from '../src/commands/restart.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../../operations/src/cluster/layout.js';
+import { healedIncident } from '../../operations/test/support.js';
+import { order } from '../src/commands/order.js';
 import { scriptedAgent } from './scripted-agent.js';
-import { healedIncident } from './support.js';
 
 let home: string;
 beforeEach(() => {
@@ -43,7 +43,7 @@ async function memberWith(certificate: Certificate, state: State): Promise<reado
 test('a running member is not restarted while its certificate lacks clientAuth', async () => {
   const orders = await memberWith('serverOnly', 'living');
   const message = expect.stringMatching(/^n1 is left running, because .* lacks the extended key usage clientAuth.*--force$/);
-  await expect(restart('n1', { wait: false })).rejects.toMatchObject({ exitCode: 1, message });
+  await expect(order('restart', 'n1', { wait: false })).rejects.toMatchObject({ code: 'failed', message });
   expect(orders).toEqual([]);
 });
 
@@ -53,6 +53,6 @@ test.each<[string, Certificate, State, boolean]>([
   ['a member that is down anyway', 'serverOnly', 'halted', false],
 ])('the restart is ordered with %s', async (_, certificate, state, force) => {
   const orders = await memberWith(certificate, state);
-  expect(await restart('n1', { wait: false, force })).toBe(0);
+  expect(await order('restart', 'n1', { wait: false, force })).toBe(0);
   expect(orders).toEqual(['restart']);
 });

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, test } from 'vitest';
-import { healedIncident } from './support.js';
+import { healedIncident } from '../../operations/test/support.js';
 
 const folder = new URL('../schemas/', import.meta.url);
 const files = readdirSync(folder);

@@ -8,8 +8,8 @@ import { onTestFinished, vi } from 'vitest';
 import { writeAgentFile } from '../../host/src/agent/agent-files.js';
 import { type ControlServerOptions, startControlServer } from '../../host/src/agent/control-server.js';
 import { EventLog } from '../../host/src/agent/event-log.js';
-import { type AgentSettings, writeAgentConfig } from '../src/cluster/agent-config.js';
-import { LAYOUT_DEFAULTS, type Layout, planLayout, secretPath, writeLayout } from '../src/cluster/layout.js';
+import { type AgentSettings, writeAgentConfig } from '../../operations/src/cluster/agent-config.js';
+import { LAYOUT_DEFAULTS, type Layout, planLayout, secretPath, writeLayout } from '../../operations/src/cluster/layout.js';
 
 export interface Script {
   /** The default has no members. */

@@ -1,9 +1,10 @@
 import type { EngineEvent, Incident } from '@reknit/recovery';
 import { beforeEach, expect, test, vi } from 'vitest';
+import { healedIncident } from '../../operations/test/support.js';
 import { labelOf, printEvent } from '../src/output/events.js';
 import { describeIncident } from '../src/output/incident-details.js';
 import { summariseIncident } from '../src/output/incident-summary.js';
-import { healedIncident, recordingTerminal } from './support.js';
+import { recordingTerminal } from './support.js';
 
 beforeEach(() => {
   vi.stubEnv('TZ', 'UTC');

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
-import { type Findings, showSummary, summarize } from '../src/demo/summary.js';
-import type { LoadVerdict } from '../src/load/checked-load.js';
-import { cleanVerdict, healedIncident, recordingTerminal } from './support.js';
+import type { Findings } from '../../drill/src/demo/verdict.js';
+import { summarize } from '../../drill/src/demo/verdict.js';
+import type { LoadVerdict } from '../../drill/src/load/checked-load.js';
+import { healedIncident } from '../../operations/test/support.js';
+import { showSummary } from '../src/demo/summary.js';
+import { cleanVerdict, recordingTerminal } from './support.js';
 
 const incident = healedIncident();
 const killed = { name: 'n2', process: { pid: 7, startTime: 1 }, at: 0, moment: 0 };

@@ -1,12 +1,6 @@
-import { readFileSync } from 'node:fs';
-import type { Incident } from '@reknit/recovery';
 import picocolors from 'picocolors';
-import type { LoadVerdict } from '../src/load/checked-load.js';
+import type { LoadVerdict } from '../../drill/src/load/checked-load.js';
 import type { Terminal } from '../src/output/terminal.js';
-
-/** As an agent wrote it: a leader was killed and healed. */
-export const healedIncident = (): Incident =>
-  JSON.parse(readFileSync(new URL('fixtures/incident.json', import.meta.url), 'utf8'));
 
 export interface Recorded extends Terminal {
   readonly lines: string[];

@@ -9,11 +9,12 @@ import { createExistingEtcdClient } from '@reknit/drivers';
 import { openSnapshotFile, verifySnapshotFile } from '@reknit/etcd-snapshot/node';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { nextFormats } from '../../../tests/support/next-formats.js';
+import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../operations/src/cluster/layout.js';
+import type { SupervisedCluster } from '../../operations/src/cluster/supervised-cluster.js';
+import { saveByRange } from '../../operations/src/upgrade/save-data.js';
 import { CliError } from '../src/cli-error.js';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout.js';
-import { type SupervisedCluster, startCluster } from '../src/embed/start-cluster.js';
+import { startCluster } from '../src/embed/start-cluster.js';
 import { runProgram } from '../src/program.js';
-import { saveByRange } from '../src/upgrade/save-data.js';
 
 const next = nextFormats('log');
 const RELEASED = next.released;

@@ -2,7 +2,7 @@
 // two acknowledged writes. SIGUSR2 begins the next phase.
 import { once } from 'node:events';
 import { createNodeClock } from '@reknit/runtime/node';
-import { CheckedLoad } from '../../../packages/cli/dist/load/checked-load.js';
+import { CheckedLoad } from '../../../packages/drill/dist/load/checked-load.js';
 
 const clock = createNodeClock();
 const load = new CheckedLoad({ endpoints: process.argv.slice(2), clock, clients: 3 });

@@ -1,35 +1,27 @@
 // `reknit approve|reject|ack ID`: an operator's answer to an incident.
-import { describePlan, type Incident, isClosed } from '@reknit/recovery';
-import { askAgent } from '../cluster/agent-request.js';
-import { IncidentFollower } from '../cluster/follow-incident.js';
+
+import { askAgent } from '@reknit/operations/cluster';
+import { type ApprovalOptions, approvePlan } from '@reknit/operations/orders';
+import { describePlan, type Incident } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
+import { printEvent } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
-import { createTerminal, silentTerminal } from '../output/terminal.js';
+import { createTerminal, terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
-import { exitCodeAfter } from './order.js';
-import { printOutcome } from './repair.js';
+import { printOutcome } from './order.js';
 
-export interface ApproveOptions extends QueryOptions {
-  /** The fingerprint of the plan that the operator saw. */
-  readonly plan?: string;
-  /** If false, the command ends as soon as the repair has begun. The default is true. */
-  readonly wait?: boolean;
-}
-
-export async function approve(id: string, options: ApproveOptions): Promise<number> {
-  const terminal = options.json === true ? silentTerminal() : createTerminal();
-  const { plan: fingerprint, wait = true } = options;
-  const incident = await askAgent(options.endpoints, undefined, async (agent) => {
-    const follower = wait ? await IncidentFollower.on(agent, terminal) : undefined;
-    const answer = { by: userName(), ...(fingerprint === undefined ? {} : { fingerprint }) };
-    const approved = await agent.approve(id, answer);
-    if (approved.plan !== undefined) terminal.line(`  approved: ${describePlan(approved.plan)}`);
-    return follower === undefined || isClosed(approved) ? approved : await follower.end(approved);
+export async function approve(id: string, flags: QueryOptions & Pick<ApprovalOptions, 'plan' | 'wait'>): Promise<number> {
+  const terminal = terminalFor(flags);
+  const { incident, ok } = await approvePlan(id, {
+    ...flags,
+    by: userName(),
+    onEvent: (event) => printEvent(terminal, event),
+    onApproved: ({ plan }) => plan && terminal.line(`  approved: ${describePlan(plan)}`),
   });
-  if (options.json === true) jsonDocument({ format: 1, incident });
+  if (flags.json === true) jsonDocument({ format: 1, incident });
   else printOutcome(terminal, incident, 'is mended');
-  return exitCodeAfter('approve', incident, wait);
+  return ok ? EXIT.ok : EXIT.failed;
 }
 
 export async function reject(id: string, options: QueryOptions & { readonly reason: string }): Promise<number> {

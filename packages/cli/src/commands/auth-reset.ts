@@ -1,18 +1,19 @@
 // `reknit auth reset`: sets root's password or turns users off, by the proof of the cluster's secret.
+
 import { readFileSync } from 'node:fs';
 import { isDerivedSecret } from '@reknit/base';
 import { type CallOutcome, Code, createNodeTransport } from '@reknit/client';
 import { provingTransport } from '@reknit/client/proof';
 import { createAuthUserChangePasswordRequest, encodeAuthUserChangePasswordRequest } from '@reknit/etcd-api';
 import { readSecret } from '@reknit/host/agent';
-import { CliError, systemReason } from '../cli-error.js';
-import { type ClusterWithSecret, findClusterWithSecret, type SecretOptions } from '../cluster/cluster-secret.js';
-import { openTls } from '../cluster/connections.js';
+import { type ClusterWithSecret, findClusterWithSecret, openTls, type SecretOptions } from '@reknit/operations/cluster';
+import { OperationError, systemReason } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
 
-export interface ResetOptions extends SecretOptions {
+export interface ResetOptions extends SecretOptions, QueryOptions {
   readonly disable?: boolean;
   readonly rootPasswordFile?: string;
 }
@@ -25,7 +26,7 @@ const TRANSIENT_CODES: readonly number[] = [Code.unavailable, Code.deadlineExcee
 export async function resetAuth(options: ResetOptions): Promise<number> {
   const { disable = false, rootPasswordFile } = options;
   if (!disable && rootPasswordFile === undefined)
-    throw new CliError('it is not said what to reset', 'give --root-password-file FILE or --disable', EXIT.usage);
+    throw new OperationError('it is not said what to reset', 'give --root-password-file FILE or --disable', 'invalid');
   const cluster = findClusterWithSecret(options);
   if (rootPasswordFile === undefined) await callAuth(cluster, 'AuthDisable', new Uint8Array());
   else {
@@ -48,18 +49,23 @@ function passwordIn(file: string): string {
   try {
     text = readFileSync(file === '-' ? 0 : file, 'utf8');
   } catch (error) {
-    throw new CliError(`cannot read ${file}: ${systemReason(error)}`, 'check --root-password-file', EXIT.usage, { cause: error });
+    throw new OperationError(`cannot read ${file}: ${systemReason(error)}`, 'check --root-password-file', 'invalid', {
+      cause: error,
+    });
   }
   const [password = ''] = text.split(/\r?\n/);
   if (password !== '') return password;
-  throw new CliError('the new password is empty', 'write it on the first line of --root-password-file', EXIT.usage);
+  throw new OperationError('the new password is empty', 'write it on the first line of --root-password-file', 'invalid');
 }
 
 /** Both changes can safely be repeated, so each member is tried in turn. */
 async function callAuth(cluster: ClusterWithSecret, method: string, message: Uint8Array): Promise<void> {
   const secret = readSecret(cluster.secretFile);
   if (isDerivedSecret(secret))
-    throw new CliError('a secret that was derived from the cluster token resets nothing', 'see  reknit secret rotate --help');
+    throw new OperationError(
+      'a secret that was derived from the cluster token resets nothing',
+      'see  reknit secret rotate --help',
+    );
   const transport = provingTransport(createNodeTransport(undefined, undefined, openTls(cluster)?.files), secret);
   const failures: string[] = [];
   try {
@@ -77,11 +83,11 @@ async function callAuth(cluster: ClusterWithSecret, method: string, message: Uin
       });
       if (outcome.kind === 'response') return;
       if (outcome.kind === 'status' && !TRANSIENT_CODES.includes(outcome.code))
-        throw new CliError(`${endpoint} refuses: ${outcome.message}`, 'nothing was changed');
+        throw new OperationError(`${endpoint} refuses: ${outcome.message}`, 'nothing was changed');
       failures.push(`${endpoint}: ${outcome.kind === 'status' ? outcome.message : outcome.cause}`);
     }
   } finally {
     transport.close();
   }
-  throw new CliError(`no member with a quorum answers (${failures.join(', ')})`, 'see  reknit status', EXIT.unreachable);
+  throw new OperationError(`no member with a quorum answers (${failures.join(', ')})`, 'see  reknit status', 'unreachable');
 }

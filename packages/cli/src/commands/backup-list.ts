@@ -14,7 +14,7 @@ import {
   rivalsOf,
   type SnapshotEntry,
 } from '@reknit/backup';
-import { dateTime, formatBytes, plural } from '../output/format.js';
+import { dateTime, formatBytes, plural } from '@reknit/operations/common';
 import { renderTable } from '../output/table.js';
 import type { Terminal } from '../output/terminal.js';
 

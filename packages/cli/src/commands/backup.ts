@@ -14,8 +14,6 @@ import {
 } from '@reknit/backup';
 import { type Client, EtcdError } from '@reknit/client';
 import { openSnapshotFile, saveSnapshotStream } from '@reknit/etcd-snapshot/node';
-import { CliError, isCliError, systemReason } from '../cli-error.js';
-import { readAgentConfig } from '../cluster/agent-config.js';
 import {
   type AccessFlags,
   choosePlace,
@@ -27,12 +25,11 @@ import {
   targetOf,
   withBackupErrors,
   withPlaceMemory,
-} from '../cluster/backup-place.js';
-import { connectTo } from '../cluster/connections.js';
-import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
+} from '@reknit/operations/backup';
+import { connectTo, type FoundCluster, findCluster, readAgentConfig } from '@reknit/operations/cluster';
+import { dateTime, formatBytes, OperationError, plural, systemReason } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
-import { dateTime, formatBytes, plural } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
 import { listBackup } from './backup-list.js';
@@ -47,7 +44,7 @@ function knownCluster({ endpoints }: Options): FoundCluster | undefined {
   try {
     return findCluster(endpoints);
   } catch (error) {
-    if (isCliError(error) && error.exitCode === EXIT.unreachable) return undefined;
+    if (error instanceof OperationError && error.code === 'unreachable') return undefined;
     throw error;
   }
 }
@@ -59,7 +56,7 @@ async function findPlace(options: Options): Promise<DeclaredPlace> {
   const place = choosePlace(storage, file === undefined ? running : await declaredIn(file));
   if (place !== undefined) return place;
   const cause = file === undefined ? 'no known cluster declares a backup' : `${file} declares no backup`;
-  throw new CliError(cause, 'name the place with --storage, or a reknit.yaml that has backup: with -f', EXIT.usage);
+  throw new OperationError(cause, 'name the place with --storage, or a reknit.yaml that has backup: with -f', 'invalid');
 }
 
 const scratchOf = ({ scratch }: Options, cluster: FoundCluster | undefined): string =>
@@ -96,10 +93,10 @@ export const now = (
           onProgress: (text) => terminal.progress(`  ${text}`),
         });
       if (options.newPlace === true && cluster.dataDir === undefined)
-        throw new CliError(
+        throw new OperationError(
           '--new-place needs the directory of the cluster',
           'run it on one of its hosts, with REKNIT_DATA set',
-          EXIT.usage,
+          'invalid',
         );
       const remembers = options.newPlace === true || declaresPlace(cluster, declared);
       const { name, branch, revision, bytes, time } = await (remembers ? withPlaceMemory(cluster, declared, store) : store());
@@ -124,7 +121,7 @@ async function savePlain(client: Client, file: string, terminal: Terminal): Prom
   }
   const { bytes } = await saveSnapshotStream(file, chunks()).catch((error) => {
     if (error instanceof EtcdError) throw error;
-    throw new CliError(
+    throw new OperationError(
       `the snapshot cannot be saved as ${file}: ${systemReason(error)}`,
       `check ${dirname(resolve(file))} and try again`,
     );
@@ -198,7 +195,7 @@ export const pruneBackups = (options: Options & PruneFlags): Promise<number> =>
     const place = await findPlace(options);
     const { keep: keepMs = place.keepMs, removeBranch: branch, dryRun = false } = options;
     if (keepMs === undefined && branch === undefined)
-      throw new CliError('it is not said what to keep', 'give --keep, for example --keep 7d', EXIT.usage);
+      throw new OperationError('it is not said what to keep', 'give --keep, for example --keep 7d', 'invalid');
     const { storage } = await openRepository(withoutKeys(place), options);
     terminal.progress(`  pruning ${storage.place}`);
     const { removed, bytes, kept } = await (branch === undefined

@@ -2,15 +2,11 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { collectBundle } from '../bundle/collect.js';
-import type { Collection, Missing } from '../bundle/collection.js';
-import { checksumOf } from '../bundle/redact.js';
-import { type TarFile, tar } from '../bundle/tar.js';
-import { CliError, systemReason } from '../cli-error.js';
-import { clusterIn, type FoundCluster, findCluster } from '../cluster/find-cluster.js';
+import { type Collection, checksumOf, collectBundle, type Missing, type TarFile, tar } from '@reknit/operations/bundle';
+import { clusterIn, type FoundCluster, findCluster } from '@reknit/operations/cluster';
+import { formatBytes, OperationError, plural, systemReason } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
-import { formatBytes, plural } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
@@ -43,7 +39,7 @@ export async function bundle(options: BundleOptions): Promise<number> {
   const at = new Date();
   const name = `reknit-bundle-${at.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')}`;
   const file = resolve(options.output ?? `${name}.tar.gz`);
-  if (existsSync(file)) throw new CliError(`${file} is there already`, 'name another with --output', EXIT.usage);
+  if (existsSync(file)) throw new OperationError(`${file} is there already`, 'name another with --output', 'invalid');
   const terminal = options.json === true ? silentTerminal() : createTerminal();
   const { collection, taken } = await collect(options, terminal);
   const manifest = manifestOf(collection, at, taken);
@@ -57,7 +53,9 @@ async function collect(
   options: BundleOptions,
   terminal: Terminal,
 ): Promise<{ readonly collection: Collection; readonly taken: number }> {
-  const { collection, redact } = await collectBundle(clusterOf(options), (path) => terminal.progress(`  collecting ${path}`));
+  const { collection, redact } = await collectBundle(clusterOf(options), ownVersion(), (path) =>
+    terminal.progress(`  collecting ${path}`),
+  );
   terminal.endProgress();
   return { collection, taken: redact.taken() };
 }
@@ -101,7 +99,7 @@ function write(file: string, archive: Buffer): number {
     return archive.length;
   } catch (error) {
     rmSync(draft, { force: true });
-    throw new CliError(`cannot write ${file}: ${systemReason(error)}`, 'name another place with --output');
+    throw new OperationError(`cannot write ${file}: ${systemReason(error)}`, 'name another place with --output');
   }
 }
 

@@ -17,8 +17,8 @@ import {
   issueCertificate,
   writePem,
 } from '@reknit/host/tls';
+import { OperationError, systemReason } from '@reknit/operations/common';
 import { TlsError } from '@reknit/runtime/node';
-import { CliError, systemReason } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
@@ -122,10 +122,10 @@ function requireHosts(dir: string, hosts: readonly string[]): void {
     named.includes(host.toLowerCase()) || (host.includes(':') && !!certificate.checkIP(host));
   const missing = hosts.filter((host) => !isNamed(host));
   if (missing.length === 0) return;
-  throw new CliError(
+  throw new OperationError(
     `${cert} exists, and is not valid for ${missing.join(', ')}`,
     `replace it with  reknit certs renew ${dir} --hosts ${hosts.join(',')}`,
-    EXIT.usage,
+    'invalid',
   );
 }
 
@@ -160,12 +160,12 @@ export async function certsRenew(dir: string, options: CertsOptions): Promise<nu
 function refuseIdleRenewal(dir: string, { hosts }: CertsOptions): void {
   const holders = holdersIn(dir);
   if (holders.length === 0)
-    throw new CliError(`${dir} holds no certificate to renew`, `make them with  reknit certs init ${dir}`, EXIT.usage);
+    throw new OperationError(`${dir} holds no certificate to renew`, `make them with  reknit certs init ${dir}`, 'invalid');
   if (hosts === undefined || holders.includes(join(dir, 'member'))) return;
-  throw new CliError(
+  throw new OperationError(
     `--hosts changes ${join(dir, 'member')}, which does not exist`,
     'leave it out: a machine of  reknit init  keeps the address that it was given there',
-    EXIT.usage,
+    'invalid',
   );
 }
 
@@ -196,7 +196,8 @@ function report(path: string, written: readonly string[], advice: readonly strin
 
 /** The copies of one certificate are listed once. */
 function findCertificates(path: string): readonly CertificateSummary[] {
-  if (!existsSync(path)) throw new CliError(`${path} does not exist`, 'make certificates with  reknit certs init', EXIT.usage);
+  if (!existsSync(path))
+    throw new OperationError(`${path} does not exist`, 'make certificates with  reknit certs init', 'invalid');
   if (!statSync(path).isDirectory()) return describe(path);
   const found = usingFiles(path, () => readdirSync(path, { recursive: true, encoding: 'utf8' }))
     .filter((name) => /\.(pem|crt)$/.test(name) && !/key\.pem$/.test(name))
@@ -204,7 +205,8 @@ function findCertificates(path: string): readonly CertificateSummary[] {
     .map((name) => join(path, name))
     .filter((file) => usingFiles(file, () => readFileSync(file, 'latin1')).includes('BEGIN CERTIFICATE'))
     .flatMap(describe);
-  if (found.length === 0) throw new CliError(`${path} holds no certificate`, 'make some with  reknit certs init', EXIT.usage);
+  if (found.length === 0)
+    throw new OperationError(`${path} holds no certificate`, 'make some with  reknit certs init', 'invalid');
   return found.filter(
     (one, at) => found.findIndex(({ serial, issuer }) => serial === one.serial && issuer === one.issuer) === at,
   );
@@ -213,14 +215,14 @@ function findCertificates(path: string): readonly CertificateSummary[] {
 function readAuthority(dir: string): CertifiedKey {
   const files = authorityFiles(dir);
   if (!existsSync(files.key))
-    throw new CliError(
+    throw new OperationError(
       `the authority's key ${files.key} is not here`,
       'run this where  reknit certs init  was run, or begin anew in another directory',
-      EXIT.usage,
+      'invalid',
     );
   const authority = readPair(files);
   if (createPrivateKey(authority.key).asymmetricKeyDetails?.namedCurve === 'prime256v1') return authority;
-  throw new CliError(`${files.key} was not made by reknit`, 'issue certificates with the tool that made it', EXIT.usage);
+  throw new OperationError(`${files.key} was not made by reknit`, 'issue certificates with the tool that made it', 'invalid');
 }
 
 function readPair(files: PairFiles): CertifiedKey {
@@ -231,7 +233,10 @@ function readPair(files: PairFiles): CertifiedKey {
   } catch {
     // A file that cannot be parsed has the same cure.
   }
-  throw new CliError(`${files.cert} and ${files.key} are damaged or do not belong together`, `restore ${dirname(files.key)}`);
+  throw new OperationError(
+    `${files.cert} and ${files.key} are damaged or do not belong together`,
+    `restore ${dirname(files.key)}`,
+  );
 }
 
 const writePair = (files: PairFiles, { cert, key }: CertifiedKey): readonly string[] => [
@@ -250,7 +255,7 @@ function usingFiles<T>(path: string, action: () => T): T {
   try {
     return action();
   } catch (error) {
-    if (error instanceof TlsError) throw new CliError(error.problem, error.hint);
-    throw new CliError(`cannot use ${path}: ${systemReason(error)}`, 'check the path and its permissions');
+    if (error instanceof TlsError) throw new OperationError(error.problem, error.hint);
+    throw new OperationError(`cannot use ${path}: ${systemReason(error)}`, 'check the path and its permissions');
   }
 }

@@ -2,25 +2,23 @@
 // both keyspaces; then each member reads and checks all that it has stored.
 import { printable } from '@reknit/base';
 import { createEtcdStoreClient } from '@reknit/drivers';
+import { connectionOptions, currentEndpoints, findCluster, type MemberScrub, scrubMember } from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import { compareReplicas, type ReplicaComparison } from '@reknit/recovery';
 import { createNodeClock } from '@reknit/runtime/node';
-import { CliError } from '../cli-error.js';
-import { connectionOptions } from '../cluster/connections.js';
-import { findCluster } from '../cluster/find-cluster.js';
-import { currentEndpoints } from '../cluster/members.js';
-import { type MemberScrub, scrubMember } from '../cluster/scrub.js';
 import { EXIT, type ExitCode } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
+import type { Paint } from '../output/sanitize.js';
 import { renderTable } from '../output/table.js';
-import { createTerminal, type Paint } from '../output/terminal.js';
+import { createTerminal } from '../output/terminal.js';
 
 const TIMEOUT_MS = 3000;
 
 export async function check(options: QueryOptions): Promise<number> {
   const found = findCluster(options.endpoints);
   if (found.endpoints.length === 0)
-    throw new CliError('this agent has no nodes, and so no replicas', 'name the members with  --endpoints', EXIT.usage);
+    throw new OperationError('this agent has no nodes, and so no replicas', 'name the members with  --endpoints', 'invalid');
   const endpoints = options.endpoints === undefined ? await currentEndpoints(found) : found.endpoints;
   const store = createEtcdStoreClient(endpoints, connectionOptions(found));
   const comparisons = await compareReplicas({ store, clock: createNodeClock(), endpoints, timeoutMs: TIMEOUT_MS });

@@ -1,10 +1,9 @@
 // `reknit config check`: reports every mistake in a reknit.yaml without starting anything.
 import { formatDuration } from '@reknit/base';
-import { lineOf, readReknit } from '../cluster/settings.js';
-import { unenforcedLimits } from '../cluster/unenforced-limits.js';
+import { lineOf, readReknit, unenforcedLimits } from '@reknit/operations/cluster';
+import { plural } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { describeComponents } from '../output/components.js';
-import { plural } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { sanitize } from '../output/sanitize.js';
 import { createTerminal } from '../output/terminal.js';

@@ -1,8 +1,7 @@
 // Declares `reknit certs`. What it does is loaded when it runs.
 import { isIP } from 'node:net';
+import { OperationError } from '@reknit/operations/common';
 import type { Command } from 'commander';
-import { CliError } from '../cli-error.js';
-import { EXIT } from '../exit-codes.js';
 import { whole } from '../flag-values.js';
 
 const HOST_NAME = /^(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*$/i;
@@ -15,7 +14,7 @@ const listOf =
   (text: string): readonly string[] => {
     const items = text.split(',').map((item) => item.trim());
     const wrong = items.find((item) => !isValid(item));
-    if (wrong !== undefined) throw new CliError(`${flag} holds ${JSON.stringify(wrong)}`, cure, EXIT.usage);
+    if (wrong !== undefined) throw new OperationError(`${flag} holds ${JSON.stringify(wrong)}`, cure, 'invalid');
     return [...new Set(items)];
   };
 

@@ -73,7 +73,7 @@ function addReload(program: Command, done: Done): void {
     .option('--endpoints <list>', ENDPOINTS)
     .option('--json', 'as JSON: schemas/restart.schema.json')
     .addHelpText('after', '\nExamples:\n  $ reknit reload nginx-1\n  $ reknit reload nginx-1 --json')
-    .action(async (target, options) => done(await (await import('./reload.js')).reload(target, options)));
+    .action(async (target, options) => done(await (await import('./order.js')).order('reload', target, options)));
 }
 
 function addDown(program: Command, done: Done): void {

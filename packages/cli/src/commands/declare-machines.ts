@@ -1,8 +1,8 @@
 // Declares `reknit init` and `reknit ports`. What they do is loaded when they run.
 import { existsSync } from 'node:fs';
+import { INIT_DEFAULTS, parseFleetName, parseMachines, plainPath } from '@reknit/operations/machines';
 import type { Command } from 'commander';
 import { whole } from '../flag-values.js';
-import { INIT_DEFAULTS, parseFleetName, parseMachines, plainPath } from '../machines/settings.js';
 
 export function addMachines(program: Command, done: (code: number) => void): void {
   const { name, clientPort, agentPort, configDir, data } = INIT_DEFAULTS;

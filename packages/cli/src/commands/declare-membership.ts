@@ -1,6 +1,7 @@
 // Declares `reknit member` and `reknit protocol`. Their code is loaded when they run.
+
+import { PROTOCOLS } from '@reknit/operations/cluster';
 import type { Command } from 'commander';
-import { PROTOCOLS } from '../cluster/layout.js';
 import { duration, ENDPOINTS, oneOf } from '../flag-values.js';
 
 type Done = (code: number) => void;

@@ -1,6 +1,7 @@
 // Declares `reknit import` and `reknit export`. What they do is loaded when they run.
+
+import { LAYOUT_DEFAULTS, PROTOCOLS } from '@reknit/operations/cluster';
 import { type Command, Option } from 'commander';
-import { LAYOUT_DEFAULTS, PROTOCOLS } from '../cluster/layout.js';
 import { duration, durationFrom, ENDPOINTS, oneOf, whole } from '../flag-values.js';
 
 const DAY_MS = 86_400_000;

@@ -40,7 +40,7 @@ function addRepairs(program: Command, done: Done): void {
       .option('--endpoints <list>', ENDPOINTS)
       .option('--json', 'as JSON: schemas/restart.schema.json')
       .addHelpText('after', `\nExamples:\n  $ reknit ${name} n2\n  $ reknit ${name} n2 --no-wait --json`)
-      .action(async (target, options) => done(await (await import('./repair.js')).repair(action, target, options)));
+      .action(async (target, options) => done(await (await import('./order.js')).order(action, target, options)));
   add(program.command('repair'), 'repair', 'repair');
   add(program.command('recreate'), 'recreate', 'replace');
   // `replace` is the former name. It is a hidden command, because the help would show an alias.

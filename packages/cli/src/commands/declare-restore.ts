@@ -1,6 +1,7 @@
 // Declares `reknit restore`. What it does is loaded when it runs.
+
+import { LAYOUT_DEFAULTS, PROTOCOLS } from '@reknit/operations/cluster';
 import type { Command } from 'commander';
-import { LAYOUT_DEFAULTS, PROTOCOLS } from '../cluster/layout.js';
 import { oneOf, whole } from '../flag-values.js';
 import { addBackupSource } from './declare-backup.js';
 

@@ -1,8 +1,6 @@
 // `reknit down`: stops everything of a data directory in order, whether `reknit up` and the agent still run or not.
 import { takeSystemd } from '@reknit/host/systemd';
-import { deploymentIn, nearestDirectory } from '../cluster/deployment.js';
-import { announceStopping } from '../cluster/stop-time.js';
-import { SupervisedCluster } from '../cluster/supervised-cluster.js';
+import { announceStopping, deploymentIn, nearestDirectory, SupervisedCluster } from '@reknit/operations/cluster';
 import { EXIT } from '../exit-codes.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';

@@ -3,20 +3,24 @@
 import { isDeepStrictEqual } from 'node:util';
 import { componentsDirectory, exposedSecretWarning } from '@reknit/host/agent';
 import { type Systemd, takeSystemd } from '@reknit/host/systemd';
+import {
+  announceStopping,
+  type Layout,
+  livesOn,
+  notesOnPages,
+  type OpenSettings,
+  readAgentConfig,
+  readLastUp,
+  SupervisedCluster,
+  secretPath,
+} from '@reknit/operations/cluster';
+import { reasonOf, sleep } from '@reknit/operations/common';
 import type { EngineEvent } from '@reknit/recovery';
-import { reasonOf } from '../cli-error.js';
-import { readAgentConfig } from '../cluster/agent-config.js';
-import { notesOnPages } from '../cluster/check-pages.js';
-import { readLastUp } from '../cluster/last-up.js';
-import { type Layout, secretPath } from '../cluster/layout.js';
-import { announceStopping } from '../cluster/stop-time.js';
-import { livesOn, type OpenSettings, SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { EXIT } from '../exit-codes.js';
 import { instanceRows, instanceTable } from '../output/components.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
 import type { Terminal } from '../output/terminal.js';
-import { sleep } from '../sleep.js';
 import { type CommandEnd, untilStopped } from '../stop-signal.js';
 import { nodeRows, nodeTable } from './member-table.js';
 

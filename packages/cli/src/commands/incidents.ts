@@ -1,17 +1,16 @@
 // `reknit incidents` and `reknit incident ID`.
+
+import { type FoundCluster, findCluster, queryAgent, readIncidents, sourceNote } from '@reknit/operations/cluster';
+import { dateTime, formatElapsed, OperationError, plural } from '@reknit/operations/common';
 import { type Incident, isFinal, type SubjectStatus } from '@reknit/recovery';
-import { CliError } from '../cli-error.js';
-import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
-import { readIncidents, sourceNote } from '../cluster/incident-source.js';
-import { queryAgent } from '../cluster/query-agent.js';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
-import { dateTime, formatElapsed, plural } from '../output/format.js';
 import { describeIncident } from '../output/incident-details.js';
 import { summariseIncident } from '../output/incident-summary.js';
 import { jsonDocument } from '../output/json.js';
+import type { Paint } from '../output/sanitize.js';
 import { renderTable } from '../output/table.js';
-import { createTerminal, type Paint } from '../output/terminal.js';
+import { createTerminal } from '../output/terminal.js';
 
 const LAST_DEFAULT = 20;
 
@@ -82,8 +81,8 @@ function findIncident(all: readonly Incident[], id: string): Incident {
   const matching = all.filter((each) => each.id.startsWith(id));
   const exact = matching.find((each) => each.id === id) ?? (matching.length === 1 ? matching[0] : undefined);
   if (exact !== undefined) return exact;
-  if (matching.length === 0) throw new CliError(`no incident begins with "${id}"`, 'list them with  reknit incidents');
-  throw new CliError(
+  if (matching.length === 0) throw new OperationError(`no incident begins with "${id}"`, 'list them with  reknit incidents');
+  throw new OperationError(
     `${matching.length} incidents begin with "${id}"`,
     `write more of one: ${matching
       .slice(-5)

@@ -8,11 +8,9 @@
 import { lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { exposedSecretWarning } from '@reknit/host/agent';
-import { CliError, systemReason } from '../cli-error.js';
+import { formatCount, OperationError, systemReason } from '@reknit/operations/common';
+import { hostPort, type InitPlan, type InitSettings, type Machine, machineFolder, planInit } from '@reknit/operations/machines';
 import { EXIT } from '../exit-codes.js';
-import { type InitPlan, machineFolder, planInit } from '../machines/plan-init.js';
-import { hostPort, type InitSettings, type Machine } from '../machines/settings.js';
-import { formatCount } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { sanitize } from '../output/sanitize.js';
 import { createTerminal } from '../output/terminal.js';
@@ -71,7 +69,10 @@ function writeNew(path: string, content: string | Uint8Array): boolean {
     renameSync(draft, path);
     return true;
   } catch (error) {
-    throw new CliError(`cannot write ${path}: ${systemReason(error)}`, 'check the path and its permissions, and run this again');
+    throw new OperationError(
+      `cannot write ${path}: ${systemReason(error)}`,
+      'check the path and its permissions, and run this again',
+    );
   }
 }
 

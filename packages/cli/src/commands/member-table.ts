@@ -1,7 +1,6 @@
 // The table of nodes: each member's own status, and what the agent knows of its process.
 import type { AgentStatus } from '@reknit/host/agent';
-import { clientUrl, type Layout, peerUrl } from '../cluster/layout.js';
-import { type MemberRole, type MemberView, roleOf } from '../cluster/members.js';
+import { clientUrl, type Layout, type MemberRole, type MemberView, peerUrl, roleOf } from '@reknit/operations/cluster';
 import { renderTable } from '../output/table.js';
 import type { Paint } from '../output/terminal.js';
 

@@ -1,8 +1,7 @@
 // `reknit member …` and `reknit protocol switch`: they list and change the configuration of a cluster.
 import type { ClusterConfiguration, ConfiguredMember, ProtocolName } from '@reknit/client';
-import { CliError } from '../cli-error.js';
-import { configuredSecret } from '../cluster/agent-config.js';
-import { findCluster } from '../cluster/find-cluster.js';
+import { configuredSecret, findCluster } from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
@@ -94,10 +93,10 @@ const urlsOf = (list: string): readonly string[] => {
   const urls = list.split(',').map((url) => url.trim());
   const wrong = urls.find((url) => !/^https?:\/\/[^/]+:\d+\/?$/.test(url));
   if (wrong === undefined) return urls;
-  throw new CliError(
+  throw new OperationError(
     `--peer-urls holds ${JSON.stringify(wrong)}`,
     'write http://HOST:PORT, several separated by commas',
-    EXIT.usage,
+    'invalid',
   );
 };
 

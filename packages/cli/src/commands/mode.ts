@@ -1,11 +1,11 @@
 // `reknit mode MODE [TARGET]`: how much the engine may do, of one component or of everything.
 import type { AgentStatus, ModeSetting } from '@reknit/host/agent';
-import { CliError } from '../cli-error.js';
-import { changeRestraints, exitCodeWith } from '../cluster/agent-request.js';
-import { EXIT } from '../exit-codes.js';
+import { changeRestraints } from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { modeSentence } from '../output/restraints.js';
+import { exitCodeWith } from '../output/shortfall.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
@@ -18,9 +18,9 @@ export interface ModeOptions extends QueryOptions {
 
 export async function mode(name: ModeSetting['mode'], target: string | undefined, options: ModeOptions): Promise<number> {
   if (name === 'maintenance' && options.for === undefined)
-    throw new CliError('a maintenance has an end', 'add  --for 2h', EXIT.usage);
+    throw new OperationError('a maintenance has an end', 'add  --for 2h', 'invalid');
   if (name !== 'maintenance' && options.for !== undefined)
-    throw new CliError(`--for goes with maintenance, not with ${name}`, 'leave it out', EXIT.usage);
+    throw new OperationError(`--for goes with maintenance, not with ${name}`, 'leave it out', 'invalid');
   const { answer: modes, shortfall } = await changeRestraints(options.endpoints, target, (agent) =>
     agent.setMode({
       mode: name,

@@ -1,8 +1,10 @@
 // `reknit import` and `reknit export`: runs a move, or asks the running one to switch over.
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type MoveError, type MoveResult, moveCluster, type SwitchRequest } from '@reknit/backup';
-import { CliError, isCliError, systemReason } from '../cli-error.js';
+import { OperationError, systemReason } from '@reknit/operations/common';
+import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { connect, type Direction, type MoveFlags, namedCluster, otherSide, ownSide, withFlagNames } from '../move/flags.js';
 import { MoveOutput } from '../move/output.js';
@@ -21,10 +23,10 @@ export async function move(direction: Direction, flags: MoveFlags): Promise<numb
   const output = new MoveOutput(flags.json === true ? 'json' : 'text', switchCommand);
   const isRunning = existsSync(directory.path) && !directory.lock();
   if (isRunning && flags.switchOver !== true) {
-    throw new CliError(
+    throw new OperationError(
       `a move runs in ${directory.path}`,
       `end it with  ${switchCommand} , or choose another --work-dir`,
-      EXIT.usage,
+      'invalid',
     );
   }
   if (isRunning) output.show({ event: 'switching' });
@@ -76,7 +78,7 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
   void untilStopped(() => 'run it again to go on').ended.then(() => stopping.abort());
   try {
     if (isNew && !directory.lock())
-      throw new CliError(`a move runs in ${directory.path}`, 'choose another --work-dir', EXIT.usage);
+      throw new OperationError(`a move runs in ${directory.path}`, 'choose another --work-dir', 'invalid');
     return await moveCluster({
       source,
       connectTarget() {
@@ -119,7 +121,7 @@ function requestIn(directory: WorkDirectory, output: MoveOutput): SwitchRequest 
 
 /** Errors are recognised by their names, because each bundle has its own copy of a class. Any other error is thrown again. */
 function explained(error: unknown, direction: Direction): Answer {
-  if (isCliError(error) || !(error instanceof Error)) throw error;
+  if (error instanceof OperationError || error instanceof CliError || !(error instanceof Error)) throw error;
   if (error.name === 'MoveError') {
     const { fault, problem, cure } = error as MoveError;
     const exitCode = fault === 'unreachable' ? EXIT.unreachable : fault === 'bad-directory' ? EXIT.usage : EXIT.failed;

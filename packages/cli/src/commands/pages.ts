@@ -1,11 +1,15 @@
 // `reknit pages test`: sends a test page through every channel, from the running agent if there is one.
 import { resolve } from 'node:path';
 import { AgentError, type ChannelResult, type PageSpec, type PagesTest, testPages } from '@reknit/host/agent';
-import { CliError } from '../cli-error.js';
-import { findAgent } from '../cluster/agent-launcher.js';
-import { DATA_DEFAULT, namedDirectory, nearestDirectory } from '../cluster/deployment.js';
-import { outdatedAgent } from '../cluster/rollout-client.js';
-import { readSettingsFile } from '../cluster/settings.js';
+import {
+  DATA_DEFAULT,
+  findAgent,
+  namedDirectory,
+  nearestDirectory,
+  outdatedAgent,
+  readSettingsFile,
+} from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
@@ -52,10 +56,10 @@ async function send(dataDir: string, pages: readonly PageSpec[] | undefined): Pr
   if (agent === undefined && pages !== undefined)
     return { sentBy: 'command', isApplied: false, channels: await testPages(pages, userName()) };
   if (agent === undefined)
-    throw new CliError(
+    throw new OperationError(
       `no agent runs in ${dataDir}`,
       'name its directory with --data, or test a file with  reknit pages test -f reknit.yaml',
-      EXIT.unreachable,
+      'unreachable',
     );
   try {
     return { sentBy: 'agent', ...(await agent.testPages(userName(), pages)) };
@@ -63,7 +67,7 @@ async function send(dataDir: string, pages: readonly PageSpec[] | undefined): Pr
     if (!(error instanceof AgentError)) throw error;
     throw error.code === 'outdated'
       ? outdatedAgent(error)
-      : new CliError(error.message, 'run the command again', EXIT.unreachable);
+      : new OperationError(error.message, 'run the command again', 'unreachable');
   } finally {
     agent.close();
   }

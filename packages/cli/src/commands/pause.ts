@@ -1,10 +1,11 @@
 // `reknit pause` and `reknit resume`: for a while the agent only observes. A pause always has an end: one that is forgotten must
 // not leave a cluster unhealed for good.
 import type { AgentStatus } from '@reknit/host/agent';
-import { changeRestraints, exitCodeWith } from '../cluster/agent-request.js';
+import { changeRestraints } from '@reknit/operations/cluster';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, pauseSentence } from '../output/restraints.js';
+import { exitCodeWith } from '../output/shortfall.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 

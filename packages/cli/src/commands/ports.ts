@@ -1,8 +1,6 @@
 // `reknit ports` lists the TCP ports on which the machines of a reknit.yaml listen, for a firewall.
 import type { ReknitFile } from '@reknit/host/components';
-import { hostAddressesOf } from '../cluster/fleet-host.js';
-import { planLayout, withNodePerHost } from '../cluster/layout.js';
-import { completeSettings, readSettingsFile } from '../cluster/settings.js';
+import { completeSettings, hostAddressesOf, planLayout, readSettingsFile, withNodePerHost } from '@reknit/operations/cluster';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';

@@ -12,15 +12,31 @@ import {
 } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { findOwnershipProblem } from '@reknit/host/own-directory';
-import { isCliError } from '../cli-error.js';
-import { agentConfigOf } from '../cluster/agent-config.js';
-import { backupWarnings, checkBackupFiles } from '../cluster/check-backup.js';
-import { checkCertificate, rememberedTls } from '../cluster/check-certificate.js';
-import { portIn, requireOwnAddress, sharedPorts, startRefusals } from '../cluster/check-start.js';
-import { journalledInstances } from '../cluster/earlier-runs.js';
-import { refuseMissing, requireExecutables, withEnvFiles } from '../cluster/executables.js';
-import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from '../cluster/layout.js';
-import { holderOf, inUse, isListenedOn, requireFreeForComponents, requireFreePorts } from '../cluster/ports.js';
+import {
+  agentConfigOf,
+  backupWarnings,
+  checkBackupFiles,
+  checkCertificate,
+  holderOf,
+  inUse,
+  isListenedOn,
+  journalledInstances,
+  nodeDirectory,
+  portIn,
+  readLayout,
+  refuseMissing,
+  rememberedTls,
+  requireExecutables,
+  requireFreeForComponents,
+  requireFreePorts,
+  requireOwnAddress,
+  requireUsableDirectory,
+  secretPath,
+  sharedPorts,
+  startRefusals,
+  withEnvFiles,
+} from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import { planUp, type UpOptions, type UpPlan } from './up.js';
 
 type Check = () => unknown;
@@ -32,7 +48,7 @@ export async function preflightProblems(file: ReknitFile, options: Pick<UpOption
     try {
       return await check();
     } catch (error) {
-      if (!isCliError(error) && !(error instanceof AgentError)) throw error;
+      if (!(error instanceof OperationError) && !(error instanceof AgentError)) throw error;
       obstacles.add(error.message);
       return undefined;
     }

@@ -10,15 +10,12 @@ import {
   EtcdError,
   type PlanUnderWay,
 } from '@reknit/client';
-import { CliError } from '../cli-error.js';
-import { isInEffect } from '../cluster/change-outcome.js';
-import { connectTo } from '../cluster/connections.js';
-import { findCluster } from '../cluster/find-cluster.js';
+import { connectTo, findCluster, isInEffect } from '@reknit/operations/cluster';
+import { OperationError, sleep } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { sleep } from '../sleep.js';
 
 export interface ChangeCommandOptions extends QueryOptions {
   /** A duration in milliseconds. */
@@ -78,7 +75,7 @@ export async function carryOut(
     const after = await showOnce(client, isAccepted);
     if (options.json === true) jsonDocument({ format: 1, id, ...shown(after) });
     if (!isAccepted(after))
-      throw new CliError('the change has ended without effect: it was cancelled or overtaken', 'see  reknit member list');
+      throw new OperationError('the change has ended without effect: it was cancelled or overtaken', 'see  reknit member list');
     if (isInEffect(wanted, after)) tell(terminal, { before, after, id });
     else terminal.line(`  under way: ${planSentence(after.plan!)}; follow it with  reknit member list`);
     return EXIT.ok;
@@ -109,8 +106,8 @@ export function memberNamed({ members }: ClusterConfiguration, given: string): C
   const found = members.filter((member) => member.id === id || (member.name !== '' && member.name === given));
   if (found.length === 1) return found[0]!;
   const known = members.map((member) => (member.name === '' ? member.id : `${member.name} (${member.id})`)).join(', ');
-  if (found.length > 1) throw new CliError(`several members are named ${given}`, `use the id: ${known}`, EXIT.usage);
-  throw new CliError(`no member ${given} in this cluster`, `there are ${known}`, EXIT.usage);
+  if (found.length > 1) throw new OperationError(`several members are named ${given}`, `use the id: ${known}`, 'invalid');
+  throw new OperationError(`no member ${given} in this cluster`, `there are ${known}`, 'invalid');
 }
 
 interface Asking {
@@ -135,8 +132,8 @@ async function ask(client: Client, change: ConfigurationChange, { id, deadline, 
 
 const MAY_STILL_COME = 'it may be carried out even if this command ends: look with  reknit member list';
 
-const unanswered = (error: EtcdError): CliError =>
-  new CliError(`no majority has answered in time (${error.message})`, MAY_STILL_COME, EXIT.failed, { cause: error });
+const unanswered = (error: EtcdError): OperationError =>
+  new OperationError(`no majority has answered in time (${error.message})`, MAY_STILL_COME, 'failed', { cause: error });
 
 /** Shows each phase of the plan as it comes. */
 function follow(client: Client, id: string, terminal: Terminal, deadline: number): { planEnds(): Promise<void>; stop(): void } {
@@ -178,8 +175,8 @@ function follow(client: Client, id: string, terminal: Terminal, deadline: number
 const isNews = (plan: PlanUnderWay, last: PlanUnderWay | undefined): boolean =>
   plan.phase !== last?.phase || (plan.missing.length > 0 && plan.missing[0] !== last.missing[0]);
 
-const stillUnderWay = ({ what, missing }: PlanUnderWay): CliError =>
-  new CliError(
+const stillUnderWay = ({ what, missing }: PlanUnderWay): OperationError =>
+  new OperationError(
     `not done yet: ${what}${missing.length > 0 ? `, ${missing.join(', ')}` : ''}`,
     'it goes on by itself; look with  reknit member list , end it with  reknit member cancel',
   );
@@ -198,11 +195,11 @@ const CURES: readonly (readonly [text: string, cure: string])[] = [
 ];
 
 function explained(error: EtcdError): Error {
-  if (error.reason === 'unreachable') return new CliError(error.message, 'see  reknit status', EXIT.unreachable);
+  if (error.reason === 'unreachable') return new OperationError(error.message, 'see  reknit status', 'unreachable');
   const cure = CURES.find(([text]) => error.message.includes(text))?.[1];
-  if (cure !== undefined) return new CliError(error.message, cure);
+  if (cure !== undefined) return new OperationError(error.message, cure);
   const [cause, ...rest] = error.message.split('; ');
-  return new CliError(cause!, rest.length > 0 ? rest.join('; ') : 'see  reknit status');
+  return new OperationError(cause!, rest.length > 0 ? rest.join('; ') : 'see  reknit status');
 }
 
 /** Says what the plan changes, its phase, and what it waits for. */

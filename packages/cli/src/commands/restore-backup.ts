@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findNewest, type Materialized, type MaterializeOptions, materialize } from '@reknit/backup';
 import { shellWord } from '@reknit/base';
-import { CliError, systemReason } from '../cli-error.js';
 import {
   type AccessFlags,
   choosePlace,
@@ -13,10 +12,10 @@ import {
   type TargetFlags,
   targetOf,
   withBackupErrors,
-} from '../cluster/backup-place.js';
-import { readSettingsFile } from '../cluster/settings.js';
+} from '@reknit/operations/backup';
+import { readSettingsFile } from '@reknit/operations/cluster';
+import { dateTime, OperationError, systemReason } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
-import { dateTime } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
 import { describeRestore, type RestoreOptions, reportAsJson, restoreFromFile } from './restore.js';
@@ -30,10 +29,10 @@ export async function restoreBackup(options: Options): Promise<number> {
   const terminal = options.json === true ? silentTerminal() : createTerminal();
   const place = choosePlace(options.from, options.file === undefined ? undefined : await declaredIn(options.file));
   if (place === undefined)
-    throw new CliError(
+    throw new OperationError(
       'it is not said what to restore',
       'name a snapshot file, a backup with --from, or a reknit.yaml that has backup: with -f',
-      EXIT.usage,
+      'invalid',
     );
   const isShared = await spansMachines(options);
   await inScratchFolder(options.scratch ?? tmpdir(), async (folder) => {
@@ -71,10 +70,10 @@ async function pinned(asked: MaterializeOptions, options: Options): Promise<Mate
   if (asked.revision !== undefined) return asked;
   const { branch, revision } = await (asked.to === undefined ? findNewest(asked) : materialize(asked));
   if (options.to?.isRelative !== true) return { ...asked, to: undefined, branch, revision };
-  throw new CliError(
+  throw new OperationError(
     'a relative --to would mean another moment on each host, and the members could not form a cluster',
     `that moment is revision ${revision}, so run this on every host:  ${commandFor({ branch, revision }, options)}`,
-    EXIT.usage,
+    'invalid',
   );
 }
 
@@ -95,7 +94,11 @@ async function inScratchFolder(parent: string, work: (folder: string) => Promise
   try {
     folder = mkdtempSync(join(parent, 'reknit-restore-'));
   } catch (error) {
-    throw new CliError(`cannot write in ${parent}: ${systemReason(error)}`, 'name another folder with --scratch', EXIT.usage);
+    throw new OperationError(
+      `cannot write in ${parent}: ${systemReason(error)}`,
+      'name another folder with --scratch',
+      'invalid',
+    );
   }
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
   for (const signal of ['SIGINT', 'SIGTERM'] as const)

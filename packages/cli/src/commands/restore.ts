@@ -1,12 +1,9 @@
 // `reknit restore`: prepares a local cluster or one member from a snapshot file.
 import { resolve } from 'node:path';
 import { finishRestore, parseCluster, type Restored, type RestoreSource, restoreDataDirectory } from '@reknit/host/member';
-import { CliError, reasonOf, systemReason } from '../cli-error.js';
-import { DATA_DEFAULT } from '../cluster/deployment.js';
-import { restoreCluster } from '../cluster/restore-cluster.js';
-import { readSettingsFile } from '../cluster/settings.js';
+import { DATA_DEFAULT, readSettingsFile, restoreCluster } from '@reknit/operations/cluster';
+import { formatBytes, OperationError, plural, reasonOf, systemReason } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
-import { formatBytes, plural } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
 import { NO_FILE, planUp, type UpOptions } from './up.js';
@@ -45,7 +42,7 @@ export async function restore(snapshot: string, options: RestoreOptions): Promis
   return EXIT.ok;
 }
 
-/** Prints only its progress. @throws CliError */
+/** Prints only its progress. @throws OperationError */
 export async function restoreFromFile(file: string, options: RestoreOptions, terminal: Terminal): Promise<RestoreReport> {
   refuseMixedFlags(options);
   const { skipHashCheck, issuedRevision, keepRevisions, dataDir } = options;
@@ -72,10 +69,15 @@ function refuseMixedFlags(options: RestoreOptions): void {
   const wrong = (isMember ? CLUSTER_FLAGS : MEMBER_FLAGS).find((name) => options[name] !== undefined);
   const flag = `--${wrong?.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
   if (wrong !== undefined && isMember)
-    throw new CliError(`${flag} describes a local cluster, and --data-dir one member`, 'leave one of them out', EXIT.usage);
-  if (wrong !== undefined) throw new CliError(`${flag} describes one member`, 'name its directory with --data-dir', EXIT.usage);
+    throw new OperationError(`${flag} describes a local cluster, and --data-dir one member`, 'leave one of them out', 'invalid');
+  if (wrong !== undefined)
+    throw new OperationError(`${flag} describes one member`, 'name its directory with --data-dir', 'invalid');
   if (options.keepRevisions === true && options.issuedRevision !== undefined)
-    throw new CliError('--issued-revision needs the jump that --keep-revisions prevents', 'leave one of them out', EXIT.usage);
+    throw new OperationError(
+      '--issued-revision needs the jump that --keep-revisions prevents',
+      'leave one of them out',
+      'invalid',
+    );
 }
 
 async function restoreLocalCluster(source: RestoreSource, options: RestoreOptions): Promise<RestoreReport> {
@@ -110,24 +112,28 @@ function initialClusterOf(name: string, flags: MemberFlags): ReturnType<typeof p
   const own = ownItems && parseCluster(ownItems, '--initial-advertise-peer-urls');
   const all = initialCluster === undefined ? own : parseCluster(initialCluster.split(','), '--initial-cluster');
   if (all === undefined && initialClusterToken !== undefined)
-    throw new CliError('--initial-cluster-token needs --initial-cluster', 'give both here, or both to  reknit node', EXIT.usage);
+    throw new OperationError(
+      '--initial-cluster-token needs --initial-cluster',
+      'give both here, or both to  reknit node',
+      'invalid',
+    );
   const [listed, advertised] = [all, own].map((members) => members?.find((member) => member.name === name)?.peerUrls.join());
   if (listed === undefined || advertised === undefined || listed === advertised) return all;
   const cause = `--initial-cluster has ${name} at ${listed}, but --initial-advertise-peer-urls says ${advertised}`;
-  throw new CliError(cause, 'make them equal', EXIT.usage);
+  throw new OperationError(cause, 'make them equal', 'invalid');
 }
 
 /** Errors are recognised by their names, because each bundle has its own copy of a class. */
 function explained(error: unknown, file: string): unknown {
   if (!(error instanceof Error)) return error;
   const { code = '', cure = '', hint = '', path } = error as { code?: string; cure?: string; hint?: string; path?: string };
-  const exitCode = USAGE_ERRORS.includes(code) ? EXIT.usage : EXIT.failed;
-  if (error.name === 'SnapshotFileError') return new CliError(`${file}: ${error.message}`, cure, exitCode);
-  if (error.name === 'StartError') return new CliError(error.message.slice(0, -`; ${hint}`.length), hint, exitCode);
-  if (error.name === 'FlagError') return new CliError(reasonOf(error), 'see  reknit restore --help', EXIT.usage);
-  if (path === file) return new CliError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file', EXIT.usage);
+  const kind = USAGE_ERRORS.includes(code) ? 'invalid' : 'failed';
+  if (error.name === 'SnapshotFileError') return new OperationError(`${file}: ${error.message}`, cure, kind);
+  if (error.name === 'StartError') return new OperationError(error.message.slice(0, -`; ${hint}`.length), hint, kind);
+  if (error.name === 'FlagError') return new OperationError(reasonOf(error), 'see  reknit restore --help', 'invalid');
+  if (path === file) return new OperationError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file', 'invalid');
   if (path === undefined) return error;
-  return new CliError(`cannot write ${path}: ${systemReason(error)}`, 'see to the disk, or choose another directory');
+  return new OperationError(`cannot write ${path}: ${systemReason(error)}`, 'see to the disk, or choose another directory');
 }
 
 export const reportAsJson = ({ summary, revision, directory, members, keptAside }: RestoreReport): object => ({

@@ -2,8 +2,7 @@
 // not a template: the shell has already expanded it, so the program gets it literally. The port is in its environment.
 import type { ProcessComponent } from '@reknit/drivers';
 import { parseReknitFile } from '@reknit/host/components';
-import { CliError } from '../cli-error.js';
-import { EXIT } from '../exit-codes.js';
+import { OperationError } from '@reknit/operations/common';
 
 export interface RunOptions {
   readonly probe?: readonly string[];
@@ -22,13 +21,13 @@ export interface RunOptions {
 
 export const NAME_DEFAULT = 'app';
 
-/** @throws CliError with what is wrong, flag by flag */
+/** @throws OperationError with what is wrong, flag by flag */
 export function componentOf(command: readonly string[], options: RunOptions): ProcessComponent {
   const { name = NAME_DEFAULT, observe } = options;
   const read = parseReknitFile(JSON.stringify({ components: { [name]: declared(command, options) } }), process.cwd());
   if (!read.ok) {
     const what = read.problems.map(({ path, text }) => `${flagOf(path, name)} ${text}`);
-    throw new CliError([...new Set(what)].join('\n  '), 'see  reknit run --help', EXIT.usage);
+    throw new OperationError([...new Set(what)].join('\n  '), 'see  reknit run --help', 'invalid');
   }
   const [component] = read.file.components;
   return { ...component!, ...(observe === undefined ? { rollBack: false } : { observe: { pid: observe } }) };

@@ -1,15 +1,9 @@
 // `reknit run`: one component in the foreground, healed, without any file.
 import { resolve } from 'node:path';
+import { acquireRunLock, completeSettings, findAgent, planLayout, readLastUp, readLayout } from '@reknit/operations/cluster';
+import { OperationError, plural } from '@reknit/operations/common';
 import type { Processes } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { CliError } from '../cli-error.js';
-import { findAgent } from '../cluster/agent-launcher.js';
-import { readLastUp } from '../cluster/last-up.js';
-import { planLayout, readLayout } from '../cluster/layout.js';
-import { acquireRunLock } from '../cluster/run-lock.js';
-import { completeSettings } from '../cluster/settings.js';
-import { EXIT } from '../exit-codes.js';
-import { plural } from '../output/format.js';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
 import { runInForeground } from './foreground.js';
 import { componentOf, NAME_DEFAULT, type RunOptions } from './run-component.js';
@@ -26,7 +20,7 @@ export async function run(command: readonly string[], options: RunOptions): Prom
   const dataDir = resolve(options.data ?? `${DATA_DEFAULT}/${name}`);
   const layout = readLayout(dataDir) ?? planLayout({ ...completeSettings({ nodes: 1 }), nodes: 0 }, 'cluster');
   if (layout.nodes.length > 0)
-    throw new CliError(`${dataDir} holds a cluster`, 'choose another directory with --data', EXIT.usage);
+    throw new OperationError(`${dataDir} holds a cluster`, 'choose another directory with --data', 'invalid');
   await acquireRunLock(dataDir, component, runtime.disk);
   const what = observe === undefined ? command.join(' ') : `pid ${observe}, only observed`;
   return await runInForeground(
@@ -43,11 +37,11 @@ export async function run(command: readonly string[], options: RunOptions): Prom
 function requireEither(command: readonly string[], observe: number | undefined, processes: Processes): void {
   const [first] = command;
   if (observe === undefined && first === undefined)
-    throw new CliError('there is nothing to run', 'name it behind two dashes:  reknit run -- node server.js', EXIT.usage);
+    throw new OperationError('there is nothing to run', 'name it behind two dashes:  reknit run -- node server.js', 'invalid');
   if (observe !== undefined && first !== undefined)
-    throw new CliError(`--observe ${observe} and a command contradict each other`, 'leave one of them out', EXIT.usage);
+    throw new OperationError(`--observe ${observe} and a command contradict each other`, 'leave one of them out', 'invalid');
   if (observe !== undefined && processes.identify(observe) === undefined)
-    throw new CliError(`no process has pid ${observe}`, 'find it with  pgrep -f NAME', EXIT.usage);
+    throw new OperationError(`no process has pid ${observe}`, 'find it with  pgrep -f NAME', 'invalid');
 }
 
 /** If a cluster runs, it stays the default of later commands. */

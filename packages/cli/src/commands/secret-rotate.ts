@@ -6,6 +6,7 @@
 //   finish   new                         all members use the new secret
 //
 // Hosts that are one step apart still accept each other. The files are the only state, so an interrupted rotation can be continued.
+
 import { createHmac, randomBytes } from 'node:crypto';
 import {
   chmodSync,
@@ -22,19 +23,24 @@ import {
 import { dirname } from 'node:path';
 import { SECRET_ID_BYTES, SECRET_ID_TEXT } from '@reknit/base';
 import { nextSecretPath, previousSecretPath, readAgentFile, readSecret, SECRET_CACHE_MS } from '@reknit/host/agent';
-import { CliError, systemReason } from '../cli-error.js';
-import { readAgentConfig } from '../cluster/agent-config.js';
-import { findAgent } from '../cluster/agent-launcher.js';
-import { type ClusterWithSecret, findClusterWithSecret, type SecretOptions } from '../cluster/cluster-secret.js';
-import { connectTo, getFrom } from '../cluster/connections.js';
+import {
+  type ClusterWithSecret,
+  connectTo,
+  findAgent,
+  findClusterWithSecret,
+  getFrom,
+  readAgentConfig,
+  type SecretOptions,
+} from '@reknit/operations/cluster';
+import { OperationError, sleep, systemReason } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
-import { sleep } from '../sleep.js';
 
 type Step = 'add' | 'switch' | 'finish';
 
-export interface RotateOptions extends SecretOptions {
+export interface RotateOptions extends SecretOptions, QueryOptions {
   readonly step?: Step;
   readonly force?: boolean;
 }
@@ -105,14 +111,15 @@ async function takeStep(rotation: Rotation, step: Step): Promise<void> {
   const [next, previous] = [nextSecretPath(file), previousSecretPath(file)];
   switch (step) {
     case 'add':
-      if (isSwitched(file)) throw new CliError('the last rotation is not finished', 'run  reknit secret rotate --step finish');
+      if (isSwitched(file))
+        throw new OperationError('the last rotation is not finished', 'run  reknit secret rotate --step finish');
       await requireFollowingAgent(rotation.cluster);
       await requireMembers(rotation, file, 'accepted', 'check that it has the same secret file');
       if (!existsSync(next)) changeFiles(file, () => writeBeside(file, next, randomBytes(SECRET_BYTES)));
       return;
     case 'switch':
       if (isSwitched(file)) return;
-      if (!existsSync(next)) throw new CliError(`there is no ${next}`, 'copy it from the host where  --step add  was run');
+      if (!existsSync(next)) throw new OperationError(`there is no ${next}`, 'copy it from the host where  --step add  was run');
       await requireFollowingAgent(rotation.cluster);
       await requireMembers(rotation, next, 'accepted', `copy ${next} to its host first`);
       return changeFiles(file, () => {
@@ -120,7 +127,8 @@ async function takeStep(rotation: Rotation, step: Step): Promise<void> {
         renameSync(next, file);
       });
     case 'finish':
-      if (existsSync(next)) throw new CliError('this host still uses the old secret', 'run  reknit secret rotate --step switch');
+      if (existsSync(next))
+        throw new OperationError('this host still uses the old secret', 'run  reknit secret rotate --step switch');
       await requireMembers(rotation, file, 'current', 'run  reknit secret rotate --step switch  on its host first');
       return changeFiles(file, () => rmSync(previous, { force: true }));
   }
@@ -131,7 +139,7 @@ async function requireFollowingAgent({ dataDir }: ClusterWithSecret): Promise<vo
   const agent = await findAgent(dataDir);
   agent?.close();
   if (agent !== undefined)
-    throw new CliError('the agent runs a version that cannot change its secret', 'start the new version first');
+    throw new OperationError('the agent runs a version that cannot change its secret', 'start the new version first');
 }
 
 /** Throws unless every member accepts, or uses, the secret in this file. */
@@ -146,15 +154,18 @@ async function requireMembers(
     const answer = await getFrom(cluster, `${url}/reknit/secrets`, ASK_TIMEOUT_MS);
     if (answer.kind !== 'answered') {
       if (force || ownUrls.includes(url)) return;
-      throw new CliError(`the member at ${url} does not answer`, 'bring it back, or go on without it with --force');
+      throw new OperationError(`the member at ${url} does not answer`, 'bring it back, or go on without it with --force');
     }
     if (answer.status === 404)
-      throw new CliError(
+      throw new OperationError(
         `the member at ${url} runs a version that cannot change its secret`,
         'start the new version there first',
       );
     if (![idsIn(answer.body)[role]].flat().includes(id))
-      throw new CliError(`the member at ${url} does not ${role === 'current' ? 'use' : 'accept'} the secret in ${file}`, cure);
+      throw new OperationError(
+        `the member at ${url} does not ${role === 'current' ? 'use' : 'accept'} the secret in ${file}`,
+        cure,
+      );
   };
   await Promise.all((await memberUrls(cluster)).map(check));
 }
@@ -188,7 +199,7 @@ function changeFiles(file: string, change: () => void): void {
     change();
     sync(dirname(file));
   } catch (error) {
-    throw new CliError(`cannot write beside ${file}: ${systemReason(error)}`, 'run this as its owner', EXIT.failed, {
+    throw new OperationError(`cannot write beside ${file}: ${systemReason(error)}`, 'run this as its owner', 'failed', {
       cause: error,
     });
   }

@@ -1,5 +1,7 @@
 // `reknit simulate`: runs whole clusters in virtual time, for each seed and protocol. Many runs use all cores and are printed in
 // order. A failing run is printed with the command that replays it, and is shrunk on request.
+
+import { formatCount, plural } from '@reknit/operations/common';
 import {
   replayCommand,
   reportToJson,
@@ -11,7 +13,6 @@ import {
   shrink,
 } from '@reknit/simulator';
 import { EXIT } from '../exit-codes.js';
-import { formatCount, plural } from '../output/format.js';
 import { jsonLine } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
 import { TraceFile, writePage } from '../simulate/files.js';

@@ -1,27 +1,37 @@
 // `reknit status`: the conditions of the whole fleet, each member's own status, and what the agent knows of its processes.
 import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
+import {
+  clientUrl,
+  connectTo,
+  evidenceOf,
+  type FoundCluster,
+  findCluster,
+  isSpread,
+  type Layout,
+  type MemberView,
+  queryAgent,
+  readExternalAgents,
+  readLayout,
+  readMembers,
+  roleOf,
+  silentAgentSentence,
+  type Upgrade,
+} from '@reknit/operations/cluster';
+import { formatBytes, formatCount, OperationError } from '@reknit/operations/common';
 import { deriveConditions, type Health, type HealthCondition, healthOf, localEvidence } from '@reknit/recovery';
-import { CliError } from '../cli-error.js';
-import { connectTo } from '../cluster/connections.js';
-import { readExternalAgents, type Upgrade } from '../cluster/external-agents.js';
-import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
-import { evidenceOf } from '../cluster/health-evidence.js';
-import { clientUrl, isSpread, type Layout, readLayout } from '../cluster/layout.js';
-import { type MemberView, readMembers, roleOf } from '../cluster/members.js';
-import { queryAgent, silentAgentSentence } from '../cluster/query-agent.js';
 import { EXIT, type ExitCode } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines } from '../output/backup-status.js';
 import { type InstanceRow, instanceRows, instanceTable, subjectLines } from '../output/components.js';
 import { conditionLines } from '../output/conditions.js';
-import { formatBytes, formatCount } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
 import { rolloutSentence } from '../output/rollout.js';
+import type { Paint } from '../output/sanitize.js';
 import { adviceOf, noteOnOtherDirectory, whyUnreachable } from '../output/status-advice.js';
 import { renderTable } from '../output/table.js';
-import { createTerminal, type Paint, type Terminal } from '../output/terminal.js';
+import { createTerminal, type Terminal } from '../output/terminal.js';
 import { paintRole } from './member-table.js';
 import { planSentence } from './reconfigure.js';
 
@@ -85,7 +95,7 @@ function clusterOf({ endpoints, json }: QueryOptions): FoundCluster {
   try {
     return findCluster(endpoints);
   } catch (error) {
-    if (json === true && error instanceof CliError && error.exitCode === EXIT.unreachable) jsonDocument(reportJson(NOWHERE));
+    if (json === true && error instanceof OperationError && error.code === 'unreachable') jsonDocument(reportJson(NOWHERE));
     throw error;
   }
 }

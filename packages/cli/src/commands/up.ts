@@ -3,25 +3,28 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
-import { CliError } from '../cli-error.js';
-import { findAgent } from '../cluster/agent-launcher.js';
-import { DATA_DEFAULT } from '../cluster/deployment.js';
-import { componentsOn, type FleetHost, hostAddressesOf, hostIn } from '../cluster/fleet-host.js';
-import { withJoining } from '../cluster/join-or-found.js';
 import {
+  completeSettings,
+  componentsOn,
+  DATA_DEFAULT,
+  type FleetHost,
+  findAgent,
   type HostAddress,
+  hostAddressesOf,
+  hostIn,
   isPerHost,
   isSecure,
   type Layout,
   type LayoutSettings,
   planLayout,
   readLayout,
+  readSettingsFile,
   refuseContradiction,
+  storageFlagsOf,
+  withJoining,
   withNodePerHost,
-} from '../cluster/layout.js';
-import { completeSettings, readSettingsFile } from '../cluster/settings.js';
-import { storageFlagsOf } from '../cluster/storage-flags.js';
-import { EXIT } from '../exit-codes.js';
+} from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import { createTerminal, silentTerminal } from '../output/terminal.js';
 import { runInForeground } from './foreground.js';
 import { describeLayout } from './member-table.js';
@@ -92,13 +95,13 @@ export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Omi
 /** The nodes of the two kinds of cluster have different names, so neither finds the other's data. */
 function refuseOtherPlacement(dataDir: string, { perHost }: ClusterSettings, flags: Partial<LayoutSettings>): void {
   if (perHost && (flags.nodes ?? flags.portStep) !== undefined)
-    throw new CliError('the file has  nodes: per-host', 'leave --nodes and --port-step out', EXIT.usage);
+    throw new OperationError('the file has  nodes: per-host', 'leave --nodes and --port-step out', 'invalid');
   const existing = readLayout(dataDir);
   if (existing === undefined || isPerHost(existing) === (perHost ?? false)) return;
-  throw new CliError(
+  throw new OperationError(
     `the cluster in ${dataDir} was made ${perHost ? 'without' : 'with'}  nodes: per-host`,
     'keep it so in the file, or make another cluster with --data DIR',
-    EXIT.usage,
+    'invalid',
   );
 }
 
@@ -121,21 +124,21 @@ async function requireAgent(dataDir: string, hint: string | undefined): Promise<
   const agent = await findAgent(dataDir);
   agent?.close();
   if (agent !== undefined) return;
-  throw new CliError(
+  throw new OperationError(
     `${dataDir} has no nodes, and nothing of what it last ran still runs`,
     hint ??
       'start that again as it was started:  reknit run -- COMMAND  or  reknit up -f FILE ; for a cluster choose another directory with --data',
-    EXIT.usage,
+    'invalid',
   );
 }
 
 function hostOf({ fleet, cluster }: ReknitFile, name: string | undefined): FleetHost | undefined {
   if (fleet !== undefined) return hostIn(fleet, cluster, name);
   if (name === undefined) return undefined;
-  throw new CliError(
+  throw new OperationError(
     `--host ${name} names a host of a fleet`,
     'say in a reknit.yaml what the fleet is:  fleet: { hosts: … }',
-    EXIT.usage,
+    'invalid',
   );
 }
 

@@ -1,15 +1,19 @@
 // `reknit upgrade finish`: the cluster may use what came with the version that all its members and agents run.
 import { randomUUID } from 'node:crypto';
 import { type Client, type ClusterConfiguration, EtcdError } from '@reknit/client';
-import { CliError, reasonOf } from '../cli-error.js';
-import { raiseExternalAgents, readExternalAgents, type Upgrade } from '../cluster/external-agents.js';
-import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
-import { currentEndpoints } from '../cluster/members.js';
+import {
+  currentEndpoints,
+  type FoundCluster,
+  findCluster,
+  raiseExternalAgents,
+  readExternalAgents,
+  type Upgrade,
+} from '@reknit/operations/cluster';
+import { OperationError, reasonOf, sleep } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
-import { sleep } from '../sleep.js';
 import { withClient } from './reconfigure.js';
 
 const CALL_TIMEOUT_MS = 5000;
@@ -21,10 +25,10 @@ export async function finishUpgrade(options: QueryOptions): Promise<number> {
   const cluster = findCluster(options.endpoints);
   // This is read first, so that a refusal changes nothing.
   const agents = await readExternalAgents(cluster).catch((error: unknown) => {
-    throw new CliError(
+    throw new OperationError(
       `the etcd that keeps the records of the agents does not answer (${reasonOf(error)})`,
       'bring it back first',
-      EXIT.unreachable,
+      'unreachable',
       { cause: error },
     );
   });
@@ -91,22 +95,22 @@ async function finishingEndpoints(
   const found = answering.find(({ configuration }) => configuration.level !== undefined);
   if (found !== undefined) return found;
   if (answering.length === 0)
-    throw new CliError(`no member answers at ${endpoints.join(', ')}`, 'see  reknit status', EXIT.unreachable);
-  throw new CliError(
+    throw new OperationError(`no member answers at ${endpoints.join(', ')}`, 'see  reknit status', 'unreachable');
+  throw new OperationError(
     `the members at ${answering.map(({ endpoint }) => endpoint).join(', ')} still run an older version`,
     'start the new version there first',
   );
 }
 
-const waits = ({ waitsFor }: Upgrade): CliError =>
-  new CliError(
+const waits = ({ waitsFor }: Upgrade): OperationError =>
+  new OperationError(
     `the upgrade cannot be finished: ${waitsFor.map(({ name }) => name).join(', ')} still ${waitsFor.length === 1 ? 'runs' : 'run'} an older version`,
     'start the new version there',
   );
 
-const noStore = (): CliError =>
-  new CliError(
+const noStore = (): OperationError =>
+  new OperationError(
     'there is nothing to finish here: neither members nor agents that share a store',
     'see  reknit status',
-    EXIT.usage,
+    'invalid',
   );

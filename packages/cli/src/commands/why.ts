@@ -1,13 +1,17 @@
 // `reknit why [COMPONENT]`: asks the agent for its decisions, or reads its records if it does not answer.
 import { readLastKnown } from '@reknit/host/agent';
+import {
+  type FoundCluster,
+  findCluster,
+  queryAgent,
+  readIncidents,
+  requireComponent,
+  type Source,
+} from '@reknit/operations/cluster';
+import { dateTime } from '@reknit/operations/common';
 import type { Decision, Incident, Why } from '@reknit/recovery';
-import { requireComponent } from '../cluster/agent-request.js';
-import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
-import { readIncidents, type Source } from '../cluster/incident-source.js';
-import { queryAgent } from '../cluster/query-agent.js';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
-import { dateTime } from '../output/format.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';

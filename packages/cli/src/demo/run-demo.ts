@@ -1,25 +1,29 @@
 // The demo: a cluster under checked load loses its leader and heals, and then the recorded history is checked. Its parts are
 // injected, so that tests can supply clients that return wrong answers and see the verdict fail.
 import { join, resolve } from 'node:path';
+import {
+  claim,
+  IncidentWatch,
+  type Killed,
+  kill,
+  leaderName,
+  prepareDirectory,
+  processOf,
+  type Summary,
+  summarize,
+} from '@reknit/drill';
+import { CheckedLoad, type ClientFactory } from '@reknit/drill/load';
+import { freeBlock, LAYOUT_DEFAULTS, livesOn, type Protocol, planLayout, SupervisedCluster } from '@reknit/operations/cluster';
+import { formatCount, type OperationError, plural, sleep } from '@reknit/operations/common';
 import type { EngineEvent, Incident } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import type { CliError } from '../cli-error.js';
-import { LAYOUT_DEFAULTS, type Protocol, planLayout } from '../cluster/layout.js';
-import { freeBlock } from '../cluster/ports.js';
-import { livesOn, SupervisedCluster } from '../cluster/supervised-cluster.js';
 import { nodeRows, nodeTable } from '../commands/member-table.js';
 import { EXIT } from '../exit-codes.js';
-import { CheckedLoad, type ClientFactory } from '../load/checked-load.js';
-import { IncidentWatch } from '../load/incident-watch.js';
-import { type Killed, kill, leaderName, processOf } from '../load/kill.js';
 import { note, printEvent, tell } from '../output/events.js';
-import { formatCount, plural } from '../output/format.js';
 import { jsonLine } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { sleep } from '../sleep.js';
 import { type StopSignal, untilStopped } from '../stop-signal.js';
-import { claim, prepareDirectory } from './demo-directory.js';
-import { type Summary, showSummary, summarize } from './summary.js';
+import { showSummary } from './summary.js';
 
 export interface DemoOptions {
   readonly data?: string;
@@ -167,7 +171,7 @@ class Demo {
       onEvent: (event: EngineEvent) => this.#hear(event),
       onNote: (text: string) => this.#note(text),
       onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
-      onFailed: (error: CliError) => stop.end({ kind: 'failed', error }),
+      onFailed: (error: OperationError) => stop.end({ kind: 'failed', error }),
     };
     const { cluster } = await SupervisedCluster.open(dataDir, layout, { soakMs }, watcher);
     claim(dataDir, processes);

@@ -4,21 +4,25 @@ import { rmSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import {
+  claim,
+  DrillCluster,
+  planRounds,
+  prepareDirectory,
+  type Report,
+  type Round,
+  type RoundResult,
+  tally,
+} from '@reknit/drill';
+import { type DrillSubject, nameOfSubject } from '@reknit/drill/subjects';
+import { LAYOUT_DEFAULTS, livesOn, type Protocol } from '@reknit/operations/cluster';
+import { formatElapsed, OperationError, plural } from '@reknit/operations/common';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { CliError } from '../cli-error.js';
-import { LAYOUT_DEFAULTS, type Protocol } from '../cluster/layout.js';
-import { livesOn } from '../cluster/supervised-cluster.js';
-import { claim, prepareDirectory } from '../demo/demo-directory.js';
 import { EXIT } from '../exit-codes.js';
-import { formatElapsed, plural } from '../output/format.js';
 import { jsonLine } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
 import { type StopSignal, untilStopped } from '../stop-signal.js';
-import { DrillCluster } from './drill-cluster.js';
-import { planRounds, type Round } from './plan.js';
 import { showHead, showReport, showRound } from './show.js';
-import { type DrillSubject, nameOfSubject } from './subjects.js';
-import { type Report, type RoundResult, tally } from './tally.js';
 
 export interface DrillOptions {
   readonly rounds?: number;
@@ -132,7 +136,7 @@ async function allRounds(
     }
     return undefined;
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+    if (!(error instanceof OperationError)) throw error;
     return error.message;
   }
 }

@@ -1,10 +1,11 @@
 // Prints a drill: one line per round while it runs, then the confusion matrix and the times.
 
+import type { Report, RoundResult, TimeName } from '@reknit/drill';
+import { formatCount, formatElapsed, plural } from '@reknit/operations/common';
 import type { Diagnosed } from '@reknit/simulator';
-import { formatCount, formatElapsed, plural } from '../output/format.js';
+import type { Paint } from '../output/sanitize.js';
 import { pad, renderTable } from '../output/table.js';
-import type { Paint, Terminal } from '../output/terminal.js';
-import type { Report, RoundResult, TimeName } from './tally.js';
+import type { Terminal } from '../output/terminal.js';
 
 const COLUMNS: readonly (readonly [title: string, width: number])[] = [
   ['round', 6],

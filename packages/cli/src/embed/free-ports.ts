@@ -1,6 +1,6 @@
 // Chooses ports for members that stop and start within a test. They lie below those that the kernel gives out by itself: a port that a
 // stopped member has just left would otherwise be handed to whoever asks for any port, or to an outgoing connection.
-import { isFree } from '../cluster/ports.js';
+import { isFree } from '@reknit/operations/cluster';
 
 const FIRST = 10_000;
 const COUNT = 20_000;

@@ -1,6 +1,6 @@
 // What a move prints, as text or as lines of JSON.
 import type { MoveEvent, MoveResult } from '@reknit/backup';
-import { formatBytes, formatCount, formatElapsed, plural } from '../output/format.js';
+import { formatBytes, formatCount, formatElapsed, plural } from '@reknit/operations/common';
 import { jsonLine } from '../output/json.js';
 import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
 

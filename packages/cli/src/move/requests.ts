@@ -3,10 +3,9 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MoveResult } from '@reknit/backup';
+import { OperationError, sleep, systemReason } from '@reknit/operations/common';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { CliError, systemReason } from '../cli-error.js';
 import { EXIT, type ExitCode } from '../exit-codes.js';
-import { sleep } from '../sleep.js';
 
 export type Answer =
   | { readonly result: MoveResult }
@@ -35,10 +34,10 @@ export class WorkDirectory {
       mkdirSync(this.path, { recursive: true, mode: 0o700 });
       return this.#disk.lock(join(this.path, `${name}.lock`));
     } catch (error) {
-      throw new CliError(
+      throw new OperationError(
         `cannot write ${this.path}: ${systemReason(error)}`,
         'choose another directory with --work-dir',
-        EXIT.usage,
+        'invalid',
       );
     }
   }
@@ -55,7 +54,7 @@ export class WorkDirectory {
 
   /** Waits for the answer of the running move. */
   async requestSwitchOver(quietMs: number): Promise<Answer> {
-    if (!this.lock('switch-over')) throw new CliError('a switch-over is under way', 'wait for its result', EXIT.usage);
+    if (!this.lock('switch-over')) throw new OperationError('a switch-over is under way', 'wait for its result', 'invalid');
     this.#take('answer');
     this.#write('request', { pid: process.pid, quietMs } satisfies Request);
     for (;;) {

@@ -1,14 +1,10 @@
 // The three kinds of target, and how each is started from the snapshot: a local cluster, Reknit on other machines, and etcd.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CliError } from '../cli-error.js';
-import { readAgentConfig } from '../cluster/agent-config.js';
-import { clusterIn } from '../cluster/find-cluster.js';
-import { clientUrls } from '../cluster/layout.js';
-import { readSettingsFile } from '../cluster/settings.js';
+import { clientUrls, clusterIn, readAgentConfig, readSettingsFile } from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import { restoreFromFile } from '../commands/restore.js';
 import { NO_FILE, planUp } from '../commands/up.js';
-import { EXIT } from '../exit-codes.js';
 import type { Terminal } from '../output/terminal.js';
 import { type Connection, type Direction, type LocalFlags, type MoveFlags, namedCluster, otherSide, ownSide } from './flags.js';
 
@@ -72,5 +68,5 @@ export function refuseSharedEndpoint(source: readonly string[], target: readonly
   const shared = target.map(addressOf).find((address) => source.some((url) => addressOf(url) === address));
   if (shared === undefined) return;
   const cure = 'give the target other addresses; a local one takes --client-port';
-  throw new CliError(`the source and the target would both be at ${shared}`, cure, EXIT.usage);
+  throw new OperationError(`the source and the target would both be at ${shared}`, cure, 'invalid');
 }

@@ -1,6 +1,6 @@
 // The lines of `reknit status` about the continuous backup.
 import type { BackupReport } from '@reknit/host/agent';
-import { formatCount, formatElapsed } from './format.js';
+import { formatCount, formatElapsed } from '@reknit/operations/common';
 import type { Paint } from './terminal.js';
 
 export function backupLines(paint: Paint, report: BackupReport, now: number): readonly string[] {

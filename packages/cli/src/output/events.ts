@@ -1,8 +1,10 @@
 // Prints the agent's events as they happen. Each line has a time, one of the four phases, the component and a sentence.
+
+import { clockTime } from '@reknit/operations/common';
 import type { EngineEvent, PhaseKind } from '@reknit/recovery';
-import { clockTime } from './format.js';
+import type { Paint } from './sanitize.js';
 import { pad, wrap } from './table.js';
-import type { Paint, Terminal } from './terminal.js';
+import type { Terminal } from './terminal.js';
 
 export type Label = 'detect' | 'diagnose' | 'recover' | 'verify' | 'resolved' | 'escalated' | 'closed' | 'note';
 

@@ -1,9 +1,11 @@
 // Prints one incident in full: the symptoms, the diagnosis and its alternatives, the repair, the verification, and the time of
 // each.
+
+import { clockTime, dateTime, formatElapsed } from '@reknit/operations/common';
 import type { Diagnosis, Finding, Incident, Mender, PlanStep } from '@reknit/recovery';
-import { clockTime, dateTime, formatElapsed } from './format.js';
+import type { Paint } from './sanitize.js';
 import { pad, wrap } from './table.js';
-import type { Paint, Terminal } from './terminal.js';
+import type { Terminal } from './terminal.js';
 
 export function describeIncident(terminal: Terminal, incident: Incident): void {
   const { paint } = terminal;

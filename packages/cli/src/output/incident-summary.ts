@@ -1,6 +1,7 @@
 // One incident in at most ten lines: what, since when, why, what was done, and the next command to type.
+
+import { dateTime, formatElapsed } from '@reknit/operations/common';
 import { type Incident, isFinal, lastWordsOf, nextCommand, type SubjectStatus } from '@reknit/recovery';
-import { dateTime, formatElapsed } from './format.js';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
 

@@ -1,6 +1,6 @@
 // Describes what keeps the agent from acting: a pause, a mode or the kill switch.
 import type { AgentStatus } from '@reknit/host/agent';
-import { clockTime, formatElapsed } from './format.js';
+import { clockTime, formatElapsed } from '@reknit/operations/common';
 
 /** @param now the wall-clock time */
 export function pauseSentence({ subject, until, by }: AgentStatus['pauses'][number], now: number): string {

@@ -2,13 +2,9 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { AgentStatus } from '@reknit/host/agent';
+import { DATA_DEFAULT, type FoundCluster, type Layout, lastRefusal, type MemberView } from '@reknit/operations/cluster';
+import { formatElapsed, plural } from '@reknit/operations/common';
 import { isClosed } from '@reknit/recovery';
-import { DATA_DEFAULT } from '../cluster/deployment.js';
-import type { FoundCluster } from '../cluster/find-cluster.js';
-import { lastRefusal } from '../cluster/last-refusal.js';
-import type { Layout } from '../cluster/layout.js';
-import type { MemberView } from '../cluster/members.js';
-import { formatElapsed, plural } from './format.js';
 
 export interface Asked {
   readonly cluster: FoundCluster;

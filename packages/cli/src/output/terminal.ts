@@ -67,6 +67,9 @@ export const silentTerminal = (): Terminal => ({
   endProgress: () => undefined,
 });
 
+export const terminalFor = ({ json }: { readonly json?: boolean | undefined }): Terminal =>
+  json === true ? silentTerminal() : createTerminal();
+
 export const visibleLength = (text: string): number => withoutColours(text).length;
 
 const truncate = (text: string, width: number): string =>

@@ -1,8 +1,7 @@
 // Parses the nodes on the command line of `reknit ring`, and turns the library's errors into usage errors.
 import { writeFileSync } from 'node:fs';
 import { type ConsistentHash, createHash, type HashKind, type HashNode, HashRingError } from '@reknit/hashring';
-import { CliError, systemReason } from '../cli-error.js';
-import { EXIT } from '../exit-codes.js';
+import { OperationError, systemReason } from '@reknit/operations/common';
 
 const NODES_MAX = 10_000;
 
@@ -11,7 +10,7 @@ export function parseNodes(flag: string, text: string): readonly HashNode[] {
   return listOf(text).map((word) => {
     const { id, weight, path } = /^(?<id>[^*@]+)(?:\*(?<weight>[^@]*))?(?:@(?<path>.*))?$/.exec(word)?.groups ?? {};
     if (id === undefined)
-      throw new CliError(`${flag} has ${JSON.stringify(word)}`, 'write ID, ID*WEIGHT or ID@ZONE/RACK', EXIT.usage);
+      throw new OperationError(`${flag} has ${JSON.stringify(word)}`, 'write ID, ID*WEIGHT or ID@ZONE/RACK', 'invalid');
     return { id, weight: weight === undefined ? 1 : Number(weight), domain: path?.split('/') ?? [], seat: id };
   });
 }
@@ -24,7 +23,7 @@ export const listOf = (text: string | undefined): readonly string[] =>
 
 function numberedNodes(flag: string, count: number): readonly HashNode[] {
   if (count < 1 || count > NODES_MAX)
-    throw new CliError(`${flag} is ${count}`, `use a number from 1 to ${NODES_MAX}, or a list`, EXIT.usage);
+    throw new OperationError(`${flag} is ${count}`, `use a number from 1 to ${NODES_MAX}, or a list`, 'invalid');
   return Array.from({ length: count }, (_, at) => ({ id: `node-${at + 1}`, weight: 1, domain: [], seat: `node-${at + 1}` }));
 }
 
@@ -34,7 +33,7 @@ export const hashOf = (kind: HashKind, nodes: readonly HashNode[], virtualNodes:
 export function parseEpsilon(text: string): number {
   const epsilon = Number(text);
   if (text.trim() !== '' && Number.isFinite(epsilon) && epsilon >= 0) return epsilon;
-  throw new CliError(`--bounded is ${JSON.stringify(text)}`, 'use a number from 0, for example 0.05', EXIT.usage);
+  throw new OperationError(`--bounded is ${JSON.stringify(text)}`, 'use a number from 0, for example 0.05', 'invalid');
 }
 
 export const sampleKeys = (count: number): readonly string[] => Array.from({ length: count }, (_, at) => `key-${at}`);
@@ -46,7 +45,7 @@ export function asUsageError<Result>(action: () => Result): Result {
   } catch (error) {
     if (!(error instanceof HashRingError)) throw error;
     const [cause, ...cure] = error.message.split('; ');
-    throw new CliError(cause!, cure.length > 0 ? cure.join('; ') : 'see  reknit ring --help', EXIT.usage, { cause: error });
+    throw new OperationError(cause!, cure.length > 0 ? cure.join('; ') : 'see  reknit ring --help', 'invalid', { cause: error });
   }
 }
 
@@ -54,6 +53,6 @@ export function writeText(path: string, text: string): void {
   try {
     writeFileSync(path, text);
   } catch (cause) {
-    throw new CliError(`cannot write ${path}: ${systemReason(cause)}`, 'choose another file', EXIT.failed, { cause });
+    throw new OperationError(`cannot write ${path}: ${systemReason(cause)}`, 'choose another file', 'failed', { cause });
   }
 }

@@ -10,7 +10,7 @@ import {
   type ReplicaPolicy,
   serializePlan,
 } from '@reknit/hashring';
-import { CliError } from '../cli-error.js';
+import { OperationError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
@@ -60,7 +60,7 @@ function changed(before: ConsistentHash, { join, leave }: PlanRingOptions, dead:
   const joining = join === undefined ? [] : parseNodes('--join', join);
   const leaving = [...listOf(leave), ...dead];
   if (joining.length + leaving.length === 0)
-    throw new CliError('nothing changes', 'name nodes with --join, --leave or --dead', EXIT.usage);
+    throw new OperationError('nothing changes', 'name nodes with --join, --leave or --dead', 'invalid');
   const joined = joining.reduce<ConsistentHash>((hash, node) => hash.with(node), before);
   return leaving.reduce((hash, id) => hash.without(id), joined);
 }

@@ -1,6 +1,6 @@
 // `reknit ring show`: shows each node's share, and with --sweep how virtual nodes improve the balance.
 import { type Balance, BoundedLoads, balanceOf, type ConsistentHash, measureBalance, Ring } from '@reknit/hashring';
-import { CliError } from '../cli-error.js';
+import { OperationError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
@@ -84,7 +84,11 @@ interface Point {
 /** Uses the exact shares instead of sampled keys. */
 function sweep({ nodes, kind }: ConsistentHash, options: ShowOptions): number {
   if (kind !== 'ring' || nodes.length < 2)
-    throw new CliError('--sweep is about a ring of at least two nodes', 'leave --algorithm away, or name more nodes', EXIT.usage);
+    throw new OperationError(
+      '--sweep is about a ring of at least two nodes',
+      'leave --algorithm away, or name more nodes',
+      'invalid',
+    );
   const total = nodes.reduce((sum, { weight }) => sum + weight, 0);
   const points = SWEEP.map((virtualNodes): Point => {
     const ring = asUsageError(() => new Ring(nodes, { virtualNodes }));

@@ -1,6 +1,6 @@
 // `reknit ring simulate`: nodes come and go, all algorithms side by side.
 import { type ConsistentHash, HASH_KINDS, measureBalance, measureMovement } from '@reknit/hashring';
-import { CliError } from '../cli-error.js';
+import { OperationError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
@@ -63,7 +63,7 @@ function toRingEvent(event: string, at: number): RingEvent {
       apply: (hash) => hash.replace(old, { ...hash.nodes.find((node) => node.id === old), id: fresh }),
     };
   }
-  throw new CliError(`--events has ${JSON.stringify(event)}`, 'write join, leave:ID, die:ID or replace:ID=ID', EXIT.usage);
+  throw new OperationError(`--events has ${JSON.stringify(event)}`, 'write join, leave:ID, die:ID or replace:ID=ID', 'invalid');
 }
 
 function run(start: ConsistentHash, happenings: readonly RingEvent[], keys: readonly string[]): readonly Outcome[] {

@@ -1,8 +1,7 @@
 // Writes the output files of a simulation: the trace with one event per line, and the HTML page of a run.
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
+import { OperationError } from '@reknit/operations/common';
 import { Recording, replayCommand, runPage, runSimulation, type SimulationOptions } from '@reknit/simulator';
-import { CliError } from '../cli-error.js';
-import { EXIT } from '../exit-codes.js';
 
 const TRACE_LINES_PER_WRITE = 1000;
 
@@ -10,7 +9,7 @@ export class TraceFile {
   readonly #file: number;
   #lines: string[] = [];
 
-  /** Throws CliError. */
+  /** Throws OperationError. */
   constructor(path: string) {
     this.#file = creating('trace', () => openSync(path, 'w'));
   }
@@ -33,7 +32,7 @@ export class TraceFile {
 
 /**
  * Repeats the run and writes its page.
- * @throws CliError
+ * @throws OperationError
  */
 export function writePage(path: string, options: SimulationOptions): void {
   const recording = new Recording();
@@ -47,6 +46,6 @@ function creating<T>(what: string, create: () => T): T {
   try {
     return create();
   } catch (error) {
-    throw new CliError(`the ${what} cannot be written: ${String(error)}`, 'name a file that can be made', EXIT.usage);
+    throw new OperationError(`the ${what} cannot be written: ${String(error)}`, 'name a file that can be made', 'invalid');
   }
 }

@@ -1,9 +1,8 @@
 // Validates the flags of `reknit simulate` and plans the runs.
 import { availableParallelism } from 'node:os';
+import { PROTOCOLS, type Protocol } from '@reknit/operations/cluster';
+import { OperationError } from '@reknit/operations/common';
 import { FAULT_KINDS, parseFaults, parseWorkloads, type ReplayOptions, WORKLOAD_KINDS } from '@reknit/simulator';
-import { CliError } from '../cli-error.js';
-import { PROTOCOLS, type Protocol } from '../cluster/layout.js';
-import { EXIT } from '../exit-codes.js';
 
 export interface SimulateOptions {
   readonly protocol?: Protocol | 'all';
@@ -77,18 +76,18 @@ function threadsOf({ trace, workers }: SimulateOptions, runs: number): number {
 function faultKinds(text: string) {
   const parsed = parseFaults(text);
   if ('faults' in parsed) return parsed.faults;
-  throw new CliError(`--faults holds "${parsed.unknown}"`, `there are ${FAULT_KINDS.join(', ')}, or none`, EXIT.usage);
+  throw new OperationError(`--faults holds "${parsed.unknown}"`, `there are ${FAULT_KINDS.join(', ')}, or none`, 'invalid');
 }
 
 function workloadKinds(text: string) {
   const parsed = parseWorkloads(text);
   if ('workloads' in parsed) return parsed.workloads;
-  throw new CliError(`--workloads holds "${parsed.unknown}"`, `there are ${WORKLOAD_KINDS.join(', ')}, or none`, EXIT.usage);
+  throw new OperationError(`--workloads holds "${parsed.unknown}"`, `there are ${WORKLOAD_KINDS.join(', ')}, or none`, 'invalid');
 }
 
 function eventNumbers(text: string): readonly number[] {
   const words = text.split(',');
   const wrong = words.find((word) => !/^\d+$/.test(word.trim()));
   if (wrong === undefined) return words.map(Number);
-  throw new CliError(`--without holds "${wrong}"`, 'give numbers of fault events, separated by commas: 3,7,12', EXIT.usage);
+  throw new OperationError(`--without holds "${wrong}"`, 'give numbers of fault events, separated by commas: 3,7,12', 'invalid');
 }

@@ -1,6 +1,7 @@
 // Prints the results of runs.
+
+import { formatCount, formatElapsed, plural } from '@reknit/operations/common';
 import { type ReplayOptions, replayCommand, type SeedsSummary, type ShrinkStep, type SimulationReport } from '@reknit/simulator';
-import { formatCount, formatElapsed, plural } from '../output/format.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function showRun(terminal: Terminal, report: SimulationReport, tookMs: number, shape: ReplayOptions): void {

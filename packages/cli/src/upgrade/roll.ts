@@ -6,18 +6,10 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { newestLevel, utf8Decode } from '@reknit/base';
-import { CliError, isCliError, reasonOf, systemReason } from '../cli-error.js';
-import { connectTo } from '../cluster/connections.js';
-import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
-import { readMembers } from '../cluster/members.js';
-import { EXIT } from '../exit-codes.js';
-import type { QueryOptions } from '../flag-values.js';
-import { formatCount, plural } from '../output/format.js';
-import { jsonDocument } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { sleep } from '../sleep.js';
-import { ownVersion } from '../version.js';
+import { connectTo, type FoundCluster, findCluster, readMembers } from '@reknit/operations/cluster';
+import { formatCount, OperationError, plural, reasonOf, sleep, systemReason } from '@reknit/operations/common';
 import {
+  CALL_TIMEOUT_MS,
   compareVersions,
   describeVersion,
   type Goal,
@@ -25,10 +17,19 @@ import {
   hostsToChange,
   isChanged,
   type ProgramVersion,
+  requireEqualData,
+  type SavedData,
+  type Survey,
+  saveData,
   successorOf,
-} from './order.js';
-import { type SavedData, saveData } from './save-data.js';
-import { CALL_TIMEOUT_MS, requireEqualData, type Survey, survey, type UpgradeAccess } from './survey.js';
+  survey,
+  type UpgradeAccess,
+} from '@reknit/operations/upgrade';
+import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
+import { jsonDocument } from '../output/json.js';
+import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { ownVersion } from '../version.js';
 
 export interface UpgradeOptions extends QueryOptions {
   readonly run?: string;
@@ -58,7 +59,7 @@ export async function hasMembers(): Promise<boolean> {
   try {
     return (await unreachableReason(findCluster(undefined))) === undefined;
   } catch (error) {
-    if (isCliError(error)) return false;
+    if (error instanceof OperationError) return false;
     throw error;
   }
 }
@@ -74,7 +75,7 @@ async function unreachableReason(cluster: FoundCluster): Promise<string | undefi
 export async function rollUpgrade(options: UpgradeOptions): Promise<number> {
   const cluster = findCluster(options.endpoints);
   const reason = await unreachableReason(cluster);
-  if (reason !== undefined) throw new CliError(reason, 'see  reknit status  and  reknit upgrade --help', EXIT.unreachable);
+  if (reason !== undefined) throw new OperationError(reason, 'see  reknit status  and  reknit upgrade --help', 'unreachable');
   const [client, system] = [connectTo(cluster), connectTo(cluster, { keyspace: '_system' })];
   try {
     await roll({ cluster, client, system, options, terminal: options.json === true ? silentTerminal() : createTerminal() });
@@ -102,7 +103,7 @@ async function roll(context: Roll): Promise<void> {
     const [next] = hostsToChange(now.hosts, goal);
     if (next === undefined) break;
     if (changed.includes(next.name))
-      throw new CliError(`${next.name} has returned to its former version`, 'find out what starts that version there');
+      throw new OperationError(`${next.name} has returned to its former version`, 'find out what starts that version there');
     await handOver(context, next, goal);
     if (options.run === undefined) break;
     now = await change(context, next, goal, options.run);
@@ -121,7 +122,7 @@ async function patiently<T>({ options, terminal }: Roll, failure: string, attemp
       return await attempt().finally(() => terminal.endProgress());
     } catch (cause) {
       const cure = 'mend that (see  reknit status ), and run this command again';
-      if (performance.now() >= deadline) throw new CliError(`${failure}: ${reasonOf(cause)}`, cure, EXIT.failed, { cause });
+      if (performance.now() >= deadline) throw new OperationError(`${failure}: ${reasonOf(cause)}`, cure, 'failed', { cause });
       terminal.progress(`  … waiting: ${reasonOf(cause)}`);
       await sleep(pauseMs);
     }
@@ -142,7 +143,7 @@ const versionsIn = (hosts: readonly Host[]): readonly ProgramVersion[] =>
 function refuseNewer({ hosts }: Survey, own: ProgramVersion): void {
   const newest = versionsIn(hosts).at(-1) ?? own;
   if (compareVersions(newest, own) <= 0) return;
-  throw new CliError(
+  throw new OperationError(
     `a member runs ${describeVersion(newest)}, and this command is ${describeVersion(own)}`,
     'use the command of the newer version, also to go back',
   );
@@ -152,7 +153,7 @@ function refuseFinished({ hosts, level }: Survey, own: ProgramVersion, record: U
   const older = versionsIn(hosts).find((version) => compareVersions(version, own) < 0) ?? record?.from;
   if (level <= (older?.knows ?? own.knows - 1)) return;
   const snapshot = record === undefined ? 'a backup from before' : `${record.snapshot.file} (on ${record.snapshot.machine})`;
-  throw new CliError(
+  throw new OperationError(
     `the upgrade is finished: the cluster uses level ${level}, which older versions cannot read`,
     `stay with this version; ${snapshot} has the data without any later write`,
   );
@@ -177,11 +178,11 @@ async function withSnapshot(
   const [from] = older;
   if (from === undefined || (record !== undefined && older.length < versions.length)) return record;
   const file = resolve(options.snapshot ?? `before-upgrade-${new Date().toISOString().replace(/[-:.]/g, '')}.db`);
-  if (existsSync(file)) throw new CliError(`${file} exists`, 'name another file with --snapshot', EXIT.usage);
+  if (existsSync(file)) throw new OperationError(`${file} exists`, 'name another file with --snapshot', 'invalid');
   terminal.line(`  … saving the data to ${file}`);
   const saved = await saveData(client, file).catch((cause: unknown) => {
     const cure = 'nothing was changed: try again, or name another file with --snapshot';
-    throw new CliError(`cannot save the data to ${file}: ${systemReason(cause)}`, cure, EXIT.failed, { cause });
+    throw new OperationError(`cannot save the data to ${file}: ${systemReason(cause)}`, cure, 'failed', { cause });
   });
   terminal.line(`  ${terminal.paint.green('✔')} saved ${plural(saved.keys, 'key')} at revision ${formatCount(saved.revision)}`);
   const begun = { from, to: own, snapshot: { ...saved, machine: hostname() } };
@@ -223,7 +224,7 @@ async function change(context: Roll, host: Host, goal: Goal, command: string): P
   const env = { ...process.env, HOST: host.name, ADDRESS: host.address };
   const [code, signal] = await once(spawn('/bin/sh', ['-c', command], { env, stdio: ['inherit', 2, 2] }), 'exit');
   if (code !== 0)
-    throw new CliError(
+    throw new OperationError(
       `the command of --run ended with ${code ?? signal} for ${host.name}, so no further host is changed`,
       `bring ${host.name} back with either version, and run this command again`,
     );

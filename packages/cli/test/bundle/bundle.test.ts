@@ -6,8 +6,15 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { writeAgentConfig } from '../../src/cluster/agent-config.js';
-import { LAYOUT_DEFAULTS, nodeDirectory, nodeLog, planLayout, secretPath, writeLayout } from '../../src/cluster/layout.js';
+import { writeAgentConfig } from '../../../operations/src/cluster/agent-config.js';
+import {
+  LAYOUT_DEFAULTS,
+  nodeDirectory,
+  nodeLog,
+  planLayout,
+  secretPath,
+  writeLayout,
+} from '../../../operations/src/cluster/layout.js';
 import { bundle } from '../../src/commands/bundle.js';
 
 const schema = JSON.parse(readFileSync(new URL('../../schemas/bundle.schema.json', import.meta.url), 'utf8'));

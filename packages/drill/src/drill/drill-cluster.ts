@@ -1,0 +1,207 @@
+// The cluster of a drill. Each round applies load, injects a fault, waits for the engine, checks the result, and makes the cluster
+// healthy again for the next round.
+import type { Millis } from '@reknit/base';
+import type { ClusterCallbacks, Protocol, SupervisedCluster } from '@reknit/operations/cluster';
+import { sleep } from '@reknit/operations/common';
+import { type EngineEvent, type Incident, isClosed, isFinal } from '@reknit/recovery';
+import type { Processes } from '@reknit/runtime';
+import { CheckedLoad } from '../load/checked-load.js';
+import { IncidentWatch } from '../load/incident-watch.js';
+import { leaderName, processOf } from '../load/kill.js';
+import { openScratchCluster } from '../load/scratch-cluster.js';
+import type { DrillFault, Victim } from './faults/drill-fault.js';
+import { findingOf } from './finding.js';
+import type { Round } from './plan.js';
+import { declareSampleServices } from './sample-services.js';
+import type { RoundResult } from './tally.js';
+
+/** A short soak keeps rounds short. A node that dies again after it is noticed in the next round. */
+const SOAK_MS = 1000;
+const CLOSED_WITHIN_MS = 60_000;
+/** The engine must stay quiet this long, which is several times what it takes to detect the slowest class. */
+const QUIET_MS = 4000;
+/** The load continues this long after the repair, so that the healed cluster's answers are checked too. */
+const AFTER_MS = 500;
+const SERVES_WITHIN_MS = 10_000;
+const WHOLE_WITHIN_MS = 60_000;
+const POLL_MS = 50;
+
+export interface Activity {
+  readonly text: string;
+  readonly since: number;
+}
+
+interface Injection {
+  readonly fault: DrillFault;
+  readonly victim: Victim;
+  /** The wall-clock time. */
+  readonly at: number;
+  /** The same moment on the runtime's clock, which the history uses. */
+  readonly moment: Millis;
+}
+
+export class DrillCluster {
+  readonly #cluster: SupervisedCluster;
+  readonly #incidents: IncidentWatch;
+  /** The ids of the incidents that were already checked. */
+  readonly #judged: Set<string> = new Set();
+  #load: CheckedLoad;
+  #isWhole = true;
+  #doing: Activity = { text: 'starting three nodes', since: performance.now() };
+
+  private constructor(cluster: SupervisedCluster, incidents: IncidentWatch) {
+    this.#cluster = cluster;
+    this.#incidents = incidents;
+    this.#load = new CheckedLoad({ endpoints: cluster.endpoints, clock: cluster.runtime.clock });
+  }
+
+  static async open(
+    dataDir: string,
+    protocol: Protocol | undefined,
+    watcher: Omit<ClusterCallbacks, 'onEvent'>,
+  ): Promise<DrillCluster> {
+    const incidents = new IncidentWatch();
+    const onEvent = (event: EngineEvent): void => incidents.note(event);
+    const settings = { soakMs: SOAK_MS, faultSwitches: true, components: await declareSampleServices(dataDir) };
+    const cluster = await openScratchCluster(dataDir, settings, { ...watcher, onEvent }, protocol);
+    return new DrillCluster(cluster, incidents);
+  }
+
+  get processes(): Processes {
+    return this.#cluster.runtime.processes;
+  }
+
+  /** Whether another round can be done. */
+  get isWhole(): boolean {
+    return this.#isWhole;
+  }
+
+  /** The current activity, for the progress line. */
+  get doing(): Activity {
+    return this.#doing;
+  }
+
+  ready(): Promise<void> {
+    return this.#cluster.ready();
+  }
+
+  async round(number: number, { fault, victim: role, pick, calmMs }: Round): Promise<RoundResult> {
+    this.#do(`round ${number}: load before the fault`);
+    this.#load.start();
+    await sleep(calmMs);
+    const victim = await this.#choose(fault.subject ?? role, pick);
+    this.#do(`round ${number}: ${fault.kind} of ${victim.name} (${fault.description})`);
+    await fault.inject(this.#cluster, victim);
+    const struck: Injection = { fault, victim, at: Date.now(), moment: this.#cluster.runtime.clock.now() };
+    await this.#awaitEnd(fault, victim);
+    const errors = await this.#clearUp(fault, victim);
+    this.#do(`round ${number}: judging what the clients saw`);
+    return { kind: 'round', round: number, ...(await this.#judge(struck, errors)) };
+  }
+
+  async stop(): Promise<void> {
+    await this.#cluster.stop('reknit drill');
+  }
+
+  /** Cleans up when the cluster is already stopped or cannot be stopped. */
+  leave(): void {
+    this.#cluster.close();
+  }
+
+  /** @param whom a role among the nodes, or the name of a component's instance */
+  async #choose(whom: string, pick: number): Promise<Victim> {
+    if (whom !== 'leader' && whom !== 'follower')
+      return { name: whom, role: 'component', process: await processOf(this.#cluster, whom) };
+    const leader = await leaderName(this.#cluster);
+    const followers = this.#cluster.layout.nodes.map(({ name }) => name).filter((name) => name !== leader);
+    const name = whom === 'leader' ? leader : followers[Math.floor(pick * followers.length)]!;
+    return { name, role: whom, process: await processOf(this.#cluster, name) };
+  }
+
+  /** Returns the incidents opened since the last round was checked, including those between two rounds. */
+  #news(): readonly Incident[] {
+    return this.#incidents.all.filter(({ id, request }) => !this.#judged.has(id) && request === undefined);
+  }
+
+  /** This only waits. The check of the round decides whether it ended well. */
+  async #awaitEnd({ response }: DrillFault, { name }: Victim): Promise<void> {
+    if (response === 'nothing') {
+      await sleep(QUIET_MS);
+      await this.#incidents.until(() => this.#news().every(isClosed), CLOSED_WITHIN_MS);
+      return;
+    }
+    const ofVictim = (): readonly Incident[] => this.#news().filter(({ subject }) => subject === name);
+    if (response === 'outlast') {
+      await this.#incidents.until(() => ofVictim().length > 0 && this.#news().every(isFinal), CLOSED_WITHIN_MS);
+      return;
+    }
+    const isOver = ({ phase }: Incident): boolean =>
+      phase.kind === 'escalated' || (phase.kind === 'resolved' && response === 'heal');
+    await this.#incidents.until(() => ofVictim().some(isOver) && this.#news().every(isClosed), CLOSED_WITHIN_MS);
+  }
+
+  /** @returns what went wrong with it */
+  async #clearUp(fault: DrillFault, victim: Victim): Promise<readonly string[]> {
+    const stalled = fault.response === 'escalate' ? await this.#goesOn() : [];
+    await fault.revert(this.#cluster, victim);
+    await sleep(AFTER_MS);
+    return [...stalled, ...(await this.#whole(victim.name))];
+  }
+
+  async #judge(
+    { fault, victim, at, moment }: Injection,
+    errors: readonly string[],
+  ): Promise<Omit<RoundResult, 'kind' | 'round'>> {
+    const load = this.#load;
+    const isOutage = victim.role === 'leader' && fault.response !== 'nothing';
+    const firstAcceptedWriteMs = isOutage ? load.firstAcknowledgedWriteAfter(moment) : undefined;
+    await load.finish();
+    this.#load = load.successor();
+    const incidents = this.#news();
+    for (const { id } of incidents) this.#judged.add(id);
+    const { name, role, process } = victim;
+    const witnessed = { fault, victim: name, struckAt: at, incidents, firstAcceptedWriteMs, load: load.judge(), errors };
+    const finding = findingOf(witnessed);
+    const passed = finding.objections.length === 0;
+    return { fault: fault.kind, victim: { name, pid: process.pid, role }, at, passed, ...finding };
+  }
+
+  /** Checks that the other nodes serve while one is left down. */
+  async #goesOn(): Promise<readonly string[]> {
+    const since = this.#cluster.runtime.clock.now();
+    const deadline = performance.now() + SERVES_WITHIN_MS;
+    while (this.#load.firstAcknowledgedWriteAfter(since) === undefined) {
+      if (performance.now() > deadline) return [`no write was accepted for ${SERVES_WITHIN_MS / 1000} s with one node down`];
+      await sleep(POLL_MS);
+    }
+    return [];
+  }
+
+  /** Waits until every node runs and no incident is open. It restarts what the engine gave up, as an operator would. */
+  async #whole(victim: string): Promise<readonly string[]> {
+    this.#do(`waiting for ${victim} to be whole again`);
+    const deadline = performance.now() + WHOLE_WITHIN_MS;
+    let restarted = false;
+    for (;;) {
+      const { subjects, open } = await this.#cluster.agentStatus();
+      if (open.length === 0 && subjects.every(({ state }) => state === 'living')) break;
+      if (!restarted && subjects.some(({ subject, state }) => subject === victim && state === 'halted')) {
+        restarted = true;
+        await this.#cluster.restart(victim, 'the drill');
+      }
+      if (performance.now() > deadline) return this.#notWhole(victim);
+      await sleep(POLL_MS);
+    }
+    await this.#cluster.ready();
+    return [];
+  }
+
+  #notWhole(victim: string): readonly string[] {
+    this.#isWhole = false;
+    return [`${victim} was not whole again after ${WHOLE_WITHIN_MS / 1000} s`];
+  }
+
+  #do(text: string): void {
+    this.#doing = { text, since: performance.now() };
+  }
+}

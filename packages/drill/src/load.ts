@@ -1,0 +1,1 @@
+export { CheckedLoad, type ClientFactory } from './load/checked-load.js';

@@ -1,0 +1,113 @@
+// Finds the backup that an operation addresses, and turns the errors of a backup into those of an operation.
+
+import { resolve } from 'node:path';
+import {
+  BackupError,
+  type BackupFault,
+  explainCluster,
+  type MaterializeOptions,
+  openStorage,
+  type PlaceMemory,
+  type Repository,
+  readKeyFiles,
+} from '@reknit/backup';
+import { utf8Encode } from '@reknit/base';
+import { readAgentConfig } from '../cluster/agent-config.js';
+import { connectTo } from '../cluster/connections.js';
+import type { FoundCluster } from '../cluster/find-cluster.js';
+import { readReknit } from '../cluster/settings.js';
+import { OperationError, type OperationErrorCode } from '../common/operation-error.js';
+
+export interface AccessFlags {
+  readonly s3Endpoint?: string;
+  readonly s3Region?: string;
+  readonly envFile?: string;
+  readonly keyFile?: string;
+  readonly oldKeyFile?: readonly string[];
+}
+
+export interface TargetFlags {
+  readonly to?: { readonly time: number; readonly isRelative: boolean };
+  readonly revision?: number;
+  readonly prefix?: string;
+  readonly branch?: string;
+}
+
+/** What reknit.yaml says about the place. */
+export interface DeclaredPlace {
+  readonly to: string;
+  readonly endpoint?: string;
+  readonly region?: string;
+  readonly envFile?: string;
+  readonly keyFile?: string | undefined;
+  readonly oldKeyFiles?: readonly string[] | undefined;
+  readonly keepMs?: number;
+}
+
+export async function declaredIn(file: string): Promise<DeclaredPlace | undefined> {
+  const read = await readReknit(file);
+  if (read.ok) return read.file.backup;
+  throw new OperationError(`${file} cannot be used`, `see  reknit config check ${file}`, 'invalid');
+}
+
+/** A flag that names the declared place keeps the rest of the declaration, so that it does not switch the encryption off. */
+export function choosePlace(named: string | undefined, declared: DeclaredPlace | undefined): DeclaredPlace | undefined {
+  if (named === undefined) return declared;
+  return declared !== undefined && [named, resolve(named)].includes(declared.to) ? declared : { to: named };
+}
+
+/** Flags win over the declaration. */
+export async function openRepository(place: DeclaredPlace, flags: AccessFlags): Promise<Repository> {
+  const { s3Endpoint = place.endpoint, s3Region = place.region, envFile = place.envFile, keyFile = place.keyFile } = flags;
+  const storage = await openStorage({ to: place.to, endpoint: s3Endpoint, region: s3Region, envFile });
+  return { storage, ...(await readKeyFiles({ keyFile, oldKeyFiles: flags.oldKeyFile ?? place.oldKeyFiles })) };
+}
+
+/** Whether the cluster's agent writes its backup to this place. */
+export const declaresPlace = (cluster: FoundCluster | undefined, { to }: DeclaredPlace): boolean =>
+  cluster?.dataDir !== undefined && readAgentConfig(cluster.dataDir)?.backup?.to === to;
+
+/** Lends what a cluster of Reknit remembers about the place. */
+export async function withPlaceMemory<T>(
+  cluster: FoundCluster,
+  place: DeclaredPlace,
+  work: (memory: PlaceMemory) => Promise<T>,
+): Promise<T> {
+  const { placeMemoryIn } = await import('@reknit/host/backup');
+  const system = connectTo(cluster, { keyspace: '_system' });
+  return await work(placeMemoryIn(system, place)).finally(() => system.close());
+}
+
+export const targetOf = ({
+  to,
+  revision,
+  prefix,
+  branch,
+}: TargetFlags): Pick<MaterializeOptions, keyof TargetFlags | 'ifNewerIsUnusable'> => ({
+  to: to?.time,
+  ifNewerIsUnusable: 'refuse',
+  revision,
+  branch,
+  prefix: prefix === undefined ? undefined : utf8Encode(prefix),
+});
+
+const ERROR_CODES: Partial<Record<BackupFault, OperationErrorCode>> = {
+  'bad-setting': 'invalid',
+  'out-of-range': 'invalid',
+  'other-cluster': 'invalid',
+  'key-missing': 'invalid',
+  'cluster-away': 'unreachable',
+};
+
+/** The message of a backup's error already ends with its cure. */
+export async function withBackupErrors<T>(work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (thrown) {
+    const error = explainCluster(thrown);
+    // The class of a failed comparison is not imported, because it would load the store for every command.
+    if (!(error instanceof BackupError || (error instanceof Error && error.name === 'BackupDiffersError'))) throw thrown;
+    const code = error instanceof BackupError ? ERROR_CODES[error.fault] : undefined;
+    throw Object.assign(new OperationError('', '', code, { cause: error }), { message: error.message });
+  }
+}

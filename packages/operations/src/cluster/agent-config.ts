@@ -1,0 +1,191 @@
+// The configuration of a local cluster's agent. Each `up` rewrites it, because the command that starts a node names this
+// installation.
+
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { type AgentConfig, agentConfigPath, writeConfigFile } from '@reknit/host/agent';
+import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
+import { MAIN } from './installation.js';
+import {
+  cannotWrite,
+  clientUrl,
+  type HostAddress,
+  type Layout,
+  type LayoutNode,
+  nodeDirectory,
+  nodeLog,
+  peerUrl,
+  secretPath,
+} from './layout.js';
+import { areSameComponents } from './same-components.js';
+import { changesStorageFlags, configuredStorageFlags } from './storage-flags.js';
+
+export interface AgentSettings {
+  /** How long a healed node must hold before its incident is resolved. Default: the agent's. */
+  readonly soakMs?: number | undefined;
+  /** The components that the agent supervises beside the nodes. */
+  readonly components?: readonly ProcessComponent[];
+  readonly pages?: AgentConfig['pages'];
+  readonly tls?: AgentConfig['tls'] | undefined;
+  /** Settings without this field keep the backup that the directory has, so that a plain `reknit up` never ends it. */
+  readonly backup?: AgentConfig['backup'];
+  /** The members' flags for compaction and quota. Settings without them keep those that the directory has. */
+  readonly storageFlags?: readonly string[] | undefined;
+  readonly metricsPort?: number | undefined;
+  /** This machine's place in a fleet. It is absent if the machine runs alone. */
+  readonly host?: FleetHost | undefined;
+  /** Lets a drill that knows the secret inject faults into the nodes. The default is false. */
+  readonly faultSwitches?: boolean;
+}
+
+/** No agent may be running in the directory. */
+export function writeAgentConfig(dataDir: string, layout: Layout, settings: AgentSettings): void {
+  const last = readAgentConfig(dataDir);
+  const storageFlags = settings.storageFlags ?? configuredStorageFlags(last);
+  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings, storageFlags });
+  const next = { ...config, ...revisionAfter(last, config) };
+  // An unchanged cluster starts on a full disk too.
+  if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
+  const directory = join(config.dataDir, 'agent');
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    writeConfigFile(agentConfigPath(dataDir), next);
+  } catch (error) {
+    throw cannotWrite(directory, error);
+  }
+}
+
+/** The same declaration keeps its revision and its rollout. For another one the agent restarts the instances that run the old one. */
+function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<AgentConfig, 'revision' | 'previous' | 'rollout'> {
+  if (last === undefined) return { revision: 1 };
+  const { revision = 1, components = [], pages = [], backup, previous, rollout } = last;
+  if (areSameComponents(components, next.components ?? []) && isDeepStrictEqual([pages, backup], [next.pages ?? [], next.backup]))
+    return { revision, ...(previous && { previous }), ...(rollout && rollout.phase !== 'failed' && { rollout }) };
+  return {
+    revision: revision + 1,
+    previous: { revision, components, pages, ...(backup && { backup }) },
+    rollout: { revision: revision + 1, by: 'reknit up', phase: 'applying', onFailure: 'stop', changes: [] },
+  };
+}
+
+export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSettings): AgentConfig {
+  const { soakMs, components = [], pages, host, tls, backup, metricsPort } = settings;
+  const root = resolve(dataDir);
+  return {
+    dataDir: root,
+    nodes: nodesOn(host, layout).map((node) => specOf(root, layout, node, settings)),
+    ...(components.length === 0 ? {} : { components }),
+    secretFile: host?.secretFile ?? secretPath(root),
+    ...(host === undefined ? {} : { gossip: host.gossip, observer: `agent of ${host.gossip.host}` }),
+    clientEndpoints: everyClientUrl(host, layout),
+    ...(layout.store === undefined ? {} : { store: recordsOf(layout.store, layout.token) }),
+    ...(tls === undefined ? {} : { tls }),
+    ...(metricsPort === undefined ? {} : { metricsListen: `${host?.seat.address ?? '127.0.0.1'}:${metricsPort}` }),
+    ...(soakMs === undefined ? {} : { soakMs }),
+    ...(pages === undefined ? {} : { pages }),
+    ...(backup === undefined ? {} : { backup }),
+  };
+}
+
+/** Whether the running agent was configured with other components than these. */
+export function hasOtherComponents(dataDir: string, components: readonly ProcessComponent[]): boolean {
+  return !areSameComponents(configuredComponents(dataDir), components);
+}
+
+export const hasOtherStorageFlags = (dataDir: string, flags: AgentSettings['storageFlags']): boolean =>
+  changesStorageFlags(readAgentConfig(dataDir), flags);
+
+export const configuredComponents = (dataDir: string): readonly ProcessComponent[] => readAgentConfig(dataDir)?.components ?? [];
+
+/** Returns the secret with which the nodes authenticate, or undefined if no agent was ever configured. */
+export const configuredSecret = (dataDir: string): string | undefined => readAgentConfig(dataDir)?.secretFile;
+
+/** Returns the names of all that the directory's agent supervises, or undefined if no agent was ever configured. */
+export function configuredSubjects(dataDir: string): readonly string[] | undefined {
+  const config = readAgentConfig(dataDir);
+  return config === undefined
+    ? undefined
+    : [...config.nodes.map(({ name }) => name), ...(config.components ?? []).flatMap(subjectsOf)];
+}
+
+export function readAgentConfig(dataDir: string): AgentConfig | undefined {
+  try {
+    // The file is written atomically, by `writeAgentConfig` or by the agent.
+    return JSON.parse(readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig;
+  } catch {
+    return undefined;
+  }
+}
+
+/** In an etcd that others use too, the token keeps this cluster's records apart from theirs. */
+export const recordsOf = (store: string, token: string): NonNullable<AgentConfig['store']> => ({
+  endpoints: store.split(','),
+  prefix: `${token}/`,
+});
+
+export function specOf(
+  root: string,
+  layout: Layout,
+  planned: LayoutNode,
+  { faultSwitches = false, host, tls, storageFlags = [] }: AgentSettings = {},
+): AgentConfig['nodes'][number] {
+  const isAway = planned.home !== undefined && planned.home.host !== host?.seat.host;
+  const node = isAway && host !== undefined ? { ...planned, home: host.seat } : planned;
+  const flags: Readonly<Record<string, string>> = {
+    name: node.name,
+    'data-dir': nodeDirectory(root, node.name),
+    'listen-client-urls': clientUrl(node),
+    'advertise-client-urls': clientUrl(node),
+    'listen-peer-urls': peerUrl(node),
+    'initial-advertise-peer-urls': peerUrl(node),
+    'initial-cluster': peersOf(layout, node, isAway ? (host?.spares ?? []) : []),
+    'initial-cluster-token': layout.token,
+    protocol: layout.protocol,
+    'secret-file': host?.secretFile ?? secretPath(root),
+    ...(host?.gossip.insecure === true ? { insecure: 'true' } : {}),
+    ...(tls === undefined ? {} : tlsFlags(tls)),
+    ...(layout.movedToTls ? { 'move-to-tls': 'true' } : {}),
+    ...(isAway || host?.joins === true ? { 'initial-cluster-state': 'existing' } : {}),
+    ...(faultSwitches ? { 'fault-switches': 'true' } : {}),
+  };
+  return {
+    name: node.name,
+    command: process.execPath,
+    args: [MAIN, 'node', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`), ...storageFlags],
+    env: {},
+    clientUrl: clientUrl(node),
+    dataDir: nodeDirectory(root, node.name),
+    logFile: nodeLog(root, node.name),
+    ...placesOf(planned, host),
+  };
+}
+
+/** @param spares the hosts to which the others may have moved; a joining node asks all of them */
+const peersOf = ({ nodes }: Layout, own: LayoutNode, spares: readonly HostAddress[]): string =>
+  nodes
+    .flatMap((peer) => (peer.name === own.name ? [own] : [peer, ...spares.map((home) => ({ ...peer, home }))]))
+    .map((peer) => `${peer.name}=${peerUrl(peer)}`)
+    .join(',');
+
+function placesOf(
+  { home }: LayoutNode,
+  host: FleetHost | undefined,
+): Pick<AgentConfig['nodes'][number], 'hosts' | 'moveAfterMs'> {
+  if (home === undefined || host === undefined || host.spares.length === 0) return {};
+  return { hosts: [home.host, ...host.spares.map((spare) => spare.host)], moveAfterMs: host.replaceAfterMs };
+}
+
+/** Clients and peers must show a certificate. Peers also prove the secret, so a host with several addresses may dial from any. */
+const tlsFlags = ({ ca, cert, key, crl }: NonNullable<AgentConfig['tls']>): Readonly<Record<string, string>> => ({
+  'cert-file': cert,
+  'key-file': key,
+  'trusted-ca-file': ca,
+  'client-cert-auth': 'true',
+  'peer-cert-file': cert,
+  'peer-key-file': key,
+  'peer-trusted-ca-file': ca,
+  'peer-skip-client-san-verification': 'true',
+  ...(crl === undefined ? {} : { 'client-crl-file': crl, 'peer-crl-file': crl }),
+});

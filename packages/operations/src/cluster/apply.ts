@@ -1,0 +1,129 @@
+// Changes what an agent runs: checks a declaration, hands it to the agent and follows the rollout.
+import { isDeepStrictEqual } from 'node:util';
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import type { ApplyAnswer, ApplyRequest, Declaration, Rollout } from '@reknit/host/agent';
+import { plural } from '../common/format.js';
+import { OperationError } from '../common/operation-error.js';
+import { checkBackupFiles } from './check-backup.js';
+import { requireUsablePages } from './check-pages.js';
+import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
+import { requireExecutables } from './executables.js';
+import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
+import { componentsOn, isFixed } from './fleet-host.js';
+import { inUse, isListenedOn } from './ports.js';
+import { queryAgent } from './query-agent.js';
+import { followRollout, type RolloutCallbacks, sendDeclaration } from './rollout-client.js';
+import { readSettingsFile } from './settings.js';
+import { unenforcedLimits } from './unenforced-limits.js';
+
+export interface ChangeOptions extends RolloutCallbacks {
+  readonly by: string;
+  readonly data?: string;
+  readonly dryRun?: boolean;
+  /** Gets the difference, before the rollout is followed. */
+  readonly onPlanned: (plan: ChangePlan, warnings: readonly string[]) => void;
+}
+
+export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & { readonly dataDir: string };
+
+/** The rollout is absent if there was nothing to do, and after a dry run. */
+export type ChangeResult = ChangePlan & { readonly rollout: Rollout | undefined };
+
+type Request = Omit<ApplyRequest, 'by' | 'dryRun'>;
+
+export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
+  const read = await readSettingsFile(file, 'nothing was changed');
+  // An empty file reads as a cluster with default settings. More likely it was cut short, and it would remove every component.
+  if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
+    throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
+  const { dataDir, layout, config } = deploymentIn(namedDirectory(options.data) ?? read.data ?? DATA_DEFAULT);
+  refuseOtherCluster(read, layout);
+  const host = requireSameFleet(read, layout, config);
+  const components = host === undefined ? read.components : componentsOn(host.gossip.host, read.components);
+  if (components.length + config.nodes.length === 0)
+    throw new OperationError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down', 'invalid');
+  const declaration = { components, pages: read.pages ?? [], backup: read.backup };
+  if (read.backup !== undefined && !isDeepStrictEqual(read.backup, config.backup)) {
+    await checkBackupFiles(read.backup);
+    await requireBackup(dataDir, declaration, options.by);
+    const { tryBackupPlace } = await import('../backup/try-backup-place.js');
+    await tryBackupPlace(dataDir, { next: read.backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
+  }
+  if (!isDeepStrictEqual(declaration.pages, config.pages ?? [])) await requireUsablePages(dataDir, declaration.pages);
+  return await change(dataDir, { declaration, scope: 'everything' }, options);
+}
+
+/** An older agent would accept the declaration and leave the backup out. @throws OperationError */
+async function requireBackup(dataDir: string, declaration: Declaration, by: string): Promise<void> {
+  const { changes } = await sendDeclaration(dataDir, { declaration, scope: 'everything', by, dryRun: true });
+  if (changes.some(({ component, causes }) => component === undefined && causes.includes('backup'))) return;
+  throw new OperationError('the running agent is too old for  backup:', 'replace it first, as docs/upgrading.md says', 'invalid');
+}
+
+export async function scaleComponent(name: string, instances: number, options: ChangeOptions): Promise<ChangeResult> {
+  const { dataDir, config } = deploymentIn(nearestDirectory(options.data));
+  const { components = [], pages = [], backup, revision = 1 } = config;
+  const component = components.find((each) => each.name === name);
+  if (component === undefined) {
+    const names = components.map((each) => each.name).join(', ');
+    const cure = names === '' ? 'the nodes of the store are changed with  reknit member' : `there are ${names}`;
+    throw new OperationError(`there is no component "${name}" in ${dataDir}`, cure, 'invalid');
+  }
+  requireScalable(component, instances);
+  const scaled = components.map((each) => (each === component ? { ...each, instances } : each));
+  return await change(
+    dataDir,
+    { declaration: { components: scaled, pages, backup }, scope: 'instances', basedOn: revision },
+    options,
+  );
+}
+
+function requireScalable({ name, ports, observe }: ProcessComponent, instances: number): void {
+  if (observe !== undefined) throw new OperationError(`${name} is only observed`, 'scale it where it is started', 'invalid');
+  if (ports.length === 0 || ports.length >= instances) return;
+  throw new OperationError(
+    `${name} has ${plural(ports.length, 'port')} (${ports.join(', ')}), too few for ${instances} instances`,
+    `give it more in reknit.yaml, for example with  instances: ${instances}  and  ports: ${ports[0]} , and use  reknit apply -f FILE`,
+    'invalid',
+  );
+}
+
+async function change(dataDir: string, request: Request, options: ChangeOptions): Promise<ChangeResult> {
+  const { by, dryRun = false } = options;
+  const { components } = request.declaration;
+  const preview = await sendDeclaration(dataDir, { ...request, by, dryRun: true });
+  requireStartable(components, preview);
+  const { changes, revision, rollout: begun } = dryRun ? preview : await sendDeclaration(dataDir, { ...request, by, dryRun });
+  if (changes.length === 0 && begun === undefined && !dryRun) await requireRunning(dataDir, components);
+  options.onPlanned({ dataDir, revision, changes }, changes.length === 0 ? [] : unenforcedLimits(components));
+  return { dataDir, revision, changes, rollout: begun && (await followRollout(dataDir, begun, options)) };
+}
+
+/** The same file again, after a rollout that failed or with a program that was given up, must not look like a success. @throws OperationError */
+async function requireRunning(dataDir: string, components: readonly ProcessComponent[]): Promise<void> {
+  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
+  const declared = components.filter(({ observe }) => observe === undefined).flatMap(subjectsOf);
+  const down = status?.subjects.find(({ subject, state }) => state === 'halted' && declared.includes(subject));
+  if (down === undefined) return;
+  throw new OperationError(
+    `the declaration is unchanged, but ${down.subject} does not run${down.reason === undefined ? '' : `: ${down.reason}`}`,
+    `correct that, and start it with  reknit restart ${down.subject}`,
+  );
+}
+
+/**
+ * Checks in advance what it can, so that no instance is stopped for a change that must fail.
+ * @throws OperationError
+ */
+function requireStartable(components: readonly ProcessComponent[], { changes, newPorts }: ApplyAnswer): void {
+  const starts = changes.filter(({ kind, instances }) =>
+    instances === undefined ? kind === 'added' || kind === 'restarted' : instances.to > instances.from,
+  );
+  const started = components.filter(({ name }) => starts.some(({ component }) => component === name));
+  requireExecutables(started);
+  for (const { subject, port } of newPorts) {
+    const owner = started.find(({ name }) => subject.slice(0, subject.lastIndexOf('-')) === name);
+    if (owner !== undefined && isFixed(owner) && isListenedOn(port))
+      throw inUse(port, `${subject} was to have it: end that process, or give ${owner.name} other ports`);
+  }
+}

@@ -1,0 +1,37 @@
+// Checks the variables and files of `pages:` for `reknit up` and `reknit apply`.
+import { isDeepStrictEqual } from 'node:util';
+import { AgentError, findPageProblems, type PageSpec } from '@reknit/host/agent';
+import { OperationError } from '../common/operation-error.js';
+import { readAgentConfig } from './agent-config.js';
+import { findAgent } from './agent-launcher.js';
+import { outdatedAgent } from './rollout-client.js';
+
+/** An older agent knows only these. It would accept a webhook with headers and leave them out. */
+const isPlain = (spec: PageSpec): boolean =>
+  'command' in spec || ('webhook' in spec && typeof spec.webhook === 'string' && spec.headers === undefined);
+
+/** Asks the running agent, so that working channels are not replaced by ones that it cannot use. @throws OperationError */
+export async function requireUsablePages(dataDir: string, pages: readonly PageSpec[]): Promise<void> {
+  if (pages.every(isPlain)) return;
+  const agent = await findAgent(dataDir);
+  try {
+    const problems = (await agent?.checkPages(pages)) ?? [];
+    if (problems.length > 0) throw new OperationError(problems.join('\n  '), 'nothing was changed', 'invalid');
+  } catch (error) {
+    throw error instanceof AgentError && error.code === 'outdated' ? outdatedAgent(error) : error;
+  } finally {
+    agent?.close();
+  }
+}
+
+/** `reknit up` only warns, because a channel must not keep anything from starting. An attached agent has its own environment. */
+export async function notesOnPages(
+  dataDir: string,
+  pages: readonly PageSpec[] | undefined,
+  agent: 'attached' | 'started',
+): Promise<readonly string[]> {
+  if (pages === undefined) return [];
+  if (agent === 'started') return (await findPageProblems(pages, process.env)).map((problem) => `warning: ${problem}`);
+  if (isDeepStrictEqual(pages, readAgentConfig(dataDir)?.pages)) return [];
+  return ['the running agent has other pages than this file; change them with  reknit apply -f FILE'];
+}

@@ -1,0 +1,51 @@
+// Gives the configuration that `up` would write to the readers of the agent and of the members, and looks at the addresses on
+// which they would listen. Nothing is written, and no declared port is bound.
+import { createServer } from 'node:net';
+import { type AgentConfig, parseAgentConfig } from '@reknit/host/agent';
+import { OperationError, systemReason } from '../common/operation-error.js';
+import type { FleetHost } from './fleet-host.js';
+import type { Layout } from './layout.js';
+
+/** Returns a sentence for each node that would refuse to start. Rejects with AgentError or OperationError if the agent would. */
+export async function startRefusals(config: AgentConfig): Promise<readonly string[]> {
+  if (config.nodes.length + (config.components?.length ?? 0) === 0)
+    throw new OperationError('nothing is declared for this host', 'give it a component, or leave it out of the fleet', 'invalid');
+  const { nodes } = parseAgentConfig(JSON.stringify(config));
+  if (nodes.length === 0) return [];
+  const { whyStartIsRefused } = await import('@reknit/host/member');
+  const refusals: string[] = [];
+  for (const { name, args } of nodes) {
+    // A new directory has no secret yet, and an existing one is checked by itself.
+    const refusal = await whyStartIsRefused(args.filter((word) => word.startsWith('--') && !word.startsWith('--secret-file=')));
+    if (refusal !== undefined) refusals.push(`node ${name} would not start: ${refusal}`);
+  }
+  return refusals;
+}
+
+/** Rejects with OperationError unless this machine can listen at its address in the fleet. The kernel picks the port of the trial. */
+export function requireOwnAddress({ seat: { host, address } }: FleetHost): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const server = createServer().once('error', (error) => {
+      const cause = `this machine cannot listen at ${address}, the address of host ${host} (${systemReason(error)})`;
+      reject(new OperationError(cause, 'correct it under  fleet.hosts , or name this machine with --host', 'invalid'));
+    });
+    server.listen({ port: 0, host: address.replace(/^\[|\]$/g, '') }, () => server.close(() => resolve()));
+  });
+}
+
+export const portIn = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
+
+/** Returns a sentence for each port that two listeners of this host would need. */
+export function sharedPorts({ nodes, components = [], gossip, metricsListen }: AgentConfig, layout: Layout): readonly string[] {
+  const here = layout.nodes.filter((node) => nodes.some(({ name }) => name === node.name));
+  const listeners: readonly { readonly owner: string; readonly port: number }[] = [
+    ...components.flatMap(({ name, ports }) => [...new Set(ports)].map((port) => ({ owner: name, port }))),
+    ...(metricsListen === undefined ? [] : [{ owner: 'metrics', port: portIn(metricsListen) }]),
+    ...(gossip === undefined ? [] : [{ owner: `the agent of ${gossip.host}`, port: portIn(gossip.listen) }]),
+    ...here.flatMap(({ name, clientPort, peerPort }) => [clientPort, peerPort].map((port) => ({ owner: `node ${name}`, port }))),
+  ];
+  return listeners.flatMap(({ owner, port }, at) => {
+    const other = listeners.slice(at + 1).find((each) => each.port === port);
+    return other === undefined ? [] : [`${owner} and ${other.owner} both have port ${port}; give one of them another port`];
+  });
+}

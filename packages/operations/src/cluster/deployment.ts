@@ -1,0 +1,34 @@
+// The data directory that `apply`, `scale` and `down` are about. They change what runs, so the directory here comes before the one that
+// was last started elsewhere.
+import { resolve } from 'node:path';
+import type { AgentConfig } from '@reknit/host/agent';
+import { OperationError } from '../common/operation-error.js';
+import { readAgentConfig } from './agent-config.js';
+import { readLastUp } from './last-up.js';
+import { type Layout, readLayout } from './layout.js';
+
+export const DATA_DEFAULT = '.reknit';
+
+export interface Deployment {
+  readonly dataDir: string;
+  readonly layout: Layout;
+  readonly config: AgentConfig;
+}
+
+/** @param given the value of --data */
+export const namedDirectory = (given: string | undefined): string | undefined => given ?? (process.env.REKNIT_DATA || undefined);
+
+export const nearestDirectory = (given: string | undefined): string =>
+  namedDirectory(given) ?? (readLayout(DATA_DEFAULT) === undefined ? readLastUp()?.dataDir : undefined) ?? DATA_DEFAULT;
+
+/** @throws OperationError if nothing was ever started there */
+export function deploymentIn(directory: string): Deployment {
+  const dataDir = resolve(directory);
+  const [layout, config] = [readLayout(dataDir), readAgentConfig(dataDir)];
+  if (layout !== undefined && config !== undefined) return { dataDir, layout, config };
+  throw new OperationError(
+    `nothing was started in ${dataDir}`,
+    'name the data directory with --data, or start one with  reknit up -f FILE',
+    'unreachable',
+  );
+}

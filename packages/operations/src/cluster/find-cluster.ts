@@ -1,0 +1,73 @@
+// Finds the cluster that a command addresses: --endpoints, else REKNIT_DATA, else REKNIT_ENDPOINTS, else this user's last `reknit
+// up`. The agent can be reached only through a directory: the named one, or that of the last `up`, which is also matched by its
+// endpoints.
+import { resolve } from 'node:path';
+import { OperationError } from '../common/operation-error.js';
+import { configuredSecret, readAgentConfig } from './agent-config.js';
+import type { ClusterAccess } from './connections.js';
+import { readLastUp } from './last-up.js';
+import { clientUrls, readLayout } from './layout.js';
+
+export interface FoundCluster extends ClusterAccess {
+  readonly dataDir: string | undefined;
+}
+
+/** @param given the value of --endpoints */
+export function findCluster(given: string | undefined): FoundCluster {
+  const data = nonEmpty(process.env.REKNIT_DATA);
+  if (given === undefined && data !== undefined) return clusterIn(data);
+  const last = readLastUp();
+  const named = given ?? nonEmpty(process.env.REKNIT_ENDPOINTS);
+  if (named !== undefined) {
+    const parsed = parseEndpoints(named, given === undefined ? 'REKNIT_ENDPOINTS' : '--endpoints');
+    // HOST:PORT also names a member of the last `up` that uses TLS.
+    const endpoints = parsed.map((url) => last?.endpoints.find((known) => known === url.replace(/^http:/, 'https:')) ?? url);
+    const isLast = last?.endpoints.some((endpoint) => endpoints.includes(endpoint)) ?? false;
+    return withAccess({ endpoints, dataDir: isLast ? last?.dataDir : undefined });
+  }
+  if (last !== undefined) return withAccess(last);
+  throw new OperationError(
+    'no cluster is known here',
+    'start one with  reknit up , or name one with --endpoints 127.0.0.1:2379',
+    'unreachable',
+  );
+}
+
+/** The layout in the directory gives the endpoints, even if it is not that of the last `up`. */
+export function clusterIn(data: string): FoundCluster {
+  const dataDir = resolve(data);
+  const layout = readLayout(dataDir);
+  if (layout !== undefined) return withAccess({ dataDir, endpoints: clientUrls(layout) });
+  throw new OperationError(`there is no cluster in ${dataDir}`, 'name its directory with --data or REKNIT_DATA', 'invalid');
+}
+
+/** The agent's secret serves for a cluster whose directory is known, and REKNIT_SECRET_FILE for any other. */
+function withAccess(cluster: FoundCluster): FoundCluster {
+  const own = cluster.dataDir === undefined ? undefined : configuredSecret(cluster.dataDir);
+  const secretFile = own ?? nonEmpty(process.env.REKNIT_SECRET_FILE);
+  return withTls(secretFile === undefined ? cluster : { ...cluster, secretFile });
+}
+
+/** The agent's certificate serves for a cluster whose directory is known, and etcdctl's variables for any other. */
+function withTls(cluster: FoundCluster): FoundCluster {
+  const own = cluster.dataDir === undefined ? undefined : readAgentConfig(cluster.dataDir)?.tls;
+  if (own !== undefined) return { ...cluster, tls: own };
+  if (!cluster.endpoints.some((url) => url.startsWith('https:'))) return cluster;
+  const { ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY } = process.env;
+  return { ...cluster, tls: { ca: nonEmpty(ETCDCTL_CACERT), cert: nonEmpty(ETCDCTL_CERT), key: nonEmpty(ETCDCTL_KEY) } };
+}
+
+const nonEmpty = (text: string | undefined): string | undefined => (text === '' ? undefined : text);
+
+/** @param source the flag or variable that an error names */
+export function parseEndpoints(text: string, source: string): readonly string[] {
+  return text.split(',').map((part) => {
+    const match = /^(?:(https?):\/\/)?([^/:\s]+|\[[^\]]+\]):(\d+)\/?$/.exec(part.trim());
+    if (match !== null && Number(match[3]) < 65_536) return `${match[1] ?? 'http'}://${match[2]}:${match[3]}`;
+    throw new OperationError(
+      `${source} holds ${JSON.stringify(part)}`,
+      'write HOST:PORT, http://HOST:PORT or https://HOST:PORT, several separated by commas',
+      'invalid',
+    );
+  });
+}

@@ -1,0 +1,67 @@
+// The parts of reknit.yaml that a running agent cannot take up: `cluster`, `fleet` and `tls`.
+import { isDeepStrictEqual } from 'node:util';
+import type { AgentConfig } from '@reknit/host/agent';
+import type { ReknitFile } from '@reknit/host/components';
+import { OperationError } from '../common/operation-error.js';
+import { agentConfigOf } from './agent-config.js';
+import { type FleetHost, hostIn } from './fleet-host.js';
+import { isPerHost, type Layout } from './layout.js';
+import { changesStorageFlags, storageFlagsOf } from './storage-flags.js';
+
+const refusal = (what: string, cure: string): OperationError =>
+  new OperationError(`${what}, which cannot be applied in place`, cure, 'invalid');
+
+const NEW_DIRECTORY = 'start it in another directory with  reknit up -f FILE --data DIR';
+const DOWN_AND_UP = 'stop this host with  reknit down , and start it with  reknit up -f FILE';
+
+/** A file without `cluster` leaves the nodes as they are, as it does with `up`. @throws OperationError */
+export function refuseOtherCluster({ cluster }: ReknitFile, layout: Layout): void {
+  if (cluster === undefined) return;
+  if (layout.nodes.length === 0) throw refusal('the file adds a cluster', NEW_DIRECTORY);
+  if (isPerHost(layout) !== (cluster.perHost ?? false)) throw refusal('the file changes cluster.nodes', NEW_DIRECTORY);
+  const present = { ...layout, nodes: layout.nodes.length };
+  const cures = {
+    nodes: 'change the members with  reknit member add  or  reknit member remove',
+    protocol: `switch it with  reknit protocol switch ${cluster.protocol}`,
+    clientPort: NEW_DIRECTORY,
+    portStep: NEW_DIRECTORY,
+  };
+  for (const field of ['nodes', 'protocol', 'clientPort', 'portStep'] as const)
+    if (cluster[field] !== undefined && cluster[field] !== present[field])
+      throw refusal(
+        `the file changes cluster.${field} from ${present[field]} to ${cluster[field]}`,
+        `leave it at ${present[field]} in the file, and ${cures[field]}`,
+      );
+}
+
+/** @returns this machine in the file's fleet @throws OperationError */
+export function requireSameFleet(
+  { fleet, cluster, tls, metricsPort }: ReknitFile,
+  layout: Layout,
+  running: AgentConfig,
+): FleetHost | undefined {
+  if (tls !== undefined && !isDeepStrictEqual(tls, running.tls)) throw refusal('the file changes tls', DOWN_AND_UP);
+  if (metricsPort !== undefined && running.metricsListen?.endsWith(`:${metricsPort}`) !== true)
+    throw refusal('the file changes metrics', DOWN_AND_UP);
+  if (changesStorageFlags(running, cluster && storageFlagsOf(cluster)))
+    throw refusal('the file changes cluster.autoCompaction or cluster.quota', DOWN_AND_UP);
+  const name = running.gossip?.host;
+  if (fleet === undefined && name === undefined) return undefined;
+  if (fleet === undefined || name === undefined)
+    throw refusal(`the file ${fleet === undefined ? 'removes' : 'adds'} the fleet`, DOWN_AND_UP);
+  if (!Object.hasOwn(fleet.hosts, name))
+    throw refusal(`the file takes this host, ${name}, out of the fleet`, 'stop it with  reknit down');
+  if (fleet.name !== layout.token || (fleet.store !== undefined && fleet.store.join(',') !== layout.store))
+    throw refusal('the file changes fleet.name or fleet.store', NEW_DIRECTORY);
+  const host = hostIn(fleet, cluster, name);
+  if (!isDeepStrictEqual(fleetPartOf(agentConfigOf(running.dataDir, layout, { host })), fleetPartOf(running)))
+    throw refusal('the file changes the fleet or cluster.replaceAfter', DOWN_AND_UP);
+  return host;
+}
+
+/** The commands of the nodes are left out, because they name the installation, which an upgrade may have moved. */
+const fleetPartOf = ({ gossip, secretFile, nodes }: AgentConfig): unknown => ({
+  gossip,
+  secretFile,
+  nodes: nodes.map(({ name, hosts, moveAfterMs }) => ({ name, hosts, moveAfterMs })),
+});

@@ -1,0 +1,77 @@
+// Finds out which host of a fleet this machine is. All hosts have the same file.
+import { hostname } from 'node:os';
+import { ownValue } from '@reknit/base';
+import type { ProcessComponent } from '@reknit/drivers';
+import type { GossipConfig } from '@reknit/host/agent';
+import type { ClusterSettings, Fleet } from '@reknit/host/components';
+import { OperationError } from '../common/operation-error.js';
+import { clientUrl, type HostAddress, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from './layout.js';
+
+export interface FleetHost {
+  readonly secretFile: string;
+  readonly gossip: GossipConfig & { readonly host: string };
+  readonly seat: HostAddress;
+  /** The hosts on which no node starts. A lost node can be replaced there. */
+  readonly spares: readonly HostAddress[];
+  readonly replaceAfterMs: number;
+  /** Whether a node without data joins the running cluster instead of founding one. */
+  readonly joins: boolean;
+}
+
+/** A machine that reboots is back within this time. */
+const REPLACE_AFTER_MS = 5 * 60_000;
+
+/** @param given the value of --host */
+export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given: string | undefined): FleetHost {
+  const { hosts, secretFile, insecure } = fleet;
+  const names = Object.keys(hosts);
+  const own = hostname().toLowerCase();
+  const host = given ?? names.find((name) => name === own || name === own.split('.')[0]);
+  const listen = host === undefined ? undefined : ownValue(hosts, host);
+  if (host === undefined || listen === undefined)
+    throw new OperationError(
+      given === undefined ? `this machine, ${own}, is no host of the fleet` : `there is no host "${given}" in the fleet`,
+      `say which one it is with  --host ${names.join(' | ')}`,
+      'invalid',
+    );
+  const seeds = Object.values(hosts).filter((address) => address !== listen);
+  return {
+    secretFile,
+    gossip: {
+      listen,
+      host,
+      seeds,
+      names: Object.fromEntries(Object.entries(hosts).map(([name, address]) => [address, name])),
+      ...(insecure ? { insecure } : {}),
+    },
+    seat: { host, address: addressIn(listen) },
+    spares: cluster === undefined || cluster.perHost ? [] : hostAddressesOf(fleet).slice(cluster.nodes ?? LAYOUT_DEFAULTS.nodes),
+    replaceAfterMs: cluster?.replaceAfterMs ?? REPLACE_AFTER_MS,
+    joins: cluster?.state === 'existing',
+  };
+}
+
+const addressIn = (listen: string): string => listen.slice(0, listen.lastIndexOf(':'));
+
+/** Lists the hosts in the order of the file. Node i starts on the i-th host. */
+export const hostAddressesOf = ({ hosts }: Fleet): readonly HostAddress[] =>
+  Object.entries(hosts).map(([host, listen]) => ({ host, address: addressIn(listen) }));
+
+/** Returns the nodes that run on this host, or may move to it when another host is lost. */
+export const nodesOn = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): readonly LayoutNode[] => {
+  const isSpare = host?.spares.some((spare) => spare.host === host.seat.host) === true;
+  return nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host || isSpare);
+};
+
+/** Returns every URL at which a node may serve, including those on spare hosts. */
+export const everyClientUrl = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): readonly string[] => [
+  ...nodes.map(clientUrl),
+  ...(host?.spares ?? []).flatMap((home) => nodes.map((node) => clientUrl({ ...node, home }))),
+];
+
+/** Returns the components that may run on the host. */
+export const componentsOn = (host: string, components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
+  components.filter(({ policy: { hosts = [host] } }) => hosts.includes(host));
+
+/** Whether the component can run on one host only. */
+export const isFixed = ({ policy: { hosts = [] } }: ProcessComponent): boolean => hosts.length < 2;

@@ -1,0 +1,296 @@
+// The layout of a local cluster. It is kept in DIR/cluster.json, so that every later `up` runs the same cluster. DIR also
+// holds the secret, one data directory and one log per node, and the agent's directory.
+import { randomBytes } from 'node:crypto';
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { ProtocolName } from '@reknit/host/embedded';
+import { formatBytes } from '../common/format.js';
+import { OperationError, systemReason } from '../common/operation-error.js';
+
+/** This repeats the store's list, so that printing the help does not load the store. */
+export const PROTOCOLS: readonly ProtocolName[] = ['raft', 'paxos', 'zab'];
+export type Protocol = ProtocolName;
+
+export interface LayoutNode {
+  readonly name: string;
+  /** Whether it serves clients and peers over TLS. */
+  readonly secure?: true;
+  readonly clientPort: number;
+  readonly peerPort: number;
+  /** The host of a fleet on which the node starts. If it is absent, the node runs on this machine. */
+  readonly home?: HostAddress;
+}
+
+/** A host's name, and the address at which the other hosts reach it. */
+export interface HostAddress {
+  readonly host: string;
+  readonly address: string;
+}
+
+export interface Layout {
+  readonly format: 1;
+  readonly purpose: 'cluster' | 'demo';
+  readonly nodes: readonly LayoutNode[];
+  readonly protocol: Protocol;
+  /** Tells this cluster from every other that has the same URLs. */
+  readonly token: string;
+  readonly clientPort: number;
+  /** It is 0 if each host of a fleet has one node. The nodes then follow reknit.yaml at each start. */
+  readonly portStep: number;
+  /** This has no effect. It is stored because version 0.1 expects the field. */
+  readonly dashboardPort: number;
+  /** Where the engine keeps its records, `http://host:port,…`. Default: in the cluster's own keyspace `_system`. */
+  readonly store?: string;
+  /** The cluster began without TLS and was moved to it. */
+  readonly movedToTls?: true;
+}
+
+export interface LayoutSettings {
+  readonly nodes: number;
+  readonly protocol: Protocol;
+  readonly clientPort: number;
+  readonly portStep: number;
+  readonly dashboardPort: number;
+  readonly store?: string;
+}
+
+export const LAYOUT_DEFAULTS: LayoutSettings = {
+  nodes: 3,
+  protocol: 'raft',
+  clientPort: 2379,
+  portStep: 10,
+  dashboardPort: 7400,
+};
+
+const SECRET_BYTES = 32;
+/** Two log segments of 64 MiB each are allocated before the first write. The rest is room to grow. */
+const NODE_BYTES_MIN = 160 * 1024 * 1024;
+
+const layoutPath = (dataDir: string): string => join(dataDir, 'cluster.json');
+export const secretPath = (dataDir: string): string => join(dataDir, 'secret');
+export const nodeDirectory = (dataDir: string, name: string): string => join(dataDir, name);
+export const nodeLog = (dataDir: string, name: string): string => join(dataDir, `${name}.log`);
+const urlOf = ({ secure, home }: LayoutNode, port: number): string =>
+  `${secure ? 'https' : 'http'}://${home?.address ?? '127.0.0.1'}:${port}`;
+export const clientUrl = (node: LayoutNode): string => urlOf(node, node.clientPort);
+export const peerUrl = (node: LayoutNode): string => urlOf(node, node.peerPort);
+export const isSecure = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ secure }) => secure);
+/** Whether the nodes run on several hosts. */
+export const isSpread = ({ nodes }: Pick<Layout, 'nodes'>): boolean => nodes.some(({ home }) => home !== undefined);
+export const isPerHost = ({ portStep }: Pick<Layout, 'portStep'>): boolean => portStep === 0;
+export const clientUrls = (layout: Layout): readonly string[] => layout.nodes.map(clientUrl);
+
+export function planLayout(settings: LayoutSettings, purpose: Layout['purpose']): Layout {
+  const { nodes: count, protocol, clientPort, portStep, dashboardPort, store } = settings;
+  const nodes = Array.from({ length: count }, (_, at) => {
+    const port = clientPort + at * portStep;
+    return { name: `n${at + 1}`, clientPort: port, peerPort: port + 1 };
+  });
+  const token = `reknit-${randomBytes(8).toString('hex')}`;
+  const records = store === undefined ? {} : { store };
+  return { format: 1, purpose, nodes, protocol, token, clientPort, portStep, dashboardPort, ...records };
+}
+
+/** Gives each host one node, with the host's name. */
+export function withNodePerHost(layout: Layout, hosts: readonly HostAddress[]): Layout {
+  const { clientPort } = layout;
+  const common = { clientPort, peerPort: clientPort + 1, ...(isSecure(layout) ? { secure: true as const } : {}) };
+  return { ...layout, portStep: 0, nodes: hosts.map((home) => ({ name: home.host, ...common, home })) };
+}
+
+/** Returns undefined if the directory holds no cluster. */
+export function readLayout(dataDir: string): Layout | undefined {
+  const text = readIfThere(layoutPath(dataDir));
+  if (text === undefined) return undefined;
+  const layout = parse(text);
+  if (layout !== undefined) return layout;
+  throw new OperationError(
+    `${layoutPath(dataDir)} does not describe a cluster of this version`,
+    'restore the file, or choose another directory with --data',
+    'invalid',
+  );
+}
+
+function parse(text: string): Layout | undefined {
+  try {
+    const value: Partial<Layout> | null = JSON.parse(text);
+    return value !== null && value.format === 1 && Array.isArray(value.nodes) ? (value as Layout) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Creates the directory of a new cluster atomically. It is durable on return, because no member's data can be used without it. */
+export function writeLayout(dataDir: string, layout: Layout): void {
+  refuseForeign(dataDir);
+  refuseFull(dataDir, layout.nodes.length);
+  const made = makeDirectory(dataDir);
+  const draft = `${layoutPath(dataDir)}.new`;
+  try {
+    writeFileSync(draft, `${JSON.stringify(layout, null, 2)}\n`);
+    writeFileSync(secretPath(dataDir), randomBytes(SECRET_BYTES), { mode: 0o600, flag: 'wx' });
+    for (const file of [draft, secretPath(dataDir)]) sync(file);
+    renameSync(draft, layoutPath(dataDir));
+    sync(dataDir);
+    if (made !== undefined) for (let at = resolve(dataDir); at.startsWith(made); at = dirname(at)) sync(dirname(at));
+  } catch (error) {
+    rmSync(draft, { force: true });
+    if (made !== undefined) rmSync(made, { recursive: true, force: true });
+    throw cannotWrite(dataDir, error);
+  }
+}
+
+/** Replaces the stored layout atomically if its nodes differ. */
+export function updateLayout(dataDir: string, layout: Layout): void {
+  if (isDeepStrictEqual(readLayout(dataDir)?.nodes, layout.nodes)) return;
+  const draft = `${layoutPath(dataDir)}.new`;
+  try {
+    writeFileSync(draft, `${JSON.stringify(layout, null, 2)}\n`, { flush: true });
+    renameSync(draft, layoutPath(dataDir));
+    sync(dataDir);
+  } catch (error) {
+    throw cannotWrite(dataDir, error);
+  }
+}
+
+/** @throws OperationError when `writeLayout` would fail. Writes nothing. */
+export function requireUsableDirectory(dataDir: string, layout: Layout): void {
+  refuseForeign(dataDir);
+  refuseFull(dataDir, layout.nodes.length);
+  try {
+    accessSync(`${nearestExisting(resolve(dataDir))}/.`, constants.W_OK);
+  } catch (error) {
+    throw cannotWrite(dataDir, error);
+  }
+}
+
+/** Syncs a file or a directory. */
+export function sync(path: string): void {
+  const descriptor = openSync(path, 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Refuses a directory that has a cluster's files but no layout. They belong to another cluster or to a partly deleted one. */
+function refuseForeign(dataDir: string): void {
+  const entries = listIfThere(dataDir);
+  const foreign = entries.find((name) => /^n\d+$/.test(name) || name === 'agent' || name === 'secret');
+  if (foreign === undefined) return;
+  throw new OperationError(
+    `${dataDir} holds "${foreign}" but no cluster.json: it is not a directory that "reknit up" made`,
+    'choose another with --data',
+    'invalid',
+  );
+}
+
+/** A node without room would end in the middle of its first start. */
+function refuseFull(dataDir: string, nodes: number): void {
+  const free = freeBytes(nearestExisting(resolve(dataDir)));
+  const needed = nodes * NODE_BYTES_MIN;
+  if (free === undefined || free >= needed) return;
+  throw new OperationError(
+    `${dataDir} is on a disk with ${formatBytes(free)} free, and ${nodes} nodes need ${formatBytes(needed)} to begin`,
+    'free some space there, or choose another directory with --data',
+  );
+}
+
+const nearestExisting = (path: string): string => (existsSync(path) ? path : nearestExisting(dirname(path)));
+
+function freeBytes(directory: string): number | undefined {
+  try {
+    const { bavail, bsize } = statfsSync(directory);
+    return bavail * bsize;
+  } catch {
+    return undefined;
+  }
+}
+
+/** @returns the topmost directory that had to be made */
+function makeDirectory(dataDir: string): string | undefined {
+  try {
+    return mkdirSync(resolve(dataDir), { recursive: true, mode: 0o700 });
+  } catch (error) {
+    throw cannotWrite(dataDir, error);
+  }
+}
+
+export const cannotWrite = (path: string, error: unknown): OperationError =>
+  new OperationError(
+    `cannot write to ${path}: ${systemReason(error)}`,
+    isFull(error) ? `free some space there, or choose another directory with --data` : 'choose another directory with --data',
+    'failed',
+    { cause: error },
+  );
+
+const isFull = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
+
+function readIfThere(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    if (isMissing(error)) return undefined;
+    throw new OperationError(
+      `cannot read ${path}: ${systemReason(error)}`,
+      `choose another directory with --data, or repair ${dirname(path)}`,
+    );
+  }
+}
+
+function listIfThere(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory);
+  } catch {
+    return [];
+  }
+}
+
+const isMissing = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR');
+
+export type Given = Partial<LayoutSettings>;
+
+/** Refuses flags that contradict the stored layout, because a restart does not change a cluster's shape. */
+export function refuseContradiction(dataDir: string, layout: Layout, given: Given): void {
+  const is: LayoutSettings = { ...layout, nodes: layout.nodes.length };
+  for (const [name, flag] of FLAGS) {
+    const wanted = given[name];
+    if (wanted === undefined || wanted === is[name]) continue;
+    // The layout records only the initial protocol. The members know the current one.
+    const [has, change] =
+      name === 'protocol'
+        ? ['began with', `change it while it runs with  reknit protocol switch ${wanted}`]
+        : ['has', 'make another cluster with --data DIR'];
+    throw new OperationError(
+      `the cluster in ${dataDir} ${has} ${is[name] === undefined ? `no ${flag}` : `${flag} ${is[name]}`}, not ${wanted}`,
+      `leave ${flag} out to run it, or ${change}`,
+      'invalid',
+    );
+  }
+}
+
+const FLAGS: readonly (readonly [keyof LayoutSettings, string])[] = [
+  ['nodes', '--nodes'],
+  ['protocol', '--protocol'],
+  ['clientPort', '--client-port'],
+  ['portStep', '--port-step'],
+  ['store', '--store'],
+];

@@ -1,0 +1,170 @@
+// Asks each member for its own view: with Status, which needs no quorum, and for its replica's state in the terms of its protocol,
+// for which etcd's Status has no fields.
+import { type Client, EtcdError } from '@reknit/client';
+import type { AgentStatus } from '@reknit/host/agent';
+import { reasonOf } from '../common/operation-error.js';
+import { type ClusterAccess, connectTo, getFrom } from './connections.js';
+
+export interface MemberView {
+  readonly endpoint: string;
+  /** The member's name, or its endpoint if no member reports one. */
+  readonly name: string;
+  readonly role: MemberRole;
+  /** This is false for a learner, and true if it is unknown. */
+  readonly votes: boolean;
+  readonly id?: string;
+  readonly leaderId?: string;
+  readonly version?: string;
+  readonly revision?: number;
+  readonly raftTerm?: number;
+  readonly raftIndex?: number;
+  readonly raftAppliedIndex?: number;
+  readonly dbSize?: number;
+  /** The replica of the keyspace `default`. Only Reknit members report it. */
+  readonly replica?: ReplicaView;
+  /** The reason why the member is unreachable. */
+  readonly reason?: string;
+}
+
+/** A 'learner' follows without a vote. 'no leader' answers but follows nobody. A 'removed' member no longer belongs to the cluster. */
+export type MemberRole = 'leader' | 'follower' | 'learner' | 'no leader' | 'unreachable' | 'removed';
+
+export const isLed = ({ role }: Pick<MemberView, 'role'>): boolean =>
+  role === 'leader' || role === 'follower' || role === 'learner';
+
+export interface ReplicaView {
+  readonly protocol: string;
+  /** The number of the configuration, counted from 1. */
+  readonly configuration: number;
+  /** The protocol's word for a leadership period: term, ballot or epoch. */
+  readonly roundName: string;
+  readonly round: number;
+  readonly role: string;
+  readonly phase: string | null;
+}
+
+/** Refines the role with the agent's knowledge of why a member does not answer. */
+export const roleOf = (role: MemberRole, subject: AgentStatus['subjects'][number] | undefined): MemberRole =>
+  role === 'unreachable' && subject?.state === 'retired' ? 'removed' : role;
+
+type Listed = Awaited<ReturnType<Client['cluster']['memberList']>>['members'];
+
+const STATUS_TIMEOUT_MS = 1500;
+
+export interface MembersAsked {
+  /** The endpoints are all those of a fleet at which a member may serve. If a member answers, the unused ones are left out. */
+  readonly areSpread?: boolean;
+  /** Adds the members at other endpoints, if a member answers. */
+  readonly withOthers?: boolean;
+}
+
+/** Returns the members in the order of the endpoints. */
+export async function readMembers(
+  client: Client,
+  access: ClusterAccess,
+  { areSpread = false, withOthers = false }: MembersAsked = {},
+): Promise<readonly MemberView[]> {
+  const { endpoints } = access;
+  const views = await Promise.all(endpoints.map((endpoint) => viewOf(client, access, endpoint)));
+  const answering = views.find(({ role }) => role !== 'unreachable');
+  const listed = answering === undefined ? [] : await listedBy(client, answering.endpoint);
+  const names = namesOf(listed);
+  const isTaken = ({ role, endpoint }: MemberView): boolean => role !== 'unreachable' || names.size === 0 || names.has(endpoint);
+  // Members are matched by id, because one that was asked at `localhost` lists itself at 127.0.0.1.
+  const asked = new Set(views.map(({ id }) => id));
+  const isElsewhere = ({ ID, clientURLs }: Listed[number]): boolean =>
+    !asked.has(ID.toString(16)) && !clientURLs.some((url) => endpoints.includes(url));
+  const elsewhere = withOthers ? listed.filter(isElsewhere) : [];
+  // A member that was never started has no client URL.
+  const others = await Promise.all(
+    elsewhere.flatMap(({ clientURLs: [url] }) => (url === undefined ? [] : [viewOf(client, access, url)])),
+  );
+  const learners = new Set(listed.flatMap(({ isLearner, clientURLs }) => (isLearner ? clientURLs : [])));
+  return [...(areSpread ? views.filter(isTaken) : views), ...others].map((view) => ({
+    ...view,
+    name: names.get(view.id ?? '') ?? names.get(view.endpoint) ?? view.name,
+    votes: view.votes && !learners.has(view.endpoint),
+  }));
+}
+
+/** Returns the voters' current client URLs as one member lists them, or the given endpoints if none answers. */
+export async function currentEndpoints(access: ClusterAccess): Promise<readonly string[]> {
+  const { endpoints } = access;
+  const client = connectTo(access);
+  try {
+    const { members } = await client.cluster.memberList({ linearizable: false, timeoutMs: STATUS_TIMEOUT_MS });
+    const urls = members.flatMap(({ clientURLs, isLearner }) => (isLearner ? [] : clientURLs.slice(0, 1)));
+    return urls.length === 0 ? endpoints : urls;
+  } catch {
+    return endpoints;
+  } finally {
+    client.close();
+  }
+}
+
+/** A member that answers so may be healthy, and must not be shown as one without a leader. */
+const NOT_ADMITTED = /user name is empty|authentication failed|permission denied|cluster secret/;
+
+async function viewOf(client: Client, access: ClusterAccess, endpoint: string): Promise<MemberView> {
+  try {
+    const [status, replica] = await Promise.all([
+      client.maintenance.status(endpoint, { timeoutMs: STATUS_TIMEOUT_MS }),
+      replicaOf(access, endpoint),
+    ]);
+    const id = (status.header?.memberId ?? 0n).toString(16);
+    const leaderId = status.leader.toString(16);
+    return {
+      endpoint,
+      name: endpoint,
+      role: status.leader === 0n ? 'no leader' : leaderId === id ? 'leader' : status.isLearner ? 'learner' : 'follower',
+      votes: !status.isLearner,
+      id,
+      leaderId,
+      version: status.version,
+      revision: status.header?.revision ?? 0,
+      raftTerm: status.raftTerm,
+      raftIndex: status.raftIndex,
+      raftAppliedIndex: status.raftAppliedIndex,
+      dbSize: status.dbSize,
+      ...(replica === undefined ? {} : { replica }),
+    };
+  } catch (error) {
+    const unknown = { endpoint, name: endpoint, votes: true };
+    if (error instanceof EtcdError && NOT_ADMITTED.test(error.message))
+      return { ...unknown, role: 'unreachable', reason: 'users are on: set REKNIT_SECRET_FILE, or ETCDCTL_USER=name:password' };
+    // A member that has not yet reached a majority answers without a status.
+    if (error instanceof EtcdError && error.reason === 'status') return { ...unknown, role: 'no leader' };
+    return { ...unknown, role: 'unreachable', reason: reasonOf(error).replace(`${endpoint}: `, '') };
+  }
+}
+
+async function replicaOf(access: ClusterAccess, endpoint: string): Promise<ReplicaView | undefined> {
+  const outcome = await getFrom(access, `${endpoint}/reknit/replicas`, STATUS_TIMEOUT_MS);
+  if (outcome.kind !== 'answered' || outcome.status !== 200) return undefined;
+  try {
+    const replicas: readonly (ReplicaView & { readonly keyspace: string })[] = JSON.parse(outcome.body);
+    const replica = replicas.find(({ keyspace }) => keyspace === 'default');
+    if (replica === undefined) return undefined;
+    const { protocol, configuration, roundName, round, role, phase } = replica;
+    return { protocol, configuration, roundName, round, role, phase };
+  } catch {
+    return undefined;
+  }
+}
+
+async function listedBy(client: Client, endpoint: string): Promise<Listed> {
+  try {
+    return (await client.cluster.memberList({ linearizable: false, endpoint, timeoutMs: STATUS_TIMEOUT_MS })).members;
+  } catch {
+    return [];
+  }
+}
+
+/** Maps member ids to names, and client URLs too for members that do not answer. */
+const namesOf = (members: Listed): ReadonlyMap<string, string> =>
+  new Map(
+    members.flatMap(({ ID, name, clientURLs }) => [
+      [ID.toString(16), name] as const,
+      ...clientURLs.map((url) => [url, name] as const),
+    ]),
+  );

@@ -1,0 +1,71 @@
+// What `up` and `run` do about components before they start an agent: they stop instances that are no longer declared, and say which
+// components cannot start. A component that cannot start is an error only if nothing else could run.
+import { type ProcessComponent, type RunningInstance, subjectsOf } from '@reknit/drivers';
+import { stopDependantsFirst } from '@reknit/recovery';
+import type { Runtime } from '@reknit/runtime';
+import { OperationError } from '../common/operation-error.js';
+import { readAgentConfig } from './agent-config.js';
+import { leftInstances } from './earlier-runs.js';
+import { requireExecutables } from './executables.js';
+import { requireFreeForComponents } from './ports.js';
+import { unenforcedLimits } from './unenforced-limits.js';
+
+export interface Preparation {
+  readonly dataDir: string;
+  readonly runtime: Runtime;
+  /** This is undefined if the command got no declaration. Nothing is stopped then. */
+  readonly components: readonly ProcessComponent[] | undefined;
+  readonly hasNodes: boolean;
+  readonly tell: (text: string) => void;
+}
+
+/** @throws OperationError */
+export async function prepareComponents(preparation: Preparation): Promise<void> {
+  const { dataDir, runtime, components, hasNodes, tell } = preparation;
+  const running = leftInstances(dataDir, runtime);
+  if (components === undefined) {
+    for (const { subject, pids } of running)
+      tell(`${subject} (pid ${pids[0]}) still runs and is not watched; to watch it, start with  reknit up -f FILE`);
+    return;
+  }
+  const ours = new Set(running.flatMap(({ pids }) => pids));
+  const obstacles: OperationError[] = [];
+  for (const component of components) {
+    try {
+      requireExecutables([component]);
+      await requireFreeForComponents([component], (pid) => ours.has(pid));
+    } catch (error) {
+      if (!(error instanceof OperationError)) throw error;
+      obstacles.push(error);
+    }
+  }
+  if (!hasNodes && obstacles.length > 0 && obstacles.length === components.length) throw obstacles[0];
+  for (const { message } of obstacles) tell(`${message}. Everything else is started.`);
+  for (const warning of unenforcedLimits(components)) tell(warning);
+  const declared = new Set(components.flatMap(subjectsOf));
+  await stopSurplus(
+    running.filter(({ subject }) => !declared.has(subject)),
+    preparation,
+  );
+}
+
+/** Stops undeclared instances with the signal, grace period and order of their last declaration. @returns the pids that remain */
+export async function stopSurplus(
+  surplus: readonly RunningInstance[],
+  { dataDir, tell }: Pick<Preparation, 'dataDir' | 'tell'>,
+): Promise<readonly number[]> {
+  const survivors: number[] = [];
+  const config = readAgentConfig(dataDir);
+  const previous = [...(config?.components ?? []), ...(config?.previous?.components ?? [])];
+  const all = surplus.map((instance) => {
+    const component = previous.find((each) => subjectsOf(each).includes(instance.subject));
+    return { group: instance.subject, dependsOn: [], ...component?.policy, ...instance, how: component?.stop };
+  });
+  await stopDependantsFirst(all, async ({ subject, pids, stop, how }) => {
+    tell(`${subject} (pid ${pids[0]}) is no longer declared: stopping it`);
+    if ((await stop(how)) !== 'still-there') return;
+    survivors.push(...pids);
+    tell(`${subject} was killed and is still there; see  ps -lp ${pids.join(',')}`);
+  });
+  return survivors;
+}

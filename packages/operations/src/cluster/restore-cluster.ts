@@ -1,0 +1,55 @@
+// Restores the nodes of a local cluster together. An existing cluster keeps its ports, its secret and its agent's configuration. Its
+// nodes and the agent's journal describe the old cluster, and are moved aside.
+import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { agentConfigPath } from '@reknit/host/agent';
+import { copyLoadedMember, loadMember, type Restored, type RestoreSource, replaceDirectory } from '@reknit/host/member';
+import { createNodeRuntime } from '@reknit/runtime/node';
+import { OperationError } from '../common/operation-error.js';
+import { leftInstances } from './earlier-runs.js';
+import type { FleetHost } from './fleet-host.js';
+import { type Layout, nodeDirectory, readLayout, requireUsableDirectory, sync, writeLayout } from './layout.js';
+
+interface Target {
+  readonly dataDir: string;
+  readonly layout: Layout;
+  readonly host: FleetHost | undefined;
+}
+
+export async function restoreCluster(
+  source: RestoreSource,
+  { dataDir, layout, host }: Target,
+  replace: boolean,
+): Promise<Restored & { readonly members: readonly string[] }> {
+  const members = layout.nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host).map(({ name }) => name);
+  const [first, ...others] = members;
+  if (first === undefined) {
+    const cure = 'choose another directory with --data; for a fleet, name its file with -f and a host that has a node';
+    throw new OperationError(`the cluster in ${dataDir} has no node on this machine`, cure, 'invalid');
+  }
+  if (readLayout(dataDir) === undefined) requireUsableDirectory(dataDir, layout);
+  const isOld = (name: string): boolean => name === 'agent' || layout.nodes.some((node) => node.name === name);
+  const { built, keptAside } = await replaceDirectory({ directory: dataDir, replace, isOld }, async (staged) => {
+    refuseRunningComponents(dataDir);
+    if (readLayout(dataDir) === undefined) writeLayout(staged, layout);
+    const loaded = await loadMember(source, nodeDirectory(staged, first));
+    for (const name of others) copyLoadedMember(nodeDirectory(staged, first), nodeDirectory(staged, name));
+    keepAgentConfig(dataDir, staged);
+    return loaded;
+  });
+  return { ...built, keptAside, members };
+}
+
+/** The next agent would not know programs that have outlived the old one, and would start them a second time. */
+function refuseRunningComponents(dataDir: string): void {
+  if (leftInstances(dataDir, createNodeRuntime({ log: { log: () => undefined } })).length === 0) return;
+  throw new OperationError(`components still run in ${dataDir}`, `stop them with  reknit down --data ${dataDir}`, 'invalid');
+}
+
+function keepAgentConfig(dataDir: string, staged: string): void {
+  if (!existsSync(agentConfigPath(dataDir))) return;
+  const copy = agentConfigPath(staged);
+  mkdirSync(dirname(copy), { mode: 0o700 });
+  copyFileSync(agentConfigPath(dataDir), copy);
+  for (const path of [copy, dirname(copy), staged]) sync(path);
+}

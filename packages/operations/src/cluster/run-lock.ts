@@ -1,0 +1,52 @@
+// Ensures that one name runs one program. A second `reknit run` under the name is refused, because attaching to the first program
+// would look as if the second one ran.
+import { join } from 'node:path';
+import { fillIn, type ProcessComponent } from '@reknit/drivers';
+import type { Disk } from '@reknit/runtime';
+import { createNodeRuntime } from '@reknit/runtime/node';
+import { OperationError } from '../common/operation-error.js';
+import { configuredComponents } from './agent-config.js';
+import { findAgent } from './agent-launcher.js';
+import { leftInstances } from './earlier-runs.js';
+import { cannotWrite } from './layout.js';
+import { areSameComponents } from './same-components.js';
+
+/** @throws OperationError when this name is taken by another command, or by what an earlier one left running */
+export async function acquireRunLock(dataDir: string, component: ProcessComponent, disk: Disk): Promise<void> {
+  const otherwise = 'call this one otherwise with --name';
+  // Two commands at once would write one configuration, and one agent would run whatever was written last.
+  if (!claim(dataDir, disk))
+    throw new OperationError(
+      `another "reknit run" is at work in ${dataDir}`,
+      `${otherwise}, or stop that one where it was started`,
+      'invalid',
+    );
+  const told = configuredComponents(dataDir)[0];
+  if (told === undefined) return;
+  const other = `${component.name} runs already: ${spoken(told)}`;
+  const agent = await findAgent(dataDir);
+  agent?.close();
+  if (agent !== undefined && !areSameComponents([told], [component]))
+    throw new OperationError(other, `${otherwise}, or stop that one:  reknit down --data ${dataDir}`, 'invalid');
+  const left = agent === undefined && wayOf(told) !== wayOf(component) ? leftOf(dataDir) : undefined;
+  if (left !== undefined) throw new OperationError(other, `${otherwise}, or end that one:  kill ${left}`, 'invalid');
+}
+
+const spoken = ({ command, observe }: ProcessComponent): string =>
+  observe === undefined ? fillIn(command, {}).join(' ') : `pid ${observe.pid}, only observed`;
+
+const wayOf = ({ command, cwd, observe }: ProcessComponent): string => JSON.stringify([command, cwd, observe]);
+
+/** Takes the lock for as long as this command runs. */
+function claim(dataDir: string, disk: Disk): boolean {
+  try {
+    disk.makeDirectory(dataDir);
+    return disk.lock(join(dataDir, 'command'));
+  } catch (error) {
+    throw cannotWrite(dataDir, error);
+  }
+}
+
+/** Finds a process that outlived its agent. */
+const leftOf = (dataDir: string): number | undefined =>
+  leftInstances(dataDir, createNodeRuntime({ log: { log: () => undefined } }))[0]?.pids[0];

@@ -1,0 +1,44 @@
+// Reads the settings of `up` from its flags and reknit.yaml. Flags win. Everything is checked before anything is changed.
+import { printable } from '@reknit/base';
+import type { Problem, ReknitFile } from '@reknit/host/components';
+import { OperationError, systemReason } from '../common/operation-error.js';
+import { LAYOUT_DEFAULTS, type LayoutSettings } from './layout.js';
+
+/** Prints its warnings. @throws OperationError with every mistake that it has */
+export async function readSettingsFile(path: string, consequence: string = 'nothing was started'): Promise<ReknitFile> {
+  const read = await readReknit(path);
+  if (!read.ok) throw new OperationError(describeProblems(path, read.problems), consequence, 'invalid');
+  for (const warning of read.warnings ?? []) console.error(printable(`warning: ${lineOf(path, warning)}`));
+  return read.file;
+}
+
+/** @throws OperationError when there is no such file */
+export async function readReknit(path: string): Promise<ReturnType<typeof import('@reknit/host/components').readReknitFile>> {
+  const { readReknitFile } = await import('@reknit/host/components');
+  try {
+    return readReknitFile(path);
+  } catch (error) {
+    throw new OperationError(`cannot read ${path}: ${systemReason(error)}`, 'name another file', 'invalid');
+  }
+}
+
+/** A single problem is reported on one line. */
+function describeProblems(path: string, problems: readonly Problem[]): string {
+  const lines = problems.map((each) => lineOf(path, each));
+  return lines.length === 1 ? lines.join('') : [`${path} has ${lines.length} mistakes`, ...lines].join('\n  ');
+}
+
+/** Formats a problem as FILE:LINE:COLUMN, which editors can jump to. */
+export const lineOf = (path: string, { line, column, path: where, text }: Problem): string =>
+  `${path}:${line}:${column}  ${where === '' ? 'it' : where} ${text}`;
+
+export function completeSettings(given: Partial<LayoutSettings>): LayoutSettings {
+  const settings = { ...LAYOUT_DEFAULTS, ...given };
+  const last = settings.clientPort + (settings.nodes - 1) * settings.portStep + 1;
+  if (last < 65_536) return settings;
+  throw new OperationError(
+    `the ports of ${settings.nodes} nodes from ${settings.clientPort} on would reach ${last}`,
+    'choose a lower --client-port or --port-step',
+    'invalid',
+  );
+}

@@ -1,0 +1,466 @@
+// Controls a cluster of supervised processes from outside: starts it or attaches to it, keeps its agent alive, and stops it.
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Client } from '@reknit/client';
+import { createNodeDriver, createNodePlatform, provingPlatform, readRemoval, subjectsOf } from '@reknit/drivers';
+import {
+  type AgentConnection,
+  AgentError,
+  type AgentStatus,
+  followSecretFile,
+  markStopping,
+  readLastKnown,
+  unmarkStopping,
+} from '@reknit/host/agent';
+import type { EngineEvent, Incident } from '@reknit/recovery';
+import type { ProcessIdentity, Runtime } from '@reknit/runtime';
+import { createNodeRuntime } from '@reknit/runtime/node';
+import { OperationError } from '../common/operation-error.js';
+import { sleep } from '../common/sleep.js';
+import { type AgentSettings, specOf, writeAgentConfig } from './agent-config.js';
+import { AgentLauncher, findAgent } from './agent-launcher.js';
+import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
+import { checkRunningAgent } from './check-running-agent.js';
+import { type ClusterAccess, connectTo, openTls } from './connections.js';
+import type { Deployment } from './deployment.js';
+import { leftInstances, recordEverReady } from './earlier-runs.js';
+import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
+import { rememberUp } from './last-up.js';
+import {
+  isPerHost,
+  isSecure,
+  isSpread,
+  type Layout,
+  nodeDirectory,
+  nodeLog,
+  readLayout,
+  secretPath,
+  updateLayout,
+  writeLayout,
+} from './layout.js';
+import { isLed, type MemberView, readMembers } from './members.js';
+import { requireFreePorts } from './ports.js';
+import { prepareComponents, stopSurplus } from './prepare-components.js';
+
+export interface ClusterCallbacks {
+  readonly onEvent: (event: EngineEvent) => void;
+  /** Receives messages that are not events of the agent. */
+  readonly onNote: (text: string) => void;
+  readonly onStoppedElsewhere: () => void;
+  readonly onFailed: (error: OperationError) => void;
+}
+
+export interface OpenSettings extends AgentSettings {
+  /** Whether this user's later commands address this cluster by default. The default is true. */
+  readonly remember?: boolean;
+  /** What to do if the running agent has other components. The default is to refuse. */
+  readonly onOtherComponents?: 'attach' | 'refuse';
+}
+
+const READY_WITHIN_MS = 60_000;
+/** A host of a fleet waits this long for the others before it reports the state. */
+const OTHERS_WITHIN_MS = 10_000;
+const READY_POLL_MS = 50;
+/** A slow start is reported after this pause, which doubles each time. */
+const REMINDER_MS = { first: 10_000, max: 600_000 };
+/** The engine looks at what it holds back every 2 s. What is held for longer while nothing else is starting will not start soon. */
+const HELD_WITHIN_MS = 5000;
+const HELD_BACK: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['held', 'parked', 'waiting']);
+/** An agent that is lost during a stop is replaced by one that finishes it. */
+const STOP_TRIES = 3;
+const IDENTIFY_MS = 500;
+/** Nodes that are just starting answer a little later. */
+const IDENTIFY_TRIES = 10;
+const GONE_POLL_MS = 20;
+const GONE_WITHIN_MS = 30_000;
+
+export interface Opened {
+  readonly cluster: SupervisedCluster;
+  readonly agent: 'attached' | 'started';
+  /** Whether something was already running here. If so, a component that cannot start does not end the command. */
+  readonly wasRunning: boolean;
+}
+
+export class SupervisedCluster {
+  readonly dataDir: string;
+  readonly layout: Layout;
+  readonly runtime: Runtime;
+  readonly #launcher: AgentLauncher;
+  /** Subjects that others started, and that nobody here stops. */
+  readonly #observed: ReadonlySet<string>;
+  /** Programs that were ready in this directory before this command began. A node that refuses to start needs a human. */
+  readonly #everReady: ReadonlySet<string>;
+  readonly #ownComponents: number;
+  readonly #host: FleetHost | undefined;
+  readonly #tls: OpenSettings['tls'];
+  #client: Client | undefined;
+  #stopping = false;
+
+  private constructor(
+    {
+      dataDir,
+      layout,
+      host,
+      tls,
+      components = [],
+    }: Pick<OpenSettings, 'components' | 'host' | 'tls'> & { dataDir: string; layout: Layout },
+    runtime: Runtime,
+    watcher: ClusterCallbacks,
+  ) {
+    this.dataDir = dataDir;
+    this.layout = layout;
+    this.#host = host;
+    this.#tls = tls;
+    this.runtime = runtime;
+    const observed = components.filter(({ observe }) => observe !== undefined);
+    this.#observed = new Set(observed.flatMap(subjectsOf));
+    this.#everReady = new Set(
+      [...recordEverReady(dataDir)].filter((subject) => !layout.nodes.some(({ name }) => name === subject)),
+    );
+    this.#ownComponents = components.length - observed.length;
+    this.#launcher = new AgentLauncher(dataDir, runtime.processes, {
+      ...watcher,
+      // A requested stop is not reported.
+      onEvent: (event) => {
+        if (!this.#stopping) watcher.onEvent(event);
+      },
+      onAgentLost: (how) =>
+        watcher.onNote(
+          `the agent ${how === 'hung' ? 'hung: its watchdog replaces it' : 'has died: starting it again'}; the nodes go on`,
+        ),
+      onAgentBack: (pid) => watcher.onNote(`the agent is back (pid ${pid}) and has its nodes again`),
+    });
+  }
+
+  /** Writes the layout if the cluster is new; resolves once an agent owns the nodes. */
+  static async open(directory: string, layout: Layout, given: OpenSettings, watcher: ClusterCallbacks): Promise<Opened> {
+    const dataDir = resolve(directory);
+    const settings = { ...given, tls: given.tls ?? rememberedTls(dataDir, layout) };
+    const runtime = createNodeRuntime({ log: { log: () => undefined } });
+    const stored = readLayout(dataDir);
+    const isNew = stored === undefined;
+    const movesToTls = !isNew && isSecure(layout) && !isSecure(stored);
+    const agent = isNew ? undefined : await findAgent(dataDir);
+    agent?.close();
+    if (movesToTls && (agent !== undefined || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
+    if (agent === undefined) {
+      checkCertificate(settings.tls, settings.host);
+      const ours = isNew ? new Set<string>() : await livingNodes(dataDir, layout, settings, runtime);
+      await requireFreePorts(startsOn(settings.host, unremovedNodes(runtime, dataDir, layout)), ours);
+      const hasNodes = layout.nodes.length > 0;
+      await prepareComponents({ dataDir, runtime, components: settings.components, hasNodes, tell: watcher.onNote });
+      if (isNew) writeLayout(dataDir, layout);
+      else if (isPerHost(layout) || movesToTls) updateLayout(dataDir, layout);
+      writeAgentConfig(dataDir, layout, settings);
+    } else checkRunningAgent(dataDir, settings, watcher.onNote);
+    const wasRunning = agent !== undefined || isAnyLeft(dataDir, runtime);
+    unmarkStopping(dataDir);
+    const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
+    const how = await cluster.#launcher.begin();
+    if (settings.remember !== false) rememberUp({ dataDir, endpoints: cluster.endpoints });
+    return { cluster, agent: how, wasRunning };
+  }
+
+  /** Stops all that runs in a directory. If the agent is dead, one is started for the stop. @returns whether anything ran */
+  static async shutDown({ dataDir, layout, config }: Deployment, by: string, tell: (text: string) => void): Promise<boolean> {
+    const runtime = createNodeRuntime({ log: { log: () => undefined } });
+    const agent = await findAgent(dataDir);
+    agent?.close();
+    // In a copy of the directory, the journal's processes are somebody else's.
+    const canStartAgent = config.dataDir === dataDir && config.nodes.length + (config.components?.length ?? 0) > 0;
+    const needsAgent = agent !== undefined || (canStartAgent && isAnyLeft(dataDir, runtime));
+    const ignore = (): void => undefined;
+    const watcher = { onEvent: ignore, onNote: tell, onStoppedElsewhere: ignore, onFailed: ignore };
+    if (needsAgent) {
+      tell(`stopping everything in ${dataDir} in order`);
+      await new SupervisedCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by);
+    } else markStopping(dataDir);
+    const left = leftInstances(dataDir, runtime);
+    const remaining = await stopSurplus(left, { dataDir, tell });
+    if (remaining.length > 0) throw new OperationError('not everything has stopped', `see  ps -lp ${remaining.join(',')}`);
+    return needsAgent || left.length > 0;
+  }
+
+  /** Whether everything here was started by others and keeps running without this command. */
+  get onlyWatches(): boolean {
+    return this.layout.nodes.length === 0 && this.#ownComponents === 0;
+  }
+
+  get endpoints(): readonly string[] {
+    return everyClientUrl(this.#host, this.layout);
+  }
+
+  /** A client of the nodes. It asserts that the cluster has nodes. */
+  get client(): Client {
+    this.#client ??= connectTo(this.#access(this.endpoints));
+    return this.#client;
+  }
+
+  #access(endpoints: readonly string[]): ClusterAccess {
+    return { endpoints, tls: this.#tls, secretFile: this.#host?.secretFile ?? secretPath(this.dataDir) };
+  }
+
+  /** @throws while there is no agent */
+  async agentStatus(): Promise<AgentStatus> {
+    return await this.#agent().status();
+  }
+
+  /** Restarts a subject as `reknit restart` does, and returns the incident as it was opened. */
+  async restart(name: string, by: string): Promise<Incident> {
+    return await this.#agent().restart(name, { by });
+  }
+
+  /** Retries what an earlier agent gave up, because starting everything is an operator's decision. */
+  async startGivenUp(by: string): Promise<void> {
+    const status = await this.agentStatus().catch(() => undefined);
+    // This agent may have given one up already: a program with `restart: never` must not run a second time.
+    const isRecent = (name: string): boolean =>
+      status?.open.some(({ subject, history }) => subject === name && (history[0]?.at ?? 0) >= status.since) === true;
+    // A subject that may not be started keeps its state, which gives the reason.
+    for (const { subject, state } of status?.subjects ?? [])
+      if (state === 'halted' && !isRecent(subject)) await this.restart(subject, by).catch(() => undefined);
+  }
+
+  async members(): Promise<readonly MemberView[]> {
+    const endpoints = everyClientUrl(this.#host, unremovedNodes(this.runtime, this.dataDir, this.layout));
+    return endpoints.length === 0
+      ? []
+      : await readMembers(this.client, this.#access(endpoints), { areSpread: isSpread(this.layout) });
+  }
+
+  /** Resolves when everything runs and the nodes follow one leader. */
+  async ready(): Promise<void> {
+    const deadline = performance.now() + READY_WITHIN_MS;
+    const othersBy = performance.now() + OTHERS_WITHIN_MS;
+    for (;;) {
+      const { subjects } = await this.agentStatus();
+      for (const failure of subjects.map((each) => this.#failureOf(each))) if (failure !== undefined) throw failure;
+      const members = await this.members();
+      const leaders = new Set(members.map((member) => member.leaderId));
+      const led = members.every(isLed);
+      // The other hosts are started separately, and this host has done its part.
+      if (this.#host !== undefined && subjects.every(isBegun) && performance.now() > othersBy) return;
+      if (led && leaders.size === Math.min(1, members.length) && subjects.every((each) => this.#isInPlace(each))) return;
+      if (performance.now() > deadline) throw this.#notReady(subjects);
+      await sleep(READY_POLL_MS);
+    }
+  }
+
+  /**
+   * Resolves when everything runs that can, or when a stop has begun. Tells what cannot start and what takes its time. Throws only if
+   * nothing is left that could run: a program that has been ready here before and will be tried again still could.
+   */
+  async settled(tell: (text: string) => void): Promise<void> {
+    const told = new Set<string>();
+    const remind = reminder(tell);
+    const patienceMs = this.#host === undefined ? HELD_WITHIN_MS : OTHERS_WITHIN_MS;
+    let busyAt = performance.now();
+    for (; !this.#stopping; await sleep(READY_POLL_MS)) {
+      const subjects = await this.#subjects();
+      if (subjects === undefined) continue;
+      this.#tellFailures(subjects, told, tell);
+      const waiting = subjects.filter((each) => !this.#isInPlace(each) && !told.has(each.subject));
+      if (waiting.length === 0 && (await this.members()).every(isLed)) return;
+      if (this.#isUnderWay(waiting, told)) busyAt = performance.now();
+      if (performance.now() - busyAt > patienceMs) return tell(`${waitingFor(waiting)}. Everything else runs.`);
+      remind(waitingFor(waiting));
+    }
+  }
+
+  /** Whether this host can finish what is missing by itself: a start, or an election among nodes that all run here. */
+  #isUnderWay(waiting: AgentStatus['subjects'], failed: ReadonlySet<string>): boolean {
+    const needsOtherHosts = (subject: string): boolean =>
+      this.#host !== undefined && this.layout.nodes.some(({ name }) => name === subject);
+    if (waiting.length > 0) return waiting.some(({ subject, state }) => !HELD_BACK.has(state) && !needsOtherHosts(subject));
+    return this.#host === undefined && !this.layout.nodes.some(({ name }) => failed.has(name));
+  }
+
+  /** Returns undefined while the agent is being replaced. */
+  async #subjects(): Promise<AgentStatus['subjects'] | undefined> {
+    const status = await this.agentStatus().catch(() => undefined);
+    // A program without a probe lives for a moment at each retry. It has started only once that start is verified.
+    const isOnTrial = (name: string): boolean =>
+      this.layout.nodes.every((node) => node.name !== name) &&
+      status?.open.some(({ subject, phase }) => subject === name && phase.kind === 'verifying') === true;
+    return status?.subjects.map((each) => (isOnTrial(each.subject) ? { ...each, state: 'starting' } : each));
+  }
+
+  #tellFailures(subjects: AgentStatus['subjects'], told: Set<string>, tell: (text: string) => void): void {
+    const failures = subjects.map((each) => this.#failureOf(each));
+    const mayComeBack = subjects.some(
+      ({ subject, state, until }) => state === 'halted' && until !== undefined && this.#everReady.has(subject),
+    );
+    if (failures.length > 0 && !failures.includes(undefined) && !mayComeBack) throw failures[0];
+    for (const [at, { subject }] of subjects.entries()) {
+      const failure = failures[at];
+      if (failure === undefined || told.has(subject)) continue;
+      told.add(subject);
+      tell(
+        `${failure.message}. ${subjects.length > 1 ? 'Everything else goes on; it' : 'It'} is started again when that may help.`,
+      );
+    }
+  }
+
+  /** From now on the agent is not kept alive, and one that starts meanwhile starts nothing. `stop` must follow. */
+  announceStop(by: string): void {
+    this.#stopping = true;
+    this.#launcher.release();
+    markStopping(this.dataDir, { by, process: this.runtime.processes.self });
+  }
+
+  /** Stops everything in order, dependants first, and then the agent; resolves when their processes are gone. */
+  async stop(by: string): Promise<void> {
+    if (!this.#stopping) this.announceStop(by);
+    for (let tries = 1; ; tries++) {
+      try {
+        await this.#gone(await this.#stopAll(by));
+        break;
+      } catch (error) {
+        if (!(error instanceof AgentError)) throw error;
+        if (tries === STOP_TRIES) throw new OperationError(`the stop was not finished: ${error.message}`, livesOn(this.dataDir));
+      }
+    }
+    this.close();
+  }
+
+  /** @returns the processes that are to end */
+  async #stopAll(by: string): Promise<readonly ProcessIdentity[]> {
+    const connection = await this.#launcher.lastConnection();
+    try {
+      const { process, subjects } = await connection.status();
+      await connection.stopAll(by);
+      markStopping(this.dataDir);
+      return [process, ...subjects.flatMap((each) => (this.#observed.has(each.subject) ? [] : (each.process ?? [])))];
+    } finally {
+      connection.close();
+    }
+  }
+
+  /** Closes all connections and leaves the cluster running. */
+  close(): void {
+    this.#launcher.release();
+    this.#client?.close();
+  }
+
+  #agent(): AgentConnection {
+    const { connection } = this.#launcher;
+    if (connection === undefined) throw new OperationError('no agent answers', 'it is being started again');
+    return connection;
+  }
+
+  async #gone(processes: readonly ProcessIdentity[]): Promise<void> {
+    const deadline = performance.now() + GONE_WITHIN_MS;
+    const living = (): ProcessIdentity | undefined =>
+      processes.find((identity) => this.runtime.processes.state(identity) !== 'gone');
+    for (let left = living(); left !== undefined; left = living()) {
+      if (performance.now() > deadline) {
+        throw new OperationError(
+          `process ${left.pid} has not ended for ${GONE_WITHIN_MS / 1000} s`,
+          `end it with  kill -9 ${left.pid}`,
+        );
+      }
+      await sleep(GONE_POLL_MS);
+    }
+  }
+
+  /** A node that refuses to start says why in its last line, and no restart will help. */
+  #failureOf({ subject, state, restarts, reason }: AgentStatus['subjects'][number]): OperationError | undefined {
+    if (state === 'halted') return new OperationError(`${subject} cannot start: ${reason}`, `its log is below ${this.dataDir}`);
+    if (state === 'living' || state === 'finished' || restarts === 0) return undefined;
+    const log = nodeLog(this.dataDir, subject);
+    const refusal = refusalIn(log);
+    return refusal === undefined ? undefined : new OperationError(`${subject} cannot start: ${refusal}`, `its log is ${log}`);
+  }
+
+  /**
+   * A subject on another host is that host's concern, and a removed one stays down. An observed subject need not answer, since
+   * that may be the reason for observing it.
+   */
+  #isInPlace({ subject, state }: AgentStatus['subjects'][number]): boolean {
+    if (state === 'starting') return this.#observed.has(subject);
+    return state === 'living' || state === 'finished' || state === 'elsewhere' || state === 'retired';
+  }
+
+  #notReady(subjects: AgentStatus['subjects']): OperationError {
+    const waiting = subjects.filter((each) => !this.#isInPlace(each)).map(({ subject, state }) => `${subject} is ${state}`);
+    const what = waiting.length === 0 ? 'the nodes have not found a leader' : waiting.join(', ');
+    return new OperationError(`${what} after ${READY_WITHIN_MS / 1000} s`, `see the logs in ${this.dataDir}`);
+  }
+}
+
+function waitingFor(subjects: AgentStatus['subjects']): string {
+  const what = subjects.map(({ subject, state, reason }) => `${subject} (${reason ?? state})`);
+  return `still waiting for ${what.length === 0 ? 'every node to follow a leader' : what.join(', ')}`;
+}
+
+/** Passes a text on only when the next reminder is due. */
+function reminder(tell: (text: string) => void): (text: string) => void {
+  let pauseMs = REMINDER_MS.first;
+  let dueAt = performance.now() + pauseMs;
+  return (text) => {
+    if (performance.now() < dueAt) return;
+    pauseMs = Math.min(2 * pauseMs, REMINDER_MS.max);
+    dueAt = performance.now() + pauseMs;
+    tell(text);
+  };
+}
+
+const isBegun = ({ state }: AgentStatus['subjects'][number]): boolean =>
+  state !== 'new' && state !== 'looking' && state !== 'launching';
+
+/** Leaves out the nodes whose member was removed from the cluster, because they are never started. */
+const unremovedNodes = ({ disk }: Pick<Runtime, 'disk'>, dataDir: string, { nodes }: Layout): Pick<Layout, 'nodes'> => ({
+  nodes: nodes.filter(({ name }) => readRemoval(disk, nodeDirectory(dataDir, name)) === undefined),
+});
+
+/** Returns the nodes that start on this host and need their ports. */
+const startsOn = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): Pick<Layout, 'nodes'> => ({
+  nodes: nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host),
+});
+
+/** The last line of a node that ended by itself before it served. */
+function refusalIn(log: string): string | undefined {
+  try {
+    const last = readFileSync(log, 'utf8').trimEnd().split('\n').at(-1) ?? '';
+    return last.startsWith('reknit node: ') ? last.slice('reknit node: '.length) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Finds the nodes of this cluster that run without an agent. They authenticate with the cluster's secret. */
+async function livingNodes(
+  dataDir: string,
+  layout: Layout,
+  settings: OpenSettings,
+  runtime: Runtime,
+): Promise<ReadonlySet<string>> {
+  const nodes = nodesOn(settings.host, unremovedNodes(runtime, dataDir, layout));
+  const secretFile = settings.host?.secretFile ?? secretPath(dataDir);
+  const secret = followSecretFile(secretFile, readFileSync(secretFile));
+  const driver = createNodeDriver({
+    runtime,
+    nodes: nodes.map((node) => specOf(dataDir, layout, node, settings)),
+    platform: provingPlatform(createNodePlatform(openTls(settings)), secret),
+    secret,
+  });
+  const found = await Promise.all(nodes.map(async ({ name }) => ({ name, lives: await proves(driver, name) })));
+  return new Set(found.filter(({ lives }) => lives).map(({ name }) => name));
+}
+
+async function proves(driver: ReturnType<typeof createNodeDriver>, name: string): Promise<boolean> {
+  for (let tries = 0; tries < IDENTIFY_TRIES; tries++) {
+    if ((await driver.identify(name, IDENTIFY_MS)) !== undefined) return true;
+    const { connect } = await driver.probe(name, IDENTIFY_MS);
+    if (connect === 'refused') return false;
+    await sleep(IDENTIFY_MS / 5);
+  }
+  return false;
+}
+
+/** Whether a process of an earlier agent still runs. */
+const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): boolean =>
+  readLastKnown(dataDir)?.processes.some((process) => processes.state(process) !== 'gone') === true;
+
+export const livesOn = (dataDir: string): string =>
+  `the nodes and their agent live on: to stop them, run  reknit down --data ${dataDir}`;

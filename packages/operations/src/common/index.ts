@@ -1,0 +1,3 @@
+export { clockTime, dateTime, formatBytes, formatCount, formatElapsed, plural } from './format.js';
+export { OperationError, type OperationErrorCode, reasonOf, systemReason } from './operation-error.js';
+export { sleep } from './sleep.js';

@@ -1,0 +1,39 @@
+// The error with which an operation gives up: one line with the reason and the cure, and a stable code. Any other error is a bug.
+
+export type OperationErrorCode =
+  /** The operation could not be done. */
+  | 'failed'
+  /** An argument, or a file that it names, is wrong or contradicts what exists. */
+  | 'invalid'
+  /** No member or agent that could do it answers. */
+  | 'unreachable';
+
+export class OperationError extends Error {
+  override readonly name: string = 'OperationError';
+  readonly code: OperationErrorCode;
+
+  constructor(reason: string, cure: string, code: OperationErrorCode = 'failed', options?: ErrorOptions) {
+    super(`${reason}; ${cure}`, options);
+    this.code = code;
+  }
+}
+
+export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Returns the reason without the path and the system call, which the caller's message names. */
+export function systemReason(error: unknown): string {
+  const code = error instanceof Error && 'code' in error ? String(error.code) : undefined;
+  return (code === undefined ? undefined : REASONS[code]) ?? reasonOf(error);
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  EACCES: 'permission denied',
+  EPERM: 'permission denied',
+  EROFS: 'the file system is read-only',
+  ENOTDIR: 'a part of the path is a file, not a directory',
+  EEXIST: 'a file stands in its place',
+  ENOSPC: 'the disk is full',
+  EDQUOT: 'the disk quota is used up',
+  ENOENT: 'there is no such file or directory',
+  EISDIR: 'it is a directory',
+};

@@ -1,0 +1,10 @@
+export { type InitPlan, machineFolder, planInit } from './plan-init.js';
+export {
+  hostPort,
+  INIT_DEFAULTS,
+  type InitSettings,
+  type Machine,
+  parseFleetName,
+  parseMachines,
+  plainPath,
+} from './settings.js';

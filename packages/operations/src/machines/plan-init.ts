@@ -1,0 +1,159 @@
+// Decides what `reknit init` writes, from its flags and from what earlier runs left in the directory. It writes nothing.
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { shellWord } from '@reknit/base';
+import { AgentError, readSecret } from '@reknit/host/agent';
+import { parseReknitFile, type ReknitFile, withChangedHosts } from '@reknit/host/components';
+import { lineOf } from '../cluster/settings.js';
+import { OperationError, systemReason } from '../common/operation-error.js';
+import { type Files, monitoringFiles, reknitYaml, serviceFiles } from './machine-files.js';
+import { hostPort, INIT_DEFAULTS, type InitSettings, type Machine } from './settings.js';
+
+export interface InitPlan {
+  readonly settings: InitSettings;
+  /** Every file but the certificates, by its path. Some may exist already. */
+  readonly files: ReadonlyMap<string, string | Uint8Array>;
+  /** The machines that get a folder now, although they did not found the cluster. */
+  readonly joining: readonly Machine[];
+}
+
+interface InitRecord {
+  readonly format: 1;
+  readonly settings: InitSettings;
+  readonly founders: readonly Machine[];
+}
+
+const SECRET_BYTES = 32;
+
+export const machineFolder = (dir: string, name: string): string => join(dir, 'machines', name);
+const yamlPath = (dir: string, name: string): string => join(machineFolder(dir, name), 'reknit.yaml');
+
+/** @throws OperationError */
+export function planInit(dir: string, machines: readonly Machine[], given: Partial<InitSettings>): InitPlan {
+  const record = readRecord(dir) ?? { format: 1, settings: { ...INIT_DEFAULTS, ...given }, founders: machines };
+  const { settings, founders } = record;
+  refuseOtherSettings(dir, settings, given);
+  if (Math.abs(settings.clientPort - settings.agentPort) < 2)
+    throw new OperationError(
+      '--client-port and --agent-port overlap',
+      'each also takes the next port, so leave a gap',
+      'invalid',
+    );
+  const fresh = machines.filter(({ name }) => !existsSync(yamlPath(dir, name)));
+  for (const machine of machines) if (!fresh.includes(machine)) refuseOtherAddress(dir, settings, machine);
+  const isFounding = isDeepStrictEqual(agentsOf(settings, machines), agentsOf(settings, founders));
+  const latest = latestYaml(dir, settings) ?? reknitYaml(settings, founders);
+  const yaml = isFounding ? latest : withChangedHosts(latest, agentsOf(settings, machines));
+  const file = parsed(yaml, settings);
+  const secret = secretOf(dir);
+  const within = (folder: string, files: Files) =>
+    Object.entries(files).map(([name, text]) => [join(folder, name), text] as const);
+  const files = new Map<string, string | Uint8Array>([
+    [join(dir, 'init.json'), `${JSON.stringify(record, null, 2)}\n`],
+    [join(dir, 'secret'), secret],
+    ...machines.flatMap((machine) => [
+      [join(machineFolder(dir, machine.name), 'secret'), secret] as const,
+      ...within(machineFolder(dir, machine.name), { ...serviceFiles(settings, machine, file), 'reknit.yaml': yaml }),
+    ]),
+    ...within(join(dir, 'monitoring'), monitoringFiles(settings, machines)),
+  ]);
+  return { settings, files, joining: isFounding ? [] : fresh };
+}
+
+const agentsOf = ({ agentPort }: InitSettings, machines: readonly Machine[]): Readonly<Record<string, string>> =>
+  Object.fromEntries(machines.map((machine) => [machine.name, hostPort(machine, agentPort)]));
+
+function readRecord(dir: string): InitRecord | undefined {
+  const path = join(dir, 'init.json');
+  if (!existsSync(path) && knownMachines(dir).length === 0) return undefined;
+  try {
+    const { format, settings, founders }: InitRecord = JSON.parse(readFileSync(path, 'utf8'));
+    const isComplete = Object.entries(INIT_DEFAULTS).every(
+      ([key, value]) => typeof settings[key as keyof InitSettings] === typeof value,
+    );
+    if (format === 1 && isComplete && founders.every(({ name, address }) => name.length > 0 && address.length > 0))
+      return { format, settings, founders };
+  } catch {
+    // Every kind of damage has the same cure.
+  }
+  throw new OperationError(
+    `${path} is missing, damaged or of a later version`,
+    'restore it, or name another directory',
+    'invalid',
+  );
+}
+
+function refuseOtherSettings(dir: string, settings: InitSettings, given: Partial<InitSettings>): void {
+  for (const key of Object.keys(given) as (keyof InitSettings)[]) {
+    if (given[key] === settings[key]) continue;
+    const flag = `--${key.replace(/[A-Z]/g, (capital) => `-${capital.toLowerCase()}`)}`;
+    const how = key === 'insecure' ? `without ${flag}` : `with ${flag} ${settings[key]}`;
+    throw new OperationError(
+      `${dir} was made ${how}`,
+      `leave ${flag} out, or name another directory for another cluster`,
+      'invalid',
+    );
+  }
+}
+
+function refuseOtherAddress(dir: string, settings: InitSettings, machine: Machine): void {
+  const path = yamlPath(dir, machine.name);
+  const known = parsed(readText(path), settings, path).fleet?.hosts[machine.name];
+  if (known === hostPort(machine, settings.agentPort)) return;
+  throw new OperationError(
+    `${path} has ${machine.name} at ${known ?? 'no address'}, not at ${machine.address}`,
+    `give a new machine a new name; to correct a mistake before the cluster has begun, use  rm -r ${shellWord(dir)} , run this again with all its flags, and copy each machine's folder anew; a machine that had started then prints the  mv  command that it needs`,
+    'invalid',
+  );
+}
+
+function knownMachines(dir: string): readonly string[] {
+  try {
+    return readdirSync(join(dir, 'machines')).filter((name) => existsSync(yamlPath(dir, name)));
+  } catch {
+    return [];
+  }
+}
+
+/** A new machine gets the file that was changed last, with whatever the operator has added to it. */
+function latestYaml(dir: string, settings: InitSettings): string | undefined {
+  const paths = knownMachines(dir).map((name) => yamlPath(dir, name));
+  const [path] = paths.sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
+  if (path === undefined) return undefined;
+  const text = readText(path);
+  parsed(text, settings, path);
+  return text;
+}
+
+/** @param path is absent for a text that is not written yet */
+function parsed(text: string, { configDir }: InitSettings, path?: string): ReknitFile {
+  const read = parseReknitFile(text, configDir);
+  if (read.ok && read.file.cluster?.perHost) return read.file;
+  if (read.ok)
+    throw new OperationError(`${path} no longer has  nodes: per-host`, 'restore it, or add the machine by hand', 'invalid');
+  const problem = read.problems[0]!;
+  if (path === undefined) throw new OperationError(`the ${problem.path} ${problem.text}`, 'change --hosts', 'invalid');
+  throw new OperationError(lineOf(path, problem), 'correct that file first', 'invalid');
+}
+
+function readText(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new OperationError(`cannot read ${path}: ${systemReason(error)}`, 'check the path and its permissions');
+  }
+}
+
+/** A second secret would lock the new machine out, so one is made only for a new cluster. */
+function secretOf(dir: string): Uint8Array {
+  const path = join(dir, 'secret');
+  if (!existsSync(path) && knownMachines(dir).length === 0) return randomBytes(SECRET_BYTES);
+  try {
+    return readSecret(path);
+  } catch (error) {
+    if (!(error instanceof AgentError)) throw error;
+    throw new OperationError(error.message, `if the cluster runs, copy the secret of one of its machines to ${path}`, 'invalid');
+  }
+}
