@@ -1,5 +1,6 @@
 // The demo: a cluster under checked load loses its leader and heals, and then the recorded history is checked. Its parts are
 // injected, so that tests can supply clients that return wrong answers and see the verdict fail.
+
 import { join, resolve } from 'node:path';
 import {
   claim,
@@ -13,7 +14,8 @@ import {
   summarize,
 } from '@reknit/drill';
 import { CheckedLoad, type ClientFactory } from '@reknit/drill/load';
-import { freeBlock, LAYOUT_DEFAULTS, livesOn, type Protocol, planLayout, SupervisedCluster } from '@reknit/operations/cluster';
+import type { ProtocolName } from '@reknit/host/embedded';
+import { freeBlock, LAYOUT_DEFAULTS, livesOn, planLayout, SupervisedCluster } from '@reknit/operations/cluster';
 import { formatCount, type OperationError, plural, sleep } from '@reknit/operations/common';
 import type { EngineEvent, Incident } from '@reknit/recovery';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -28,7 +30,7 @@ import { showSummary } from './summary.js';
 export interface DemoOptions {
   readonly data?: string;
   /** The default is that of `up`. */
-  readonly protocol?: Protocol;
+  readonly protocol?: ProtocolName;
   /** The seconds of load before the kill. */
   readonly seconds?: number;
   /** Ends after the summary. */

@@ -7,8 +7,9 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Millis, printable } from '@reknit/base';
+import type { ProtocolName } from '@reknit/host/embedded';
 import { injectFault } from '@reknit/host/member';
-import { clientUrl, isLed, type Protocol, peerUrl, type SupervisedCluster, secretPath } from '@reknit/operations/cluster';
+import { clientUrl, isLed, peerUrl, type SupervisedCluster, secretPath } from '@reknit/operations/cluster';
 import { formatCount, formatElapsed, OperationError, plural, sleep } from '@reknit/operations/common';
 import { isClosed } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -27,7 +28,7 @@ export type SoakFault = 'kill' | 'stop' | 'stall' | 'cut' | 'kill-all';
 
 export interface SoakOptions {
   /** The default is 'raft'. */
-  readonly protocol?: Protocol;
+  readonly protocol?: ProtocolName;
   /** The node that a fault of one node hits. The default is 'any'. */
   readonly victim?: 'any' | 'leader';
   /** How long a healed node must hold in each incident. Default 500 ms. */

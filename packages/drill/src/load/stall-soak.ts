@@ -1,10 +1,12 @@
 // Stops and continues a busy member repeatedly, while it gets writes with short deadlines. Each write must be applied once,
 // although its client repeats what it takes for not applied. No agent runs, because it would replace a member that is silent for
 // so long.
+
 import { utf8Encode } from '@reknit/base';
 import type { Transport } from '@reknit/client';
 import { createRangeRequest, createRequestOp, createTxnRequest, encodeTxnRequest } from '@reknit/etcd-api';
-import { MAIN, type Protocol } from '@reknit/operations/cluster';
+import type { ProtocolName } from '@reknit/host/embedded';
+import { MAIN } from '@reknit/operations/cluster';
 import { plural, sleep } from '@reknit/operations/common';
 import { type BareMember, BareMembers } from './bare-members.js';
 import { createEtcdLikeTransport } from './repeating-writer.js';
@@ -13,7 +15,7 @@ import { UniqueWrites } from './unique-writes.js';
 
 export interface StallSoakOptions {
   /** The default is 'raft'. */
-  readonly protocol?: Protocol;
+  readonly protocol?: ProtocolName;
   /** The `bin/reknit.mjs` of another build to test. The default is this build. */
   readonly launcher?: string | undefined;
   /** The number of concurrent writes in each round. The default is 40. */
