@@ -1,3 +1,4 @@
+export type { InstanceDrift } from '@reknit/recovery/rollout';
 export { combineDrivers } from './combine.js';
 export { createExistingEtcdClient, type ExistingEtcd, levelIn } from './etcd/existing-etcd.js';
 export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
@@ -29,7 +30,6 @@ export {
   subjectsOf,
   VARIABLES,
 } from './process/component.js';
-export type { InstanceDrift } from './process/instance-registry.js';
 export { fillIn, instantiate, type ProcessInstance, variablesIn } from './process/instantiate.js';
 export { envFileEntries, launchObstacle, limitWarnings } from './process/launch.js';
 export { LogRotator } from './process/log-rotator.js';

@@ -27,7 +27,7 @@ afterEach(() => {
   scratch.remove();
 });
 
-function driverWith(...extra: readonly string[]): Driver {
+function driverWith(...extra: readonly string[]): ReturnType<typeof createNodeDriver> {
   const args = [
     FAKE_NODE,
     '--name',

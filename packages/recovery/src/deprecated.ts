@@ -2,6 +2,7 @@
 import { ControllerElection, type ControllerElectionCallbacks, type ControllerElectionOptions } from './controller/election.js';
 import { type ContextFacts, NO_CONTEXT_FACTS } from './detect/facts.js';
 import type { ProbeTiming } from './detect/spec.js';
+import type { Detects, Driver, Inspects, Repairs, Verifies } from './driver.js';
 import type { FencingWatchdog } from './placement/fencing-watchdog.js';
 import { describePlan } from './recover/plan.js';
 
@@ -23,3 +24,12 @@ export type Surroundings = ContextFacts;
 export const NO_SURROUNDINGS: ContextFacts = NO_CONTEXT_FACTS;
 /** @deprecated Use `describePlan`. */
 export const spokenPlan: typeof describePlan = describePlan;
+/** @deprecated Use `DriverCore` and the abilities beside it. */
+export type ProcessControl = Omit<Driver, keyof Observation | keyof Actions>;
+/** @deprecated Use `DriverCore`, `Inspects`, `Detects` and `Verifies`. */
+export type Observation = Pick<
+  Driver,
+  'endpoint' | 'identify' | 'identifyAt' | 'probe' | 'lackWithout' | keyof (Inspects & Detects & Verifies)
+>;
+/** @deprecated Use `Repairs`. */
+export type Actions = Pick<Driver, keyof Repairs | 'settle' | 'hook'>;

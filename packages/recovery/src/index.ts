@@ -84,17 +84,26 @@ export { explain } from './diagnose/explain.js';
 export type { Finding, Hypothesis } from './diagnose/hypothesis.js';
 export type { Missing } from './diagnose/missing.js';
 export type {
-  Actions,
+  CompleteDriver,
+  Detects,
   Driver,
+  DriverAbilities,
+  DriverCore,
   FenceOutcome,
+  FindsProcesses,
+  HasPolicies,
+  HasQuorum,
   HookOutcome,
-  Observation,
+  Inspects,
   Probe,
-  ProcessControl,
   ProcessEnd,
+  Relocates,
+  Repairs,
   Seen,
   StopOutcome,
+  Verifies,
 } from './driver.js';
+export { completeDriver, routeDriver } from './driver-defaults.js';
 export { Engine, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';
 export type { FleetLink, HealthOptions } from './engine/health/options.js';
@@ -205,6 +214,6 @@ export {
   type Transaction,
   type Write,
 } from './store-client.js';
-export type { Answer, Check } from './verify/check.js';
+export { type Answer, type Check, FULL_VERIFICATION } from './verify/check.js';
 export { type ComparisonRequest, compareReplicas, type ReplicaComparison, type ReplicaHash } from './verify/compare.js';
 export { VERIFICATION_DEFAULTS, type VerificationOptions } from './verify/verification.js';

@@ -4,7 +4,7 @@
 // No check asserts how long something takes, beyond the bench's `patienceMs`.
 import { deepStrictEqual, ok } from 'node:assert/strict';
 import type { Millis } from '@reknit/base';
-import type { Boot, Driver, Order, ProcessEnd } from '@reknit/recovery';
+import { type Boot, completeDriver, type Driver, type Order, type ProcessEnd } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 
 /** A driver whose subjects do not run yet, with methods that inject faults into them. */
@@ -137,9 +137,9 @@ const CHECKS: Readonly<Record<string, (trial: Trial) => Promise<void>>> = {
 
   'finds what was launched by its token alone, where it can tell': async (trial) => {
     const { process } = await trial.running('conformance/token');
-    const found = trial.bench.successor().findLaunched(trial.subject, 'conformance/token');
+    const found = trial.bench.successor().findLaunched?.(trial.subject, 'conformance/token');
     if (found !== undefined) deepStrictEqual(found, process);
-    deepStrictEqual(trial.driver.findLaunched(trial.subject, 'conformance/another'), undefined);
+    deepStrictEqual(trial.driver.findLaunched?.(trial.subject, 'conformance/another'), undefined);
   },
 
   'tells the end of a crashed process once, and knows it as gone': async (trial) => {
@@ -219,7 +219,8 @@ const CHECKS: Readonly<Record<string, (trial: Trial) => Promise<void>>> = {
     deepStrictEqual((await trial.ready()).bootId, second.boot.bootId);
   },
 
-  'answers every question about a subject that is not there': async ({ driver, subject, bench }) => {
+  'answers every question about a subject that is not there': async ({ subject, bench }) => {
+    const driver = completeDriver(bench.driver);
     const nobody: ProcessIdentity = { pid: 2 ** 22 + 1, startTime: 1 };
     deepStrictEqual(driver.state(nobody), 'gone');
     deepStrictEqual(driver.effort(nobody), undefined);

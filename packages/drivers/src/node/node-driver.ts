@@ -11,6 +11,7 @@ import {
   type ClockReading,
   DEFAULT_POLICY,
   type Driver,
+  type DriverAbilities,
   type FenceOutcome,
   type Probe,
   type StopOutcome,
@@ -69,7 +70,10 @@ const ROOM_ASK_MS: Millis = 500;
 /** A killed process that still exists after this time is stuck in the kernel, which needs a human. */
 const KILL_GRACE_MS: Millis = 5000;
 
-export function createNodeDriver(options: NodeDriverOptions): Driver {
+type NodeDriver = Driver &
+  Pick<DriverAbilities, 'findLaunched' | 'identifyAt' | 'exitMark' | 'retired' | 'lastWords' | 'effort' | 'look'>;
+
+export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
   const {
     runtime,
     nodes,

@@ -1,15 +1,8 @@
 // Computes which fields of a component differ between two declarations, and what each change costs a running instance.
+import type { ChangedField } from '@reknit/recovery/rollout';
 import type { ProcessComponent } from './component.js';
 
-/** A field costs a `restart` if the process got it at its start, and a `refresh` if only the agent reads it. */
-export type Cost = 'restart' | 'refresh';
-
-export interface ChangedField {
-  /** The name as in reknit.yaml, for example `command` or `env.NODE_ENV`. It never holds a value, since values may be secrets. */
-  readonly name: string;
-  readonly cost: Cost;
-}
-
+type Cost = ChangedField['cost'];
 type Compare = (before: ProcessComponent, after: ProcessComponent) => readonly ChangedField[];
 
 const differs = (name: string, cost: Cost, before: unknown, after: unknown): readonly ChangedField[] =>

@@ -3,6 +3,7 @@
 //
 // A running instance without such a file, as version 0.1 leaves them, is taken to run what is declared now.
 import { join } from 'node:path';
+import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
 import { ChangeHistory } from './change-history.js';
 import { changedFields } from './changed-fields.js';
@@ -12,26 +13,6 @@ import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration 
 import { PortAssignments } from './port-assignments.js';
 import type { ProcessPlatform } from './process-platform.js';
 import { keep, readStateFile } from './state-file.js';
-
-/** The difference between one instance and a declaration. */
-export interface InstanceDrift {
-  readonly subject: string;
-  readonly component: string;
-  /** `added`: only the declaration has it. `surplus`: only the driver has it. */
-  readonly presence: 'added' | 'kept' | 'surplus';
-  /** The fields that it takes up only by a restart. */
-  readonly outdatedFields: readonly string[];
-  /** The `config` files that have changed since it has read them. */
-  readonly outdatedFiles: readonly string[];
-  /** The env files that have changed since its start. No reload takes them up. */
-  readonly outdatedEnvFiles: readonly string[];
-  /** The port of its current or last incarnation. */
-  readonly port: number | undefined;
-  /** The port of its next start. */
-  readonly nextPort: number | undefined;
-  /** The engine has undone the declared command, and an earlier one runs in its place. */
-  readonly isRolledBack: boolean;
-}
 
 export interface InstanceRegistryOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log' | 'processes'>;

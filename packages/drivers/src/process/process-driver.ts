@@ -30,6 +30,7 @@ import type {
   StopOutcome,
 } from '@reknit/recovery';
 import { sameProcess } from '@reknit/recovery';
+import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { DiskError, type ProcessIdentity, type ProcessState, type Runtime, type SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { digestOf } from './change-history.js';
@@ -39,7 +40,7 @@ import { Heartbeat, heartbeatProbe, probedPort, toleratedSilence, withoutProbe }
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
-import { type InstanceDrift, InstanceRegistry } from './instance-registry.js';
+import { InstanceRegistry } from './instance-registry.js';
 import { lastLines, tellingLine } from './last-output.js';
 import { fileLimitWarning, launchObstacle, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
 import { Logs } from './logs.js';
@@ -264,11 +265,6 @@ export class ProcessDriver implements Driver {
     return notReady === undefined ? undefined : this.#secrets.redactorOf(instance)(notReady);
   }
 
-  /** Nobody but the owner of a process can tell who it is. */
-  identifyAt(): Promise<Boot | undefined> {
-    return Promise.resolve(undefined);
-  }
-
   probe(subject: string, _timeoutMs: Millis): Promise<Probe> {
     const incarnation = this.#incarnations.last(subject);
     const state = incarnation === undefined ? 'gone' : this.#stateJustRead(incarnation.process);
@@ -276,14 +272,6 @@ export class ProcessDriver implements Driver {
     if (state === 'gone' || heartbeat === undefined) return Promise.resolve(withoutProbe(state));
     if (state === 'stopped') return this.#heartbeat.askStopped(subject, heartbeat);
     return this.#heartbeat.ask(subject, heartbeat, () => this.#detectors?.goodAt(subject, heartbeat.probe));
-  }
-
-  exitMark(): undefined {
-    return undefined;
-  }
-
-  retired(): undefined {
-    return undefined;
   }
 
   lastWords(subject: string): string | undefined {

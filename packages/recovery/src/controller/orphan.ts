@@ -4,7 +4,7 @@
 // Every write compares the controller epoch and the record's revision, and the first one also checks that the former
 // agent's session is over. So neither a returning agent nor the next controller can be overwritten.
 import { type Clock, sleep } from '@reknit/runtime';
-import type { Driver } from '../driver.js';
+import type { Relocates } from '../driver.js';
 import {
   amend,
   BACKUP_SUBJECT,
@@ -30,7 +30,7 @@ export interface OrphanContext {
   readonly clock: Clock;
   readonly stamp: () => number;
   readonly store: StoreClient;
-  readonly driver: Pick<Driver, 'identifyAt'>;
+  readonly driver: Pick<Relocates, 'identifyAt'>;
   readonly agentId: string;
   readonly verification: VerificationOptions;
   readonly callTimeoutMs: number;

@@ -60,8 +60,8 @@ export async function carryOut(
   const { connect, health: answered } = experiments.has('connect') ? await probeOnce(driver, subject) : known;
   // For a stopped process the kernel goes on accepting connections, which a probe of its port takes for an answer.
   const health = known.processState === 'stopped' && answered === 'good' ? 'silent' : answered;
-  const exitMark = experiments.has('read-exit-journal') ? ownMark(driver.exitMark(subject), question) : known.exitMark;
-  const lastWords = experiments.has('read-log') ? driver.lastWords(subject) : known.lastWords;
+  const exitMark = experiments.has('read-exit-journal') ? ownMark(driver.exitMark?.(subject), question) : known.exitMark;
+  const lastWords = experiments.has('read-log') ? driver.lastWords?.(subject) : known.lastWords;
   return { ...known, connect, health, exitMark, lastWords };
 }
 

@@ -91,7 +91,7 @@ async function find(task: Task): Promise<Found | undefined> {
   if (process !== undefined && driver.state(process) !== 'gone') return { process, by: 'engine' };
   const launched = intent === undefined ? undefined : driver.findLaunched(subject, intent.token);
   if (launched !== undefined) return { process: launched, by: 'engine' };
-  const observed = driver.observed?.(subject);
+  const observed = driver.observed(subject);
   if (observed !== undefined) return { process: observed, by: 'operator' };
   const boot = await identify(task);
   return boot === undefined ? undefined : { process: boot.process, by: intent === undefined ? 'operator' : 'engine' };
@@ -135,7 +135,7 @@ function runChecks(
   return verify(
     host.runtime.clock,
     {
-      checks: checksFor(incident.diagnosis?.verdict, driver.checks?.(subject)),
+      checks: checksFor(incident.diagnosis?.verdict, driver.checks(subject)),
       context: { store, driver, subject, boot, mark, members: () => host.members(), callTimeoutMs: settings.probeTimeoutMs },
       options: { ...settings.verification, soakMs },
     },
@@ -182,10 +182,10 @@ async function actOnce({ host, supervisor }: Task, command: Of<'act'>): Promise<
       // A quorum has just confirmed the move to this host. The time at which another host began it, by its own clock,
       // does not matter.
       if (moved.kind === 'done' && places.elsewhere(subject) === undefined)
-        return (await driver.settle?.(subject, { ...order, expiresAt: runtime.clock.wall() + ORDER_MS })) ?? moved;
-      if (moved.kind !== 'not-here' || driver.actions?.(subject).has(action) !== true) return moved;
+        return await driver.settle(subject, { ...order, expiresAt: runtime.clock.wall() + ORDER_MS });
+      if (moved.kind !== 'not-here' || !driver.actions(subject).has(action)) return moved;
     }
-    return (await driver.act?.(subject, action, order)) ?? { kind: 'not-here', detail: `its driver cannot ${action}` };
+    return await driver.act(subject, action, order);
   } catch (error) {
     return { kind: 'unknown', detail: messageOf(error) };
   }
@@ -211,7 +211,7 @@ function orderOf(host: HostContext, { run, incident }: Of<'act'>): Order {
 
 async function runHook({ host, supervisor }: Task, { hook, incident }: Of<'hook'>): Promise<Results['hook']> {
   try {
-    return (await host.driver.hook?.(supervisor.subject, hook, incident)) ?? { ok: true, detail: 'its driver runs no hooks' };
+    return await host.driver.hook(supervisor.subject, hook, incident);
   } catch (error) {
     return { ok: false, detail: messageOf(error) };
   }
@@ -219,7 +219,7 @@ async function runHook({ host, supervisor }: Task, { hook, incident }: Of<'hook'
 
 async function foresee({ host, supervisor }: Task, { action }: Of<'foresee'>): Promise<Results['foresee']> {
   try {
-    return await host.driver.foresee?.(supervisor.subject, action);
+    return await host.driver.foresee(supervisor.subject, action);
   } catch (error) {
     return { kind: 'refused', reason: `nobody can say what it would come to (${String(error)})` };
   }

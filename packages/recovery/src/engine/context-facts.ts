@@ -11,7 +11,7 @@ import type { HostContext } from './host-context.js';
  * round.
  */
 export function clusterFactsOf(host: HostContext, subject: string): Pick<ContextFacts, 'quorum' | 'claims' | 'lag' | 'locks'> {
-  const { quorum, claims = [], lag, locks = [] } = host.driver.surroundings?.(subject) ?? {};
+  const { quorum, claims = [], lag, locks = [] } = host.driver.surroundings(subject);
   return { quorum: quorumOf(host, subject, quorum ?? ownViewOfQuorum(host, subject)), claims, lag, locks };
 }
 
@@ -25,7 +25,7 @@ export function contextFactsOf(host: HostContext, subject: string, servesSince: 
     neighbours: neighboursOf(host, subject),
     recentIncidents: recentOf(host, subject),
     fleet: { total: kin.length, unwell: kin.filter(({ isWell, subject: name }) => !isWell || name === subject).length },
-    ...host.driver.surroundings?.(subject),
+    ...host.driver.surroundings(subject),
     ...clusterFactsOf(host, subject),
     signals: host.signals(subject),
   };
@@ -40,7 +40,7 @@ export function groupOf(host: HostContext, subject: string): readonly string[] {
 function peersOf(host: HostContext, subject: string): readonly PeerVitals[] {
   const others = groupOf(host, subject).filter((name) => name !== subject);
   return host.peerViews.peers(others).map((peer) => {
-    const disk = host.driver.signals?.(peer.name).find(({ kind }) => kind === 'disk-latency');
+    const disk = host.driver.signals(peer.name).find(({ kind }) => kind === 'disk-latency');
     return disk?.kind === 'disk-latency' ? { ...peer, syncP99Ms: disk.p99Ms } : peer;
   });
 }
@@ -58,7 +58,7 @@ function quorumOf(host: HostContext, subject: string, seen: QuorumView | undefin
  * observed nothing meanwhile.
  */
 function ownViewOfQuorum(host: HostContext, subject: string): QuorumView | undefined {
-  if (!host.isMember(subject) || host.otherMembers.length > 0) return undefined;
+  if (!host.role(subject).servesStore || host.otherMembers.length > 0) return undefined;
   const seen = host.peerViews.quorum(groupOf(host, subject));
   return { ...seen, forMs: Math.min(seen.forMs, host.peerViews.heardFor(subject)) };
 }

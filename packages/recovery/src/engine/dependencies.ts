@@ -32,7 +32,7 @@ export const illDependencies = (host: HostContext, subject: string): readonly st
 
 /** Returns the subjects that are stopped before this one and whose stop is not over. */
 export function runningDependants(host: HostContext, subject: string): readonly string[] {
-  const stoppable = (name: string): Stoppable => ({ ...host.policy(name), subject: name, isMember: host.isMember(name) });
+  const stoppable = (name: string): Stoppable => ({ ...host.policy(name), subject: name, isMember: host.role(name).stopsLast });
   return [...host.stopping].filter(
     (name) => name !== subject && host.supervisors.has(name) && needs(stoppable(name), stoppable(subject)),
   );
@@ -40,7 +40,7 @@ export function runningDependants(host: HostContext, subject: string): readonly 
 
 function dependenciesWhere(host: HostContext, subject: string, fails: (instance: string) => boolean): readonly string[] {
   const isElsewhere = (name: string): boolean =>
-    host.places.elsewhere(name) !== undefined || (host.isMember(name) && host.otherMembers.length > 0);
+    host.places.elsewhere(name) !== undefined || (host.role(name).servesStore && host.otherMembers.length > 0);
   return host.policy(subject).dependsOn.filter((need) => {
     const instances = host.driver.subjects.filter((name) => name === need || host.policy(name).group === need);
     return instances.length > 0 && instances.every((name) => !isElsewhere(name) && fails(name));

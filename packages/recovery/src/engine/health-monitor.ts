@@ -157,7 +157,8 @@ export class HealthMonitor {
   #judgeSpeed(watched: Watched): void {
     const { subject, process } = watched;
     const slowness = describeSlowness(this.#host.signals(subject));
-    if ((slowness !== undefined) === watched.isSlow || this.#host.isMember(subject) || this.#isIll(watched)) return;
+    if ((slowness !== undefined) === watched.isSlow || !this.#host.role(subject).reportsSlowProbes || this.#isIll(watched))
+      return;
     watched.isSlow = slowness !== undefined;
     this.#judge(subject, process, { kind: 'speed', slowness });
   }

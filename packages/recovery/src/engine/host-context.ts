@@ -10,7 +10,8 @@ import { Divergence } from '../detect/divergence.js';
 import { PeerViews } from '../detect/peer-views.js';
 import type { Signal } from '../detect/signal.js';
 import { steadyStamp, wallSkew } from '../detect/stamp.js';
-import type { Driver } from '../driver.js';
+import type { CompleteDriver } from '../driver.js';
+import { completeDriver } from '../driver-defaults.js';
 import { type Incident, isClosed } from '../incidents/incident.js';
 import { recall, type SubjectMemory } from '../journal/entries.js';
 import type { Journal } from '../journal/journal.js';
@@ -26,6 +27,7 @@ import type { StoreClient } from '../store-client.js';
 import type { MemberEndpoint } from '../verify/checks.js';
 import { ServiceWatch } from '../verify/service-watch.js';
 import type { EngineOptions } from './options.js';
+import { type Role, roleOf } from './role.js';
 import { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
 import type { Supervisor } from './supervisor.js';
 
@@ -34,7 +36,7 @@ export const CHECK_EVERY_MS = 100;
 
 export class HostContext {
   readonly runtime: Runtime;
-  readonly driver: Driver;
+  readonly driver: CompleteDriver;
   /** It takes only records that every agent can read. */
   readonly store: StoreClient;
   /** The compatibility level of this store's agents. */
@@ -67,7 +69,7 @@ export class HostContext {
     const { runtime, driver, journal, observer, agentId = observer } = options;
     const { clock } = runtime;
     this.runtime = runtime;
-    this.driver = driver;
+    this.driver = completeDriver(driver);
     this.level = new AgentsLevel(clock, options.store);
     this.store = sharedRecords(options.store, this.level.inUse);
     this.journal = journal;
@@ -82,7 +84,7 @@ export class HostContext {
     this.divergence = new Divergence(this.stamp);
     this.otherMembers = (options.otherEndpoints ?? []).map((endpoint) => ({ subject: endpoint, endpoint, foreign: true }));
     this.service = new ServiceWatch(clock, this.store, [
-      ...driver.subjects.filter((subject) => this.isMember(subject)).map((subject) => driver.endpoint(subject)),
+      ...this.#ownMembers().map((subject) => driver.endpoint(subject)),
       ...this.otherMembers.map(({ endpoint }) => endpoint),
     ]);
     this.repairLock = new RepairLock({
@@ -119,23 +121,26 @@ export class HostContext {
   }
 
   policy(subject: string): Policy {
-    return this.driver.policy?.(subject) ?? DEFAULT_POLICY;
+    return this.driver.policy(subject) ?? DEFAULT_POLICY;
   }
 
   /** Returns the current signals of its detectors, and any divergence that a verification has found. */
   signals(subject: string): readonly Signal[] {
-    return [...(this.driver.signals?.(subject) ?? []), ...this.divergence.of(subject)];
+    return [...this.driver.signals(subject), ...this.divergence.of(subject)];
   }
 
-  /** Whether it is one of the store's own, through which clients are served. */
-  isMember(subject: string): boolean {
-    return this.driver.checks?.(subject).has('canary') ?? true;
+  role(subject: string): Role {
+    return roleOf(this.driver, subject);
+  }
+
+  #ownMembers(): readonly string[] {
+    return this.driver.subjects.filter((subject) => this.role(subject).servesStore);
   }
 
   /** The members that should be serving, on whichever host. */
   members(): readonly MemberEndpoint[] {
-    const expected = this.driver.subjects.filter(
-      (subject) => this.isMember(subject) && !this.isPlannedDown(subject) && this.places.elsewhere(subject) === undefined,
+    const expected = this.#ownMembers().filter(
+      (subject) => !this.isPlannedDown(subject) && this.places.elsewhere(subject) === undefined,
     );
     return [...expected.map((subject) => ({ subject, endpoint: this.driver.endpoint(subject) })), ...this.otherMembers];
   }

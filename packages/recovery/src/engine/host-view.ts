@@ -17,6 +17,7 @@ import type { Check } from '../verify/check.js';
 import { illDependencies, missingDependencies, runningDependants } from './dependencies.js';
 import type { HealthMonitor } from './health-monitor.js';
 import type { HostContext } from './host-context.js';
+import type { Role } from './role.js';
 import type { EngineSettings } from './settings.js';
 import type { State, SubjectView } from './supervisor/contract.js';
 
@@ -63,8 +64,8 @@ export class LiveView implements SubjectView {
     return this.#host.driver.endpoint(this.#subject);
   }
 
-  get isMember(): boolean {
-    return this.#host.isMember(this.#subject);
+  get role(): Role {
+    return this.#host.role(this.#subject);
   }
 
   get hasStore(): boolean {
@@ -76,7 +77,7 @@ export class LiveView implements SubjectView {
     const subject = this.#subject;
     const { policy, settings, now } = this;
     const kin = host.kin();
-    const quorum = state.kind === 'living' ? host.driver.surroundings?.(subject)?.quorum : undefined;
+    const quorum = state.kind === 'living' ? host.driver.surroundings(subject).quorum : undefined;
     const backOff = { ...settings.backOff, restartsMax: policy.budget?.repairs ?? settings.backOff.restartsMax };
     return {
       ...agentView(host),
@@ -138,23 +139,23 @@ export class LiveView implements SubjectView {
   }
 
   lastLines(): readonly string[] {
-    return this.#host.driver.lastLines?.(this.#subject) ?? [];
+    return this.#host.driver.lastLines(this.#subject);
   }
 
   whyNotReady(): string | undefined {
-    return this.#host.driver.whyNotReady?.(this.#subject);
+    return this.#host.driver.whyNotReady(this.#subject);
   }
 
   inherited(): readonly Signal[] {
-    return this.#host.driver.inherited?.(this.#subject) ?? [];
+    return this.#host.driver.inherited(this.#subject);
   }
 
   checks(): ReadonlySet<Check> | undefined {
-    return this.#host.driver.checks?.(this.#subject);
+    return this.#host.driver.checks(this.#subject);
   }
 
   driverCan(action: Action): boolean {
-    return this.#host.driver.actions?.(this.#subject).has(action) === true;
+    return this.#host.driver.actions(this.#subject).has(action);
   }
 
   lastHeardAt(): number {

@@ -11,7 +11,7 @@ export async function findMajorityRisk(host: HostContext, subject: string): Prom
   if (voters !== true) return undefined;
   const inHand = await repairLock.take(group, subject);
   if (inHand !== undefined) return `could cost the majority: ${inHand}`;
-  const lack = await driver.lackWithout?.(subject).catch((error: unknown) => `could cost the majority: ${messageOf(error)}`);
+  const lack = await driver.lackWithout(subject).catch((error: unknown) => `could cost the majority: ${messageOf(error)}`);
   const others = host.beside(subject);
   if (lack !== undefined || others.length === 0) return lack;
   const living = others.filter(({ isUp }) => isUp);

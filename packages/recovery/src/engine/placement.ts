@@ -58,7 +58,7 @@ export class Placement {
         onAway: (subject, reason, how) => executor.send(subject, { kind: 'leave', reason, how }),
         onHold: (subjects, until) => fencingWatchdog?.hold(subjects, until),
         supervises: (subject) => driver.subjects.includes(subject),
-        roomFor: async (subject) => await driver.roomFor?.(subject),
+        roomFor: async (subject) => await driver.roomFor(subject),
         tell: (subject, text) => reporter.tell(subject, text),
       },
     );
@@ -140,7 +140,7 @@ function movablesOf(context: HostContext): readonly Movable[] {
         digest: context.policy(subject).digest,
         moves: mode === 'active' ? 'by itself' : 'when asked',
         ...(moveAfterMs === undefined ? {} : { moveAfterMs }),
-        ...(context.isMember(subject) ? { endpoint: context.driver.endpoint(subject) } : {}),
+        ...(context.role(subject).isIdentifiedRemotely ? { endpoint: context.driver.endpoint(subject) } : {}),
       },
     ];
   });

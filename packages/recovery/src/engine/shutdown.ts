@@ -122,7 +122,7 @@ export class Shutdown {
     const { runtime, settings, driver, supervisors } = this.#host;
     const deadline = runtime.clock.now() + settings.stopGraceMs;
     const isEnding = ({ subject, state }: Supervisor): boolean =>
-      processOf(state) !== undefined && driver.observed?.(subject) === undefined;
+      processOf(state) !== undefined && driver.observed(subject) === undefined;
     while (runtime.clock.now() < deadline && [...supervisors.values()].some(isEnding)) await sleep(runtime.clock, EXIT_POLL_MS);
   }
 

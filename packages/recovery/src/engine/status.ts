@@ -88,7 +88,7 @@ function whyDown(
 ): string | undefined {
   if (state.kind === 'held') return reasons.length === 0 ? 'nothing holds it back any more' : describeReasons(reasons);
   if (state.kind === 'elsewhere') return places.elsewhere(subject) ?? 'is about to start here';
-  if (state.kind === 'starting') return driver.whyNotReady?.(subject);
+  if (state.kind === 'starting') return driver.whyNotReady(subject);
   return 'reason' in state ? state.reason : undefined;
 }
 

@@ -1,6 +1,7 @@
 // Tells a listener of every process that ends or cannot be started, before the engine hears of it: at that moment the driver still has
 // that process's last words.
 import type { Driver, ProcessEnd } from '../driver.js';
+import { routeDriver } from '../driver-defaults.js';
 import type { Exit } from './contract.js';
 
 type ExitListener = (subject: string, exit: Exit) => void;
@@ -14,7 +15,7 @@ export function reportingExits(driver: Driver, listener: ExitListener): Driver {
       onEnd(end);
     };
   return {
-    ...driver,
+    ...routeDriver(() => driver),
     get subjects() {
       return driver.subjects;
     },

@@ -48,13 +48,9 @@ export async function runRollout(run: RolloutRun): Promise<{ readonly effects: n
     const record = stored();
     const components = componentsInEffect(RULES, record) as readonly ProcessComponent[];
     const driver = programs.driver(runtime, components, leavingSubjects(record.rollout));
-    // `reportingExits` needs a plain object.
-    const names = Object.getOwnPropertyNames(Object.getPrototypeOf(driver));
-    const members = names.map((name) => [name, Reflect.get(driver, name)?.bind?.(driver)]);
-    const plain = Object.defineProperty(Object.fromEntries(members), 'subjects', { get: () => driver.subjects });
     const engine = new Engine({
       runtime,
-      driver: reportingExits(plain, (subject, exit) => executor.noteExit(subject, exit)),
+      driver: reportingExits(driver, (subject, exit) => executor.noteExit(subject, exit)),
       store: NO_STORE,
       journal: Journal.open(runtime, '/agent'),
       observer: 'agent',

@@ -35,7 +35,8 @@ export function ownAlarms(host: HostContext, pager: Pager, conditions: readonly 
 /** Returns the id of the condition that a supervised subject, or the backup, belongs to. */
 export function conditionIdOf(host: HostContext, subject: string): string | undefined {
   if (!host.supervisors.has(subject)) return subject === BACKUP_SUBJECT ? BACKUP_ID : undefined;
-  return host.isMember(subject) ? conditionId('member', subject) : conditionId('component', host.policy(subject).group);
+  const { condition } = host.role(subject);
+  return conditionId(condition, condition === 'member' ? subject : host.policy(subject).group);
 }
 
 /** Returns what a page about the subject speaks for. That of a member also reports the loss of the store. */

@@ -82,7 +82,7 @@ export class StoreProbe {
     const host = this.#host;
     if (host.store === NO_STORE) return [];
     const members = [...host.supervisors.values()].flatMap(({ subject, state }) =>
-      state.kind === 'living' && host.isMember(subject) ? [[subject, state.boot.bootId] as const] : [],
+      state.kind === 'living' && host.role(subject).servesStore ? [[subject, state.boot.bootId] as const] : [],
     );
     return [[ANY_MEMBER, undefined], ...members];
   }

@@ -35,7 +35,7 @@ export function subjectReport(sources: SubjectSources): SubjectReport | undefine
   const scopes = state.kind === 'elsewhere' ? [subject] : [subject, EVERYTHING];
   return {
     subject,
-    component: view.isMember ? undefined : view.policy.group,
+    component: view.role.condition === 'member' ? undefined : view.policy.group,
     isJob: view.policy.oneShot,
     ...finding,
     problem: problem && { ...problem, text: problem.text.slice(0, TEXT_MAX) },
@@ -64,7 +64,7 @@ function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living)
   const silence = view.silence();
   if (silence !== undefined)
     return { activity: 'failing', problem: advised(sources, `it has not answered for ${formatSeconds(silence.ms)}`), needs };
-  if (view.isMember) {
+  if (view.role.servesStore) {
     const read = probe.ofMember(subject, boot.bootId);
     if (read === undefined) return { activity: 'starting', problem: { text: 'it has not served a read yet' } };
     if (read.failure !== undefined)

@@ -13,6 +13,7 @@ import type { StepMove } from '../../recover/ladder.js';
 import type { Asker, HostView, ReasonKind } from '../../recover/why-not.js';
 import type { Answer, Check } from '../../verify/check.js';
 import type { VerificationOutcome } from '../../verify/verification.js';
+import type { Role } from '../role.js';
 import type { EngineSettings } from '../settings.js';
 
 /** Where one subject stands. The kinds are the words that `status` shows. All times are in the agent's stamp. */
@@ -277,8 +278,7 @@ export interface SubjectView {
   /** The journal's memory of the subject before this step. */
   readonly memory: SubjectMemory;
   readonly endpoint: string;
-  /** It is a member of the store. */
-  readonly isMember: boolean;
+  readonly role: Role;
   /** The agent shares its records with others, so actions beyond this host need a quorum. */
   readonly hasStore: boolean;
   /** The facts for `whyNot`, given what the step has made of state and memory so far. */

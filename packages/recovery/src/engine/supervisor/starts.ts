@@ -101,12 +101,12 @@ function spendRestart(step: Step): void {
 // Waiting for a process to prove itself.
 
 /**
- * Whether a start that takes too long is ended and tried again. A member of the store never is: it may be replaying a long log, and
- * would only begin that again. Nor is a job, or a program that was never ready, unless a limit is declared.
+ * Whether a start that takes too long is ended and tried again. A job, or a program that was never ready, is ended only
+ * if a limit is declared.
  */
 function mayEndUnready({ memory, open, handedOver, self, view, policy }: Step): boolean {
   const wasReady = (memory.boot ?? (open ?? handedOver)?.patient.boot ?? memory.halt) !== undefined || self.hasBeenReady;
-  return !view.isMember && ((wasReady && policy.oneShot !== true) || policy.startWithinMs !== undefined);
+  return !view.role.mayStartSlowly && ((wasReady && policy.oneShot !== true) || policy.startWithinMs !== undefined);
 }
 
 function awaitReady(step: Step, { process, by, mayEnd }: Pick<Starting, 'process' | 'by' | 'mayEnd'>): void {

@@ -1,0 +1,51 @@
+// The answers of a driver that lacks an ability. They are filled in once, so that no caller has to ask whether a method exists.
+import type { CompleteDriver, Driver, DriverAbilities } from './driver.js';
+
+const DEFAULTS: DriverAbilities = {
+  findLaunched: () => undefined,
+  observed: () => undefined,
+  whyNotReady: () => undefined,
+  exitMark: () => undefined,
+  lastWords: () => undefined,
+  lastLines: () => [],
+  effort: () => undefined,
+  look: () => [],
+  signals: () => [],
+  inherited: () => [],
+  surroundings: () => ({}),
+  checks: () => undefined,
+  verify: async () => ({ kind: 'good', detail: 'it declares no verification of its own' }),
+  actions: () => new Set(),
+  act: async (_subject, action) => ({ kind: 'not-here', detail: `its driver cannot ${action}` }),
+  foresee: async () => undefined,
+  policy: () => undefined,
+  hook: async (subject) => ({ ok: true, detail: `${subject} has no such hook` }),
+  identifyAt: async () => undefined,
+  roomFor: async () => undefined,
+  settle: async (subject) => ({ kind: 'done', detail: `${subject} needs nothing before it starts here` }),
+  retired: () => undefined,
+  lackWithout: async () => undefined,
+};
+
+type Method = Exclude<keyof CompleteDriver, 'subjects'>;
+
+const CORE_METHODS = ['endpoint', 'state', 'start', 'watch', 'identify', 'probe', 'fence', 'stop'] as const;
+const METHODS: readonly Method[] = [...CORE_METHODS, ...(Object.keys(DEFAULTS) as (keyof DriverAbilities)[])];
+
+/** Returns methods that each call the driver that `choose` picks for their first argument, or the default if it lacks them. */
+export function routeDriver(choose: (subject: string) => Driver): Pick<CompleteDriver, Method> {
+  const route =
+    (method: Method) =>
+    (...args: [string, ...unknown[]]): unknown => {
+      const driver = choose(args[0]);
+      return Reflect.apply(driver[method] ?? DEFAULTS[method as keyof DriverAbilities], driver, args);
+    };
+  return Object.fromEntries(METHODS.map((method) => [method, route(method)])) as unknown as CompleteDriver;
+}
+
+export const completeDriver = (driver: Driver): CompleteDriver => ({
+  ...routeDriver(() => driver),
+  get subjects() {
+    return driver.subjects;
+  },
+});
