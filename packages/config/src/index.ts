@@ -1,1 +1,25 @@
+// What a program needs to use a configuration. It loads neither valibot nor yaml: `@reknit/config/read` reads the file.
 export { closestWord } from './closest-word.js';
+export {
+  BACKUP_DEFAULTS,
+  HEARTBEAT_EVERY_MS,
+  isHeaderValue,
+  isHeartbeat,
+  isHttpUrl,
+  isInS3,
+  isLoopback,
+  isWildcard,
+  LOG_DEFAULTS,
+  objectionToHeader,
+} from './rules.js';
+export type { BackupSettings } from './schema/backup.js';
+export type { ClusterSettings } from './schema/cluster.js';
+export type { DeclaredCommand } from './schema/commands.js';
+export type { ComponentFields } from './schema/component.js';
+export type { Limits, OutputLog } from './schema/execution.js';
+export type { Fleet } from './schema/fleet.js';
+export type { ChannelSpec, HeaderSources, HeartbeatSpec, PageSpec, ValueSource } from './schema/pages.js';
+export type { ReloadSignal, StopSignal } from './schema/signals.js';
+export type { CertificateFiles } from './schema/tls.js';
+export { fillIn, subjectsOf, VARIABLES, variablesIn } from './variables.js';
+export type { Problem } from './yaml/reader.js';

@@ -1,3 +1,4 @@
+export { fillIn, variablesIn } from '@reknit/config';
 export type { InstanceDrift } from '@reknit/recovery/rollout';
 export { combineDrivers } from './combine.js';
 export { createExistingEtcdClient, type ExistingEtcd, levelIn } from './etcd/existing-etcd.js';
@@ -30,7 +31,7 @@ export {
   subjectsOf,
   VARIABLES,
 } from './process/component.js';
-export { fillIn, instantiate, type ProcessInstance, variablesIn } from './process/instantiate.js';
+export { instantiate, type ProcessInstance } from './process/instantiate.js';
 export { envFileEntries, launchObstacle, limitWarnings } from './process/launch.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/owner-variables.js';

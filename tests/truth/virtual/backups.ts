@@ -14,11 +14,11 @@ import {
 } from '@reknit/backup';
 import { type Millis, utf8Decode } from '@reknit/base';
 import { type Client, createClient } from '@reknit/client';
+import { BACKUP_DEFAULTS, type BackupSettings } from '@reknit/config';
 import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { World } from '@reknit/runtime/simulated';
 import type { Job, Message } from '../../../packages/host/src/agent/backup/messages.js';
-import { BACKUP_DEFAULTS, type BackupSettings } from '../../../packages/host/src/agent/backup/settings.js';
 import type { Launch, WorkerEvents } from '../../../packages/host/src/agent/backup/term.js';
 import { type JobPlatform, performJob } from '../../../packages/host/src/backup/job.js';
 // A job imports this when it first verifies, which would take virtual time.

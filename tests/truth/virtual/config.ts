@@ -1,6 +1,6 @@
 // The fleet's reknit.yaml, and the configuration that `reknit up` would give each agent.
 import type { AgentConfig } from '../../../packages/host/src/agent/agent-config.js';
-import { parseReknitFile } from '../../../packages/host/src/components/index.js';
+import { parseReknitFile } from '../../../packages/host/src/components.js';
 import { DECLARED, HOSTS, type Host, INSTANCES, type StoreKind } from '../world.js';
 import { MEMBER_COMMAND } from './machine.js';
 import { EXTERNAL_URL, memberUrl } from './store.js';

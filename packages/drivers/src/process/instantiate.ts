@@ -1,7 +1,7 @@
 // Turns a component's declaration into that of one instance by filling in every variable.
 //
 // An unknown variable is left as it stands, because the reader of reknit.yaml has already refused it.
-import { ownValue } from '@reknit/base';
+import { fillIn } from '@reknit/config';
 import type { DetectSpec, DriverTarget, ProbeSpec, VerifySpec } from '@reknit/recovery';
 import { type OutputLog, type ProcessComponent, type ProcessOptions, subjectsOf } from './component.js';
 
@@ -25,9 +25,6 @@ export interface InstanceSlot {
   readonly instance: number;
   readonly port: number | undefined;
 }
-
-/** `$${` stands for `${` itself. */
-const VARIABLE = /\$\$\{|\$\{([^}]*)\}/g;
 
 export function instantiate(component: ProcessComponent, { instance, port }: InstanceSlot): ProcessInstance {
   const subject = subjectsOf(component)[instance - 1]!;
@@ -73,30 +70,4 @@ function forInstance<Spec extends { readonly probe: ProbeSpec }>(
   if (spec.probe.kind === 'driver') return { ...spec, probe: { ...spec.probe, target } };
   if (spec.probe.kind !== 'command' || (user === undefined && group === undefined)) return spec;
   return { ...spec, probe: { ...spec.probe, runAs: { user, group } } };
-}
-
-/** Fills in the variables of every string in the value, however deeply nested. */
-export function fillIn<Value>(value: Value, values: Readonly<Record<string, string>>): Value {
-  // The shape stays: texts become texts, lists lists of the same length, records keep their keys.
-  return filled(value, values) as Value;
-}
-
-function filled(value: unknown, values: Readonly<Record<string, string>>): unknown {
-  if (typeof value === 'string')
-    return replaceVariables(value, (whole, name) => (name === undefined ? '${' : (ownValue(values, name) ?? whole)));
-  if (Array.isArray(value)) return value.map((each) => filled(each, values));
-  if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, filled(each, values)]));
-}
-
-/** The names that a text asks for. */
-export const variablesIn = (text: string): readonly string[] =>
-  [...closedPart(text).matchAll(VARIABLE)].flatMap(([, name]) => (name === undefined ? [] : [name]));
-
-/** No variable can end after the last brace. Cutting there keeps each later `${` from being scanned to the end of the text. */
-const closedPart = (text: string): string => text.slice(0, text.lastIndexOf('}') + 1);
-
-function replaceVariables(text: string, replace: (whole: string, name?: string) => string): string {
-  const closed = closedPart(text);
-  return closed.replace(VARIABLE, replace) + text.slice(closed.length).replaceAll('$${', '${');
 }

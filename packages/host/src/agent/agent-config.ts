@@ -1,14 +1,25 @@
 // The agent's configuration is one JSON file, which is checked as a whole before anything starts. Each error names the
-// field, its value and what was expected.
-import type { ExistingEtcd, NodeSpec, ProcessComponent } from '@reknit/drivers';
-import { isLoopback } from '../member/loopback.js';
-import { isComponent, objectionTo } from './agent-components.js';
+// field and what was expected.
+//
+// The sections that come from reknit.yaml were checked when it was read. Fields that are not named here are passed on, so a new
+// field needs no change in this file.
+import {
+  BACKUP_DEFAULTS,
+  type BackupSettings,
+  type CertificateFiles,
+  HEARTBEAT_EVERY_MS,
+  isHttpUrl,
+  isLoopback,
+  isWildcard,
+  objectionToHeader,
+  type PageSpec,
+} from '@reknit/config';
+import { type ExistingEtcd, KINDS, type NodeSpec, type ProcessComponent } from '@reknit/drivers';
+import * as v from 'valibot';
 import { AgentError } from './agent-error.js';
-import { BACKUP_DEFAULTS, type BackupSettings } from './backup/settings.js';
-import { type PageSpec, parseHttpEntry, resolvedOf } from './channels/spec.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
 
-export type { PageSpec };
+export type { CertificateFiles, PageSpec };
 
 export interface AgentConfig {
   /** The agent keeps its lock, journal and control socket in `agent/` below it. */
@@ -48,15 +59,6 @@ export interface AgentConfig {
   readonly rollout?: Rollout;
 }
 
-/** The absolute paths of PEM files: the authority, and a certificate for servers and clients with its key. */
-export interface CertificateFiles {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-  /** A revocation list in DER, or any number of them in PEM. */
-  readonly crl?: string;
-}
-
 /** How agents of several machines find each other. */
 export interface GossipConfig {
   /** The `host:port` at which the others reach this agent. */
@@ -71,228 +73,219 @@ export interface GossipConfig {
   readonly insecure?: true;
 }
 
-type Json = Readonly<Record<string, unknown>>;
+const expected =
+  (what: string) =>
+  ({ received }: v.BaseIssue<unknown>): string =>
+    `is ${received}: expected ${what}`;
+const objectMessage = ({ input, path }: v.BaseIssue<unknown>): string =>
+  input === undefined && path !== undefined ? 'is missing' : 'is not an object';
+const notList = v.custom<Record<string, unknown>>((value) => !Array.isArray(value), 'is not an object');
 
-const CLIENT_URL = /^https?:\/\/[^/]+:\d+$/;
+const maybe = v.exactOptional;
+const object = <Entries extends v.ObjectEntries>(entries: Entries) => v.pipe(notList, v.object(entries, objectMessage));
+const list = <Item extends v.GenericSchema>(item: Item) => v.array(item, 'is not a list');
+const record = <Item extends v.GenericSchema>(item: Item) => v.pipe(notList, v.record(v.string(), item, 'is not an object'));
+const word = v.string('is not a text');
+const text = v.pipe(word, v.nonEmpty('is not a text'));
+const atLeast = (min: number, what: string) => v.pipe(v.number(expected(what)), v.minValue(min, expected(what)));
+const duration = atLeast(0, 'milliseconds, 0 or more');
+const count = v.pipe(atLeast(1, 'a whole number, 1 or more'), v.safeInteger(expected('a whole number, 1 or more')));
+const clientUrl = v.pipe(text, v.regex(/^https?:\/\/[^/]+:\d+$/, expected('http://host:port')));
+const address = v.pipe(text, v.regex(/^([^:\s/]+|\[[0-9a-f:]+\]):\d{1,5}$/i, expected('host:port')));
+
+/** Checks these fields, and keeps the object as it is, with the order of its keys: declarations are compared as JSON texts. */
+const section = <Value>(entries: v.ObjectEntries, defaults: Partial<Value> = {}): v.GenericSchema<unknown, Value> =>
+  v.lazy((input) =>
+    v.pipe(
+      object(entries),
+      v.transform(() => Object.assign({ ...(input as object) }, defaults, input) as Value),
+    ),
+  );
+
+const anyObject = object({});
+const driver = v.pipe(
+  text,
+  v.check(
+    (name) => Object.hasOwn(KINDS, name) || name.startsWith('/'),
+    expected(`${Object.keys(KINDS).join(', ')} or an absolute path`),
+  ),
+);
+const timed = object({ command: list(word), timeoutMs: atLeast(1, 'milliseconds, 1 or more') });
+const component = section<ProcessComponent>({
+  ...{ driver, name: text, instances: count, command: list(word), cwd: text, env: anyObject, ports: list(count) },
+  ...{ stop: anyObject, log: anyObject, config: list(word), detect: list(anyObject), verify: anyObject, policy: anyObject },
+  ...{ user: maybe(text), group: maybe(text), envFiles: maybe(list(word)), limits: maybe(anyObject) },
+  ...{ hooks: maybe(record(timed)), runs: maybe(list(timed)), reload: maybe(v.union([object({ signal: text }), timed])) },
+});
+
+const backup = section<BackupSettings>(
+  {
+    ...{
+      to: text,
+      endpoint: maybe(text),
+      region: maybe(text),
+      envFile: maybe(text),
+      keyFile: maybe(text),
+      oldKeyFiles: maybe(list(word)),
+    },
+    ...{ everyMs: maybe(duration), keepMs: maybe(duration), verifyEveryMs: maybe(duration) },
+  },
+  BACKUP_DEFAULTS,
+);
+
+// No message about a page quotes a value, because it may be a secret.
+const source = v.union(
+  [word, object({ env: word, file: maybe(v.never()) }), object({ file: word, env: maybe(v.never()) })],
+  'is wrong: expected a text, {"env": NAME} or {"file": PATH}',
+);
+const url = v.pipe(
+  source,
+  v.check((value) => typeof value !== 'string' || isHttpUrl(value), 'is no URL: expected http:// or https://'),
+);
+const headers = v.pipe(
+  notList,
+  v.rawCheck(({ dataset, addIssue }) => {
+    for (const objection of Object.keys(dataset.value ?? {}).flatMap((name) => objectionToHeader(name) ?? []))
+      addIssue({ message: `has a key that ${objection}` });
+  }),
+  record(source),
+);
+const webhook = section<PageSpec>({ webhook: url, headers: maybe(headers) });
+const heartbeat = section<PageSpec>(
+  {
+    heartbeat: url,
+    headers: maybe(headers),
+    everyMs: maybe(atLeast(HEARTBEAT_EVERY_MS.min, `milliseconds, ${HEARTBEAT_EVERY_MS.min} or more`)),
+  },
+  { everyMs: HEARTBEAT_EVERY_MS.default },
+);
+const command = section<PageSpec>({ command: v.pipe(list(word), v.nonEmpty('is empty: expected a program and its arguments')) });
+const pages = list(v.lazy((page) => ('webhook' in Object(page) ? webhook : 'heartbeat' in Object(page) ? heartbeat : command)));
+
+const declaration = {
+  components: v.pipe(
+    list(component),
+    v.checkItems(({ name }, at, all) => all.findIndex((other) => other.name === name) === at, 'has a name twice'),
+  ),
+  pages,
+  backup: maybe(backup),
+};
+
+const node = object({
+  name: text,
+  command: text,
+  args: maybe(list(word), []),
+  env: maybe(record(text), {}),
+  clientUrl,
+  dataDir: text,
+  logFile: text,
+  hosts: maybe(list(word)),
+  moveAfterMs: maybe(duration),
+});
+
+const configuration = object({
+  dataDir: text,
+  nodes: list(node),
+  components: maybe(list(component)),
+  secretFile: text,
+  clientEndpoints: maybe(list(word)),
+  soakMs: maybe(duration),
+  verifyTimeoutMs: maybe(duration),
+  probeEveryMs: maybe(duration),
+  observer: maybe(text),
+  store: maybe(
+    object({ endpoints: v.pipe(list(clientUrl), v.nonEmpty('is empty: name at least one, as http://host:port')), prefix: text }),
+  ),
+  pages: maybe(pages),
+  gossip: maybe(
+    object({
+      listen: address,
+      seeds: list(address),
+      names: maybe(record(text)),
+      host: maybe(text),
+      insecure: maybe(v.unknown()),
+    }),
+  ),
+  tls: maybe(section<CertificateFiles>({ ca: text, cert: text, key: text, crl: maybe(text) })),
+  backup: maybe(backup),
+  metricsListen: maybe(text),
+  revision: maybe(count),
+  previous: maybe(object({ ...declaration, revision: count })),
+  rollout: maybe(
+    section<Rollout>({
+      revision: count,
+      by: text,
+      phase: text,
+      onFailure: text,
+      changes: list(anyObject),
+      steps: maybe(list(anyObject)),
+    }),
+  ),
+});
 
 /** @throws AgentError 'bad-config' */
-export function parseAgentConfig(text: string): AgentConfig {
-  const root = asObject(parseJson(text), 'the configuration');
-  const nodes = list(root, 'nodes').map((node, at) => parseNode(asObject(node, `nodes[${at}]`), `nodes[${at}]`));
-  const components = root.components === undefined ? [] : list(root, 'components').map(parseComponent);
+export function parseAgentConfig(json: string): AgentConfig {
+  const { components = [], gossip: given, ...config } = parse(configuration, parseJson(json), 'the configuration');
+  const { nodes } = config;
   if (nodes.length + components.length === 0)
     throw bad('nodes', 'is empty, and so is components: an agent needs something to look after');
-  refuseDuplicates(nodes, 'name');
-  refuseDuplicates(nodes, 'clientUrl');
-  refuseDuplicates(nodes, 'dataDir');
-  const endpoints = root.clientEndpoints === undefined ? nodes.map((node) => node.clientUrl) : texts(root, 'clientEndpoints');
-  const tls = root.tls === undefined ? undefined : parseTls(asObject(root.tls, 'tls'));
-  const gossip = root.gossip === undefined ? undefined : parseGossip(asObject(root.gossip, 'gossip'), tls);
+  for (const field of ['name', 'clientUrl', 'dataDir'] as const) {
+    const twice = nodes.find((each, at) => nodes.findIndex((other) => other[field] === each[field]) < at);
+    if (twice !== undefined) throw bad(`nodes.${field}`, `"${twice[field]}" stands twice: each node needs its own`);
+  }
+  const gossip = given && gossipOf(given);
+  checkListeners(config, gossip);
   return {
-    dataDir: textOf(root, 'dataDir'),
-    nodes,
+    ...config,
+    clientEndpoints: config.clientEndpoints ?? nodes.map((each) => each.clientUrl),
     ...(components.length === 0 ? {} : { components }),
-    secretFile: textOf(root, 'secretFile'),
-    clientEndpoints: endpoints,
-    ...optional('soakMs', duration(root, 'soakMs')),
-    ...optional('verifyTimeoutMs', duration(root, 'verifyTimeoutMs')),
-    ...optional('probeEveryMs', duration(root, 'probeEveryMs')),
-    ...optional('observer', root.observer === undefined ? undefined : textOf(root, 'observer')),
-    ...optional('store', root.store === undefined ? undefined : parseStore(asObject(root.store, 'store'))),
-    ...optional('pages', root.pages === undefined ? undefined : parsePages(root.pages)),
-    ...optional('gossip', gossip),
-    ...optional('tls', tls),
-    ...optional('backup', parseBackup(root.backup)),
-    ...optional('metricsListen', root.metricsListen === undefined ? undefined : metricsAddressOf(root, tls, gossip)),
-    ...optional('revision', root.revision === undefined ? undefined : revisionOf(root)),
-    ...optional('previous', root.previous === undefined ? undefined : parsePrevious(asObject(root.previous, 'previous'))),
-    ...optional('rollout', root.rollout === undefined ? undefined : parseRollout(asObject(root.rollout, 'rollout'))),
+    ...(gossip === undefined ? {} : { gossip }),
   };
 }
 
 /** @throws AgentError 'bad-config' */
-export function parseDeclaration(value: unknown): Declaration {
-  const declaration = asObject(value, 'the declaration');
-  const components = list(declaration, 'components').map(parseComponent);
-  if (new Set(components.map(({ name }) => name)).size < components.length) throw bad('components', 'has a name twice');
-  return { components, pages: parsePages(declaration.pages), ...optional('backup', parseBackup(declaration.backup)) };
-}
-
-function parseBackup(value: unknown): BackupSettings | undefined {
-  if (value === undefined) return undefined;
-  const backup = asObject(value, 'backup');
-  const given = ['endpoint', 'region', 'envFile', 'keyFile'].filter((field) => backup[field] !== undefined);
-  return {
-    to: textOf(backup, 'to', 'backup'),
-    ...Object.fromEntries(given.map((field) => [field, textOf(backup, field, 'backup')])),
-    ...(backup.oldKeyFiles === undefined ? {} : { oldKeyFiles: list(backup, 'oldKeyFiles').map(String) }),
-    everyMs: duration(backup, 'everyMs') ?? BACKUP_DEFAULTS.everyMs,
-    keepMs: duration(backup, 'keepMs') ?? BACKUP_DEFAULTS.keepMs,
-    verifyEveryMs: duration(backup, 'verifyEveryMs') ?? BACKUP_DEFAULTS.verifyEveryMs,
-  };
-}
-
-const parsePrevious = (previous: Json): AgentConfig['previous'] => ({
-  ...parseDeclaration(previous),
-  revision: revisionOf(previous),
-});
-
-function parseRollout(rollout: Json): Rollout {
-  revisionOf(rollout);
-  for (const field of ['by', 'phase', 'onFailure']) textOf(rollout, field, 'rollout');
-  for (const field of rollout.steps === undefined ? ['changes'] : ['changes', 'steps']) list(rollout, field, 'rollout');
-  // Only the agent and `reknit up` write it.
-  return rollout as unknown as Rollout;
-}
-
-function revisionOf({ revision }: Json): number {
-  if (typeof revision === 'number' && Number.isSafeInteger(revision) && revision >= 1) return revision;
-  throw bad('revision', `is ${JSON.stringify(revision)}: expected a whole number, 1 or more`);
-}
+export const parseDeclaration = (value: unknown): Declaration => parse(object(declaration), value, 'the declaration');
 
 /** @throws AgentError 'bad-config' */
-export const parsePages = (pages: unknown): readonly PageSpec[] => list({ pages }, 'pages').map(parsePage);
+export const parsePages = (value: unknown): readonly PageSpec[] => parse(object({ pages }), { pages: value }, 'pages').pages;
 
-function parsePage(value: unknown, at: number): PageSpec {
-  const where = `pages[${at}]`;
-  const page = asObject(value, where);
-  if (page.webhook !== undefined || page.heartbeat !== undefined) return parseHttpEntry(page, where);
-  const [command, ...args] = texts(page, 'command', where);
-  if (command === undefined) throw bad(`${where}.command`, 'is empty: expected a program and its arguments');
-  return { command: [command, ...args], ...resolvedOf(page.resolved) };
-}
+const gossipOf = ({ insecure, ...gossip }: Omit<GossipConfig, 'insecure'> & { readonly insecure?: unknown }): GossipConfig =>
+  insecure === true ? { ...gossip, insecure } : gossip;
 
-function parseNode(node: Json, where: string): NodeSpec {
-  const name = textOf(node, 'name', where);
-  const clientUrl = textOf(node, 'clientUrl', where);
-  if (!CLIENT_URL.test(clientUrl)) throw bad(`${where}.clientUrl`, `is "${clientUrl}": expected http://host:port`);
-  return {
-    name,
-    command: textOf(node, 'command', where),
-    args: node.args === undefined ? [] : texts(node, 'args', where),
-    env: environment(node, where),
-    clientUrl,
-    dataDir: textOf(node, 'dataDir', where),
-    logFile: textOf(node, 'logFile', where),
-    ...optional('hosts', node.hosts === undefined ? undefined : texts(node, 'hosts', where)),
-    ...optional('moveAfterMs', duration(node, 'moveAfterMs')),
-  };
-}
-
-function parseComponent(value: unknown, at: number): ProcessComponent {
-  if (isComponent(value)) return value;
-  throw bad(`components[${at}]`, objectionTo(value) ?? '');
-}
-
-function parseStore(store: Json): ExistingEtcd {
-  const endpoints = texts(store, 'endpoints', 'store');
-  if (endpoints.length === 0) throw bad('store.endpoints', 'is empty: name at least one, as http://host:port');
-  const wrong = endpoints.find((url) => !CLIENT_URL.test(url));
-  if (wrong !== undefined) throw bad('store.endpoints', `holds "${wrong}": expected http://host:port`);
-  return { endpoints, prefix: textOf(store, 'prefix', 'store') };
-}
-
-const ADDRESS = /^([^:\s/]+|\[[0-9a-f:]+\]):\d{1,5}$/i;
-
-const parseTls = (tls: Json): CertificateFiles => ({
-  ca: textOf(tls, 'ca', 'tls'),
-  cert: textOf(tls, 'cert', 'tls'),
-  key: textOf(tls, 'key', 'tls'),
-  ...optional('crl', tls.crl === undefined ? undefined : textOf(tls, 'crl', 'tls')),
-});
-
-function parseGossip(gossip: Json, tls: CertificateFiles | undefined): GossipConfig {
-  const listen = textOf(gossip, 'listen', 'gossip');
-  if (!ADDRESS.test(listen)) throw bad('gossip.listen', `is "${listen}": expected host:port`);
-  if (/^(0\.0\.0\.0|\[::\]):/.test(listen))
-    throw bad('gossip.listen', `is "${listen}", which is no address that other agents could reach: name the one that they can`);
-  if (!isLoopback(listen) && gossip.insecure !== true && tls === undefined)
+function checkListeners(
+  { tls, metricsListen }: Pick<AgentConfig, 'tls' | 'metricsListen'>,
+  gossip: GossipConfig | undefined,
+): void {
+  const isAllowed = (listen: string): boolean => isLoopback(listen) || tls !== undefined || gossip?.insecure === true;
+  if (gossip !== undefined && isWildcard(gossip.listen))
     throw bad(
       'gossip.listen',
-      `is "${listen}", beyond the loopback: what agents say there is authenticated by the secret but not encrypted; set "insecure": true in gossip if that network is yours, or add "tls"`,
+      `is "${gossip.listen}", which is no address that other agents could reach: name the one that they can`,
     );
-  const seeds = texts(gossip, 'seeds', 'gossip');
-  const wrong = seeds.find((seed) => !ADDRESS.test(seed));
-  if (wrong !== undefined) throw bad('gossip.seeds', `holds "${wrong}": expected host:port`);
-  const given = gossip.names === undefined ? undefined : asObject(gossip.names, 'gossip.names');
-  const names =
-    given && Object.fromEntries(Object.keys(given).map((address) => [address, textOf(given, address, 'gossip.names')]));
-  return {
-    listen,
-    seeds,
-    ...optional('names', names),
-    ...optional('host', gossip.host === undefined ? undefined : textOf(gossip, 'host', 'gossip')),
-    ...(gossip.insecure === true ? { insecure: true } : {}),
-  };
+  if (gossip !== undefined && !isAllowed(gossip.listen))
+    throw bad(
+      'gossip.listen',
+      `is "${gossip.listen}", beyond the loopback: what agents say there is authenticated by the secret but not encrypted; set "insecure": true in gossip if that network is yours, or add "tls"`,
+    );
+  if (metricsListen !== undefined && !(isAllowed(metricsListen) && /:\d{1,5}$/.test(metricsListen)))
+    throw bad('metricsListen', `is "${metricsListen}": expected an address of this machine, 127.0.0.1:PORT`);
 }
 
-function environment(node: Json, where: string): Readonly<Record<string, string>> {
-  if (node.env === undefined) return {};
-  const env = asObject(node.env, `${where}.env`);
-  return Object.fromEntries(Object.keys(env).map((name) => [name, textOf(env, name, `${where}.env`)]));
+function parse<Value>(schema: v.GenericSchema<Record<string, unknown>, Value>, input: unknown, whole: string): Value {
+  const result = v.safeParse(schema, input, { abortEarly: true });
+  if (result.success) return result.output;
+  const [{ path = [], message }] = result.issues;
+  const where = path.map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`)).join('');
+  throw bad(where.slice(1) || whole, message);
 }
 
-function refuseDuplicates(nodes: readonly NodeSpec[], field: 'name' | 'clientUrl' | 'dataDir'): void {
-  const seen = new Set<string>();
-  for (const node of nodes) {
-    if (seen.has(node[field])) throw bad(`nodes.${field}`, `"${node[field]}" stands twice: each node needs its own`);
-    seen.add(node[field]);
-  }
-}
-
-function parseJson(text: string): unknown {
+function parseJson(json: string): unknown {
   try {
-    return JSON.parse(text);
+    return JSON.parse(json);
   } catch (cause) {
-    throw new AgentError(
-      'bad-config',
-      `the configuration is not JSON: ${cause instanceof Error ? cause.message : String(cause)}`,
-      { cause },
-    );
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new AgentError('bad-config', `the configuration is not JSON: ${reason}`, { cause });
   }
 }
 
-function asObject(value: unknown, where: string): Json {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw bad(where, 'is not an object');
-  return value as Json;
-}
-
-function list(object: Json, field: string, where?: string): readonly unknown[] {
-  const value = object[field];
-  if (!Array.isArray(value)) throw bad(path(field, where), 'is not a list');
-  return value;
-}
-
-const texts = (object: Json, field: string, where?: string): readonly string[] =>
-  list(object, field, where).map((value, at) => {
-    if (typeof value !== 'string') throw bad(`${path(field, where)}[${at}]`, 'is not a text');
-    return value;
-  });
-
-function textOf(object: Json, field: string, where?: string): string {
-  const value = object[field];
-  if (typeof value !== 'string' || value === '')
-    throw bad(path(field, where), value === undefined ? 'is missing' : 'is not a text');
-  return value;
-}
-
-function metricsAddressOf(object: Json, tls: CertificateFiles | undefined, gossip: GossipConfig | undefined): string {
-  const field = 'metricsListen';
-  const address = textOf(object, field);
-  if ((!isLoopback(address) && tls === undefined && gossip?.insecure !== true) || !/:\d{1,5}$/.test(address))
-    throw bad(field, `is "${address}": expected an address of this machine, 127.0.0.1:PORT`);
-  return address;
-}
-
-function duration(object: Json, field: string): number | undefined {
-  const value = object[field];
-  if (value === undefined) return undefined;
-  if (typeof value !== 'number' || !Number.isFinite(value) || value < 0)
-    throw bad(field, `is ${JSON.stringify(value)}: expected milliseconds, 0 or more`);
-  return value;
-}
-
-const path = (field: string, where: string | undefined): string => (where === undefined ? field : `${where}.${field}`);
 const bad = (where: string, what: string): AgentError => new AgentError('bad-config', `agent configuration: ${where} ${what}`);
-const optional = <Key extends string, Value>(key: Key, value: Value | undefined): Partial<Record<Key, Value>> =>
-  value === undefined ? {} : ({ [key]: value } as Record<Key, Value>);

@@ -1,12 +1,12 @@
 // The command line's client of a running agent. It finds the agent by its data directory, both sides prove the secret,
 // and then each command is one promise.
 import { unreachable } from '@reknit/base';
+import type { PageSpec } from '@reknit/config';
 import type { EngineEvent, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import { type CloseReason, MAX_FRAME_BYTES, type Network, type Session, type SessionHandlers } from '@reknit/runtime';
 import { createNodeNetwork } from '@reknit/runtime/node';
 import { AgentError } from './agent-error.js';
 import { type AgentFile, readAgentFile, readSecret } from './agent-files.js';
-import type { PageSpec } from './channels/spec.js';
 import type { PagesTest } from './channels/test-pages.js';
 import {
   type AgentStatus,

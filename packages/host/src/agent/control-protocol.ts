@@ -5,11 +5,11 @@
 //   client → {id, command}    agent → {id, result} or {id, error}    agent → {event}, once subscribed
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { utf8Decode, utf8Encode } from '@reknit/base';
+import type { PageSpec } from '@reknit/config';
 import type { Standing } from '@reknit/failure-detector';
 import type { EngineEvent, EngineStatus, HealthEvidence, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { BackupReport } from './backup/duty.js';
-import type { PageSpec } from './channels/spec.js';
 import type { PagesTest } from './channels/test-pages.js';
 import type { ApplyAnswer, ApplyRequest } from './desired/rollout.js';
 import type { RolloutReport } from './desired/specification.js';

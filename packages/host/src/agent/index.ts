@@ -1,3 +1,5 @@
+export type { PageSpec } from '@reknit/config';
+export { type BackupSettings, isInS3 } from '@reknit/config';
 export { type Change, currentStep, isUnderWay, type Rollout, type Step } from '@reknit/recovery/rollout';
 export { exposedSecretWarning, followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
 export { judgeCertificateFiles } from '../tls/judge-files.js';
@@ -8,9 +10,7 @@ export { agentLogPath, componentsDirectory, killSwitchPath, readAgentFile, readS
 export { openClusterTls } from './agent-tls.js';
 export type { BackupReport } from './backup/duty.js';
 export { backupCredentials } from './backup/secrets.js';
-export { type BackupSettings, isInS3 } from './backup/settings.js';
 export { type CertificateCheck, type CertificateProblem, checkCertificates } from './certificate-check.js';
-export type { PageSpec } from './channels/spec.js';
 export { type ChannelResult, type PagesTest, testPages } from './channels/test-pages.js';
 export { findPageProblems, pageSecrets } from './channels/values.js';
 export { type AgentConnection, connectAgent, type ModeSetting, type PauseScope } from './connect-agent.js';

@@ -1,9 +1,9 @@
 // Pages a human through a webhook or a command. Both get the same JSON and a key for dropping duplicates.
 import { spawn } from 'node:child_process';
 import type { Millis } from '@reknit/base';
+import { type ChannelSpec, type HeartbeatSpec, isHeartbeat, type PageSpec } from '@reknit/config';
 import type { HumanPage, PageChannel } from '@reknit/recovery';
 import { callUrl } from './channels/http-call.js';
-import { type ChannelSpec, type HeartbeatSpec, isHeartbeat, type PageSpec } from './channels/spec.js';
 import type { Destination, Environment } from './channels/values.js';
 
 const COMMAND_TIMEOUT_MS: Millis = 30_000;

@@ -3,6 +3,7 @@
 // memory can be trusted then.
 import { createHash } from 'node:crypto';
 import { checkOptions, type Millis, type OptionRule, type OptionRules, optionRule, ownValue, utf8Encode } from '@reknit/base';
+import { isLoopback } from '@reknit/config';
 import { createFramedServer } from '@reknit/grpc/node';
 import { addressOfUrl, type Logger, type Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -20,7 +21,6 @@ import {
 } from '@reknit/store';
 import { BcryptHasher } from '../auth/bcrypt-hasher.js';
 import { receiveBytesMax } from '../member/limits.js';
-import { isLoopback } from '../member/loopback.js';
 import { loadNativeChecksum } from '../native-checksum.js';
 import { type MemberTls, openMemberTls } from '../tls/member-tls.js';
 import { PendingWrites, trackedDisk, trackedHome } from './pending-writes.js';

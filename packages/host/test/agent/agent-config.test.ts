@@ -44,8 +44,11 @@ describe('the configuration of an agent', () => {
     [{ ...whole, secretFile: 7 }, /secretFile is not a text/],
     [{ ...whole, nodes: [] }, /nodes is empty/],
     [{ ...whole, nodes: {} }, /nodes is not a list/],
-    [{ ...whole, components: [{ driver: 'systemd' }] }, /components\[0\] has driver "systemd": expected "process"/],
-    [{ ...whole, components: [{ driver: 'process', name: 'web' }] }, /components\[0\] has no instances as this version/],
+    [
+      { ...whole, components: [{ driver: 'systemd' }] },
+      /components\[0\]\.driver is "systemd": expected process or an absolute path/,
+    ],
+    [{ ...whole, components: [{ driver: 'process', name: 'web' }] }, /components\[0\]\.instances is missing/],
     [{ ...whole, nodes: [{ ...node('n1', 1), command: undefined }] }, /nodes\[0\]\.command is missing/],
     [{ ...whole, nodes: [{ ...node('n1', 1), args: [1] }] }, /nodes\[0\]\.args\[0\] is not a text/],
     [
@@ -60,7 +63,7 @@ describe('the configuration of an agent', () => {
     [{ ...whole, gossip: { listen: '7400', seeds: [] } }, /gossip\.listen is "7400": expected host:port/],
     [{ ...whole, gossip: { listen: '0.0.0.0:7400', seeds: [] } }, /no address that other agents could reach/],
     [{ ...whole, gossip: { listen: '10.0.0.1:7400', seeds: [] } }, /not encrypted; set "insecure": true/],
-    [{ ...whole, gossip: { listen: '127.0.0.1:7400', seeds: ['b'] } }, /gossip\.seeds holds "b": expected host:port/],
+    [{ ...whole, gossip: { listen: '127.0.0.1:7400', seeds: ['b'] } }, /gossip\.seeds\[0\] is "b": expected host:port/],
   ])('%j is refused with the field and what it should hold', (config, expected) => {
     expect(complaint(config)).toMatch(expected);
   });

@@ -1,10 +1,11 @@
 // The decisions of the agent that runs the backup, with processes that the test plays.
+
+import { BACKUP_DEFAULTS, type BackupSettings } from '@reknit/config';
 import { describe, expect, it } from 'vitest';
 import { agentStore } from '../../../recovery/test/support/agent-store.js';
 import { type Agent, World } from '../../../recovery/test/support/world.js';
 import { BackupDuty } from '../../src/agent/backup/duty.js';
 import type { Failure, Message, Task } from '../../src/agent/backup/messages.js';
-import { BACKUP_DEFAULTS, type BackupSettings } from '../../src/agent/backup/settings.js';
 import type { WorkerEvents } from '../../src/agent/backup/term.js';
 
 const MINUTE = 60_000;

@@ -12,7 +12,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../../tests/support/ports.js';
 import { connectAgent } from '../../src/agent/connect-agent.js';
 import { type RunningAgent, runAgent } from '../../src/agent/run-agent.js';
-import { parseReknitFile } from '../../src/components/index.js';
+import { parseReknitFile } from '../../src/components.js';
 
 const PROGRAM = fileURLToPath(new URL('../../../drivers/test/support/fake-component.mjs', import.meta.url));
 const runtime = createNodeRuntime({ log: { log: () => undefined } });

@@ -3,11 +3,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { ChannelSpec } from '@reknit/config';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parseAgentConfig } from '../../src/agent/agent-config.js';
-import type { ChannelSpec } from '../../src/agent/channels/spec.js';
 import { channelOf } from '../../src/agent/pages.js';
-import { parseReknitFile } from '../../src/components/reknit-file.js';
+import { parseReknitFile } from '../../src/components.js';
 
 const page = { key: 'n2-1/3', at: 5, incident: 'n2-1', subject: 'n2', verdict: 'crash-loop', text: 'it ends again and again' };
 const closers: (() => void)[] = [];
@@ -93,9 +93,9 @@ describe('the configuration of pages', () => {
     [[{ webhook: 'ftp://x' }], /pages\[0\]\.webhook is no URL: expected http/],
     [[{ webhook: { env: 'A', file: '/b' } }], /pages\[0\]\.webhook is wrong/],
     [[{ webhook: 'http://a/', headers: { Host: 'b' } }], /headers has a key that is set by Reknit/],
-    [[{ heartbeat: 'http://a/', everyMs: 0 }], /everyMs is wrong/],
+    [[{ heartbeat: 'http://a/', everyMs: 0 }], /everyMs is 0: expected milliseconds, 1000 or more/],
     [[{ command: [] }], /pages\[0\]\.command is empty/],
-    [[{}], /pages\[0\]\.command is not a list/],
+    [[{}], /pages\[0\]\.command is missing/],
     ['x', /pages is not a list/],
   ])('refuses %j, and says what it should be', (pages, text) => {
     expect(() => parseAgentConfig(config(pages))).toThrow(text);

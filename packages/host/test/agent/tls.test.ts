@@ -15,7 +15,7 @@ import { askWithCertificate, openClusterTls } from '../../src/agent/agent-tls.js
 import { watchExpiry } from '../../src/agent/certificate-expiry.js';
 import { connectAgent } from '../../src/agent/connect-agent.js';
 import { runAgent } from '../../src/agent/run-agent.js';
-import { parseReknitFile } from '../../src/components/index.js';
+import { parseReknitFile } from '../../src/components.js';
 import { DAY } from '../../src/tls/index.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'reknit-agent-tls-'));

@@ -2,7 +2,7 @@ import { difference } from '@reknit/recovery/rollout';
 import { describe, expect, it } from 'vitest';
 import { parseAgentConfig } from '../../src/agent/agent-config.js';
 import { COMPONENT_RULES } from '../../src/agent/desired/rollout.js';
-import { parseReknitFile } from '../../src/components/reknit-file.js';
+import { parseReknitFile } from '../../src/components.js';
 
 const HOUR = 3_600_000;
 const read = (text: string) => parseReknitFile(text, '/srv');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseReknitFile } from '../../src/components/reknit-file.js';
+import { parseReknitFile } from '../../src/components.js';
 
 const read = (text: string) => parseReknitFile(text, '/srv');
 const problems = (text: string): readonly string[] => {

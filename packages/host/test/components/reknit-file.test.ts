@@ -2,7 +2,7 @@
 // reknit.yaml as people write it: what is right is understood, and what is wrong is told all at once, each with its place.
 import { instantiate } from '@reknit/drivers';
 import { describe, expect, it } from 'vitest';
-import { parseReknitFile, type ReknitFile } from '../../src/components/index.js';
+import { parseReknitFile, type ReknitFile } from '../../src/components.js';
 
 function read(text: string): ReknitFile {
   const answer = parseReknitFile(text, '/srv/shop');
@@ -150,7 +150,7 @@ describe('a file that is wrong', () => {
       '8:49 components.web.detect[0].every is 1: expected a duration with its unit, such as 500ms, 1s or 10m, of at least 50ms',
       expect.stringMatching(/^9:16 components\.web\.detect\[1\]\.log is no regular expression: .*Unterminated group/),
       '10:9 components.web.detect[2] says not what it looks at: expected one of http, tcp, grpc, command, metric, log, disk',
-      '12:13 components.db.driver is "postgres": expected process',
+      '12:13 components.db.driver is "postgres": expected process, an installed package, or a path such as ./driver.mjs',
     ]);
   });
 

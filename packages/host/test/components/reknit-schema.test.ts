@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { parseReknitFile } from '../../src/components/index.js';
+import { jsonSchemaOf, REFERENCE_FILE, referenceOf } from '../../../../scripts/config-docs.mjs';
+import { parseReknitFile, REKNIT_SCHEMA } from '../../src/components.js';
 
 const ajv = new Ajv2020({ allErrors: true, strictTypes: false, formats: { regex: true } });
 const fits = ajv.compile(JSON.parse(readFileSync(new URL('../../../cli/schemas/reknit.schema.json', import.meta.url), 'utf8')));
@@ -85,7 +86,7 @@ const WRONG: readonly string[] = [
   'components: { Web: { driver: process, command: a } }',
   'components: { web: }',
   'components: { web: { command: a } }',
-  'components: { web: { driver: systemd, command: a } }',
+  'components: { web: { driver: [process], command: a } }',
   web('command: {}'),
   web('command: []'),
   web('comand: a'),
@@ -149,6 +150,31 @@ describe('the schema of reknit.yaml', () => {
       expect(parseReknitFile(text, '/srv')).toMatchObject({ ok: true });
       expect(fits(parse(text)), ajv.errorsText(fits.errors)).toBe(true);
     }
+  });
+
+  // Agents compare declarations as JSON texts, so another order of keys would restart every program after an upgrade.
+  it('gives the components that released versions gave, with their keys in the same order', async () => {
+    const lines = RIGHT.map((text) => parseReknitFile(text, '/srv')).flatMap((read) => (read.ok ? read.file.components : []));
+    await expect(lines.map((each) => `${JSON.stringify(each)}\n`).join('')).toMatchFileSnapshot('released-components.jsonl');
+  });
+
+  it.each(['driver:', 'driver: process, command: a, ports: { from: }'])('warns that it ignores the entry with  %s', (fields) => {
+    const read = parseReknitFile(`cluster:\ncomponents: { web: { ${fields} } }`, '/srv');
+    expect(read).toMatchObject({
+      ok: true,
+      warnings: [{ text: expect.stringMatching(/^is empty, so components\.web.* is ignored$/) }],
+    });
+  });
+
+  it('and the field reference are what `npm run docs:config` generates', () => {
+    const schema = jsonSchemaOf(REKNIT_SCHEMA);
+    expect(fits.schema).toEqual(schema);
+    expect(readFileSync(REFERENCE_FILE, 'utf8')).toBe(referenceOf(schema));
+  });
+
+  it('leaves the fields of another kind to that kind', () => {
+    expect(fits(parse('components: { db: { driver: ./db.mjs, dataDir: a, instances: 2 } }'))).toBe(true);
+    expect(fits(parse('components: { db: { driver: ./db.mjs, dataDir: a, instances: 0 } }'))).toBe(false);
   });
 
   it('knows every field that the parser knows', () => {

@@ -1,6 +1,6 @@
 // Common spellings in reknit.yaml mean the same as the usual ones, and ambiguous ones are refused or warned of.
 import { expect, test } from 'vitest';
-import { parseReknitFile, type ReadFile } from '../../src/components/index.js';
+import { parseReknitFile, type ReadFile } from '../../src/components.js';
 
 const parse = (text: string): ReadFile => parseReknitFile(text, '/srv');
 const web = (setting: string): string =>

@@ -2,8 +2,8 @@
 // Hooks, reload, user, env files, limits, restart and the digest, as reknit.yaml declares them.
 import type { ProcessComponent } from '@reknit/drivers';
 import { describe, expect, it } from 'vitest';
-import { isComponent } from '../../src/agent/agent-components.js';
-import { parseReknitFile } from '../../src/components/index.js';
+import { parseDeclaration } from '../../src/agent/agent-config.js';
+import { parseReknitFile } from '../../src/components.js';
 
 const file = (lines: readonly string[]): string =>
   ['components:', '  web:', ...['driver: process', 'command: a', ...lines].map((line) => `    ${line}`)].join('\n');
@@ -42,8 +42,9 @@ describe('a component', () => {
       runs: [{ command: ['first'] }, { command: ['second', 'now'], timeoutMs: 1000 }],
       policy: { ladder: [['run'], ['reload'], ['run', 'restart'], ['page']] },
     });
-    expect(isComponent(JSON.parse(JSON.stringify(component)))).toBe(true);
-    expect(isComponent({ ...component, runs: ['first'] })).toBe(false);
+    const sent = (fields: object) => parseDeclaration({ components: [{ ...component, ...fields }], pages: [] }).components[0];
+    expect(JSON.stringify(sent({ future: 1 }))).toBe(JSON.stringify({ ...component, future: 1 }));
+    expect(() => sent({ runs: ['first'] })).toThrow('components[0].runs[0] is not an object');
   });
 
   it.each([

@@ -1,11 +1,11 @@
 // The agent's part in the continuous backup. Of all agents that declare it, the one that holds a lease runs it, and the others show what
 // that one reports. Problems become incidents, which close by themselves.
 import type { Millis } from '@reknit/base';
+import type { BackupSettings } from '@reknit/config';
 import { BACKUP_KEY, DutyLease, type Engine, type StoreClient } from '@reknit/recovery';
 import type { Clock, Logger, Timer } from '@reknit/runtime';
 import type { BackupPoint } from './messages.js';
 import { type BackupProblem, type ProblemKind, problemOf } from './problems.js';
-import type { BackupSettings } from './settings.js';
 import { type Launch, Term } from './term.js';
 
 /** What `reknit status` and the metrics show. A null stands for what is not known. */

@@ -1,5 +1,5 @@
 // What the agent and its backup processes tell each other. The agent sends one job, and the process answers until it ends.
-import type { BackupSettings } from './settings.js';
+import type { BackupSettings } from '@reknit/config';
 
 /** A revision in the backup, and a wall-clock time. */
 export interface BackupPoint {

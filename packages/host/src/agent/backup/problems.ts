@@ -1,7 +1,7 @@
 // Decides what is wrong with the backup, and when that is worth an incident. Pure.
 import { formatDuration, type Millis } from '@reknit/base';
+import type { BackupSettings } from '@reknit/config';
 import type { Failure } from './messages.js';
-import type { BackupSettings } from './settings.js';
 
 export const PROBLEM_KINDS = [
   'old',

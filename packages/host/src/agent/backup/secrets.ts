@@ -1,7 +1,7 @@
 // Finds the secrets of a backup, so that they can be removed from messages and bundles.
 import { readFileSync, statSync } from 'node:fs';
 import { parseCredentials } from '@reknit/base';
-import type { BackupSettings } from './settings.js';
+import type { BackupSettings } from '@reknit/config';
 
 const SECRET_NAME = /^AWS_.*(?:KEY|TOKEN)/;
 

@@ -1,10 +1,10 @@
 // One agent's term as the runner of the backup. It keeps one process storing, and starts another one for each verification. A process that
 // ends or falls silent is started again with back-off. Nothing here touches a member or a component.
 import type { Millis } from '@reknit/base';
+import type { BackupSettings } from '@reknit/config';
 import type { Clock } from '@reknit/runtime';
 import type { BackupPoint, Failure, Message, Progress, Task } from './messages.js';
 import { type BackupProblem, isWorthAnIncident, kindOf, type ProblemKind, problemsOf } from './problems.js';
-import type { BackupSettings } from './settings.js';
 
 export interface Worker {
   /** Resolves once the process has ended and its scratch files are gone. Never rejects. */

@@ -2,8 +2,8 @@
 // journalled or retried.
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { isHeartbeat, type PageSpec } from '@reknit/config';
 import { callHeartbeat, channelOf, kindOf, nameOf } from '../pages.js';
-import { isHeartbeat, type PageSpec } from './spec.js';
 
 export interface ChannelResult {
   readonly kind: 'webhook' | 'command' | 'heartbeat';

@@ -1,7 +1,7 @@
 // Reads the URL and the headers of a webhook or a heartbeat from where they are kept. An error names the variable or the
 // file with the cure, and never what it holds.
 import { readFile, stat } from 'node:fs/promises';
-import { type HeaderSources, isHeaderValue, isHeartbeat, isHttpUrl, type PageSpec, type ValueSource } from './spec.js';
+import { type HeaderSources, isHeaderValue, isHeartbeat, isHttpUrl, type PageSpec, type ValueSource } from '@reknit/config';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,8 +1,8 @@
 // The types of a rollout, narrowed to the declarations of this agent.
+
+import type { BackupSettings, PageSpec } from '@reknit/config';
 import { changedFields, type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { ApplyRequest as AnyApplyRequest, ComponentRules } from '@reknit/recovery/rollout';
-import type { BackupSettings } from '../backup/settings.js';
-import type { PageSpec } from '../channels/spec.js';
 
 export { type ApplyAnswer, leavingSubjects, type Rollout } from '@reknit/recovery/rollout';
 

@@ -2,9 +2,10 @@
 // answer counts as "up", because the subject's own agent judges its health.
 //
 // A loopback address of another machine is not probed, because here it would lead to a different process.
+
+import { isLoopback } from '@reknit/config';
 import { Detectors, type Instruments, type ProbeSpec } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
-import { isLoopback } from '../../member/loopback.js';
 import type { OutsideProbe, Owned, Views } from './gossip-message.js';
 
 const LOOK_EVERY_MS = 1000;

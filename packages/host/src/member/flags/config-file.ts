@@ -1,8 +1,8 @@
 // Reads etcd's --config-file. Its keys are the names of flags, except in a few sections. This reader also accepts what etcd refuses
 // but what has only one meaning, such as `5s` for a duration, or a YAML list instead of a text with commas.
 import { readFileSync } from 'node:fs';
+import { parseYaml } from '@reknit/config/yaml';
 import { isMap, isScalar, isSeq, LineCounter, type Node } from 'yaml';
-import { parseYaml } from '../../components/yaml-document.js';
 import { FLAGS, SPELLINGS } from './flag-table.js';
 import { FlagError } from './flag-values.js';
 import { type FlagWarning, type GivenFlag, ignoredSetting, suggestion } from './given-flags.js';

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import type { RotatingSecret } from '@reknit/base';
+import { isLoopback } from '@reknit/config';
 import type { InitialMember, ProtocolName } from '@reknit/store';
 import { exposedSecretWarning, followSecretFile, SECRET_BYTES_MIN } from '../../secret-file.js';
-import { isLoopback } from '../loopback.js';
 import { FlagError, normalizeUrl, splitUrl } from './flag-values.js';
 import type { Flags, FlagWarning } from './given-flags.js';
 import type { ListenerSettings, MemberSettings, MembershipSettings } from './settings.js';

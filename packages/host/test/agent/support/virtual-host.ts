@@ -13,7 +13,7 @@ import {
 import { type Clock, type ProcessExit, type ProcessIdentity, type Runtime, sleep } from '@reknit/runtime';
 import { createWorld } from '@reknit/runtime/simulated';
 import { ManualClock } from '../../../../recovery/test/support/manual-clock.js';
-import { parseReknitFile } from '../../../src/components/index.js';
+import { parseReknitFile } from '../../../src/components.js';
 
 export interface Reply extends ProbeAnswer {
   readonly afterMs: number;

@@ -16,7 +16,7 @@ export interface YamlDocument {
 }
 
 /** No declaration needs a tenth of that. */
-const DEPTH_MAX = 100;
+export const DEPTH_MAX = 100;
 
 export function parseYaml(source: string, lineCounter: LineCounter): YamlDocument {
   // A lone carriage return ends a line in YAML, but the library would take all that follows a comment for a part of it.

@@ -1,0 +1,30 @@
+// Reads reknit.yaml. The file is used only if all of it is right. Otherwise every mistake is reported with its position.
+import type { ComponentFields } from './schema/component.js';
+import { type FileOf, fileSchema } from './schema/file.js';
+import { componentOf, type Kinds } from './schema/kinds.js';
+import type { Schema } from './schema/schema.js';
+import { type Problem, YamlReader } from './yaml/reader.js';
+
+export { withChangedHosts } from './yaml/edit-hosts.js';
+export type { FileOf, Kinds, Schema };
+
+export type Parsed<File> =
+  | { readonly ok: true; readonly file: File; readonly warnings?: readonly Problem[] }
+  | { readonly ok: false; readonly problems: readonly Problem[] };
+
+export const schemaFor = <Component extends ComponentFields>(kinds: Kinds<Component>): Schema<FileOf<Component>> =>
+  fileSchema(componentOf(kinds));
+
+/** @param directory the absolute path against which relative paths are resolved */
+export function parseFile<File>(schema: Schema<File>, text: string, directory: string): Parsed<File> {
+  const reader = new YamlReader(text);
+  const file = reader.problems.length > 0 ? undefined : schema.read(reader.root, { directory });
+  const noBreak = text.search(/(?:^|[:-])\u00a0/m);
+  if (noBreak !== -1 && reader.problems.length > 0)
+    reader.fail(noBreak, '', 'has a no-break space, as text from a web page may: replace it by a plain space');
+  const undecoded = text.indexOf('\ufffd');
+  if (undecoded !== -1) reader.warn(undecoded, '', 'has a character that is not UTF-8: save the file as UTF-8');
+  const { problems, warnings } = reader;
+  if (file === undefined || problems.length > 0) return { ok: false, problems };
+  return { ok: true, file, ...(warnings.length === 0 ? {} : { warnings }) };
+}

@@ -1,0 +1,33 @@
+// The rules for values that the schema shares with the code that uses them. They load neither valibot nor yaml.
+
+/** Returns whether `address`, given as `host:port`, is a loopback address. */
+export const isLoopback = (address: string): boolean => /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]):/.test(address);
+
+/** Other machines cannot reach an agent at a wildcard address. */
+export const isWildcard = (address: string): boolean => /^(0\.0\.0\.0|\[::\]):/.test(address);
+
+export const isInS3 = (to: string): boolean => to.startsWith('s3://');
+
+const HOUR_MS = 3_600_000;
+
+/** A restore replays an hour of log at most, and a mistake that is noticed within a week can be undone. */
+export const BACKUP_DEFAULTS = { everyMs: HOUR_MS, keepMs: 7 * 24 * HOUR_MS, verifyEveryMs: 6 * HOUR_MS } as const;
+
+export const LOG_DEFAULTS = { bytesMax: 10 * 1024 * 1024, keep: 3 };
+
+export const isHeartbeat = <Spec extends object>(spec: Spec): spec is Extract<Spec, { readonly heartbeat: unknown }> =>
+  'heartbeat' in spec;
+
+export const HEARTBEAT_EVERY_MS = { default: 60_000, min: 1000 } as const;
+
+export const isHttpUrl = (text: string): boolean => /^https?:\/\/./i.test(text) && URL.canParse(text);
+
+export const isHeaderValue = (text: string): boolean => /^[\t -~]+$/.test(text);
+
+const RESERVED_HEADER = /^(?:host|connection|keep-alive|upgrade|expect|content-length|transfer-encoding|idempotency-key)$/i;
+
+/** Completes "the header …". Returns undefined if the name can be declared. */
+export function objectionToHeader(name: string): string | undefined {
+  if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) return 'is no name of a header: expected letters, digits and hyphens';
+  return RESERVED_HEADER.test(name) ? 'is set by Reknit: remove it' : undefined;
+}

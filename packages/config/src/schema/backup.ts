@@ -1,0 +1,72 @@
+// `backup:` says where the continuous backup goes, and when. No message quotes a URL, because it may hold a password.
+import { resolve } from 'node:path';
+import { formatDuration } from '@reknit/base';
+import * as v from 'valibot';
+import { BACKUP_DEFAULTS, isInS3 } from '../rules.js';
+import { absolute, duration, text } from './scalars.js';
+import { convert, field, list, map, type Output, omitEmpty, shorthand } from './schema.js';
+
+const PLACE = 'a folder, or s3://bucket/prefix';
+const HAS_CREDENTIALS =
+  'has credentials or a query: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into a file, and name it with  envFile:';
+
+const place = convert(text(PLACE), (to, given, { directory }) => {
+  if (!/^(?:[a-z][a-z0-9+.-]*:\/|s3:)/i.test(to)) return resolve(directory, to);
+  if (!isInS3(to))
+    return given.fail(`is another kind of URL: expected ${PLACE}; the address of an S3-compatible service goes into  endpoint:`);
+  if (/[@?]/.test(to)) return given.fail(HAS_CREDENTIALS);
+  return /^s3:\/\/[\w.-]+(?:\/|$)/.test(to) ? to : given.fail('names no bucket: expected s3://bucket/prefix');
+});
+
+const SERVICE_URL = v.pipe(v.string(), v.regex(/^https?:\/\/[^@?]+$/));
+const serviceUrl = { ...text('a URL, such as https://s3.example.com:9000'), shape: SERVICE_URL };
+const endpoint = convert(serviceUrl, (url, given) => {
+  if (/[@?]/.test(url)) return given.fail(HAS_CREDENTIALS);
+  return /^https?:\/\/./.test(url) && URL.canParse(url) ? url : given.wrong(serviceUrl.expected);
+});
+
+const interval = duration({ minMs: 1000 });
+
+const settings = map(
+  PLACE,
+  {
+    to: field(place, 'A folder on another disk, or `s3://bucket/prefix`.', { required: true }),
+    endpoint: field(endpoint, "The URL of an S3-compatible service. The default is Amazon's."),
+    region: field(text('a region, such as eu-west-1'), 'The region of the bucket.'),
+    envFile: field(
+      absolute(text('the path of a file with the credentials for S3')),
+      "A file with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. The default is the agent's environment.",
+    ),
+    keyFile: field(
+      absolute(text('the path of a file with 32 random bytes')),
+      'A file with 32 random bytes that encrypt the backup.',
+    ),
+    oldKeyFiles: field(
+      omitEmpty(list('a list of key files', absolute(text('the path of a key file')))),
+      'Earlier keys, which open the files from before a change of the key.',
+    ),
+    every: field(interval, 'The time between two snapshots.', {
+      as: 'everyMs',
+      default: formatDuration(BACKUP_DEFAULTS.everyMs),
+    }),
+    keep: field(duration({ minMs: 1000, maxDays: 3650 }), 'How far back a restore can go.', {
+      as: 'keepMs',
+      default: formatDuration(BACKUP_DEFAULTS.keepMs),
+    }),
+    verifyEvery: field(interval, 'The time between two restores into a scratch member.', {
+      as: 'verifyEveryMs',
+      default: formatDuration(BACKUP_DEFAULTS.verifyEveryMs),
+    }),
+  },
+  ({ to, everyMs = 0, keepMs = 0 }, given) => {
+    if (keepMs < everyMs) given.get('keep').wrong(`at least the time between two snapshots, ${formatDuration(everyMs)}`);
+    if (to === undefined || isInS3(to)) return;
+    for (const name of ['endpoint', 'region', 'envFile'].filter((each) => given.get(each).isPresent))
+      given.failAt(name, 'is for S3, but the backup goes to a folder: remove it, or write  to: s3://bucket/prefix');
+  },
+);
+
+export const backup = shorthand('to', place, settings);
+
+/** Paths are absolute. They name files that hold secrets, never a secret. */
+export type BackupSettings = Output<typeof backup>;

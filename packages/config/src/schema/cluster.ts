@@ -1,0 +1,124 @@
+// `cluster:` declares the store's own nodes. A file without it may have the basic settings at the top level instead.
+import * as v from 'valibot';
+import { duration, oneOf, port, size, whole } from './scalars.js';
+import { convert, defined, field, type Group, group, map, type Output, type Schema } from './schema.js';
+import { PORT_MAX } from './units.js';
+
+const PER_HOST = 'per-host';
+export const NODES_MAX = 9;
+export const NODES_DEFAULT = 3;
+/** A smaller quota is more likely a number whose unit was forgotten. */
+const QUOTA_BYTES_MIN = 1_000_000;
+
+const number = whole(1, NODES_MAX);
+const count: Schema<number> = {
+  ...number,
+  read: (given, scope) =>
+    given.closestWord([PER_HOST]) === undefined
+      ? number.read(given, scope)
+      : given.wrong(`a number, or ${PER_HOST} below  cluster:`),
+};
+
+/** Accepts one word beside what `schema` accepts. */
+const orWord = <Value, const Meaning>(word: string, meaning: Meaning, schema: Schema<Value>): Schema<Value | Meaning> => ({
+  ...schema,
+  shape: v.union([schema.shape, v.literal(word)]),
+  read: (given, scope) => (given.source === word ? meaning : schema.read(given, scope)),
+});
+const orOff = <Value>(schema: Schema<Value>) => orWord('off', undefined, schema) as Schema<Value>;
+
+const retention = convert(duration({ minMs: 1000 }), (retentionMs) => ({ retentionMs }));
+const history: Schema<{ readonly retentionMs: number } | { readonly revisions: number }> = {
+  expected: 'the history to keep, such as 1h or 10000 revisions, or off',
+  shape: v.union([retention.shape, v.pipe(v.string(), v.regex(/^[1-9]\d* revisions$/))]),
+  read(given, scope) {
+    const revisions = /^([1-9]\d{0,14}) revisions$/.exec(given.source ?? '')?.[1];
+    if (revisions !== undefined) return { revisions: Number(revisions) };
+    const isDuration = !given.isPresent || /^[\d.]+ *[a-qs-zµ]/i.test(given.source ?? '');
+    return isDuration ? retention.read(given, scope) : given.wrong(history.expected);
+  },
+};
+
+// No field has a default here, because flags of the command line fill in what the file does not state.
+const BASIC_FIELDS = {
+  nodes: field(count, `The number of nodes. The default is ${NODES_DEFAULT}.`),
+  protocol: field(oneOf(['raft', 'paxos', 'zab']), 'The consensus protocol. The default is `raft`.'),
+  clientPort: field(whole(1, PORT_MAX - 1), 'The client port of the first node. The default is 2379.'),
+  portStep: field(whole(2, 10_000), 'The distance between the ports of two nodes. The default is 10.'),
+  dashboardPort: field(port, 'It is accepted without effect.'),
+};
+const BASIC_KEYS = Object.keys(BASIC_FIELDS);
+
+const settings = convert(
+  map(
+    'a map such as { nodes: 3, protocol: raft }',
+    {
+      ...BASIC_FIELDS,
+      nodes: field(
+        orWord(PER_HOST, PER_HOST, count),
+        `The number of nodes, ${NODES_DEFAULT} by default. With \`${PER_HOST}\` each host of the fleet has one, with its name and the same ports.`,
+      ),
+      state: field(
+        oneOf(['new', 'existing']),
+        `With \`${PER_HOST}\` and \`existing\`, a node without data joins the running cluster.`,
+      ),
+      replaceAfter: field(
+        duration({ minMs: 1000 }),
+        'How long a host is gone before a spare takes over its node. The default is 5m.',
+        {
+          as: 'replaceAfterMs',
+        },
+      ),
+      autoCompaction: field(
+        orOff(history),
+        'The history to keep, such as `1h` or `10000 revisions`. The default, `off`, keeps all.',
+      ),
+      quota: field(
+        orOff(size('a size of at least 1MB, such as 8GiB, or off', QUOTA_BYTES_MIN)),
+        "Writes are refused once the clients' data are this large. The default is `off`.",
+        { as: 'quotaBytes' },
+      ),
+    },
+    ({ nodes, state }, given) => {
+      if (nodes !== PER_HOST && state !== undefined) given.failAt('state', `applies only to  nodes: ${PER_HOST}`);
+      for (const key of ['portStep', 'replaceAfter'])
+        if (nodes === PER_HOST && given.has(key)) given.failAt(key, `does not apply to  nodes: ${PER_HOST} : remove it`);
+    },
+  ),
+  ({ nodes, ...rest }) => ({
+    ...defined(nodes === PER_HOST ? { perHost: true as const, nodes: undefined } : { perHost: undefined, nodes }),
+    ...rest,
+  }),
+);
+
+/** Holds only the settings that the file states. */
+export type ClusterSettings = Output<typeof settings>;
+
+const atTop = group(BASIC_FIELDS);
+const below = group({
+  cluster: field(
+    { ...settings, shape: v.nullable(settings.shape) },
+    "The store's own nodes. Beside `components` the default is none.",
+  ),
+});
+
+/** Reads the top level of the file. A file with components or a fleet has nodes only if it asks for them. */
+export const cluster: Group<ClusterSettings> = {
+  shapes: { ...below.shapes, ...atTop.shapes },
+  read(root, scope) {
+    const declared = below.read(root, scope)?.cluster;
+    const keys = BASIC_KEYS.filter((key) => root.has(key));
+    if (!root.has('cluster'))
+      return keys.length === 0 && (root.has('components') || root.has('fleet')) ? undefined : atTop.read(root, scope);
+    for (const key of keys) {
+      root.get(key);
+      root.failAt(key, 'stands beside cluster: expected it below cluster');
+    }
+    return declared ?? {};
+  },
+};
+
+/** The same rule for editors. */
+export const CLUSTER_KEYWORDS = {
+  dependentSchemas: { cluster: { properties: Object.fromEntries(BASIC_KEYS.map((key) => [key, false])) } },
+};

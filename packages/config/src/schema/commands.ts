@@ -1,0 +1,78 @@
+// Commands and their environment.
+import * as v from 'valibot';
+import type { Field } from '../yaml/reader.js';
+import { parseCommandLine, shellOnlyProgram } from './command-line.js';
+import { checkVariables, duration, template } from './scalars.js';
+import { anyMap, convert, either, field, list, map, named, notEmpty, type Output, type Schema, shorthand } from './schema.js';
+
+/** YAML reads the programs and arguments `true` and `false` as booleans. */
+const isBoolean = ({ source }: Field): boolean => source === 'true' || source === 'false';
+
+const lineText = template('a command, or a list of a program and its arguments');
+const line = convert<string, readonly string[]>(
+  {
+    expected: lineText.expected,
+    shape: v.pipe(v.string(), v.nonEmpty()),
+    read: (given, scope) => (isBoolean(given) ? given.source : lineText.read(given, scope)),
+  },
+  (source, given) => {
+    const parsed = parseCommandLine(source);
+    if (parsed.ok && parsed.warning !== undefined) given.warn(parsed.warning);
+    return parsed.ok ? parsed.words : given.fail(parsed.text);
+  },
+);
+
+const wordText = notEmpty(template('a text'), 'a text; put ~ and null in quotes');
+const word: Schema<string> = {
+  expected: wordText.expected,
+  shape: v.union([v.string(), v.number()]),
+  read: (given, scope) => (given.source === '' || isBoolean(given) ? given.source : wordText.read(given, scope)),
+};
+
+const wordList = convert(list('a list', word, { min: 1 }), (all, given) => {
+  if (given.items.length === 0) return given.wrong('a program and its arguments');
+  return all.length === given.items.length ? all : undefined;
+});
+
+/** A command line, or the list of its words. It gives the program and its arguments. */
+export const words = convert(named('command', either({ other: line, list: wordList })), (all, given) => {
+  const warning = shellOnlyProgram(all[0] ?? '');
+  if (warning !== undefined) given.warn(warning);
+  return all;
+});
+
+export const timedCommand = named(
+  'timedCommand',
+  map('a map', {
+    run: field(
+      words,
+      "The command. It runs with the instance's directory, environment and user, and the incident on its input.",
+      {
+        as: 'command',
+        required: 'a command, as in { run: ./repair.sh, timeout: 1m }',
+      },
+    ),
+    // A repair waits for the command, so one that hangs must not hold it up for long.
+    timeout: field(duration(), 'After this time its process group is killed.', { as: 'timeoutMs', default: '30s' }),
+  }),
+);
+
+/** A command beside the program. */
+export type DeclaredCommand = Output<typeof timedCommand>;
+
+export const hook = shorthand('run', words, timedCommand);
+
+/** A map of templates. Any scalar counts as the text that stands in the file. */
+export const texts = (expected: string): Schema<Readonly<Record<string, string>>> =>
+  named(
+    'texts',
+    anyMap(expected, v.record(v.string(), v.union([v.string(), v.number(), v.boolean(), v.null()])), (given, scope) =>
+      Object.fromEntries(
+        given.names.map((name) => {
+          const each = given.get(name);
+          checkVariables(each.source ?? each.wrong('a text') ?? '', each, scope);
+          return [name, each.source ?? ''];
+        }),
+      ),
+    ),
+  );

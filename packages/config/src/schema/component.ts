@@ -1,0 +1,139 @@
+// The fields of a component. A new field is an entry here: it then is part of `ProcessComponent`, of the JSON schema and of the
+// field reference. Every kind of component has these fields beside its own.
+import type { Hook, Policy } from '@reknit/recovery';
+import { type DeclaredCommand, hook, texts, words } from './commands.js';
+import { detect, verify } from './detect.js';
+import { account, limits, log } from './execution.js';
+import { componentHosts, whenCutOff } from './fleet.js';
+import { ports } from './ports.js';
+import { INSTANCES_MAX, recover } from './recover.js';
+import { absolute, duration, flag, oneOf, template, text, whole } from './scalars.js';
+import { convert, defined, field, inOrder, map, type Output, omitEmpty, oneOrMany, unlessEmpty } from './schema.js';
+import { reload, stop } from './signals.js';
+
+const fields = map(
+  'a map with at least driver and command',
+  {
+    driver: field(text('process'), 'The kind of the component: `process`, an installed package, or the path of a module.', {
+      required: true,
+    }),
+    instances: field(whole(1, INSTANCES_MAX), 'The number of instances. They are `NAME-1`, `NAME-2` and so on.', {
+      default: 1,
+      provides: (instances) => ({ instances }),
+    }),
+    ports: field(
+      ports,
+      'The first port, a range, or a list. Instance i starts on the i-th, and the others are spares to move to.',
+      {
+        provides: (all = [], component, { instances = 1 }) => ({
+          hasPorts: component.has('ports'),
+          sparePorts: Math.max(0, all.length - instances),
+        }),
+      },
+    ),
+    command: field(words, 'The program and its arguments. It must stay in the foreground, and no shell reads them.', {
+      required: 'the program to run, such as node server.js',
+    }),
+    cwd: field(absolute(template('a directory')), 'The working directory, relative to this file.', { default: '.' }),
+    env: field(texts('a map of variables'), "Variables beside `PORT` and the agent's own.", { default: {} }),
+    user: field(
+      account('the name or number of a user; a group goes into  group:'),
+      "A name or a number. The agent must be root. The default is the agent's user.",
+    ),
+    group: field(account('the name or number of a group'), 'A name or a number. The default is the primary group of `user`.'),
+    envFile: field(
+      omitEmpty(oneOrMany(absolute(template('the path of a file with NAME=value lines, or a list of them')))),
+      'Files of `NAME=value` lines, which are read at each start. A later file wins, and `env` wins over all.',
+      { as: 'envFiles' },
+    ),
+    limits: field(limits, 'The limits of each instance.'),
+    hooks: field(
+      map('a map with beforeStart, afterStop or onIncident', {
+        beforeStart: field(hook, 'It runs before each start. If it fails, the start fails.', { as: 'before-start' }),
+        afterStop: field(hook, 'It runs after each exit. The next start waits for it.', { as: 'after-stop' }),
+        onIncident: field(hook, 'It runs when an incident is diagnosed.', { as: 'on-incident' }),
+      }),
+      'Commands beside the program.',
+    ),
+    check: field(hook, 'It runs before a live process is restarted or reloaded. If it fails, the process is left alone.'),
+    reload: field(reload, 'A signal or a command that makes it read its configuration again.', {
+      provides: (_, component) => ({ canReload: component.get('reload').isPresent }),
+    }),
+    restart: field(
+      // `no` is the word of systemd and Compose.
+      oneOf(['always', 'on-failure', 'never'], { no: 'never', false: 'never' }),
+      'Which exits are followed by a start. The default is `always`, and `on-failure` for a one-shot job.',
+    ),
+    oneShot: field(
+      convert(flag, (isSet) => isSet || undefined),
+      'It runs to its end, and its dependants wait until it has exited with 0.',
+    ),
+    start: field(
+      map('a map such as { within: 90s }', {
+        within: field(
+          duration({ minMs: 100 }),
+          'The time until its first healthy answer. The default is 2m, or twice its slowest start so far.',
+          { as: 'startWithinMs' },
+        ),
+      }),
+      'The limit on a start.',
+    ),
+    state: field(oneOf(['volatile']), 'It keeps its data in memory only, so plans say that a restart loses them.'),
+    stop: field(stop, 'The signal that stops it, or a map.', { default: {} }),
+    log: field(log, 'The file for its output, or a map.', { default: {} }),
+    config: field(
+      oneOrMany(absolute(text('the path of a file that it reads, or a list of them'))),
+      'Files that it reads at its start. A change of one is a change of the component.',
+      { default: [] },
+    ),
+    detect: field(detect, 'How a failure shows. An exit needs no detector.', { default: [] }),
+    hosts: field(componentHosts, 'The hosts of the fleet on which its instances may run. The default is all.', {
+      provides: (hosts = []) => ({ hosts }),
+    }),
+    whenCutOff: field(
+      whenCutOff,
+      'What a host without a quorum does. With `stop`, the default, an instance never runs twice. With `run` it may.',
+    ),
+    recover: field(recover, 'What may be done about a failure.', { default: {} }),
+    verify: field(verify, 'What must hold after a repair.', { default: [] }),
+  },
+  ({ oneShot, restart }, given) => {
+    if (oneShot && restart === 'always')
+      given.get('restart').fail('is "always", so this one-shot job would never be finished: expected on-failure or never');
+  },
+);
+
+/** Gathers what the recovery engine reads into `policy`. Every other field is passed on under its own name. */
+export const componentFields = convert(fields, (values, _, { component: name = '' }) => {
+  const {
+    ports = [],
+    hooks: others,
+    check,
+    restart,
+    oneShot,
+    start,
+    state,
+    hosts = [],
+    whenCutOff = 'stop',
+    recover,
+    ...rest
+  } = values;
+  const hooks: Readonly<Partial<Record<Hook, DeclaredCommand>>> = { ...others, ...defined({ check }) };
+  const policy: Policy = {
+    ...recover.policy,
+    ...defined({ soakMs: rest.verify.soakMs, ...start, restart, oneShot, state }),
+    ...(hosts.length === 0 ? {} : { hosts, whenCutOff }),
+  };
+  const runs: readonly DeclaredCommand[] = recover.runs;
+  return inOrder(
+    { name, ports, ...rest, ...defined({ hooks: unlessEmpty(hooks), runs: unlessEmpty(runs) }), policy },
+    ...(['driver', 'name', 'instances', 'command', 'cwd', 'env', 'ports', 'stop', 'log', 'config', 'detect', 'verify'] as const),
+    ...(['user', 'group', 'envFiles', 'limits', 'hooks', 'reload'] as const),
+  );
+});
+
+/**
+ * A component as plain data, which goes to the agent as JSON. Paths are absolute. Texts are templates, which are filled in for each
+ * instance when it starts, so that an instance that moves to another port takes everything with it.
+ */
+export type ComponentFields = Output<typeof componentFields>;

@@ -1,0 +1,104 @@
+// `components:`, and the rules that hold between components.
+import { scryptSync } from 'node:crypto';
+import type { Policy } from '@reknit/recovery';
+import * as v from 'valibot';
+import type { Field } from '../yaml/reader.js';
+import { anyMap, notEmpty, type Schema } from './schema.js';
+
+/** What the file's own rules need to know of a component of any kind. */
+export interface Component {
+  readonly name: string;
+  readonly instances: number;
+  readonly ports: readonly number[];
+  readonly policy: Policy;
+}
+
+const COMPONENTS_MAX = 100;
+const NAME = /^[a-z][a-z0-9-]{0,40}$/;
+/** The store itself, for components that cannot be without it. */
+const STORE = 'store';
+
+export function components<Kind extends Component>(component: Schema<Kind>): Schema<readonly Kind[]> {
+  const shape = v.pipe(v.record(v.pipe(v.string(), v.regex(NAME)), component.shape), v.maxEntries(COMPONENTS_MAX));
+  return anyMap('a map of components by their names', v.nullable(shape), (given, scope) => {
+    const { names } = given;
+    if (names.length > COMPONENTS_MAX) given.fail(`has ${names.length} entries: expected ${COMPONENTS_MAX} at the most`);
+    const all = names.slice(0, COMPONENTS_MAX).flatMap((name) => {
+      const each = given.get(name);
+      if (!NAME.test(name) || /-\d+$/.test(name))
+        each.fail(
+          'is no name: expected lower-case letters, digits and dashes, such as web or orders-db, without a number at its end',
+        );
+      return notEmpty(component).read(each, { ...scope, component: name }) ?? [];
+    });
+    refuseSharedPorts(all, given);
+    refuseUnknownDependencies(all, given);
+    refuseCycles(all, given);
+    // Only the hosts of a fleet compare digests, and computing one is slow on purpose.
+    if (scope.fleetHosts === undefined || given.isInWrongFile) return all;
+    return all.map((each) => ({ ...each, policy: { ...each.policy, digest: digestOf(each.name, given.get(each.name)) } }));
+  });
+}
+
+function refuseSharedPorts(all: readonly Component[], given: Field): void {
+  const owners = new Map<number, string>();
+  for (const { name, ports } of all) {
+    for (const port of ports) {
+      const owner = owners.get(port) ?? name;
+      if (owner === name) owners.set(port, name);
+      else given.get(name).fail(`has port ${port}, which ${owner} has already: expected ports of its own`);
+    }
+  }
+}
+
+/** Pairs each dependency with its place in the file. One that comes from the component's kind has the place of the component. */
+function dependenciesOf({ name, policy }: Component, given: Field): readonly (readonly [string, Field])[] {
+  const written = given.get(name).get('recover').get('dependsOn');
+  const places = (written.isList ? written.items : [written]).values();
+  return policy.dependsOn.map((other) => {
+    for (const place of places) if (place.source === other) return [other, place];
+    return [other, given.get(name)];
+  });
+}
+
+function refuseUnknownDependencies(all: readonly Component[], given: Field): void {
+  const names = [...all.map(({ name }) => name), STORE];
+  for (const each of all) {
+    for (const [name, place] of dependenciesOf(each, given)) {
+      if (name === each.name) place.fail('is the component itself: expected another one');
+      if (!names.includes(name)) place.fail(`is "${name}", which is no component: ${place.hint(names, name)}`);
+    }
+  }
+}
+
+/** Components that wait for each other would never be repaired. */
+function refuseCycles(all: readonly Component[], given: Field): void {
+  const unvisited = new Map(all.map((each) => [each.name, each]));
+  const visit = (name: string, path: readonly string[]): void => {
+    const each = unvisited.get(name);
+    if (each === undefined) return;
+    for (const [next, place] of dependenciesOf(each, given)) {
+      if (path.includes(next)) place.fail(`closes a circle: ${[...path.slice(path.indexOf(next)), next].join(' needs ')}`);
+      else visit(next, [...path, next]);
+    }
+    unvisited.delete(name);
+  };
+  for (const { name } of all) visit(name, [name]);
+}
+
+const DIGEST_BYTES = 8;
+/** These parameters cost 16 MiB and about 50 ms for each component, and so for each guess. */
+const COST = { N: 2 ** 14, r: 8, p: 1 };
+
+/**
+ * The digest by which the hosts of a fleet tell whether they declare a component alike. It is taken from what the file says, before
+ * paths are resolved and defaults filled in, so it depends neither on where the file lies nor on the version of Reknit. The number
+ * of instances does not count, so a component that is scaled keeps its digest.
+ *
+ * It is computed with scrypt. The digest goes into the store, and a fast hash would let a reader try passwords against it.
+ */
+function digestOf(name: string, given: Field): string {
+  const names = given.names.filter((each) => each !== 'instances').toSorted();
+  const declaration = JSON.stringify(names.map((each) => [each, given.get(each).plain('source')]));
+  return scryptSync(declaration, `reknit component ${name}`, DIGEST_BYTES, COST).toString('hex');
+}

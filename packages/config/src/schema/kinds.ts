@@ -1,0 +1,64 @@
+// Reads a component of any kind. The kind reads its own fields, and gives defaults for the fields that every component has.
+import type { Action } from '@reknit/recovery';
+import type { Field } from '../yaml/reader.js';
+import { type ComponentFields, componentFields } from './component.js';
+import { didYouMean, text } from './scalars.js';
+import { anyMap, field, named, type Schema } from './schema.js';
+
+interface KindProblem {
+  /** The keys that lead from the component to the wrong value. */
+  readonly path: readonly (string | number)[];
+  readonly message: string;
+}
+
+/** The kinds that `driver:` can name. `@reknit/drivers` implements this. */
+export interface Kinds<Component> {
+  readonly builtIn: readonly string[];
+  expand(request: {
+    readonly driver: string;
+    readonly name: string;
+    readonly directory: string;
+    readonly fields: Readonly<Record<string, unknown>>;
+  }):
+    | { readonly ok: false; readonly problems: readonly KindProblem[] }
+    | {
+        readonly ok: true;
+        readonly ownFields: readonly string[];
+        readonly defaults: Readonly<Record<string, unknown>>;
+        readonly actions: readonly Action[];
+        complete(component: ComponentFields): Component;
+      };
+}
+
+export function componentOf<Component>({ builtIn, expand }: Kinds<Component>): Schema<Component> {
+  const driverField = field(text(builtIn.join(', ')), '', { required: true, ifEmpty: 'drop' });
+  return named(
+    'component',
+    anyMap(componentFields.expected, componentFields.shape, (given, scope) => {
+      const written = driverField.read(given, 'driver', scope).value;
+      if (written === undefined) return undefined;
+      const driver = builtIn.find((name) => name === written.toLowerCase()) ?? written;
+      const fields = given.plain('value') as Readonly<Record<string, unknown>>;
+      const kind = expand({ driver, name: scope.component ?? '', directory: scope.directory, fields });
+      if (!kind.ok) {
+        for (const { path, message } of kind.problems) {
+          const place = path.reduce(below, given);
+          place.fail(path[0] === 'driver' ? message + didYouMean(place, builtIn) : message);
+        }
+        return undefined;
+      }
+      // A mistake in a default is reported at `driver:`.
+      const defaults = Object.entries(kind.defaults).map(
+        ([name, value]) => [name, given.get('driver').withValue(value)] as const,
+      );
+      const stated = given.names.filter((name) => given.get(name).isPresent || !Object.hasOwn(kind.defaults, name));
+      const merged = given.withEntries([...defaults, ...stated.map((name) => [name, given.get(name)] as const)]);
+      for (const name of kind.ownFields) merged.get(name);
+      const component = componentFields.read(merged, { ...scope, kindActions: kind.actions });
+      return component && kind.complete(component);
+    }),
+  );
+}
+
+const below = (place: Field, key: string | number): Field =>
+  typeof key === 'number' ? (place.items[key] ?? place) : place.get(key);

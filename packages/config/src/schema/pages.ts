@@ -1,0 +1,163 @@
+// `pages:` declares the channels that tell humans about faults, and heartbeats. No message quotes a URL or the value of a header,
+// because it may be a secret.
+import { formatDuration } from '@reknit/base';
+import * as v from 'valibot';
+import { HEARTBEAT_EVERY_MS, isHeaderValue, isHttpUrl, objectionToHeader } from '../rules.js';
+import { absolute, duration, flag, text } from './scalars.js';
+import {
+  convert,
+  either,
+  field,
+  inOrder,
+  list,
+  map,
+  named,
+  type Output,
+  omitEmpty,
+  type Schema,
+  withKeywords,
+} from './schema.js';
+
+const ENTRY = '{ webhook: URL }, { command: [program, arguments] } or { heartbeat: URL }';
+const SOURCES = '{ env: NAME } or { file: PATH }';
+const WORDS = 'a program and its arguments, such as [/usr/local/bin/page, on-call]';
+
+/** A text as it is, or the variable or the file that holds it at the time of its use. `prefix` is put before that. */
+export type ValueSource = string | (({ readonly env: string } | { readonly file: string }) & { readonly prefix?: string });
+export type HeaderSources = Readonly<Record<string, ValueSource>>;
+
+const VARIABLE_NAME = v.pipe(v.string(), v.regex(/^[A-Za-z_]\w*$/));
+const variable: Schema<string> = {
+  expected: 'the name of a variable, without $',
+  shape: VARIABLE_NAME,
+  read: (given) =>
+    !given.isPresent
+      ? undefined
+      : v.is(VARIABLE_NAME, given.source)
+        ? given.source
+        : given.fail(`is wrong: expected ${variable.expected}`),
+};
+
+const path = absolute(text('the path of a file'));
+const secretFile: Schema<string> = {
+  ...path,
+  read: (given, scope) =>
+    given.source?.includes('://') ? given.fail('is a URL: expected the path of a file that holds it') : path.read(given, scope),
+};
+
+const stored = named(
+  'storedValue',
+  withKeywords(
+    convert(
+      map(SOURCES, {
+        env: field(variable, "A variable of the agent's environment that holds the value."),
+        file: field(secretFile, 'A file with the value on one line. It is read at each use.'),
+        prefix: field(text('a text, such as "Bearer "'), 'A text that is put before the value.'),
+      }),
+      ({ env, file, ...rest }, given): ValueSource | undefined => {
+        if (given.get('env').isPresent === given.get('file').isPresent) return given.fail(`is wrong: expected either ${SOURCES}`);
+        if (env !== undefined) return { env, ...rest };
+        return file === undefined ? undefined : { file, ...rest };
+      },
+    ),
+    { oneOf: [{ required: ['env'] }, { required: ['file'] }] },
+  ),
+);
+
+const source = (expected: string, shape: v.GenericSchema, isRight: (text: string) => boolean): Schema<ValueSource> =>
+  either({
+    other: {
+      expected,
+      shape,
+      read(given) {
+        const value = given.isPresent ? given.source : undefined;
+        if (value === undefined || !isRight(value)) return given.fail(`is wrong: expected ${expected}, or ${SOURCES}`);
+        if (/\$\{\w+\}|(?:^|\s)\$[A-Z_]\w*$/.test(value))
+          given.warn('names a variable, which is not replaced here: write  { env: NAME } , with  prefix:  for a text before it');
+        return value;
+      },
+    },
+    map: stored,
+  });
+
+const url = source('a URL, http:// or https://', v.pipe(v.string(), v.regex(/^https?:\/\/./)), isHttpUrl);
+const headerValue = source('one line of printable ASCII', v.union([v.string(), v.number(), v.boolean()]), isHeaderValue);
+
+const headerSources: Schema<HeaderSources> = {
+  expected: ' Name: value  for each header',
+  shape: v.record(v.string(), headerValue.shape),
+  read(given, scope) {
+    if (given.isPresent && !given.isMap) return given.fail(`is no map: expected ${headerSources.expected}`);
+    const seen = new Set<string>();
+    const entries = given.names.flatMap((name) => {
+      const objection = seen.has(name.toLowerCase()) ? 'stands twice: remove one' : objectionToHeader(name);
+      seen.add(name.toLowerCase());
+      // A key that is no name may be a whole header with its secret, so only its position is told.
+      if (objection !== undefined) return given.fail(`has ${/^[\w-]+$/.test(name) ? name : 'a key'}, which ${objection}`) ?? [];
+      const value = headerValue.read(given.get(name), scope);
+      return value === undefined ? [] : [[name, value] as const];
+    });
+    return Object.fromEntries(entries);
+  },
+};
+
+const headers = field(omitEmpty(named('headers', headerSources)), 'The headers of the request.');
+const resolved = field(
+  flag,
+  'With `true` it is told the end of every incident, and with `false` of none. The default is outages only.',
+);
+
+const program = convert(list(WORDS, text('a text'), { min: 1 }), ([first, ...rest], given) =>
+  first === undefined ? given.wrong(WORDS) : ([first, ...rest] as const),
+);
+
+const KINDS = {
+  webhook: convert(
+    map(ENTRY, {
+      webhook: field(url, 'The URL that gets each page as a POST of JSON, and accepts it with a 2xx.', { required: true }),
+      resolved,
+      headers,
+    }),
+    (spec) => inOrder(spec, 'webhook', 'headers'),
+  ),
+  command: map(ENTRY, {
+    command: field(program, 'The program that gets each page as JSON on its input, and accepts it with exit code 0.', {
+      required: true,
+    }),
+    resolved,
+  }),
+  heartbeat: map(ENTRY, {
+    heartbeat: field(url, 'The URL that every agent calls regularly with GET.', { required: true }),
+    headers,
+    every: field(duration({ minMs: HEARTBEAT_EVERY_MS.min }), 'The time between two calls.', {
+      as: 'everyMs',
+      default: formatDuration(HEARTBEAT_EVERY_MS.default),
+    }),
+  }),
+};
+
+export type ChannelSpec = Output<typeof KINDS.webhook> | Output<typeof KINDS.command>;
+export type HeartbeatSpec = Output<typeof KINDS.heartbeat>;
+export type PageSpec = ChannelSpec | HeartbeatSpec;
+
+const page: Schema<PageSpec> = {
+  expected: ENTRY,
+  shape: v.union(Object.values(KINDS).map(({ shape }) => shape)),
+  read(given, scope) {
+    if (!given.isMap) return given.isPresent ? given.fail(`is no map: expected ${ENTRY}`) : undefined;
+    const [kind = 'command', second] = (Object.keys(KINDS) as (keyof typeof KINDS)[]).filter((name) => given.get(name).isPresent);
+    return second === undefined
+      ? KINDS[kind].read(given, scope)
+      : given.get(second).fail(`stands beside ${kind}: expected one of them`);
+  },
+};
+
+const all = omitEmpty(list(ENTRY, page));
+
+export const pages: Schema<readonly PageSpec[]> = {
+  ...all,
+  read: (given, scope) =>
+    given.isPresent && !given.isList
+      ? given.fail('is no list: expected a list of webhooks and commands, each after a hyphen')
+      : all.read(given, scope),
+};

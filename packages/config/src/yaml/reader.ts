@@ -1,0 +1,312 @@
+// Gives the values of a YAML document together with their positions, and collects every mistake, so that all can be
+// reported at once. It knows nothing of what the values mean.
+import { Document, isAlias, isMap, isScalar, isSeq, LineCounter, type Node, type Pair, type YAMLMap } from 'yaml';
+import { closestWord } from '../closest-word.js';
+import { DEPTH_MAX, parseYaml, type YamlDocument } from './document.js';
+
+export interface Problem {
+  /** Lines and columns are counted from 1. */
+  readonly line: number;
+  readonly column: number;
+  /** The path, such as `components.web.detect[0].every`. It is empty for the file as a whole. */
+  readonly path: string;
+  /** One sentence that says what was found and what was expected. */
+  readonly text: string;
+}
+
+/** A longer file is no declaration of components. */
+const TEXT_MAX = 1024 * 1024;
+/** Limits the total size of all alias expansions. Without a limit a short file could expand to gigabytes. */
+const EXPANDED_MAX = 4 * TEXT_MAX;
+/** A person fixes a few mistakes at a time, and a hundred usually have one cause. */
+const PROBLEMS_MAX = 100;
+
+/** A wrong value is cut to this length when a message quotes it. */
+const SHOWN_MAX = 200;
+const MERGE_KEY = '<<';
+
+export class YamlReader {
+  readonly #lines: LineCounter = new LineCounter();
+  readonly #problems: Problem[] = [];
+  readonly #warnings: Problem[] = [];
+  readonly #document: YamlDocument | undefined;
+  #expanded = 0;
+
+  constructor(text: string) {
+    if (text.length > TEXT_MAX) {
+      this.fail(0, '', `is longer than ${TEXT_MAX} characters: it is something else than a declaration of components`);
+      return;
+    }
+    this.#document = parseYaml(text, this.#lines);
+    for (const mistake of this.#document.mistakes) this.fail(mistake.offset, '', mistake.text);
+  }
+
+  /** The mistakes in the order of the file. */
+  get problems(): readonly Problem[] {
+    return this.#problems.toSorted(byPosition);
+  }
+
+  /** The values that are accepted but probably do not mean what their author thinks. */
+  get warnings(): readonly Problem[] {
+    return this.#warnings.toSorted(byPosition);
+  }
+
+  /** Whether further mistakes are left untold. */
+  get isFull(): boolean {
+    return this.#problems.length >= PROBLEMS_MAX;
+  }
+
+  get root(): Field {
+    return new Field(this, this.#document?.contents, { path: '', offset: 0 });
+  }
+
+  fail(offset: number, path: string, text: string): void {
+    this.#note(this.#problems, { offset, path }, text);
+  }
+
+  warn(offset: number, path: string, text: string): void {
+    this.#note(this.#warnings, { offset, path }, text);
+  }
+
+  /** Returns the node that an alias stands for. */
+  resolve(node: Node | null | undefined): Node | undefined {
+    if (!isAlias(node)) return node ?? undefined;
+    if (this.#expanded > EXPANDED_MAX) return undefined;
+    const offset = node.range?.[0] ?? 0;
+    const target = this.#document?.aliased.get(node);
+    if (target === undefined)
+      this.warn(
+        offset,
+        '',
+        `has *${node.source} without &${node.source} above it, which is read as nothing: add the anchor, or quote the text`,
+      );
+    const [start = 0, end = 0] = target?.range ?? [];
+    this.#expanded += end - start;
+    if (this.#expanded > EXPANDED_MAX)
+      this.fail(offset, '', `has aliases that stand for more than ${EXPANDED_MAX} characters: use fewer of them`);
+    return target;
+  }
+
+  /** The entries of a map with those that `<<` merges in. Its own entries win, then those of the map that is named first. */
+  pairsOf(map: YAMLMap, path: string): Map<string, Pair> {
+    const pairs = new Map<string, Pair>();
+    const seen = new Set<YAMLMap>();
+    const pending = [map];
+    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+      if (seen.has(next)) continue;
+      seen.add(next);
+      for (const pair of next.items) {
+        const key = keyOf(pair);
+        if (key === MERGE_KEY) this.#pushMerged(pair, path, pending);
+        else if (!pairs.has(key)) pairs.set(key, pair);
+      }
+    }
+    return pairs;
+  }
+
+  #pushMerged(pair: Pair, path: string, pending: YAMLMap[]): void {
+    const value = this.resolve(pair.value as Node | null);
+    for (const item of isSeq(value) ? value.items.toReversed() : [value]) {
+      const merged = this.resolve(item as Node | undefined);
+      if (isMap(merged)) pending.push(merged);
+      else
+        this.fail(offsetOf(pair), path, 'merges something that is no map: expected  <<: *name  for a map marked  &name  above');
+    }
+  }
+
+  #note(list: Problem[], { offset, path }: Position, text: string): void {
+    if (list.length >= PROBLEMS_MAX) return;
+    const { line, col } = this.#lines.linePos(offset);
+    list.push({ line: Math.max(1, line), column: Math.max(1, col), path, text });
+  }
+}
+
+const byPosition = (a: Problem, b: Problem): number => a.line - b.line || a.column - b.column;
+
+interface Position {
+  readonly path: string;
+  /** The offset of its key, which is used if the value is missing. */
+  readonly offset: number;
+}
+
+/** The offset of a key and its value. The value is a function, because only the aliases that are read count as expanded. */
+type Entries = Map<string, { readonly offset: number; readonly value: () => Field }>;
+
+/** It only creates nodes, and stays empty. */
+const NODE_FACTORY = new Document();
+
+/** One value, present or not. */
+export class Field {
+  readonly path: string;
+  readonly #reader: YamlReader;
+  readonly #node: Node | undefined;
+  readonly #offset: number;
+  /** The entries that were asked for. Any other entry of a map is unknown. */
+  readonly #asked = new Set<string>();
+  readonly #children = new Map<string, Field>();
+  #entries: Entries | undefined;
+  #items: readonly Field[] | undefined;
+
+  constructor(reader: YamlReader, node: Node | undefined, { path, offset }: Position) {
+    this.#reader = reader;
+    this.#node = node;
+    this.path = path;
+    this.#offset = node?.range?.[0] ?? offset;
+  }
+
+  /** A `key:` without a value counts as absent. */
+  get isPresent(): boolean {
+    return this.#node !== undefined && this.value !== null;
+  }
+
+  get isMap(): boolean {
+    return isMap(this.#node);
+  }
+
+  get isList(): boolean {
+    return isSeq(this.#node);
+  }
+
+  get isUnquoted(): boolean {
+    return isScalar(this.#node) && this.#node.type === 'PLAIN';
+  }
+
+  /** Whether a mistake was found so far, anywhere in the file. */
+  get isInWrongFile(): boolean {
+    return this.#reader.problems.length > 0;
+  }
+
+  /** A scalar as YAML reads it. */
+  get value(): unknown {
+    return isScalar(this.#node) ? this.#node.value : undefined;
+  }
+
+  /** A scalar as it stands in the file, without quotes, so that `1.10` is not `1.1`. */
+  get source(): string | undefined {
+    return isScalar(this.#node) ? (this.#node.source ?? String(this.#node.value)) : undefined;
+  }
+
+  /** The items of a list. */
+  get items(): readonly Field[] {
+    this.#items ??= (isSeq(this.#node) ? this.#node.items : []).map(
+      (item, at) =>
+        new Field(this.#reader, this.#reader.resolve(item as Node), { path: `${this.path}[${at}]`, offset: this.#offset }),
+    );
+    return this.#items;
+  }
+
+  /** The keys of a map. */
+  get names(): readonly string[] {
+    return [...this.#allEntries().keys()];
+  }
+
+  has(name: string): boolean {
+    return this.#allEntries().has(name);
+  }
+
+  get(name: string): Field {
+    this.#asked.add(name);
+    return this.#peek(name);
+  }
+
+  /** Treats the map as if it had no such entry. */
+  ignore(name: string): void {
+    this.#allEntries().delete(name);
+  }
+
+  /** Returns a field in the same place that holds this value. */
+  withValue(value: unknown): Field {
+    const node = NODE_FACTORY.createNode(value, { aliasDuplicateObjects: false });
+    return new Field(this.#reader, node, { path: this.path, offset: this.#offset });
+  }
+
+  /** Returns a map in the same place that has these entries. Each keeps its own path and position. */
+  withEntries(entries: Iterable<readonly [string, Field]>): Field {
+    const map = this.withValue({});
+    map.#entries = new Map();
+    for (const [name, field] of entries)
+      map.#entries.set(name, { offset: this.#allEntries().get(name)?.offset ?? field.#offset, value: () => field });
+    return map;
+  }
+
+  fail(text: string): undefined {
+    this.#reader.fail(this.#offset, this.path, text);
+    return undefined;
+  }
+
+  /** Reports a mistake in a key. */
+  failAt(name: string, text: string): undefined {
+    this.#reader.fail(this.#allEntries().get(name)?.offset ?? this.#offset, this.#below(name), text);
+    return undefined;
+  }
+
+  /** @param expected completes "expected …" */
+  wrong(expected: string): undefined {
+    return this.fail(`is ${this.isPresent ? this.#spoken() : 'missing'}: expected ${expected}`);
+  }
+
+  warn(text: string): void {
+    this.#reader.warn(this.#offset, this.path, text);
+  }
+
+  /** The word that was probably meant. It is not searched for once no more mistakes are told. */
+  closestWord(known: readonly string[], word: string = this.source ?? ''): string | undefined {
+    return this.#reader.isFull ? undefined : closestWord(word, known);
+  }
+
+  /** Suggests the closest of the known words, or lists them all. */
+  hint(known: readonly string[], word?: string): string {
+    const near = this.closestWord(known, word);
+    return near === undefined ? `there are ${known.join(', ')}` : `did you mean "${near}"?`;
+  }
+
+  /** Reports the entries of a map that nobody has asked for. */
+  refuseUnknown(): void {
+    const known = [...this.#asked];
+    for (const name of this.names) if (!this.#asked.has(name)) this.failAt(name, `is not known here: ${this.hint(known, name)}`);
+  }
+
+  /** Returns lists and objects with sorted keys, without comments and aliases. Scalars are their `source` or their `value`. */
+  plain(scalars: 'source' | 'value', depth = 0): unknown {
+    // An alias within its own anchor has no end.
+    if (depth > DEPTH_MAX) return this.fail(`is nested deeper than ${DEPTH_MAX} levels`);
+    if (this.#reader.isFull) return null;
+    if (this.isList) return this.items.map((item) => item.plain(scalars, depth + 1));
+    if (!this.isMap) return this[scalars] ?? null;
+    return Object.fromEntries(this.names.toSorted().map((name) => [name, this.#peek(name).plain(scalars, depth + 1)]));
+  }
+
+  #peek(name: string): Field {
+    const field = this.#children.get(name) ?? this.#allEntries().get(name)?.value() ?? this.#child(name, undefined, this.#offset);
+    this.#children.set(name, field);
+    return field;
+  }
+
+  #allEntries(): Entries {
+    this.#entries ??= new Map(
+      [...(isMap(this.#node) ? this.#reader.pairsOf(this.#node, this.path) : [])].map(([name, pair]) => {
+        const offset = offsetOf(pair);
+        return [name, { offset, value: () => this.#child(name, this.#reader.resolve(pair.value as Node | null), offset) }];
+      }),
+    );
+    return this.#entries;
+  }
+
+  #child(name: string, node: Node | undefined, offset: number): Field {
+    return new Field(this.#reader, node, { path: this.#below(name), offset });
+  }
+
+  #below(name: string): string {
+    return this.path === '' ? name : `${this.path}.${name}`;
+  }
+
+  #spoken(): string {
+    if (this.isMap) return 'a map';
+    if (this.isList) return 'a list';
+    const text = JSON.stringify(this.value);
+    return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}…` : text;
+  }
+}
+
+const keyOf = ({ key }: Pair): string => String(isScalar(key) ? key.value : key);
+const offsetOf = ({ key }: Pair): number => (isScalar(key) ? (key.range?.[0] ?? 0) : 0);
