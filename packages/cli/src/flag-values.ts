@@ -57,8 +57,11 @@ export const moment =
     );
   };
 
+export interface JsonFlag {
+  readonly json?: boolean | undefined;
+}
+
 /** The options of every command that queries a cluster. */
-export interface QueryOptions {
+export interface QueryOptions extends JsonFlag {
   readonly endpoints?: string;
-  readonly json?: boolean;
 }

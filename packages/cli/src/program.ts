@@ -1,8 +1,10 @@
 // The command tree. Each command's code is loaded when it runs, so that `--help` and quick commands stay quick.
 
+import { printable } from '@reknit/base';
+import { closestWord } from '@reknit/config/closest-word';
 import { ALL_DISKS_LOST, DRILL_WORDS, parseSubject } from '@reknit/drill/subjects';
 import { LAYOUT_DEFAULTS, PROTOCOLS, parseEndpoints } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
+import { OperationError, warnings } from '@reknit/operations/common';
 import { Command, CommanderError, Option } from 'commander';
 import { rethrow } from './cli-error.js';
 import { addBackup } from './commands/declare-backup.js';
@@ -37,12 +39,16 @@ export async function runProgram(words: readonly string[]): Promise<number> {
   const program = createProgram((code) => {
     result.code = code;
   });
+  const warn = (text: unknown): void => console.error(printable(String(text)));
+  warnings.subscribe(warn);
   try {
     await program.parseAsync([...words], { from: 'user' });
     return result.code;
   } catch (error) {
     if (!(error instanceof CommanderError)) return rethrow(error);
     return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
+  } finally {
+    warnings.unsubscribe(warn);
   }
 }
 
@@ -136,22 +142,9 @@ function unknownCommand(program: Command, name: string): never {
     .visibleCommands(program)
     .map((command) => command.name());
   if (known.length === 0) return program.error(`"${program.name()}" has no command "${name}"`);
-  const near = known.map((other) => ({ other, distance: editDistance(name, other) })).sort((a, b) => a.distance - b.distance)[0]!;
-  const hint =
-    near.distance <= 2 || near.other.startsWith(name) ? `did you mean "${near.other}"?` : `there are ${known.join(', ')}`;
+  const near = closestWord(name, known) ?? known.find((other) => other.startsWith(name));
+  const hint = near === undefined ? `there are ${known.join(', ')}` : `did you mean "${near}"?`;
   return program.error(`unknown command "${name}"; ${hint}`);
-}
-
-function editDistance(left: string, right: string): number {
-  let row = Array.from({ length: right.length + 1 }, (_, at) => at);
-  for (let i = 1; i <= left.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= right.length; j++) {
-      next.push(Math.min(next[j - 1]! + 1, row[j]! + 1, row[j - 1]! + Number(left[i - 1] !== right[j - 1])));
-    }
-    row = next;
-  }
-  return row[right.length]!;
 }
 
 /** The scheme `etcd://` is accepted as a synonym of `http://`. */

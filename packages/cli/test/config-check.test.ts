@@ -8,9 +8,10 @@ import { parseAgentConfig } from '@reknit/host/agent';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { agentConfigOf } from '../../operations/src/cluster/agent-config.js';
 import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../operations/src/cluster/layout.js';
+import { planUp } from '../../operations/src/cluster/plan-up.js';
 import { readSettingsFile } from '../../operations/src/cluster/settings.js';
 import { configCheck } from '../src/commands/config.js';
-import { planUp } from '../src/commands/up.js';
+import { runProgram } from '../src/program.js';
 
 let directory: string;
 let errors: string[];
@@ -141,7 +142,7 @@ test('a right file passes a strict check, in UTF-8 and in UTF-16', async () => {
     expect(await check(content, { strict: true })).toBe(0);
 });
 
-test('up prints the warnings of a file, with their places', async () => {
-  await readSettingsFile(fileOf(''));
+test('a command that reads a file prints its warnings, with their places', async () => {
+  await runProgram(['ports', '-f', fileOf('')]);
   expect(errors).toEqual([expect.stringMatching(/^warning: .*reknit\.yaml:1:1 {2}it declares nothing/)]);
 });

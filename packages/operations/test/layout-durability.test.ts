@@ -14,7 +14,8 @@ vi.mock('node:fs', async (original) => {
     fs.fsyncSync(file);
     synced.push(fs.readlinkSync(`/proc/self/fd/${file}`));
   };
-  return { ...fs, fsyncSync };
+  const recording = { ...fs, fsyncSync, fdatasyncSync: fsyncSync };
+  return { ...recording, default: recording };
 });
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'reknit-layout-')));
@@ -23,5 +24,5 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 test('the files of a new cluster are durable before their names, and those before anybody begins', () => {
   const dataDir = join(directory, 'a', 'b');
   writeLayout(dataDir, planLayout({ ...LAYOUT_DEFAULTS, nodes: 1 }, 'cluster'));
-  expect(synced).toEqual([join(dataDir, 'cluster.json.new'), join(dataDir, 'secret'), dataDir, join(directory, 'a'), directory]);
+  expect(synced).toEqual([join(dataDir, 'secret'), join(dataDir, 'cluster.json.tmp'), dataDir, join(directory, 'a'), directory]);
 });

@@ -1,44 +1,19 @@
-// `reknit check`: is each replica whole, and do all hold the same? The members' hashes at one revision are compared, in
-// both keyspaces; then each member reads and checks all that it has stored.
+// `reknit check`: shows whether each replica is whole, and whether all hold the same.
 import { printable } from '@reknit/base';
-import { createEtcdStoreClient } from '@reknit/drivers';
-import { connectionOptions, currentEndpoints, findCluster, type MemberScrub, scrubMember } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
-import { compareReplicas, type ReplicaComparison } from '@reknit/recovery';
-import { createNodeClock } from '@reknit/runtime/node';
-import { EXIT, type ExitCode } from '../exit-codes.js';
+import { checkReplicas } from '@reknit/operations/check';
+import type { MemberScrub } from '@reknit/operations/cluster';
+import type { ReplicaComparison } from '@reknit/recovery';
+import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import type { Paint } from '../output/sanitize.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal } from '../output/terminal.js';
 
-const TIMEOUT_MS = 3000;
-
 export async function check(options: QueryOptions): Promise<number> {
-  const found = findCluster(options.endpoints);
-  if (found.endpoints.length === 0)
-    throw new OperationError('this agent has no nodes, and so no replicas', 'name the members with  --endpoints', 'invalid');
-  const endpoints = options.endpoints === undefined ? await currentEndpoints(found) : found.endpoints;
-  const store = createEtcdStoreClient(endpoints, connectionOptions(found));
-  const comparisons = await compareReplicas({ store, clock: createNodeClock(), endpoints, timeoutMs: TIMEOUT_MS });
-  store.close();
-  const scrubs = await Promise.all(endpoints.map((endpoint) => scrubMember(found, endpoint, TIMEOUT_MS)));
-  const isWhole = scrubs.every(({ state }) => state === 'whole' || state === 'unsupported');
-  const compared = verdictOf(comparisons);
-  // Equal hashes say nothing of the index, so they do not make a member that is damaged or unread equal to the others.
-  const verdict = compared === 'equal' && !isWhole ? 'incomplete' : compared;
+  const { verdict, comparisons, scrubs } = await checkReplicas(options);
   if (options.json === true) jsonDocument({ format: 1, verdict, comparisons, scrubs });
   else show(comparisons, scrubs);
-  return exitCodeOf(comparisons, verdict);
-}
-
-const verdictOf = (comparisons: readonly ReplicaComparison[]): ReplicaComparison['verdict'] =>
-  comparisons.find(({ verdict }) => verdict === 'different')?.verdict ??
-  comparisons.find(({ verdict }) => verdict === 'incomplete')?.verdict ??
-  'equal';
-
-function exitCodeOf(comparisons: readonly ReplicaComparison[], verdict: ReplicaComparison['verdict']): ExitCode {
   if (comparisons.every(({ revision }) => revision === undefined)) return EXIT.unreachable;
   return verdict === 'equal' ? EXIT.ok : EXIT.failed;
 }

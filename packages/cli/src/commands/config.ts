@@ -1,14 +1,14 @@
 // `reknit config check`: reports every mistake in a reknit.yaml without starting anything.
 import { formatDuration } from '@reknit/base';
-import { lineOf, readReknit, unenforcedLimits } from '@reknit/operations/cluster';
+import type { ReknitFile } from '@reknit/host/components';
+import { lineOf } from '@reknit/operations/cluster';
 import { plural } from '@reknit/operations/common';
+import { checkFile } from '@reknit/operations/preflight';
 import { EXIT } from '../exit-codes.js';
 import { describeComponents } from '../output/components.js';
 import { jsonDocument } from '../output/json.js';
 import { sanitize } from '../output/sanitize.js';
 import { createTerminal } from '../output/terminal.js';
-import { expressionWarnings } from './expression-warnings.js';
-import { preflightProblems } from './preflight.js';
 
 export const FILE_DEFAULT = 'reknit.yaml';
 
@@ -24,20 +24,10 @@ export async function configCheck(
   file: string = FILE_DEFAULT,
   { json = false, strict = false, ...where }: CheckOptions,
 ): Promise<number> {
-  const read = await readReknit(file);
-  const problems = read.ok ? [] : read.problems;
-  const obstacles = read.ok ? await preflightProblems(read.file, where) : [];
-  const warnings = read.ok
-    ? [
-        ...(read.warnings ?? []).map((each) => lineOf(file, each)),
-        ...expressionWarnings(read.file.components),
-        ...unenforcedLimits(read.file.components),
-        ...obstacles,
-      ]
-    : [];
-  const ok = read.ok && !(strict && warnings.length > 0);
+  const { file: read, problems, warnings, obstacles } = await checkFile(file, where);
+  const ok = read !== undefined && !(strict && warnings.length > 0);
   if (json) jsonDocument({ format: 1, file, ok, problems, ...(warnings.length === 0 ? {} : { warnings }) });
-  else if (read.ok) describe(`${file} ${verdict({ warnings, obstacles })}`, read.file);
+  else if (read !== undefined) describe(`${file} ${verdict({ warnings, obstacles })}`, read);
   else {
     for (const problem of problems) console.error(sanitize(lineOf(file, problem)));
     console.error(`${plural(problems.length, 'mistake')} in ${sanitize(file)}`);
@@ -46,14 +36,12 @@ export async function configCheck(
   return ok ? EXIT.ok : EXIT.usage;
 }
 
-type File = Extract<Awaited<ReturnType<typeof readReknit>>, { ok: true }>['file'];
-
 function verdict({ warnings, obstacles }: Readonly<Record<'warnings' | 'obstacles', readonly string[]>>): string {
   if (obstacles.length > 0) return 'is well-formed, but would not run on this machine';
   return warnings.length === 0 ? 'is right' : `is well-formed, with ${plural(warnings.length, 'warning')}`;
 }
 
-function describe(heading: string, { cluster, components, fleet, backup }: File): void {
+function describe(heading: string, { cluster, components, fleet, backup }: ReknitFile): void {
   const terminal = createTerminal();
   const hosts = Object.keys(fleet?.hosts ?? {});
   const nodes =
@@ -64,7 +52,7 @@ function describe(heading: string, { cluster, components, fleet, backup }: File)
   for (const line of describeComponents(components)) terminal.line(`  ${line}`);
 }
 
-function describeBackup({ to, keyFile, everyMs, keepMs, verifyEveryMs }: NonNullable<File['backup']>): string {
+function describeBackup({ to, keyFile, everyMs, keepMs, verifyEveryMs }: NonNullable<ReknitFile['backup']>): string {
   const schedule = `a snapshot every ${formatDuration(everyMs)}, kept for ${formatDuration(keepMs)}`;
   return `backup to ${to}, ${keyFile === undefined ? 'not ' : ''}encrypted: ${schedule}, verified every ${formatDuration(verifyEveryMs)}`;
 }

@@ -50,7 +50,7 @@ Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the com
     );
   const backupOptions = addBackupSource(restore);
   restore.action(async (snapshot, options) => {
-    if (snapshot === undefined) return done(await (await import('./restore-backup.js')).restoreBackup(options));
+    if (snapshot === undefined) return done(await (await import('./restore.js')).restoreBackup(options));
     const misplaced = backupOptions.find((option) => options[option.attributeName()] !== undefined);
     if (misplaced !== undefined) restore.error(`${misplaced.long} is for a backup, but ${snapshot} is given as a snapshot file`);
     done(await (await import('./restore.js')).restore(snapshot, options));

@@ -37,7 +37,7 @@ export function addTrust(program: Command, done: (code: number) => void): void {
     .option('--root-password-file <file>', 'set the password of root to the first line of this file; - is standard input')
     .addOption(new Option('--disable', 'turn users off; users and roles are kept').conflicts('rootPasswordFile'))
     .addHelpText('after', RESET_HELP)
-    .action(async (options) => done(await (await import('./auth-reset.js')).resetAuth(options)));
+    .action(async (options) => done(await (await import('./trust.js')).resetAuth(options)));
   const secret = program
     .command('secret')
     .summary("replace the cluster's secret")
@@ -51,5 +51,5 @@ export function addTrust(program: Command, done: (code: number) => void): void {
     .addOption(new Option('--step <step>', 'take one step on this host').choices(['add', 'switch', 'finish']))
     .option('--force', 'go on although a member does not answer; it needs the new file before its next start')
     .addHelpText('after', ROTATE_HELP)
-    .action(async (options) => done(await (await import('./secret-rotate.js')).rotateSecret(options)));
+    .action(async (options) => done(await (await import('./trust.js')).rotate(options)));
 }

@@ -45,9 +45,9 @@ export function addUpgrade(program: Command, done: (code: number) => void): void
     .addHelpText('after', ABOUT_UPGRADES)
     .action(async (word: string | undefined, options) => {
       if (word !== undefined) return upgrade.error(`there is no "reknit upgrade ${word}"; there is  reknit upgrade finish`);
-      const { hasMembers, rollUpgrade } = await import('../upgrade/roll.js');
-      if (Object.keys(options).length === 0 && !(await hasMembers())) return upgrade.help();
-      done(await rollUpgrade(options));
+      const commands = await import('./upgrade.js');
+      if (Object.keys(options).length === 0 && !(await commands.hasMembers())) return upgrade.help();
+      done(await commands.upgrade(options));
     });
   const finish: Command = upgrade
     .command('finish')
@@ -63,6 +63,6 @@ export function addUpgrade(program: Command, done: (code: number) => void): void
       const { endpoints, json, ...others } = finish.optsWithGlobals();
       const [other] = Object.keys(others);
       if (other !== undefined) finish.error(`--${other} does not go with finish, which cannot be taken back`);
-      done(await (await import('./upgrade.js')).finishUpgrade({ endpoints, json }));
+      done(await (await import('./upgrade.js')).finish({ endpoints, json }));
     });
 }

@@ -1,7 +1,7 @@
 // `reknit incidents` and `reknit incident ID`.
 
-import { type FoundCluster, findCluster, queryAgent, readIncidents, sourceNote } from '@reknit/operations/cluster';
-import { dateTime, formatElapsed, OperationError, plural } from '@reknit/operations/common';
+import { type FoundCluster, findCluster, findIncident, queryAgent, readIncidents, sourceNote } from '@reknit/operations/cluster';
+import { dateTime, formatElapsed, plural } from '@reknit/operations/common';
 import { type Incident, isFinal, type SubjectStatus } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
@@ -75,18 +75,4 @@ async function presentState({ dataDir }: FoundCluster, found: Incident): Promise
   if (dataDir === undefined || isFinal(found)) return undefined;
   const status = (await queryAgent(dataDir, (agent) => agent.status()).catch(() => undefined))?.answer;
   return status?.subjects.find((each) => (each.incident ?? each.escalated) === found.id);
-}
-
-function findIncident(all: readonly Incident[], id: string): Incident {
-  const matching = all.filter((each) => each.id.startsWith(id));
-  const exact = matching.find((each) => each.id === id) ?? (matching.length === 1 ? matching[0] : undefined);
-  if (exact !== undefined) return exact;
-  if (matching.length === 0) throw new OperationError(`no incident begins with "${id}"`, 'list them with  reknit incidents');
-  throw new OperationError(
-    `${matching.length} incidents begin with "${id}"`,
-    `write more of one: ${matching
-      .slice(-5)
-      .map((each) => each.id)
-      .join(', ')}`,
-  );
 }

@@ -1,13 +1,22 @@
 // `reknit member …` and `reknit protocol switch`: they list and change the configuration of a cluster.
-import type { ClusterConfiguration, ConfiguredMember, ProtocolName } from '@reknit/client';
+import type { ClusterConfiguration, ConfigurationChange, ConfiguredMember, ProtocolName } from '@reknit/client';
 import { configuredSecret, findCluster } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
+import {
+  memberNamed,
+  planSentence,
+  type Reconfigured,
+  type ReconfigureOptions,
+  reconfigure,
+  withClient,
+} from '@reknit/operations/reconfigure';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
-import { createTerminal, type Terminal } from '../output/terminal.js';
-import { type ChangeCommandOptions, carryOut, type Done, memberNamed, planSentence, shown, withClient } from './reconfigure.js';
+import { createTerminal, stepPrinter, type Terminal, terminalFor } from '../output/terminal.js';
+
+type ChangeCommandOptions = QueryOptions & Pick<ReconfigureOptions, 'timeout' | 'wait'>;
 
 export interface AddOptions extends ChangeCommandOptions {
   readonly peerUrls: string;
@@ -89,6 +98,37 @@ export async function memberCancel(options: ChangeCommandOptions): Promise<numbe
   );
 }
 
+/** @param announced says what the operator must do once the change has begun */
+async function carryOut(
+  options: ChangeCommandOptions,
+  change: (now: ClusterConfiguration) => ConfigurationChange,
+  tell: (terminal: Terminal, done: Reconfigured) => void,
+  announced?: (terminal: Terminal, now: ClusterConfiguration) => void,
+): Promise<number> {
+  const terminal = terminalFor(options);
+  const done = await reconfigure(change, {
+    ...options,
+    onStep: stepPrinter(terminal),
+    onAnnounced: (now) => announced?.(terminal, now),
+  });
+  const { id, outcome, after } = done;
+  if (options.json === true) jsonDocument({ format: 1, id, ...shown(after) });
+  if (outcome === 'overtaken')
+    throw new OperationError('the change has ended without effect: it was cancelled or overtaken', 'see  reknit member list');
+  if (outcome === 'done') tell(terminal, done);
+  else terminal.line(`  under way: ${planSentence(after.plan!)}; follow it with  reknit member list`);
+  return EXIT.ok;
+}
+
+/** These are the fields that `--json` promises. None may be removed. */
+const shown = ({ epoch, protocol, members, plan, keyspaces }: ClusterConfiguration): object => ({
+  epoch,
+  protocol,
+  members,
+  plan: plan ?? null,
+  keyspaces,
+});
+
 const urlsOf = (list: string): readonly string[] => {
   const urls = list.split(',').map((url) => url.trim());
   const wrong = urls.find((url) => !/^https?:\/\/[^/]+:\d+\/?$/.test(url));
@@ -100,7 +140,7 @@ const urlsOf = (list: string): readonly string[] => {
   );
 };
 
-const newMember = ({ before, after }: Done): ConfiguredMember | undefined =>
+const newMember = ({ before, after }: Reconfigured): ConfiguredMember | undefined =>
   after.members.find(({ id }) => !before.members.some((known) => known.id === id));
 
 /** Returns the secret with which a member authenticates to its peers, if the cluster's directory is known. */
@@ -131,7 +171,7 @@ function howToStart(
     terminal.line('  For https, add  --peer-cert-file FILE --peer-key-file FILE --peer-trusted-ca-file FILE');
 }
 
-export function showMembers(terminal: Terminal, { members, plan, protocol, epoch, keyspaces }: ClusterConfiguration): void {
+function showMembers(terminal: Terminal, { members, plan, protocol, epoch, keyspaces }: ClusterConfiguration): void {
   const { paint } = terminal;
   const head = ['member', 'id', 'role', 'started', 'peers', 'leads'].map((title) => paint.dim(title));
   const rows = members.map(({ name, id, role, started, peerUrls }) => [

@@ -1,44 +1,30 @@
-// `reknit pages test`: sends a test page through every channel, from the running agent if there is one.
-import { resolve } from 'node:path';
-import { AgentError, type ChannelResult, type PageSpec, type PagesTest, testPages } from '@reknit/host/agent';
-import {
-  DATA_DEFAULT,
-  findAgent,
-  namedDirectory,
-  nearestDirectory,
-  outdatedAgent,
-  readSettingsFile,
-} from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
+// `reknit pages test`: says which channels have accepted a test page.
+import type { ChannelResult } from '@reknit/host/agent';
+import { type PagesOutcome, sendTestPages } from '@reknit/operations/cluster';
 import { EXIT } from '../exit-codes.js';
+import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
-interface TestOptions {
-  readonly file?: string;
-  readonly data?: string;
-  readonly json?: boolean;
-}
-
-type Outcome = PagesTest & { readonly sentBy: 'agent' | 'command' };
-
 const NO_CHANNEL =
   'no webhook or command is declared, so no page reaches a person; add one under  pages:  in reknit.yaml, and use  reknit apply -f FILE';
 
-export async function pagesTest({ file, data, json = false }: TestOptions): Promise<number> {
-  const read = file === undefined ? undefined : await readSettingsFile(file, 'nothing was sent');
-  const dataDir = resolve(read === undefined ? nearestDirectory(data) : (namedDirectory(data) ?? read.data ?? DATA_DEFAULT));
-  const { sentBy, isApplied, channels } = await send(dataDir, read && (read.pages ?? []));
+export async function pagesTest({
+  json = false,
+  ...flags
+}: JsonFlag & { readonly file?: string; readonly data?: string }): Promise<number> {
+  const outcome = await sendTestPages({ ...flags, by: userName() });
+  const { sentBy, isApplied, channels } = outcome;
   const problem = channels.every(({ kind }) => kind === 'heartbeat') ? NO_CHANNEL : undefined;
   const ok = problem === undefined && channels.every(({ accepted }) => accepted);
   if (json) jsonDocument({ format: 1, ok, sentBy, applied: isApplied, channels, problem });
-  else show({ sentBy, isApplied, channels }, { dataDir, file });
+  else show(outcome, flags.file);
   if (!json && problem !== undefined) console.error(`reknit: ${problem}`);
   return ok ? EXIT.ok : EXIT.failed;
 }
 
-function show({ sentBy, isApplied, channels }: Outcome, { dataDir, file }: { dataDir: string; file: string | undefined }): void {
+function show({ dataDir, sentBy, isApplied, channels }: PagesOutcome, file: string | undefined): void {
   if (channels.length === 0) return;
   const terminal = createTerminal();
   terminal.line(
@@ -49,26 +35,3 @@ function show({ sentBy, isApplied, channels }: Outcome, { dataDir, file }: { dat
 }
 
 const lineOf = ({ name, accepted, reason }: ChannelResult): string => (accepted ? `✔ ${name}: accepted` : `✘ ${name}: ${reason}`);
-
-/** @param pages undefined for those that the agent uses */
-async function send(dataDir: string, pages: readonly PageSpec[] | undefined): Promise<Outcome> {
-  const agent = await findAgent(dataDir);
-  if (agent === undefined && pages !== undefined)
-    return { sentBy: 'command', isApplied: false, channels: await testPages(pages, userName()) };
-  if (agent === undefined)
-    throw new OperationError(
-      `no agent runs in ${dataDir}`,
-      'name its directory with --data, or test a file with  reknit pages test -f reknit.yaml',
-      'unreachable',
-    );
-  try {
-    return { sentBy: 'agent', ...(await agent.testPages(userName(), pages)) };
-  } catch (error) {
-    if (!(error instanceof AgentError)) throw error;
-    throw error.code === 'outdated'
-      ? outdatedAgent(error)
-      : new OperationError(error.message, 'run the command again', 'unreachable');
-  } finally {
-    agent.close();
-  }
-}

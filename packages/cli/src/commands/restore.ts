@@ -1,142 +1,45 @@
-// `reknit restore`: prepares a local cluster or one member from a snapshot file.
-import { resolve } from 'node:path';
-import { finishRestore, parseCluster, type Restored, type RestoreSource, restoreDataDirectory } from '@reknit/host/member';
-import { DATA_DEFAULT, readSettingsFile, restoreCluster } from '@reknit/operations/cluster';
-import { formatBytes, OperationError, plural, reasonOf, systemReason } from '@reknit/operations/common';
+import { dateTime, plural } from '@reknit/operations/common';
+import {
+  type BackupRestoreOptions,
+  type RestoreOptions,
+  type RestoreReport,
+  restoreFromBackup,
+  restoreFromFile,
+} from '@reknit/operations/restore';
 import { EXIT } from '../exit-codes.js';
+import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { NO_FILE, planUp, type UpOptions } from './up.js';
+import { terminalFor } from '../output/terminal.js';
 
-interface MemberFlags {
-  readonly dataDir?: string;
-  readonly name?: string;
-  readonly initialCluster?: string;
-  readonly initialClusterToken?: string;
-  readonly initialAdvertisePeerUrls?: string;
-}
-
-export interface RestoreOptions extends UpOptions, MemberFlags {
-  readonly force?: boolean;
-  readonly skipHashCheck?: boolean;
-  readonly issuedRevision?: number | undefined;
-  readonly keepRevisions?: boolean;
-}
-
-export interface RestoreReport extends Restored {
-  readonly directory: string;
-  readonly members: readonly string[];
-  /** The command that starts what was restored. */
-  readonly next: string;
-}
-
-const MEMBER_FLAGS = ['name', 'initialCluster', 'initialClusterToken', 'initialAdvertisePeerUrls'] as const;
-const CLUSTER_FLAGS = ['data', 'file', 'host', 'nodes', 'protocol', 'clientPort', 'portStep'] as const;
-const USAGE_ERRORS = ['data-directory-in-use', 'data-directory-not-empty', 'name-not-in-cluster', 'foreign', 'newer'];
-
-export async function restore(snapshot: string, options: RestoreOptions): Promise<number> {
-  const terminal = options.json === true ? silentTerminal() : createTerminal();
-  const report = await restoreFromFile(snapshot, options, terminal);
-  if (options.json === true) jsonDocument(reportAsJson(report));
-  else for (const line of describeRestore(report)) terminal.line(line);
+export async function restore(snapshot: string, { json, ...options }: RestoreOptions & JsonFlag): Promise<number> {
+  const terminal = terminalFor({ json });
+  const report = await restoreFromFile(snapshot, options, terminal.progress).finally(terminal.endProgress);
+  if (json === true) jsonDocument(reportAsJson(report));
+  for (const line of describeRestore(report)) terminal.line(line);
   return EXIT.ok;
 }
 
-/** Prints only its progress. @throws OperationError */
-export async function restoreFromFile(file: string, options: RestoreOptions, terminal: Terminal): Promise<RestoreReport> {
-  refuseMixedFlags(options);
-  const { skipHashCheck, issuedRevision, keepRevisions, dataDir } = options;
-  const source: RestoreSource = {
-    file,
-    skipHashCheck,
-    issuedRevision,
-    revisions: keepRevisions === true ? 'keep' : 'jump',
-    onProgress: (done, total) => terminal.progress(`restoring ${formatBytes(total)}: ${Math.floor((100 * done) / total)} %`),
-  };
-  try {
-    return await (dataDir === undefined
-      ? restoreLocalCluster(source, options)
-      : restoreMember(source, resolve(dataDir), options));
-  } catch (error) {
-    throw explained(error, file);
-  } finally {
-    terminal.endProgress();
-  }
+export async function restoreBackup({ json, ...options }: BackupRestoreOptions & JsonFlag): Promise<number> {
+  const terminal = terminalFor({ json });
+  const interrupted = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM'] as const)
+    process.once(signal, () => {
+      interrupted.abort();
+      process.kill(process.pid, signal);
+    });
+  const { backup, ...report } = await restoreFromBackup(options, terminal.progress, interrupted.signal).finally(
+    terminal.endProgress,
+  );
+  const { revision, time, highestRevision, warnings, othersCommand } = backup;
+  if (json === true) jsonDocument({ ...reportAsJson(report), backup });
+  for (const warning of warnings) terminal.line(`warning: ${warning} Older files were used.`);
+  terminal.line(`The backup saw revision ${revision} at ${dateTime(time)}; its highest revision is ${highestRevision}.`);
+  if (othersCommand !== undefined) terminal.line(`Restore the same data on each other host with:  ${othersCommand}`);
+  for (const line of describeRestore(report)) terminal.line(line);
+  return EXIT.ok;
 }
 
-function refuseMixedFlags(options: RestoreOptions): void {
-  const isMember = options.dataDir !== undefined;
-  const wrong = (isMember ? CLUSTER_FLAGS : MEMBER_FLAGS).find((name) => options[name] !== undefined);
-  const flag = `--${wrong?.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-  if (wrong !== undefined && isMember)
-    throw new OperationError(`${flag} describes a local cluster, and --data-dir one member`, 'leave one of them out', 'invalid');
-  if (wrong !== undefined)
-    throw new OperationError(`${flag} describes one member`, 'name its directory with --data-dir', 'invalid');
-  if (options.keepRevisions === true && options.issuedRevision !== undefined)
-    throw new OperationError(
-      '--issued-revision needs the jump that --keep-revisions prevents',
-      'leave one of them out',
-      'invalid',
-    );
-}
-
-async function restoreLocalCluster(source: RestoreSource, options: RestoreOptions): Promise<RestoreReport> {
-  const { file, data, host, force = false } = options;
-  const given = Object.entries(options).filter(([name]) => name !== 'file' && CLUSTER_FLAGS.some((flag) => flag === name));
-  const read = file === undefined ? NO_FILE : await readSettingsFile(file);
-  finishRestore(resolve(data ?? read.data ?? DATA_DEFAULT));
-  const plan = planUp(read, Object.fromEntries(given));
-  const flags = Object.entries({ '-f': file, '--data': data, '--host': host }).filter(([, value]) => value !== undefined);
-  return {
-    ...(await restoreCluster(source, plan, force)),
-    directory: plan.dataDir,
-    next: ['reknit up', ...flags.flat()].join(' '),
-  };
-}
-
-async function restoreMember(source: RestoreSource, dataDirectory: string, options: RestoreOptions): Promise<RestoreReport> {
-  const { name = 'default', initialClusterToken: token, force: replace } = options;
-  const initialCluster = initialClusterOf(name, options);
-  const restored = await restoreDataDirectory({ ...source, dataDirectory, name, initialCluster, token, replace });
-  return {
-    ...restored,
-    directory: dataDirectory,
-    members: [name],
-    next: `reknit node --name ${name} --data-dir ${dataDirectory} …`,
-  };
-}
-
-function initialClusterOf(name: string, flags: MemberFlags): ReturnType<typeof parseCluster> | undefined {
-  const { initialCluster, initialAdvertisePeerUrls, initialClusterToken } = flags;
-  const ownItems = initialAdvertisePeerUrls?.split(',').map((url) => `${name}=${url}`);
-  const own = ownItems && parseCluster(ownItems, '--initial-advertise-peer-urls');
-  const all = initialCluster === undefined ? own : parseCluster(initialCluster.split(','), '--initial-cluster');
-  if (all === undefined && initialClusterToken !== undefined)
-    throw new OperationError(
-      '--initial-cluster-token needs --initial-cluster',
-      'give both here, or both to  reknit node',
-      'invalid',
-    );
-  const [listed, advertised] = [all, own].map((members) => members?.find((member) => member.name === name)?.peerUrls.join());
-  if (listed === undefined || advertised === undefined || listed === advertised) return all;
-  const cause = `--initial-cluster has ${name} at ${listed}, but --initial-advertise-peer-urls says ${advertised}`;
-  throw new OperationError(cause, 'make them equal', 'invalid');
-}
-
-/** Errors are recognised by their names, because each bundle has its own copy of a class. */
-function explained(error: unknown, file: string): unknown {
-  if (!(error instanceof Error)) return error;
-  const { code = '', cure = '', hint = '', path } = error as { code?: string; cure?: string; hint?: string; path?: string };
-  const kind = USAGE_ERRORS.includes(code) ? 'invalid' : 'failed';
-  if (error.name === 'SnapshotFileError') return new OperationError(`${file}: ${error.message}`, cure, kind);
-  if (error.name === 'StartError') return new OperationError(error.message.slice(0, -`; ${hint}`.length), hint, kind);
-  if (error.name === 'FlagError') return new OperationError(reasonOf(error), 'see  reknit restore --help', 'invalid');
-  if (path === file) return new OperationError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file', 'invalid');
-  if (path === undefined) return error;
-  return new OperationError(`cannot write ${path}: ${systemReason(error)}`, 'see to the disk, or choose another directory');
-}
-
-export const reportAsJson = ({ summary, revision, directory, members, keptAside }: RestoreReport): object => ({
+const reportAsJson = ({ summary, revision, directory, members, keptAside }: RestoreReport): object => ({
   format: 1,
   directory,
   members,
@@ -145,7 +48,7 @@ export const reportAsJson = ({ summary, revision, directory, members, keptAside 
   snapshot: summary,
 });
 
-export function describeRestore({ summary, revision, directory, members, keptAside, next }: RestoreReport): readonly string[] {
+function describeRestore({ summary, revision, directory, members, keptAside, next }: RestoreReport): readonly string[] {
   const counts = `${plural(summary.keys, 'key')}, ${plural(summary.leases, 'lease')} and ${plural(summary.users, 'user')}`;
   return [
     `Restored ${counts} of revision ${summary.revision} for ${members.join(', ')} in ${directory}.`,

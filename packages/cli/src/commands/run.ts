@@ -1,6 +1,6 @@
 // `reknit run`: one component in the foreground, healed, without any file.
 import { resolve } from 'node:path';
-import { acquireRunLock, completeSettings, findAgent, planLayout, readLastUp, readLayout } from '@reknit/operations/cluster';
+import { acquireRunLock, completeSettings, isAgentRunning, planLayout, readLastUp, readLayout } from '@reknit/operations/cluster';
 import { OperationError, plural } from '@reknit/operations/common';
 import type { Processes } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -47,7 +47,5 @@ function requireEither(command: readonly string[], observe: number | undefined, 
 /** If a cluster runs, it stays the default of later commands. */
 async function isTheOnlyOne(): Promise<boolean> {
   const last = readLastUp();
-  const agent = last === undefined ? undefined : await findAgent(last.dataDir).catch(() => undefined);
-  agent?.close();
-  return agent === undefined;
+  return last === undefined || !(await isAgentRunning(last.dataDir).catch(() => false));
 }

@@ -1,26 +1,18 @@
 // `reknit status`: the conditions of the whole fleet, each member's own status, and what the agent knows of its processes.
-import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
 import {
-  clientUrl,
-  connectTo,
-  evidenceOf,
+  type ClusterStatus,
   type FoundCluster,
   findCluster,
-  isSpread,
-  type Layout,
+  layoutIn,
   type MemberView,
-  queryAgent,
-  readExternalAgents,
-  readLayout,
-  readMembers,
-  roleOf,
+  readStatus,
   silentAgentSentence,
-  type Upgrade,
+  subjectAt,
 } from '@reknit/operations/cluster';
 import { formatBytes, formatCount, OperationError } from '@reknit/operations/common';
-import { deriveConditions, type Health, type HealthCondition, healthOf, localEvidence } from '@reknit/recovery';
-import { EXIT, type ExitCode } from '../exit-codes.js';
+import { planSentence } from '@reknit/operations/reconfigure';
+import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines } from '../output/backup-status.js';
 import { type InstanceRow, instanceRows, instanceTable, subjectLines } from '../output/components.js';
@@ -33,29 +25,14 @@ import { adviceOf, noteOnOtherDirectory, whyUnreachable } from '../output/status
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
 import { paintRole } from './member-table.js';
-import { planSentence } from './reconfigure.js';
 
 export interface StatusOptions extends QueryOptions {
   /** Judges this host and the store only. */
   readonly local?: boolean;
 }
 
-interface Report {
-  readonly health: Health;
-  readonly conditions: readonly HealthCondition[];
-  readonly cluster: FoundCluster;
-  readonly members: readonly MemberView[];
-  readonly agent: AgentStatus | undefined;
-  /** The pid of an agent that runs but does not answer. */
-  readonly silentPid?: number | undefined;
-  /** The change of members or protocol that is under way. */
-  readonly plan: PlanUnderWay | undefined;
-  /** The unfinished upgrade, if there is one. */
-  readonly upgrade: Upgrade | undefined;
-}
-
 /** The report when no cluster was found. */
-const NOWHERE: Report = {
+const NOWHERE: ClusterStatus = {
   health: 'unreachable',
   conditions: [],
   cluster: { endpoints: [], dataDir: undefined },
@@ -66,32 +43,15 @@ const NOWHERE: Report = {
 };
 
 export async function status(options: StatusOptions): Promise<number> {
-  const cluster = clusterOf(options);
-  const [{ answers, configuration }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
-    askMembers(cluster),
-    // The agent itself reports an outage of an external etcd.
-    readExternalAgents(cluster).catch(() => undefined),
-    queryAgent(cluster.dataDir, (connection) => connection.status({ withEvidence: true })),
-  ]);
-  const members = answers.map((member) => ({
-    ...member,
-    name: nameIn(cluster, member.endpoint) ?? member.name,
-    role: roleOf(member.role, subjectOf(agent, member.endpoint)),
-  }));
-  const upgrade = combinedUpgrade(configuration?.upgrade, elsewhere?.upgrade);
-  const dataDir = layoutIn(cluster) === undefined ? undefined : cluster.dataDir;
-  const evidence = evidenceOf({ dataDir, members, agent, silentPid }, Date.now());
-  const conditions = deriveConditions(options.local === true ? localEvidence(evidence) : evidence);
-  const isAnswered = agent !== undefined || members.some(({ role }) => role !== 'unreachable');
-  const health = isAnswered ? healthOf(conditions) : 'unreachable';
-  const report = { health, conditions, silentPid, cluster, members, agent, plan: configuration?.plan, upgrade };
+  const report = await readStatus(addressed(options), options.local === true ? 'local' : 'fleet');
   if (options.json === true) jsonDocument(reportJson(report));
   else show(createTerminal(), report);
-  return exitCodeOf(report);
+  if (report.health === 'unreachable') return EXIT.unreachable;
+  return report.health === 'healthy' ? EXIT.ok : EXIT.failed;
 }
 
 /** With --json a report is printed in any case, and the error goes to standard error. */
-function clusterOf({ endpoints, json }: QueryOptions): FoundCluster {
+function addressed({ endpoints, json }: QueryOptions): FoundCluster {
   try {
     return findCluster(endpoints);
   } catch (error) {
@@ -100,54 +60,14 @@ function clusterOf({ endpoints, json }: QueryOptions): FoundCluster {
   }
 }
 
-/** A deployment of components alone has no members to ask. */
-async function askMembers(
-  cluster: FoundCluster,
-): Promise<{ answers: readonly MemberView[]; configuration: ClusterConfiguration | undefined }> {
-  const { endpoints } = cluster;
-  if (endpoints.length === 0) return { answers: [], configuration: undefined };
-  const client = connectTo(cluster);
-  const layout = layoutIn(cluster);
-  const areSpread = layout === undefined || isSpread(layout);
-  const [answers, configuration] = await Promise.all([
-    readMembers(client, cluster, { areSpread, withOthers: true }),
-    // A failure is ignored, because silent members are reported anyway.
-    client.configuration.show({ timeoutMs: CONFIGURATION_TIMEOUT_MS }).catch(() => undefined),
-  ]);
-  client.close();
-  return { answers, configuration };
-}
-
-const CONFIGURATION_TIMEOUT_MS = 1500;
-
-/** Combines the upgrade of the members with that of agents whose records are in an external etcd. */
-function combinedUpgrade(members: Upgrade | undefined, agents: Upgrade | undefined): Upgrade | undefined {
-  if (members === undefined || agents === undefined) return members ?? agents;
-  return { to: Math.max(members.to, agents.to), waitsFor: [...members.waitsFor, ...agents.waitsFor] };
-}
-
-const layoutIn = ({ dataDir }: FoundCluster): Layout | undefined => (dataDir === undefined ? undefined : readLayout(dataDir));
-
-function nameIn(cluster: FoundCluster, endpoint: string): string | undefined {
-  return layoutIn(cluster)?.nodes.find((node) => clientUrl(node) === endpoint)?.name;
-}
-
-function exitCodeOf({ health }: Report): ExitCode {
-  if (health === 'unreachable') return EXIT.unreachable;
-  return health === 'healthy' ? EXIT.ok : EXIT.failed;
-}
-
-const subjectOf = (agent: AgentStatus | undefined, endpoint: string): AgentStatus['subjects'][number] | undefined =>
-  agent?.subjects.find((subject) => subject.endpoint === endpoint);
-
-function reportJson({ health, conditions, cluster, members, agent, silentPid, plan, upgrade }: Report): object {
+function reportJson({ health, conditions, cluster, members, agent, silentPid, plan, upgrade }: ClusterStatus): object {
   return {
     format: 1,
     health,
     conditions,
     dataDir: cluster.dataDir ?? null,
     members: members.map(({ endpoint, name, role, ...rest }) => {
-      const subject = subjectOf(agent, endpoint);
+      const subject = subjectAt(agent, endpoint);
       return {
         name,
         endpoint,
@@ -194,7 +114,7 @@ const processJson = ({ state, process, restarts, reason }: AgentStatus['subjects
 const UPGRADED =
   'every member and agent runs the new version; once you do not want to go back, finish with  reknit upgrade finish';
 
-function show(terminal: Terminal, report: Report): void {
+function show(terminal: Terminal, report: ClusterStatus): void {
   const { paint } = terminal;
   const { health, conditions, members, agent, cluster, plan, upgrade } = report;
   for (const line of conditionLines(paint, health, conditions)) terminal.line(line);
@@ -244,7 +164,7 @@ function table(paint: Paint, members: readonly MemberView[], agent: AgentStatus 
   );
   const number = (value: number | undefined): string => (value === undefined ? '–' : formatCount(value));
   const rows = members.map((member) => {
-    const subject = subjectOf(agent, member.endpoint);
+    const subject = subjectAt(agent, member.endpoint);
     return [
       paint.bold(member.name),
       String(subject?.process?.pid ?? '–'),

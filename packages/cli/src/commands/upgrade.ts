@@ -1,116 +1,44 @@
-// `reknit upgrade finish`: the cluster may use what came with the version that all its members and agents run.
-import { randomUUID } from 'node:crypto';
-import { type Client, type ClusterConfiguration, EtcdError } from '@reknit/client';
-import {
-  currentEndpoints,
-  type FoundCluster,
-  findCluster,
-  raiseExternalAgents,
-  readExternalAgents,
-  type Upgrade,
-} from '@reknit/operations/cluster';
-import { OperationError, reasonOf, sleep } from '@reknit/operations/common';
+// `reknit upgrade` and `reknit upgrade finish`.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { OperationError } from '@reknit/operations/common';
+import { finishUpgrade, type Host, rollUpgrade, type UpgradeOptions } from '@reknit/operations/upgrade';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
-import { createTerminal } from '../output/terminal.js';
-import { withClient } from './reconfigure.js';
+import { stepPrinter, succeed, terminalFor } from '../output/terminal.js';
+import { ownVersion } from '../version.js';
 
-const CALL_TIMEOUT_MS = 5000;
-/** Members that were started a moment ago have yet to hear of each other. */
-const PATIENCE_MS = 10_000;
-const ASK_EVERY_MS = 250;
+export { hasMembers } from '@reknit/operations/upgrade';
 
-export async function finishUpgrade(options: QueryOptions): Promise<number> {
-  const cluster = findCluster(options.endpoints);
-  // This is read first, so that a refusal changes nothing.
-  const agents = await readExternalAgents(cluster).catch((error: unknown) => {
-    throw new OperationError(
-      `the etcd that keeps the records of the agents does not answer (${reasonOf(error)})`,
-      'bring it back first',
-      'unreachable',
-      { cause: error },
-    );
-  });
-  if (agents?.upgrade !== undefined && agents.upgrade.waitsFor.length > 0) throw waits(agents.upgrade);
-  const members =
-    cluster.endpoints.length === 0 ? undefined : await withClient(options, (client) => finishMembers(client, cluster));
-  if (agents?.upgrade !== undefined) await raiseExternalAgents(cluster, agents.upgrade.to);
-  const before = Math.min(members?.before ?? Number.POSITIVE_INFINITY, agents?.level ?? Number.POSITIVE_INFINITY);
-  const level = members?.level ?? agents?.upgrade?.to ?? agents?.level;
-  if (level === undefined) throw noStore();
-  tell(options, { before, level });
+type UpgradeFlags = QueryOptions & Pick<UpgradeOptions, 'back' | 'snapshot' | 'timeout'> & { readonly run?: string };
+
+export async function upgrade({ run, ...flags }: UpgradeFlags): Promise<number> {
+  const terminal = terminalFor(flags);
+  const changeHost = run === undefined ? undefined : (host: Host) => runFor(host, run);
+  const options = { ...flags, release: ownVersion(), changeHost, onStep: stepPrinter(terminal) };
+  const rolled = await rollUpgrade(options).finally(terminal.endProgress);
+  if (flags.json === true) jsonDocument({ format: 1, ...rolled });
   return EXIT.ok;
 }
 
-interface Finished {
-  readonly before: number;
-  readonly level: number;
+async function runFor(host: Host, command: string): Promise<void> {
+  // The command's output goes to standard error, so that it does not mix with --json.
+  const env = { ...process.env, HOST: host.name, ADDRESS: host.address };
+  const [code, signal] = await once(spawn('/bin/sh', ['-c', command], { env, stdio: ['inherit', 2, 2] }), 'exit');
+  if (code !== 0)
+    throw new OperationError(
+      `the command of --run ended with ${code ?? signal} for ${host.name}, so no further host is changed`,
+      `bring ${host.name} back with either version, and run this command again`,
+    );
 }
 
-function tell({ json }: QueryOptions, { before, level }: Finished): void {
-  if (json === true) return jsonDocument({ format: 1, level, before });
-  const terminal = createTerminal();
-  terminal.line(
-    level === before
-      ? `  finished already: level ${level} is in use, and nobody speaks a higher one`
-      : `  ${terminal.paint.green('✔')} finished: level ${level} is in use, and older versions are refused from now on`,
-  );
+export async function finish(flags: QueryOptions): Promise<number> {
+  const { before, level } = await finishUpgrade(flags);
+  const terminal = terminalFor(flags);
+  if (flags.json === true) jsonDocument({ format: 1, level, before });
+  if (level === before) terminal.line(`  finished already: level ${level} is in use, and nobody speaks a higher one`);
+  else succeed(terminal, `finished: level ${level} is in use, and older versions are refused from now on`);
+  return EXIT.ok;
 }
-
-async function finishMembers(client: Client, cluster: FoundCluster): Promise<Finished> {
-  const { endpoint, configuration } = await finishingEndpoints(client, await currentEndpoints(cluster));
-  const before = configuration.level!;
-  const id = randomUUID();
-  const deadline = performance.now() + PATIENCE_MS;
-  for (;;) {
-    try {
-      const { level = before } = await client.configuration.change(
-        { kind: 'finish-upgrade' },
-        { id, endpoint, timeoutMs: CALL_TIMEOUT_MS },
-      );
-      return { before, level };
-    } catch (error) {
-      if (!mayPass(error) || performance.now() >= deadline) throw error;
-      await sleep(ASK_EVERY_MS);
-    }
-  }
-}
-
-const mayPass = (error: unknown): boolean =>
-  error instanceof EtcdError && (error.outcome === 'unknown' || error.message.includes('cannot be reached'));
-
-/** A member of an older version cannot finish it, and does not know who else is old. */
-async function finishingEndpoints(
-  client: Client,
-  endpoints: readonly string[],
-): Promise<{ readonly endpoint: string; readonly configuration: ClusterConfiguration }> {
-  const answers = await Promise.allSettled(
-    endpoints.map(async (endpoint) => ({
-      endpoint,
-      configuration: await client.configuration.show({ endpoint, timeoutMs: CALL_TIMEOUT_MS }),
-    })),
-  );
-  const answering = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
-  const found = answering.find(({ configuration }) => configuration.level !== undefined);
-  if (found !== undefined) return found;
-  if (answering.length === 0)
-    throw new OperationError(`no member answers at ${endpoints.join(', ')}`, 'see  reknit status', 'unreachable');
-  throw new OperationError(
-    `the members at ${answering.map(({ endpoint }) => endpoint).join(', ')} still run an older version`,
-    'start the new version there first',
-  );
-}
-
-const waits = ({ waitsFor }: Upgrade): OperationError =>
-  new OperationError(
-    `the upgrade cannot be finished: ${waitsFor.map(({ name }) => name).join(', ')} still ${waitsFor.length === 1 ? 'runs' : 'run'} an older version`,
-    'start the new version there',
-  );
-
-const noStore = (): OperationError =>
-  new OperationError(
-    'there is nothing to finish here: neither members nor agents that share a store',
-    'see  reknit status',
-    'invalid',
-  );

@@ -2,7 +2,7 @@
 import { type Client, type ClientOptions, type Credentials, createClient } from '@reknit/client';
 import { type ClusterAccess, connectionOptions, findCluster, parseEndpoints } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
-import type { RestoreOptions } from '../commands/restore.js';
+import type { RestoreOptions } from '@reknit/operations/restore';
 
 export type Direction = 'import' | 'export';
 

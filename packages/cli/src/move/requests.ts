@@ -1,10 +1,10 @@
 // How `--switch-over` reaches the running move: by a request and an answer, which are files in the move's directory. Whoever holds the
 // directory's lock runs the move.
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MoveResult } from '@reknit/backup';
 import { OperationError, sleep, systemReason } from '@reknit/operations/common';
-import { createNodeRuntime } from '@reknit/runtime/node';
+import { createNodeDisk, replaceNodeFile } from '@reknit/runtime/node';
 import { EXIT, type ExitCode } from '../exit-codes.js';
 
 export type Answer =
@@ -21,7 +21,7 @@ const POLL_MS = 100;
 
 export class WorkDirectory {
   readonly path: string;
-  readonly #disk = createNodeRuntime({ log: { log: () => undefined } }).disk;
+  readonly #disk = createNodeDisk();
 
   constructor(path: string) {
     this.path = path;
@@ -67,9 +67,7 @@ export class WorkDirectory {
   }
 
   #write(name: string, value: object): void {
-    const path = join(this.path, `${name}.json`);
-    writeFileSync(`${path}.new`, JSON.stringify(value));
-    renameSync(`${path}.new`, path);
+    replaceNodeFile(join(this.path, `${name}.json`), JSON.stringify(value), { durability: 'cached' });
   }
 
   /** A file that is missing or was cut short by a crash counts as none. */

@@ -1,10 +1,9 @@
 // The three kinds of target, and how each is started from the snapshot: a local cluster, Reknit on other machines, and etcd.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { clientUrls, clusterIn, readAgentConfig, readSettingsFile } from '@reknit/operations/cluster';
+import { clientUrls, clusterIn, NO_FILE, planUp, readAgentConfig, readSettingsFile } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
-import { restoreFromFile } from '../commands/restore.js';
-import { NO_FILE, planUp } from '../commands/up.js';
+import { restoreFromFile } from '@reknit/operations/restore';
 import type { Terminal } from '../output/terminal.js';
 import { type Connection, type Direction, type LocalFlags, type MoveFlags, namedCluster, otherSide, ownSide } from './flags.js';
 
@@ -49,8 +48,8 @@ async function localTarget(flags: MoveFlags, directory: string, terminal: Termin
         await restoreFromFile(
           snapshot,
           { ...settings, ...(file && { file }), force: force === true, keepRevisions: true },
-          terminal,
-        );
+          terminal.progress,
+        ).finally(terminal.endProgress);
         writeFileSync(marker, '');
       }
       const up = ['reknit up', ...(file === undefined ? [] : ['-f', file]), ...(data === undefined ? [] : ['--data', data])];

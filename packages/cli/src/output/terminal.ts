@@ -1,5 +1,6 @@
 // The only writer of a command's standard output for people. On a terminal it keeps one line at the bottom that is rewritten
 // in place; elsewhere that line is left out, and progress comes as plain lines now and then.
+import type { OnStep } from '@reknit/operations/common';
 import { createPaint, type Paint, sanitize, withoutColours } from './sanitize.js';
 
 export type { Paint };
@@ -74,3 +75,14 @@ export const visibleLength = (text: string): number => withoutColours(text).leng
 
 const truncate = (text: string, width: number): string =>
   visibleLength(text) <= width ? text : `${withoutColours(text).slice(0, width - 1)}…`;
+
+export const succeed = ({ line, paint }: Terminal, text: string): void => line(`  ${paint.green('✔')} ${text}`);
+
+export const stepPrinter =
+  (terminal: Terminal): OnStep =>
+  (kind, text) => {
+    terminal.endProgress();
+    if (kind === 'waiting') terminal.progress(`  … waiting: ${text}`);
+    else if (kind === 'done') succeed(terminal, text);
+    else terminal.line(kind === 'begun' ? `  ${terminal.paint.dim('…')} ${text}` : `  ${text}`);
+  };

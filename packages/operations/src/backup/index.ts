@@ -1,13 +1,11 @@
+export { withBackupErrors } from './backup-place.js';
+export type { DescribedBranch } from './listing.js';
 export {
-  type AccessFlags,
-  choosePlace,
-  type DeclaredPlace,
-  declaredIn,
-  declaresPlace,
-  openRepository,
-  type TargetFlags,
-  targetOf,
-  withBackupErrors,
-  withPlaceMemory,
-} from './backup-place.js';
-export { tryBackupPlace } from './try-backup-place.js';
+  type BackupOptions,
+  extractSnapshot,
+  listBackup,
+  pruneBackup,
+  saveSnapshot,
+  storeBackup,
+  verifyNewest,
+} from './operations.js';

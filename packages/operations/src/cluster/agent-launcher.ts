@@ -150,6 +150,12 @@ export async function findAgent(dataDir: string): Promise<AgentConnection | unde
   );
 }
 
+export async function isAgentRunning(dataDir: string): Promise<boolean> {
+  const agent = await findAgent(dataDir);
+  agent?.close();
+  return agent !== undefined;
+}
+
 /** Time is counted in small steps, so that a stall of this process is not held against the agent. */
 export function unlessSilent<Answer>(answer: Promise<Answer>, withinMs: number): Promise<Answer | 'silent'> {
   let timer: NodeJS.Timeout | undefined;

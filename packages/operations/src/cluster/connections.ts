@@ -1,7 +1,7 @@
 // Connects a command to the members of a cluster, with the cluster's certificate if it uses TLS. The command proves the cluster's secret
 // if it can read it, and otherwise logs in as the user in etcdctl's variables, if there is one.
 
-import { type ClusterSecret, printable } from '@reknit/base';
+import type { ClusterSecret } from '@reknit/base';
 import { type Client, type ClientOptions, createClient, optionsFromEnvironment } from '@reknit/client';
 import {
   type ClusterTls,
@@ -14,6 +14,7 @@ import {
 import { AgentError, followSecretFile, judgeCertificateFiles, openClusterTls, readSecret } from '@reknit/host/agent';
 import { TlsError } from '@reknit/runtime/node';
 import { OperationError } from '../common/operation-error.js';
+import { warnings } from '../common/progress.js';
 
 export interface ClusterAccess {
   /** Each has the form `http://host:port` or `https://host:port`. */
@@ -46,7 +47,7 @@ function warnOfDefects({ ca, cert, key }: TlsFiles): void {
   const isOfMember = !problems.some(({ detail }) => detail === 'serverAuth');
   const defect = problems.find(({ kind, detail }) => detail !== 'serverAuth' && (kind !== 'untrusted' || isOfMember));
   if (defect !== undefined)
-    console.error(printable(`reknit: warning: members refuse this command, because ${defect.problem}; ${defect.cure}`));
+    warnings.publish(`reknit: warning: members refuse this command, because ${defect.problem}; ${defect.cure}`);
 }
 
 function secretOf({ secretFile }: ClusterAccess): ClusterSecret | undefined {

@@ -41,6 +41,18 @@ export function clusterIn(data: string): FoundCluster {
   throw new OperationError(`there is no cluster in ${dataDir}`, 'name its directory with --data or REKNIT_DATA', 'invalid');
 }
 
+export interface ClusterFlags {
+  readonly data?: string;
+  readonly endpoints?: string;
+}
+
+/** A named directory comes before the environment and the last `up`. */
+export function clusterOf({ data, endpoints }: ClusterFlags): FoundCluster {
+  if (data === undefined) return findCluster(endpoints);
+  const found = clusterIn(data);
+  return endpoints === undefined ? found : { ...found, endpoints: findCluster(endpoints).endpoints };
+}
+
 /** The agent's secret serves for a cluster whose directory is known, and REKNIT_SECRET_FILE for any other. */
 function withAccess(cluster: FoundCluster): FoundCluster {
   const own = cluster.dataDir === undefined ? undefined : configuredSecret(cluster.dataDir);

@@ -129,3 +129,18 @@ export function sourceNote(source: Source, { endpoints }: FoundCluster): string 
       return 'No quorum and no agent answers: this is what the last agent wrote down.';
   }
 }
+
+/** @param id the whole id, or the beginning of exactly one */
+export function findIncident(all: readonly Incident[], id: string): Incident {
+  const matching = all.filter((each) => each.id.startsWith(id));
+  const exact = matching.find((each) => each.id === id) ?? (matching.length === 1 ? matching[0] : undefined);
+  if (exact !== undefined) return exact;
+  if (matching.length === 0) throw new OperationError(`no incident begins with "${id}"`, 'list them with  reknit incidents');
+  throw new OperationError(
+    `${matching.length} incidents begin with "${id}"`,
+    `write more of one: ${matching
+      .slice(-5)
+      .map((each) => each.id)
+      .join(', ')}`,
+  );
+}

@@ -11,7 +11,6 @@ import {
   openSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   statfsSync,
   writeFileSync,
@@ -19,6 +18,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ProtocolName } from '@reknit/host/embedded';
+import { replaceNodeFile } from '@reknit/runtime/node';
 import { formatBytes } from '../common/format.js';
 import { OperationError, systemReason } from '../common/operation-error.js';
 
@@ -140,16 +140,12 @@ export function writeLayout(dataDir: string, layout: Layout): void {
   refuseForeign(dataDir);
   refuseFull(dataDir, layout.nodes.length);
   const made = makeDirectory(dataDir);
-  const draft = `${layoutPath(dataDir)}.new`;
   try {
-    writeFileSync(draft, `${JSON.stringify(layout, null, 2)}\n`);
     writeFileSync(secretPath(dataDir), randomBytes(SECRET_BYTES), { mode: 0o600, flag: 'wx' });
-    for (const file of [draft, secretPath(dataDir)]) sync(file);
-    renameSync(draft, layoutPath(dataDir));
-    sync(dataDir);
+    sync(secretPath(dataDir));
+    storeLayout(dataDir, layout);
     if (made !== undefined) for (let at = resolve(dataDir); at.startsWith(made); at = dirname(at)) sync(dirname(at));
   } catch (error) {
-    rmSync(draft, { force: true });
     if (made !== undefined) rmSync(made, { recursive: true, force: true });
     throw cannotWrite(dataDir, error);
   }
@@ -158,15 +154,15 @@ export function writeLayout(dataDir: string, layout: Layout): void {
 /** Replaces the stored layout atomically if its nodes differ. */
 export function updateLayout(dataDir: string, layout: Layout): void {
   if (isDeepStrictEqual(readLayout(dataDir)?.nodes, layout.nodes)) return;
-  const draft = `${layoutPath(dataDir)}.new`;
   try {
-    writeFileSync(draft, `${JSON.stringify(layout, null, 2)}\n`, { flush: true });
-    renameSync(draft, layoutPath(dataDir));
-    sync(dataDir);
+    storeLayout(dataDir, layout);
   } catch (error) {
     throw cannotWrite(dataDir, error);
   }
 }
+
+const storeLayout = (dataDir: string, layout: Layout): void =>
+  replaceNodeFile(layoutPath(dataDir), `${JSON.stringify(layout, null, 2)}\n`, { mode: 0o644 });
 
 /** @throws OperationError when `writeLayout` would fail. Writes nothing. */
 export function requireUsableDirectory(dataDir: string, layout: Layout): void {

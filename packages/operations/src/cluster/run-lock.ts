@@ -6,7 +6,7 @@ import type { Disk } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { OperationError } from '../common/operation-error.js';
 import { configuredComponents } from './agent-config.js';
-import { findAgent } from './agent-launcher.js';
+import { isAgentRunning } from './agent-launcher.js';
 import { leftInstances } from './earlier-runs.js';
 import { cannotWrite } from './layout.js';
 import { areSameComponents } from './same-components.js';
@@ -24,11 +24,10 @@ export async function acquireRunLock(dataDir: string, component: ProcessComponen
   const told = configuredComponents(dataDir)[0];
   if (told === undefined) return;
   const other = `${component.name} runs already: ${spoken(told)}`;
-  const agent = await findAgent(dataDir);
-  agent?.close();
-  if (agent !== undefined && !areSameComponents([told], [component]))
+  const isRunning = await isAgentRunning(dataDir);
+  if (isRunning && !areSameComponents([told], [component]))
     throw new OperationError(other, `${otherwise}, or stop that one:  reknit down --data ${dataDir}`, 'invalid');
-  const left = agent === undefined && wayOf(told) !== wayOf(component) ? leftOf(dataDir) : undefined;
+  const left = !isRunning && wayOf(told) !== wayOf(component) ? leftOf(dataDir) : undefined;
   if (left !== undefined) throw new OperationError(other, `${otherwise}, or end that one:  kill ${left}`, 'invalid');
 }
 

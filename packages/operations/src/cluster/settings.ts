@@ -1,14 +1,14 @@
 // Reads the settings of `up` from its flags and reknit.yaml. Flags win. Everything is checked before anything is changed.
-import { printable } from '@reknit/base';
 import type { Problem, ReknitFile } from '@reknit/host/components';
 import { OperationError, systemReason } from '../common/operation-error.js';
+import { warnings } from '../common/progress.js';
 import { LAYOUT_DEFAULTS, type LayoutSettings } from './layout.js';
 
-/** Prints its warnings. @throws OperationError with every mistake that it has */
+/** Publishes its warnings. @throws OperationError with every mistake that it has */
 export async function readSettingsFile(path: string, consequence: string = 'nothing was started'): Promise<ReknitFile> {
   const read = await readReknit(path);
   if (!read.ok) throw new OperationError(describeProblems(path, read.problems), consequence, 'invalid');
-  for (const warning of read.warnings ?? []) console.error(printable(`warning: ${lineOf(path, warning)}`));
+  for (const warning of read.warnings ?? []) warnings.publish(`warning: ${lineOf(path, warning)}`);
   return read.file;
 }
 

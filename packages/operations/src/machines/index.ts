@@ -1,4 +1,4 @@
-export { type InitPlan, machineFolder, planInit } from './plan-init.js';
+export { type InitPlan, machineFolder } from './plan-init.js';
 export {
   hostPort,
   INIT_DEFAULTS,

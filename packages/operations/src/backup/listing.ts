@@ -1,4 +1,4 @@
-// What `reknit backup list` shows: the branches, their snapshots and keys, and why a restore of the newest state would fail.
+// Describes a backup: the branches, their snapshots and keys, and why a restore of the newest state would fail.
 import {
   type Branch,
   type Catalogue,
@@ -14,11 +14,8 @@ import {
   rivalsOf,
   type SnapshotEntry,
 } from '@reknit/backup';
-import { dateTime, formatBytes, plural } from '@reknit/operations/common';
-import { renderTable } from '../output/table.js';
-import type { Terminal } from '../output/terminal.js';
 
-interface DescribedBranch extends Pick<Branch, 'name' | 'cluster' | 'lastRevision' | 'lastTime'> {
+export interface DescribedBranch extends Pick<Branch, 'name' | 'cluster' | 'lastRevision' | 'lastTime'> {
   /** How it relates to the branch that ranks first. */
   readonly relation: 'same-history' | 'other-history' | 'competing';
   readonly snapshots: readonly (Pick<SnapshotEntry, 'name' | 'revision' | 'time' | 'bytes'> & {
@@ -30,25 +27,23 @@ interface DescribedBranch extends Pick<Branch, 'name' | 'cluster' | 'lastRevisio
   readonly logBytes: number;
 }
 
-const RELATIONS: Readonly<Record<DescribedBranch['relation'], string>> = {
-  'same-history': '',
-  'other-history': '; another history, which is never pruned',
-  competing: '; competes with another branch',
-};
+export interface BackupListing {
+  readonly problem: string | undefined;
+  readonly place: string;
+  readonly fingerprint: string | undefined;
+  readonly branches: readonly DescribedBranch[];
+  /** The files that are not part of a backup. */
+  readonly strangers: readonly string[];
+}
 
-export async function listBackup(repository: Repository, terminal: Terminal): Promise<object> {
+export async function describeBackup(repository: Repository): Promise<BackupListing> {
   const { storage, key } = repository;
   const catalogue = await readCatalogue(storage);
   const { strangers } = catalogue;
   const branches: DescribedBranch[] = [];
   for (const branch of catalogue.branches) branches.push(await describeBranch(repository, catalogue, branch));
-  for (const line of branches.flatMap(linesOf)) terminal.line(line);
   const fingerprint = key && fingerprintOf(key);
-  if (fingerprint !== undefined) terminal.line(`the key file has the fingerprint ${fingerprint}`);
-  if (strangers.length > 0) terminal.line(`not part of a backup: ${plural(strangers.length, 'file')}, such as ${strangers[0]}`);
-  const problem = problemOf(branches, repository);
-  if (problem !== undefined) terminal.line(problem);
-  return { command: 'list', ok: problem === undefined, problem, place: storage.place, fingerprint, branches, strangers };
+  return { problem: problemOf(branches, repository), place: storage.place, fingerprint, branches, strangers };
 }
 
 function problemOf(branches: readonly DescribedBranch[], { storage, key }: Repository): string | undefined {
@@ -65,21 +60,6 @@ function problemOf(branches: readonly DescribedBranch[], { storage, key }: Repos
   if (key !== undefined && (snapshot.key.kind === 'other' || snapshot.key.kind === 'plain'))
     return 'the key file does not open the newest snapshot; give the right one with --key-file';
   return undefined;
-}
-
-function linesOf({ name, relation, snapshots, logFiles, logBytes, lastRevision, lastTime }: DescribedBranch): readonly string[] {
-  const rows = snapshots.map((one) => [
-    dateTime(one.time),
-    String(one.revision),
-    formatBytes(one.bytes),
-    String(one.reaches),
-    one.verifiedAt === undefined ? '-' : dateTime(one.verifiedAt),
-    one.key.fingerprint ?? (one.key.kind === 'plain' ? 'none' : 'unknown'),
-  ]);
-  return [
-    `branch ${name}: up to revision ${lastRevision} of ${dateTime(lastTime)}; ${plural(logFiles, 'log file')}, ${formatBytes(logBytes)}${RELATIONS[relation]}`,
-    ...renderTable(['SNAPSHOT', 'REVISION', 'SIZE', 'LOG UP TO', 'VERIFIED', 'KEY'], rows, '  '),
-  ];
 }
 
 async function describeBranch(repository: Repository, { branches }: Catalogue, branch: Branch): Promise<DescribedBranch> {

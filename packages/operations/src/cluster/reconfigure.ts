@@ -1,5 +1,5 @@
 // Changes a cluster's members or protocol. One request is repeated under one id until its outcome is known, and the phases of the
-// plan are printed as they pass.
+// plan are reported as they pass.
 
 import { randomUUID } from 'node:crypto';
 import {
@@ -10,24 +10,30 @@ import {
   EtcdError,
   type PlanUnderWay,
 } from '@reknit/client';
-import { connectTo, findCluster, isInEffect } from '@reknit/operations/cluster';
-import { OperationError, sleep } from '@reknit/operations/common';
-import { EXIT } from '../exit-codes.js';
-import type { QueryOptions } from '../flag-values.js';
-import { jsonDocument } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { OperationError } from '../common/operation-error.js';
+import type { OnStep } from '../common/progress.js';
+import { sleep } from '../common/sleep.js';
+import { isInEffect } from './change-outcome.js';
+import { connectTo } from './connections.js';
+import { findCluster } from './find-cluster.js';
 
-export interface ChangeCommandOptions extends QueryOptions {
+export interface ReconfigureOptions {
+  readonly endpoints?: string;
   /** A duration in milliseconds. */
   readonly timeout?: number;
-  /** `--no-wait` sets this to false. */
+  /** If false, it returns as soon as the change has begun. */
   readonly wait?: boolean;
+  readonly onStep: OnStep;
+  /** Is called once the change has begun, so that the operator can do what it waits for. */
+  readonly onAnnounced?: (now: ClusterConfiguration) => void;
 }
 
-export interface Done {
+export interface Reconfigured {
+  readonly id: string;
+  /** A change that is `overtaken` was cancelled or has ended without effect. */
+  readonly outcome: 'done' | 'under-way' | 'overtaken';
   readonly before: ClusterConfiguration;
   readonly after: ClusterConfiguration;
-  readonly id: string;
 }
 
 const TIMEOUT_MS = 60_000;
@@ -35,7 +41,7 @@ const TIMEOUT_MS = 60_000;
 const ATTEMPT_MS = 5000;
 const LOOK_EVERY_MS = 100;
 
-export async function withClient<T>(options: QueryOptions, work: (client: Client) => Promise<T>): Promise<T> {
+export async function withClient<T>(options: { readonly endpoints?: string }, work: (client: Client) => Promise<T>): Promise<T> {
   const client = connectTo(findCluster(options.endpoints));
   try {
     return await work(client);
@@ -46,26 +52,22 @@ export async function withClient<T>(options: QueryOptions, work: (client: Client
   }
 }
 
-/**
- * @param change builds the request from the current configuration
- * @param announced is called once the change has begun, to say what the operator must do meanwhile
- */
-export async function carryOut(
-  options: ChangeCommandOptions,
+/** @param change builds the request from the current configuration */
+export function reconfigure(
   change: (now: ClusterConfiguration) => ConfigurationChange,
-  tell: (terminal: Terminal, done: Done) => void,
-  announced: (terminal: Terminal, now: ClusterConfiguration) => void = () => undefined,
-): Promise<number> {
+  options: ReconfigureOptions,
+): Promise<Reconfigured> {
+  const { onStep } = options;
   return withClient(options, async (client) => {
-    const terminal = options.json === true ? silentTerminal() : createTerminal();
     const id = randomUUID();
     const before = await client.configuration.show();
     const deadline = performance.now() + (options.timeout ?? TIMEOUT_MS);
     const wanted = change(before);
-    const watching = follow(client, id, terminal, deadline);
+    const watching = follow(client, id, onStep, deadline);
     try {
-      await ask(client, wanted, { id, deadline, terminal });
-      announced(terminal, await client.configuration.show());
+      await ask(client, wanted, { id, deadline, onStep });
+      const now = await client.configuration.show();
+      options.onAnnounced?.(now);
       if (options.wait !== false) await watching.planEnds();
     } finally {
       watching.stop();
@@ -73,12 +75,8 @@ export async function carryOut(
     const isAccepted = (now: ClusterConfiguration): boolean =>
       isInEffect(wanted, now) || (options.wait === false && now.plan?.id === id);
     const after = await showOnce(client, isAccepted);
-    if (options.json === true) jsonDocument({ format: 1, id, ...shown(after) });
-    if (!isAccepted(after))
-      throw new OperationError('the change has ended without effect: it was cancelled or overtaken', 'see  reknit member list');
-    if (isInEffect(wanted, after)) tell(terminal, { before, after, id });
-    else terminal.line(`  under way: ${planSentence(after.plan!)}; follow it with  reknit member list`);
-    return EXIT.ok;
+    const unfinished = isAccepted(after) ? 'under-way' : 'overtaken';
+    return { id, outcome: isInEffect(wanted, after) ? 'done' : unfinished, before, after };
   });
 }
 
@@ -90,15 +88,6 @@ async function showOnce(client: Client, isWanted: (now: ClusterConfiguration) =>
     if (isWanted(now) || performance.now() >= deadline) return now;
   }
 }
-
-/** These are the fields that `--json` promises. None may be removed. */
-export const shown = ({ epoch, protocol, members, plan, keyspaces }: ClusterConfiguration): object => ({
-  epoch,
-  protocol,
-  members,
-  plan: plan ?? null,
-  keyspaces,
-});
 
 /** Finds a member by its name or its listed id. */
 export function memberNamed({ members }: ClusterConfiguration, given: string): ConfiguredMember {
@@ -113,10 +102,10 @@ export function memberNamed({ members }: ClusterConfiguration, given: string): C
 interface Asking {
   readonly id: string;
   readonly deadline: number;
-  readonly terminal: Terminal;
+  readonly onStep: OnStep;
 }
 
-async function ask(client: Client, change: ConfigurationChange, { id, deadline, terminal }: Asking): Promise<void> {
+async function ask(client: Client, change: ConfigurationChange, { id, deadline, onStep }: Asking): Promise<void> {
   for (let isFirst = true; ; isFirst = false) {
     try {
       await client.configuration.change(change, { id, timeoutMs: ATTEMPT_MS });
@@ -124,7 +113,7 @@ async function ask(client: Client, change: ConfigurationChange, { id, deadline, 
     } catch (error) {
       if (!(error instanceof EtcdError) || error.outcome !== 'unknown') throw error;
       if (performance.now() >= deadline) throw unanswered(error);
-      if (isFirst) terminal.line(`  ${terminal.paint.dim('…')} no majority has answered yet: asking on (${MAY_STILL_COME})`);
+      if (isFirst) onStep('begun', `no majority has answered yet: asking on (${MAY_STILL_COME})`);
       await sleep(LOOK_EVERY_MS);
     }
   }
@@ -136,14 +125,14 @@ const unanswered = (error: EtcdError): OperationError =>
   new OperationError(`no majority has answered in time (${error.message})`, MAY_STILL_COME, 'failed', { cause: error });
 
 /** Shows each phase of the plan as it comes. */
-function follow(client: Client, id: string, terminal: Terminal, deadline: number): { planEnds(): Promise<void>; stop(): void } {
+function follow(client: Client, id: string, onStep: OnStep, deadline: number): { planEnds(): Promise<void>; stop(): void } {
   let open = true;
   let last: PlanUnderWay | undefined;
   const look = async (): Promise<PlanUnderWay | undefined> => {
     const { plan } = await client.configuration.show({ timeoutMs: ATTEMPT_MS });
     if (plan?.id !== id) return undefined;
     if (isNews(plan, last)) {
-      terminal.line(`  ${terminal.paint.dim('…')} ${planSentence(plan)}`);
+      onStep('begun', planSentence(plan));
       last = plan;
     }
     return plan;

@@ -1,4 +1,4 @@
-// `reknit restore` from a backup: makes a plain snapshot of the moment asked for, and restores that file.
+// Restores from a backup: makes a plain snapshot of the moment asked for, and restores that file.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,21 +12,31 @@ import {
   type TargetFlags,
   targetOf,
   withBackupErrors,
-} from '@reknit/operations/backup';
-import { readSettingsFile } from '@reknit/operations/cluster';
-import { dateTime, OperationError, systemReason } from '@reknit/operations/common';
-import { EXIT } from '../exit-codes.js';
-import { jsonDocument } from '../output/json.js';
-import { createTerminal, silentTerminal } from '../output/terminal.js';
-import { describeRestore, type RestoreOptions, reportAsJson, restoreFromFile } from './restore.js';
+} from '../backup/backup-place.js';
+import { readSettingsFile } from '../cluster/settings.js';
+import { OperationError, systemReason } from '../common/operation-error.js';
+import { flagOf, type RestoreOptions, type RestoreReport, restoreFromFile } from './from-file.js';
 
-interface Options extends RestoreOptions, AccessFlags, TargetFlags {
+export interface BackupRestoreOptions extends RestoreOptions, AccessFlags, TargetFlags {
   readonly from?: string;
   readonly scratch?: string;
 }
 
-export async function restoreBackup(options: Options): Promise<number> {
-  const terminal = options.json === true ? silentTerminal() : createTerminal();
+export interface BackupRestoreReport extends RestoreReport {
+  readonly backup: Pick<Materialized, 'branch' | 'revision' | 'time' | 'highestRevision'> & {
+    readonly place: string;
+    readonly warnings: readonly string[];
+    /** The command that restores the same data on the other hosts. */
+    readonly othersCommand: string | undefined;
+  };
+}
+
+/** @param exiting removes the decrypted data at once, for a process that is about to exit */
+export async function restoreFromBackup(
+  options: BackupRestoreOptions,
+  onProgress: (text: string) => void,
+  exiting: AbortSignal,
+): Promise<BackupRestoreReport> {
   const place = choosePlace(options.from, options.file === undefined ? undefined : await declaredIn(options.file));
   if (place === undefined)
     throw new OperationError(
@@ -35,29 +45,23 @@ export async function restoreBackup(options: Options): Promise<number> {
       'invalid',
     );
   const isShared = await spansMachines(options);
-  await inScratchFolder(options.scratch ?? tmpdir(), async (folder) => {
+  return await inScratchFolder(options.scratch ?? tmpdir(), exiting, async (folder) => {
     const file = join(folder, 'snapshot.db');
     const { branch, revision, time, highestRevision, ...made } = await withBackupErrors(async () => {
-      const asked = { ...(await openRepository(place, options)), ...targetOf(options), file, onProgress: terminal.progress };
+      const asked = { ...(await openRepository(place, options)), ...targetOf(options), file, onProgress };
       return materialize(isShared ? await pinned(asked, options) : asked);
-    }).finally(terminal.endProgress);
+    });
     const issuedRevision =
       options.keepRevisions === true ? options.issuedRevision : Math.max(highestRevision, options.issuedRevision ?? 0);
-    const report = await restoreFromFile(file, { ...options, issuedRevision }, terminal);
+    const report = await restoreFromFile(file, { ...options, issuedRevision }, onProgress);
     const warnings = made.warnings.map(({ message }) => message);
     const othersCommand = isShared ? commandFor({ branch, revision }, options) : undefined;
-    const backup = { place: place.to, branch, revision, time, highestRevision, warnings, othersCommand };
-    if (options.json === true) jsonDocument({ ...reportAsJson(report), backup });
-    for (const warning of warnings) terminal.line(`warning: ${warning} Older files were used.`);
-    terminal.line(`The backup saw revision ${revision} at ${dateTime(time)}; its highest revision is ${highestRevision}.`);
-    if (othersCommand !== undefined) terminal.line(`Restore the same data on each other host with:  ${othersCommand}`);
-    for (const line of describeRestore(report)) terminal.line(line);
+    return { ...report, backup: { place: place.to, branch, revision, time, highestRevision, warnings, othersCommand } };
   });
-  return EXIT.ok;
 }
 
 /** Whether other members of the new cluster are restored by other commands. */
-async function spansMachines({ file, initialCluster }: Options): Promise<boolean> {
+async function spansMachines({ file, initialCluster }: BackupRestoreOptions): Promise<boolean> {
   if (initialCluster !== undefined) return new Set(initialCluster.split(',').map((member) => member.split('=')[0])).size > 1;
   const { fleet, cluster } = file === undefined ? {} : await readSettingsFile(file);
   return fleet !== undefined && Object.keys(fleet.hosts).length > 1 && cluster?.nodes !== 1;
@@ -66,7 +70,7 @@ async function spansMachines({ file, initialCluster }: Options): Promise<boolean
 type Point = Pick<Materialized, 'branch' | 'revision'>;
 
 /** All members must begin with the same bytes, so each of them is restored by branch and revision, the first one too. */
-async function pinned(asked: MaterializeOptions, options: Options): Promise<MaterializeOptions> {
+async function pinned(asked: MaterializeOptions, options: BackupRestoreOptions): Promise<MaterializeOptions> {
   if (asked.revision !== undefined) return asked;
   const { branch, revision } = await (asked.to === undefined ? findNewest(asked) : materialize(asked));
   if (options.to?.isRelative !== true) return { ...asked, to: undefined, branch, revision };
@@ -78,18 +82,17 @@ async function pinned(asked: MaterializeOptions, options: Options): Promise<Mate
 }
 
 /** Repeats the flags that were given, with the point instead of the time. Capitals stand for what differs between hosts. */
-function commandFor({ branch, revision }: Point, options: Options): string {
-  const { to: _, json: __, host, name, initialAdvertisePeerUrls, ...same } = options;
+function commandFor({ branch, revision }: Point, options: BackupRestoreOptions): string {
+  const { to: _, host, name, initialAdvertisePeerUrls, ...same } = options;
   const own = { host: host && 'HOST', name: name && 'NAME', initialAdvertisePeerUrls: initialAdvertisePeerUrls && 'URLS' };
   const flags = Object.entries({ ...same, ...own, revision, branch }).flatMap(([option, given]) => {
-    const flag = option === 'file' ? '-f' : `--${option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+    const flag = option === 'file' ? '-f' : flagOf(option);
     return [given ?? []].flat().map((value) => (value === true ? flag : `${flag} ${shellWord(String(value))}`));
   });
   return ['reknit restore', ...flags].join(' ');
 }
 
-/** The folder holds decrypted data, so it is also removed when the user interrupts the command. */
-async function inScratchFolder(parent: string, work: (folder: string) => Promise<void>): Promise<void> {
+async function inScratchFolder<T>(parent: string, exiting: AbortSignal, work: (folder: string) => Promise<T>): Promise<T> {
   let folder: string;
   try {
     folder = mkdtempSync(join(parent, 'reknit-restore-'));
@@ -101,10 +104,6 @@ async function inScratchFolder(parent: string, work: (folder: string) => Promise
     );
   }
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
-  for (const signal of ['SIGINT', 'SIGTERM'] as const)
-    process.once(signal, () => {
-      remove();
-      process.kill(process.pid, signal);
-    });
-  await work(folder).finally(remove);
+  exiting.addEventListener('abort', remove);
+  return await work(folder).finally(remove);
 }

@@ -10,39 +10,45 @@ import {
   findPageProblems,
   readSecret,
 } from '@reknit/host/agent';
-import type { ReknitFile } from '@reknit/host/components';
+import type { Problem, ReknitFile } from '@reknit/host/components';
 import { findOwnershipProblem } from '@reknit/host/own-directory';
-import {
-  agentConfigOf,
-  backupWarnings,
-  checkBackupFiles,
-  checkCertificate,
-  holderOf,
-  inUse,
-  isListenedOn,
-  journalledInstances,
-  nodeDirectory,
-  portIn,
-  readLayout,
-  refuseMissing,
-  rememberedTls,
-  requireExecutables,
-  requireFreeForComponents,
-  requireFreePorts,
-  requireOwnAddress,
-  requireUsableDirectory,
-  secretPath,
-  sharedPorts,
-  startRefusals,
-  withEnvFiles,
-} from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
-import { planUp, type UpOptions, type UpPlan } from './up.js';
+import { OperationError } from '../common/operation-error.js';
+import { agentConfigOf } from './agent-config.js';
+import { backupWarnings, checkBackupFiles } from './check-backup.js';
+import { checkCertificate, rememberedTls } from './check-certificate.js';
+import { portIn, requireOwnAddress, sharedPorts, startRefusals } from './check-start.js';
+import { journalledInstances } from './earlier-runs.js';
+import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
+import { expressionWarnings } from './expression-warnings.js';
+import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from './layout.js';
+import { type PlanOptions, planUp, type UpPlan } from './plan-up.js';
+import { holderOf, inUse, isListenedOn, requireFreeForComponents, requireFreePorts } from './ports.js';
+import { lineOf, readReknit } from './settings.js';
+import { unenforcedLimits } from './unenforced-limits.js';
 
 type Check = () => unknown;
 
+export interface FileCheck {
+  /** This is undefined if the file has problems. */
+  readonly file?: ReknitFile;
+  readonly problems: readonly Problem[];
+  /** They include the obstacles. */
+  readonly warnings: readonly string[];
+  readonly obstacles: readonly string[];
+}
+
+export async function checkFile(path: string, options: Pick<PlanOptions, 'data' | 'host'>): Promise<FileCheck> {
+  const read = await readReknit(path);
+  if (!read.ok) return { problems: read.problems, warnings: [], obstacles: [] };
+  const { file } = read;
+  const obstacles = await preflightProblems(file, options);
+  const doubts = (read.warnings ?? []).map((each) => lineOf(path, each));
+  const warnings = [...doubts, ...expressionWarnings(file.components), ...unenforcedLimits(file.components), ...obstacles];
+  return { file, problems: [], warnings, obstacles };
+}
+
 /** Each obstacle is a sentence with its cause and its cure. */
-export async function preflightProblems(file: ReknitFile, options: Pick<UpOptions, 'data' | 'host'>): Promise<readonly string[]> {
+async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'data' | 'host'>): Promise<readonly string[]> {
   const obstacles = new Set<string>();
   const attempt = async <Result>(check: () => Result): Promise<Result | undefined> => {
     try {

@@ -1,15 +1,17 @@
-// `reknit upgrade`: leads through a rolling upgrade, or back. Each run derives the next step from what the members and agents run, so
+// Leads through a rolling upgrade, or back. Each run derives the next step from what the members and agents run, so
 // it can be interrupted and repeated anywhere. The only record is a key in `_system` with the older version and the snapshot.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { newestLevel, utf8Decode } from '@reknit/base';
-import { connectTo, type FoundCluster, findCluster, readMembers } from '@reknit/operations/cluster';
-import { formatCount, OperationError, plural, reasonOf, sleep, systemReason } from '@reknit/operations/common';
+import { connectTo } from '../cluster/connections.js';
+import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
+import { readMembers } from '../cluster/members.js';
+import { formatCount, plural } from '../common/format.js';
+import { OperationError, reasonOf, systemReason } from '../common/operation-error.js';
+import type { OnStep } from '../common/progress.js';
+import { sleep } from '../common/sleep.js';
 import {
-  CALL_TIMEOUT_MS,
   compareVersions,
   describeVersion,
   type Goal,
@@ -17,22 +19,18 @@ import {
   hostsToChange,
   isChanged,
   type ProgramVersion,
-  requireEqualData,
-  type SavedData,
-  type Survey,
-  saveData,
   successorOf,
-  survey,
-  type UpgradeAccess,
-} from '@reknit/operations/upgrade';
-import { EXIT } from '../exit-codes.js';
-import type { QueryOptions } from '../flag-values.js';
-import { jsonDocument } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
-import { ownVersion } from '../version.js';
+} from './order.js';
+import { type SavedData, saveData } from './save-data.js';
+import { CALL_TIMEOUT_MS, requireEqualData, type Survey, survey, type UpgradeAccess } from './survey.js';
 
-export interface UpgradeOptions extends QueryOptions {
-  readonly run?: string;
+export interface UpgradeOptions {
+  readonly endpoints?: string;
+  /** The version of this program. */
+  readonly release: string;
+  /** Restarts one host with the other version. Without it, only the first host is prepared. */
+  readonly changeHost?: ((host: Host) => Promise<void>) | undefined;
+  readonly onStep: OnStep;
   readonly back?: boolean;
   readonly snapshot?: string;
   /** A duration in milliseconds. */
@@ -45,9 +43,15 @@ interface UpgradeRecord {
   readonly snapshot: SavedData & { readonly machine: string };
 }
 
+export interface Rolled {
+  readonly direction: Goal['direction'];
+  readonly snapshot: UpgradeRecord['snapshot'] | null;
+  readonly changed: readonly string[];
+  readonly remaining: readonly string[];
+}
+
 interface Roll extends UpgradeAccess {
   readonly options: UpgradeOptions;
-  readonly terminal: Terminal;
 }
 
 const RECORD_KEY = 'reknit/upgrade';
@@ -72,23 +76,22 @@ async function unreachableReason(cluster: FoundCluster): Promise<string | undefi
   return `no member answers at ${cluster.endpoints.join(', ')} (${members[0]?.reason})`;
 }
 
-export async function rollUpgrade(options: UpgradeOptions): Promise<number> {
+export async function rollUpgrade(options: UpgradeOptions): Promise<Rolled> {
   const cluster = findCluster(options.endpoints);
   const reason = await unreachableReason(cluster);
   if (reason !== undefined) throw new OperationError(reason, 'see  reknit status  and  reknit upgrade --help', 'unreachable');
   const [client, system] = [connectTo(cluster), connectTo(cluster, { keyspace: '_system' })];
   try {
-    await roll({ cluster, client, system, options, terminal: options.json === true ? silentTerminal() : createTerminal() });
-    return EXIT.ok;
+    return await roll({ cluster, client, system, options });
   } finally {
     client.close();
     system.close();
   }
 }
 
-async function roll(context: Roll): Promise<void> {
-  const { options, terminal } = context;
-  const own = { knows: newestLevel(), release: ownVersion() };
+async function roll(context: Roll): Promise<Rolled> {
+  const { options } = context;
+  const own = { knows: newestLevel(), release: options.release };
   const direction = options.back === true ? 'back' : 'forward';
   let now = await verified(context, 'no host may be stopped now');
   refuseNewer(now, own);
@@ -96,8 +99,8 @@ async function roll(context: Roll): Promise<void> {
   if (direction === 'back') refuseFinished(now, own, record);
   else record = await withSnapshot(context, now, own, record);
   const goal: Goal = { direction, own, from: record?.from };
-  terminal.line(`  ${terminal.paint.green('✔')} every member serves, and all hold the same data`);
-  showOrder(terminal, now, goal);
+  options.onStep('done', 'every member serves, and all hold the same data');
+  reportOrder(options.onStep, now, goal);
   const changed: string[] = [];
   for (;;) {
     const [next] = hostsToChange(now.hosts, goal);
@@ -105,25 +108,25 @@ async function roll(context: Roll): Promise<void> {
     if (changed.includes(next.name))
       throw new OperationError(`${next.name} has returned to its former version`, 'find out what starts that version there');
     await handOver(context, next, goal);
-    if (options.run === undefined) break;
-    now = await change(context, next, goal, options.run);
+    if (options.changeHost === undefined) break;
+    now = await change(context, next, goal, options.changeHost);
     changed.push(next.name);
   }
   const remaining = hostsToChange(now.hosts, goal).map(({ name }) => name);
-  terminal.line(`  ${conclusion(now, goal, remaining[0])}`);
-  if (options.json === true) jsonDocument({ format: 1, direction, snapshot: record?.snapshot ?? null, changed, remaining });
+  options.onStep('note', conclusion(now, goal, remaining[0]));
+  return { direction, snapshot: record?.snapshot ?? null, changed, remaining };
 }
 
 /** Repeats `attempt` until it succeeds or the time of a step is over. */
-async function patiently<T>({ options, terminal }: Roll, failure: string, attempt: () => Promise<T>): Promise<T> {
+async function patiently<T>({ options }: Roll, failure: string, attempt: () => Promise<T>): Promise<T> {
   const deadline = performance.now() + (options.timeout ?? TIMEOUT_MS);
   for (let pauseMs = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
     try {
-      return await attempt().finally(() => terminal.endProgress());
+      return await attempt();
     } catch (cause) {
       const cure = 'mend that (see  reknit status ), and run this command again';
       if (performance.now() >= deadline) throw new OperationError(`${failure}: ${reasonOf(cause)}`, cure, 'failed', { cause });
-      terminal.progress(`  … waiting: ${reasonOf(cause)}`);
+      options.onStep('waiting', reasonOf(cause));
       await sleep(pauseMs);
     }
   }
@@ -168,7 +171,7 @@ async function readRecord({ system }: Roll, own: ProgramVersion): Promise<Upgrad
 
 /** Saves the data anew until the first member has been changed, because the record may be that of an upgrade that was taken back. */
 async function withSnapshot(
-  { client, system, options, terminal }: Roll,
+  { client, system, options }: Roll,
   { hosts }: Survey,
   own: ProgramVersion,
   record: UpgradeRecord | undefined,
@@ -179,26 +182,26 @@ async function withSnapshot(
   if (from === undefined || (record !== undefined && older.length < versions.length)) return record;
   const file = resolve(options.snapshot ?? `before-upgrade-${new Date().toISOString().replace(/[-:.]/g, '')}.db`);
   if (existsSync(file)) throw new OperationError(`${file} exists`, 'name another file with --snapshot', 'invalid');
-  terminal.line(`  … saving the data to ${file}`);
+  options.onStep('begun', `saving the data to ${file}`);
   const saved = await saveData(client, file).catch((cause: unknown) => {
     const cure = 'nothing was changed: try again, or name another file with --snapshot';
     throw new OperationError(`cannot save the data to ${file}: ${systemReason(cause)}`, cure, 'failed', { cause });
   });
-  terminal.line(`  ${terminal.paint.green('✔')} saved ${plural(saved.keys, 'key')} at revision ${formatCount(saved.revision)}`);
+  options.onStep('done', `saved ${plural(saved.keys, 'key')} at revision ${formatCount(saved.revision)}`);
   const begun = { from, to: own, snapshot: { ...saved, machine: hostname() } };
   await system.kv.put({ key: RECORD_KEY, value: JSON.stringify(begun) }, { timeoutMs: CALL_TIMEOUT_MS });
   return begun;
 }
 
-function showOrder({ line, paint }: Terminal, { hosts }: Survey, goal: Goal): void {
+function reportOrder(onStep: OnStep, { hosts }: Survey, goal: Goal): void {
   const describe = ({ name, members }: Host): string => {
     const roles = members.map(
       (member) => `${member.leads.length > 0 ? 'leader' : 'follower'} ${member.name}, ${describeVersion(member.version)}`,
     );
     return `${name}: ${roles.join('; ') || 'an agent without a member'}`;
   };
-  for (const host of hosts.filter((each) => isChanged(each, goal))) line(`  ${paint.green('✔')} ${describe(host)}`);
-  for (const [at, host] of hostsToChange(hosts, goal).entries()) line(`  ${at + 1}. ${describe(host)}`);
+  for (const host of hosts.filter((each) => isChanged(each, goal))) onStep('done', describe(host));
+  for (const [at, host] of hostsToChange(hosts, goal).entries()) onStep('note', `${at + 1}. ${describe(host)}`);
 }
 
 /** A leader of the first release does not hand over when it is stopped, and writes would wait for an election. */
@@ -212,29 +215,22 @@ async function handOver(context: Roll, { name }: Host, goal: Goal): Promise<void
       for (const keyspace of leads) {
         const { maintenance } = keyspace === 'default' ? context.client : context.system;
         await maintenance.moveLeader(successor.id, endpoint, { timeoutMs: CALL_TIMEOUT_MS });
-        context.terminal.line(`  ${successor.name} now leads keyspace ${keyspace}`);
+        context.options.onStep('note', `${successor.name} now leads keyspace ${keyspace}`);
       }
   });
 }
 
-async function change(context: Roll, host: Host, goal: Goal, command: string): Promise<Survey> {
-  const { terminal } = context;
-  terminal.line(`  … changing ${host.name}`);
-  // The command's output goes to standard error, so that it does not mix with --json.
-  const env = { ...process.env, HOST: host.name, ADDRESS: host.address };
-  const [code, signal] = await once(spawn('/bin/sh', ['-c', command], { env, stdio: ['inherit', 2, 2] }), 'exit');
-  if (code !== 0)
-    throw new OperationError(
-      `the command of --run ended with ${code ?? signal} for ${host.name}, so no further host is changed`,
-      `bring ${host.name} back with either version, and run this command again`,
-    );
+async function change(context: Roll, host: Host, goal: Goal, changeHost: (host: Host) => Promise<void>): Promise<Survey> {
+  const { options } = context;
+  options.onStep('begun', `changing ${host.name}`);
+  await changeHost(host);
   const now = await verified(context, `${host.name} is not verified, so no further host is changed`, ({ hosts }) => {
     const after = hosts.find(({ name }) => name === host.name);
     if (after === undefined || (after.agentLevels.length === 0 && host.agentLevels.length > 0))
       throw new Error('its agent is not back');
     if (!isChanged(after, goal)) throw new Error(`it does not run the ${goal.direction === 'back' ? 'older' : 'new'} version`);
   });
-  terminal.line(`  ${terminal.paint.green('✔')} ${host.name} is changed: every member serves, and all hold the same data`);
+  options.onStep('done', `${host.name} is changed: every member serves, and all hold the same data`);
   return now;
 }
 

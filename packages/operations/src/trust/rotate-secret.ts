@@ -1,4 +1,4 @@
-// `reknit secret rotate`: replaces the cluster's secret in three steps. Members and agents follow the files without a restart.
+// Replaces the cluster's secret in three steps. Members and agents follow the files without a restart.
 //
 //   step     FILE   also accepted        it is taken once
 //   add      old    new, FILE.next       all run a version that follows the files
@@ -8,39 +8,23 @@
 // Hosts that are one step apart still accept each other. The files are the only state, so an interrupted rotation can be continued.
 
 import { createHmac, randomBytes } from 'node:crypto';
-import {
-  chmodSync,
-  chownSync,
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SECRET_ID_BYTES, SECRET_ID_TEXT } from '@reknit/base';
 import { nextSecretPath, previousSecretPath, readAgentFile, readSecret, SECRET_CACHE_MS } from '@reknit/host/agent';
-import {
-  type ClusterWithSecret,
-  connectTo,
-  findAgent,
-  findClusterWithSecret,
-  getFrom,
-  readAgentConfig,
-  type SecretOptions,
-} from '@reknit/operations/cluster';
-import { OperationError, sleep, systemReason } from '@reknit/operations/common';
-import { EXIT } from '../exit-codes.js';
-import type { QueryOptions } from '../flag-values.js';
-import { jsonDocument } from '../output/json.js';
-import { createTerminal } from '../output/terminal.js';
+import { replaceNodeFile } from '@reknit/runtime/node';
+import { readAgentConfig } from '../cluster/agent-config.js';
+import { isAgentRunning } from '../cluster/agent-launcher.js';
+import { type ClusterWithSecret, findClusterWithSecret, type SecretOptions } from '../cluster/cluster-secret.js';
+import { connectTo, getFrom } from '../cluster/connections.js';
+import { sync } from '../cluster/layout.js';
+import { OperationError, systemReason } from '../common/operation-error.js';
+import type { OnStep } from '../common/progress.js';
+import { sleep } from '../common/sleep.js';
 
 type Step = 'add' | 'switch' | 'finish';
 
-export interface RotateOptions extends SecretOptions, QueryOptions {
+export interface RotateOptions extends SecretOptions {
   readonly step?: Step;
   readonly force?: boolean;
 }
@@ -70,7 +54,15 @@ const DONE: Readonly<Record<Step, string>> = {
   finish: 'the old secret is no longer accepted',
 };
 
-export async function rotateSecret(options: RotateOptions): Promise<number> {
+export interface Rotated {
+  readonly file: string;
+  /** It is empty if the cluster may span several hosts and no step was named. */
+  readonly done: readonly Step[];
+  /** What the operator must do next. */
+  readonly next: readonly string[];
+}
+
+export async function rotateSecret(options: RotateOptions, onStep: OnStep): Promise<Rotated> {
   const cluster = findClusterWithSecret(options);
   const file = cluster.secretFile;
   const config = cluster.dataDir === undefined ? undefined : readAgentConfig(cluster.dataDir);
@@ -78,18 +70,12 @@ export async function rotateSecret(options: RotateOptions): Promise<number> {
   const rotation = { cluster, force: options.force === true, ownUrls: own?.nodes.map(({ clientUrl }) => clientUrl) ?? [] };
   const isOneHost = own !== undefined && own.gossip === undefined;
   const steps = options.step !== undefined ? [options.step] : isOneHost ? stepsLeft(file) : [];
-  const terminal = options.json === true ? undefined : createTerminal();
   for (const step of steps) {
     await takeStep(rotation, step);
     await sleep(SETTLE_MS);
-    terminal?.line(`  ${terminal.paint.green('✔')} ${DONE[step]}`);
+    onStep('done', DONE[step]);
   }
-  const next = instructions(file, steps.at(-1));
-  if (steps.length === 0)
-    terminal?.line('  Nothing was changed. This cluster may span several hosts, so take these steps in order:');
-  for (const [at, instruction] of next.entries()) terminal?.line(`  ${at + 1}. ${instruction}`);
-  if (options.json === true) jsonDocument({ format: 1, file, done: steps, next });
-  return steps.length === 0 ? EXIT.usage : EXIT.ok;
+  return { file, done: steps, next: instructions(file, steps.at(-1)) };
 }
 
 const isSwitched = (file: string): boolean => existsSync(previousSecretPath(file)) && !existsSync(nextSecretPath(file));
@@ -136,9 +122,7 @@ async function takeStep(rotation: Rotation, step: Step): Promise<void> {
 
 async function requireFollowingAgent({ dataDir }: ClusterWithSecret): Promise<void> {
   if (dataDir === undefined || readAgentFile(dataDir)?.followsSecret === true) return;
-  const agent = await findAgent(dataDir);
-  agent?.close();
-  if (agent !== undefined)
+  if (await isAgentRunning(dataDir))
     throw new OperationError('the agent runs a version that cannot change its secret', 'start the new version first');
 }
 
@@ -208,20 +192,5 @@ function changeFiles(file: string, change: () => void): void {
 /** Writes atomically, with the owner and mode of the secret file, so that whoever reads that one can read this one. */
 function writeBeside(file: string, path: string, secret: Uint8Array): void {
   const { uid, gid, mode } = statSync(file);
-  const draft = `${path}.new`;
-  rmSync(draft, { force: true });
-  writeFileSync(draft, secret, { mode: 0o600, flag: 'wx' });
-  chownSync(draft, uid, gid);
-  chmodSync(draft, mode & 0o777);
-  sync(draft);
-  renameSync(draft, path);
-}
-
-function sync(path: string): void {
-  const descriptor = openSync(path, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  replaceNodeFile(path, secret, { mode: mode & 0o777, owner: { uid, gid } });
 }

@@ -5,10 +5,10 @@ import { dirname } from 'node:path';
 import { agentConfigPath } from '@reknit/host/agent';
 import { copyLoadedMember, loadMember, type Restored, type RestoreSource, replaceDirectory } from '@reknit/host/member';
 import { createNodeRuntime } from '@reknit/runtime/node';
+import { leftInstances } from '../cluster/earlier-runs.js';
+import type { FleetHost } from '../cluster/fleet-host.js';
+import { type Layout, nodeDirectory, readLayout, requireUsableDirectory, sync, writeLayout } from '../cluster/layout.js';
 import { OperationError } from '../common/operation-error.js';
-import { leftInstances } from './earlier-runs.js';
-import type { FleetHost } from './fleet-host.js';
-import { type Layout, nodeDirectory, readLayout, requireUsableDirectory, sync, writeLayout } from './layout.js';
 
 interface Target {
   readonly dataDir: string;

@@ -1,0 +1,50 @@
+// `reknit secret rotate` and `reknit auth reset`.
+import { readFileSync } from 'node:fs';
+import { findClusterWithSecret, type SecretOptions } from '@reknit/operations/cluster';
+import { OperationError, systemReason } from '@reknit/operations/common';
+import { disableAuth, type RotateOptions, rotateSecret, setRootPassword } from '@reknit/operations/trust';
+import { EXIT } from '../exit-codes.js';
+import type { JsonFlag } from '../flag-values.js';
+import { jsonDocument } from '../output/json.js';
+import { stepPrinter, succeed, terminalFor } from '../output/terminal.js';
+
+export async function rotate(options: RotateOptions & JsonFlag): Promise<number> {
+  const terminal = terminalFor(options);
+  const { file, done, next } = await rotateSecret(options, stepPrinter(terminal));
+  if (done.length === 0)
+    terminal.line('  Nothing was changed. This cluster may span several hosts, so take these steps in order:');
+  for (const [at, instruction] of next.entries()) terminal.line(`  ${at + 1}. ${instruction}`);
+  if (options.json === true) jsonDocument({ format: 1, file, done, next });
+  return done.length === 0 ? EXIT.usage : EXIT.ok;
+}
+
+export interface ResetOptions extends SecretOptions, JsonFlag {
+  readonly disable?: boolean;
+  readonly rootPasswordFile?: string;
+}
+
+export async function resetAuth(options: ResetOptions): Promise<number> {
+  const { disable = false, rootPasswordFile } = options;
+  if (!disable && rootPasswordFile === undefined)
+    throw new OperationError('it is not said what to reset', 'give --root-password-file FILE or --disable', 'invalid');
+  const cluster = findClusterWithSecret(options);
+  await (rootPasswordFile === undefined ? disableAuth(cluster) : setRootPassword(cluster, passwordIn(rootPasswordFile)));
+  if (options.json === true) jsonDocument({ format: 1, done: disable ? 'disabled' : 'root-password' });
+  const disabled = 'users are off: every client may read and write until  etcdctl auth enable';
+  succeed(terminalFor(options), disable ? disabled : 'root has the new password');
+  return EXIT.ok;
+}
+
+function passwordIn(file: string): string {
+  let text: string;
+  try {
+    text = readFileSync(file === '-' ? 0 : file, 'utf8');
+  } catch (error) {
+    throw new OperationError(`cannot read ${file}: ${systemReason(error)}`, 'check --root-password-file', 'invalid', {
+      cause: error,
+    });
+  }
+  const [password = ''] = text.split(/\r?\n/);
+  if (password !== '') return password;
+  throw new OperationError('the new password is empty', 'write it on the first line of --root-password-file', 'invalid');
+}

@@ -1,0 +1,202 @@
+// Stores, lists, verifies, prunes and extracts backups. `withBackupErrors` turns their errors into those of an operation.
+import { existsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import {
+  BackupError,
+  backupNow,
+  type Materialized,
+  materialize,
+  type PlaceMemory,
+  prune,
+  readKeyFiles,
+  removeBranch,
+} from '@reknit/backup';
+import { type Client, EtcdError } from '@reknit/client';
+import { openSnapshotFile, saveSnapshotStream } from '@reknit/etcd-snapshot/node';
+import { readAgentConfig } from '../cluster/agent-config.js';
+import { connectTo } from '../cluster/connections.js';
+import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
+import { formatBytes } from '../common/format.js';
+import { OperationError, systemReason } from '../common/operation-error.js';
+import {
+  type AccessFlags,
+  choosePlace,
+  type DeclaredPlace,
+  declaredIn,
+  declaresPlace,
+  openRepository,
+  type TargetFlags,
+  targetOf,
+  withPlaceMemory,
+} from './backup-place.js';
+import { type BackupListing, describeBackup } from './listing.js';
+
+export interface BackupOptions extends AccessFlags {
+  readonly endpoints?: string;
+  readonly onProgress: (text: string) => void;
+  readonly storage?: string;
+  readonly file?: string;
+  readonly scratch?: string;
+}
+
+function knownCluster({ endpoints }: BackupOptions): FoundCluster | undefined {
+  try {
+    return findCluster(endpoints);
+  } catch (error) {
+    if (error instanceof OperationError && error.code === 'unreachable') return undefined;
+    throw error;
+  }
+}
+
+async function findPlace(options: BackupOptions): Promise<DeclaredPlace> {
+  const { storage, file } = options;
+  const dataDir = file === undefined ? knownCluster(options)?.dataDir : undefined;
+  const running = dataDir === undefined ? undefined : readAgentConfig(dataDir)?.backup;
+  const place = choosePlace(storage, file === undefined ? running : await declaredIn(file));
+  if (place !== undefined) return place;
+  const cause = file === undefined ? 'no known cluster declares a backup' : `${file} declares no backup`;
+  throw new OperationError(cause, 'name the place with --storage, or a reknit.yaml that has backup: with -f', 'invalid');
+}
+
+const scratchOf = ({ scratch }: BackupOptions, cluster: FoundCluster | undefined): string =>
+  scratch ?? (cluster?.dataDir === undefined || !existsSync(cluster.dataDir) ? tmpdir() : join(cluster.dataDir, 'agent'));
+
+export interface StoredBackup {
+  readonly place: string;
+  readonly file: string;
+  readonly branch: string;
+  readonly revision: number;
+  readonly time: number;
+  readonly bytes: number;
+  readonly encrypted: boolean;
+}
+
+export async function storeBackup(
+  options: BackupOptions & { readonly newBranch?: boolean; readonly newPlace?: boolean },
+): Promise<StoredBackup> {
+  const { newBranch, newPlace, onProgress } = options;
+  const cluster = findCluster(options.endpoints);
+  await using client = connectTo(cluster);
+  const declared = await findPlace(options);
+  const repository = await openRepository(declared, options);
+  const scratchDirectory = scratchOf(options, cluster);
+  const store = (memory?: PlaceMemory): ReturnType<typeof backupNow> =>
+    backupNow({ ...repository, client, memory, scratchDirectory, newBranch, newPlace, onProgress });
+  if (newPlace === true && cluster.dataDir === undefined)
+    throw new OperationError(
+      '--new-place needs the directory of the cluster',
+      'run it on one of its hosts, with REKNIT_DATA set',
+      'invalid',
+    );
+  const remembers = newPlace === true || declaresPlace(cluster, declared);
+  const { name, branch, revision, bytes, time } = await (remembers ? withPlaceMemory(cluster, declared, store) : store());
+  return { place: repository.storage.place, file: name, branch, revision, time, bytes, encrypted: repository.key !== undefined };
+}
+
+/** Writes one plain snapshot, as etcdctl does. */
+export async function saveSnapshot(
+  file: string,
+  { endpoints, onProgress }: BackupOptions,
+): Promise<{ readonly revision: number; readonly bytes: number }> {
+  await using client = connectTo(findCluster(endpoints));
+  async function* chunks(): AsyncIterable<Uint8Array> {
+    let received = 0;
+    for await (const chunk of client.snapshot()) {
+      onProgress(`received ${formatBytes((received += chunk.length))}`);
+      yield chunk;
+    }
+  }
+  const { bytes } = await saveSnapshotStream(file, chunks()).catch((error) => {
+    if (error instanceof EtcdError) throw error;
+    throw new OperationError(
+      `the snapshot cannot be saved as ${file}: ${systemReason(error)}`,
+      `check ${dirname(resolve(file))} and try again`,
+    );
+  });
+  const snapshot = openSnapshotFile(file);
+  snapshot.close();
+  return { revision: snapshot.revision, bytes };
+}
+
+export async function listBackup(options: BackupOptions): Promise<BackupListing> {
+  const place = await findPlace(options);
+  // A list is most needed when the declared key is lost.
+  const hasKeys = await readKeyFiles(place).then(
+    () => true,
+    () => false,
+  );
+  return await describeBackup(await openRepository(hasKeys ? place : withoutKeys(place), options));
+}
+
+const withoutKeys = (place: DeclaredPlace): DeclaredPlace => ({ ...place, keyFile: undefined, oldKeyFiles: undefined });
+
+/** Returns a client of the cluster that --endpoints names, or else of a running one whose backup this is. */
+async function clusterToCompare(
+  options: BackupOptions,
+  cluster: FoundCluster | undefined,
+  place: DeclaredPlace,
+): Promise<Client | undefined> {
+  if (cluster === undefined) return undefined;
+  if (options.endpoints !== undefined) return connectTo(cluster);
+  if (!declaresPlace(cluster, place)) return undefined;
+  const client = connectTo(cluster);
+  // A backup must also be verifiable after the cluster is lost.
+  return client.cluster.memberList().then(
+    () => client,
+    () => void client.close(),
+  );
+}
+
+export type Verified = Awaited<ReturnType<typeof import('@reknit/host/backup').verifyBackup>> & {
+  readonly ok: boolean;
+  readonly place: string;
+};
+
+/** It is not `ok` if a cluster was to be compared and was not. Without any cluster, a restore is all that can be asked for. */
+export async function verifyNewest(options: BackupOptions & { readonly acceptLoss?: boolean }): Promise<Verified> {
+  const { verifyBackup } = await import('@reknit/host/backup');
+  const [place, cluster] = [await findPlace(options), knownCluster(options)];
+  const repository = await openRepository(place, options);
+  const live = await clusterToCompare(options, cluster, place);
+  const result = await verifyBackup({
+    ...repository,
+    live,
+    acceptsLoss: options.acceptLoss,
+    scratchDirectory: scratchOf(options, cluster),
+    onProgress: options.onProgress,
+  }).finally(() => live?.close());
+  return { ok: result.verified || live === undefined, place: repository.storage.place, ...result };
+}
+
+export interface PruneFlags {
+  readonly keep?: number;
+  readonly removeBranch?: string;
+  readonly dryRun?: boolean;
+}
+
+export type PrunedBackup = Awaited<ReturnType<typeof prune>> & { readonly place: string; readonly dryRun: boolean };
+
+export async function pruneBackup(options: BackupOptions & PruneFlags): Promise<PrunedBackup> {
+  const place = await findPlace(options);
+  const { keep: keepMs = place.keepMs, removeBranch: branch, dryRun = false } = options;
+  if (keepMs === undefined && branch === undefined)
+    throw new OperationError('it is not said what to keep', 'give --keep, for example --keep 7d', 'invalid');
+  const { storage } = await openRepository(withoutKeys(place), options);
+  options.onProgress(`pruning ${storage.place}`);
+  const { removed, bytes, kept } = await (branch === undefined
+    ? prune({ storage, keepMs: keepMs!, now: Date.now(), dryRun })
+    : removeBranch({ storage, branch, dryRun }));
+  if (removed.length + kept === 0)
+    throw new BackupError('empty', `${storage.place} holds no backup. Check the place and its mount.`);
+  return { place: storage.place, dryRun, removed, bytes, kept };
+}
+
+export async function extractSnapshot(
+  file: string,
+  options: BackupOptions & TargetFlags,
+): Promise<Materialized & { readonly place: string }> {
+  const repository = await openRepository(await findPlace(options), options);
+  const made = await materialize({ ...repository, ...targetOf(options), file, onProgress: options.onProgress });
+  return { ...made, place: repository.storage.place };
+}

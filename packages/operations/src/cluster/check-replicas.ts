@@ -1,0 +1,37 @@
+// Compares the members' hashes at one revision, in both keyspaces. Then each member reads and checks all that it has stored.
+import { createEtcdStoreClient } from '@reknit/drivers';
+import { compareReplicas, type ReplicaComparison } from '@reknit/recovery';
+import { createNodeClock } from '@reknit/runtime/node';
+import { OperationError } from '../common/operation-error.js';
+import { connectionOptions } from './connections.js';
+import { findCluster } from './find-cluster.js';
+import { currentEndpoints } from './members.js';
+import { type MemberScrub, scrubMember } from './scrub.js';
+
+const TIMEOUT_MS = 3000;
+
+export interface ReplicaCheck {
+  readonly verdict: ReplicaComparison['verdict'];
+  readonly comparisons: readonly ReplicaComparison[];
+  readonly scrubs: readonly MemberScrub[];
+}
+
+export async function checkReplicas(options: { readonly endpoints?: string }): Promise<ReplicaCheck> {
+  const found = findCluster(options.endpoints);
+  if (found.endpoints.length === 0)
+    throw new OperationError('this agent has no nodes, and so no replicas', 'name the members with  --endpoints', 'invalid');
+  const endpoints = options.endpoints === undefined ? await currentEndpoints(found) : found.endpoints;
+  const store = createEtcdStoreClient(endpoints, connectionOptions(found));
+  const comparisons = await compareReplicas({ store, clock: createNodeClock(), endpoints, timeoutMs: TIMEOUT_MS });
+  store.close();
+  const scrubs = await Promise.all(endpoints.map((endpoint) => scrubMember(found, endpoint, TIMEOUT_MS)));
+  const isWhole = scrubs.every(({ state }) => state === 'whole' || state === 'unsupported');
+  const compared = verdictOf(comparisons);
+  // Equal hashes say nothing of the index, so they do not make a member that is damaged or unread equal to the others.
+  return { verdict: compared === 'equal' && !isWhole ? 'incomplete' : compared, comparisons, scrubs };
+}
+
+const verdictOf = (comparisons: readonly ReplicaComparison[]): ReplicaComparison['verdict'] =>
+  comparisons.find(({ verdict }) => verdict === 'different')?.verdict ??
+  comparisons.find(({ verdict }) => verdict === 'incomplete')?.verdict ??
+  'equal';

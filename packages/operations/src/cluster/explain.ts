@@ -1,0 +1,41 @@
+// Asks the agent for its decisions, or reads its records if it does not answer.
+import { readLastKnown } from '@reknit/host/agent';
+import type { Why } from '@reknit/recovery';
+import { requireComponent } from './agent-request.js';
+import type { FoundCluster } from './find-cluster.js';
+import { readIncidents, type Source } from './incident-source.js';
+import { queryAgent } from './query-agent.js';
+
+export interface Explanation extends Why {
+  readonly source: Source;
+}
+
+export const explain = async (cluster: FoundCluster, component: string | undefined): Promise<Explanation> =>
+  (await fromAgent(cluster, component)) ?? (await fromRecords(cluster, component));
+
+async function fromAgent({ dataDir }: FoundCluster, component: string | undefined): Promise<Explanation | undefined> {
+  // Only the agent knows the names on other hosts.
+  const { answer } = await queryAgent(dataDir, (agent) => agent.why(component)).catch((error: unknown) => {
+    requireComponent(dataDir, component);
+    throw error;
+  });
+  return answer === undefined ? undefined : { ...answer, source: 'agent' };
+}
+
+const SHOWN_MAX = 20;
+
+async function fromRecords(cluster: FoundCluster, component: string | undefined): Promise<Explanation> {
+  requireComponent(cluster.dataDir, component);
+  const concerns = (subject: string | undefined): boolean =>
+    component === undefined || subject === undefined || subject === component;
+  const known = await readIncidents(cluster, { last: SHOWN_MAX, ...(component === undefined ? {} : { subject: component }) });
+  const decisions = cluster.dataDir === undefined ? [] : (readLastKnown(cluster.dataDir)?.decisions ?? []);
+  return {
+    source: known.source,
+    at: Date.now(),
+    ...(component === undefined ? {} : { subject: component }),
+    now: ['no agent answers here: nothing is watched or healed by this machine'],
+    decisions: decisions.filter(({ subject }) => concerns(subject)).slice(-SHOWN_MAX),
+    incidents: known.incidents,
+  };
+}

@@ -1,0 +1,83 @@
+// Asks the members and the agent of a cluster, and derives its conditions.
+import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
+import type { AgentStatus } from '@reknit/host/agent';
+import { deriveConditions, type Health, type HealthCondition, healthOf, localEvidence } from '@reknit/recovery';
+import { connectTo } from './connections.js';
+import { readExternalAgents, type Upgrade } from './external-agents.js';
+import type { FoundCluster } from './find-cluster.js';
+import { evidenceOf } from './health-evidence.js';
+import { clientUrl, isSpread, type Layout, readLayout } from './layout.js';
+import { type MemberView, readMembers, roleOf } from './members.js';
+import { queryAgent } from './query-agent.js';
+
+export interface ClusterStatus {
+  readonly health: Health;
+  readonly conditions: readonly HealthCondition[];
+  readonly cluster: FoundCluster;
+  readonly members: readonly MemberView[];
+  readonly agent: AgentStatus | undefined;
+  /** The pid of an agent that runs but does not answer. */
+  readonly silentPid?: number | undefined;
+  /** The change of members or protocol that is under way. */
+  readonly plan: PlanUnderWay | undefined;
+  /** The unfinished upgrade, if there is one. */
+  readonly upgrade: Upgrade | undefined;
+}
+
+/** @param scope `local` judges this host and the store only */
+export async function readStatus(cluster: FoundCluster, scope: 'fleet' | 'local'): Promise<ClusterStatus> {
+  const [{ answers, configuration }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
+    askMembers(cluster),
+    // The agent itself reports an outage of an external etcd.
+    readExternalAgents(cluster).catch(() => undefined),
+    queryAgent(cluster.dataDir, (connection) => connection.status({ withEvidence: true })),
+  ]);
+  const members = answers.map((member) => ({
+    ...member,
+    name: nameIn(cluster, member.endpoint) ?? member.name,
+    role: roleOf(member.role, subjectAt(agent, member.endpoint)),
+  }));
+  const upgrade = combinedUpgrade(configuration?.upgrade, elsewhere?.upgrade);
+  const dataDir = layoutIn(cluster) === undefined ? undefined : cluster.dataDir;
+  const evidence = evidenceOf({ dataDir, members, agent, silentPid }, Date.now());
+  const conditions = deriveConditions(scope === 'local' ? localEvidence(evidence) : evidence);
+  const isAnswered = agent !== undefined || members.some(({ role }) => role !== 'unreachable');
+  const health = isAnswered ? healthOf(conditions) : 'unreachable';
+  return { health, conditions, silentPid, cluster, members, agent, plan: configuration?.plan, upgrade };
+}
+
+/** A deployment of components alone has no members to ask. */
+async function askMembers(
+  cluster: FoundCluster,
+): Promise<{ answers: readonly MemberView[]; configuration: ClusterConfiguration | undefined }> {
+  const { endpoints } = cluster;
+  if (endpoints.length === 0) return { answers: [], configuration: undefined };
+  const client = connectTo(cluster);
+  const layout = layoutIn(cluster);
+  const areSpread = layout === undefined || isSpread(layout);
+  const [answers, configuration] = await Promise.all([
+    readMembers(client, cluster, { areSpread, withOthers: true }),
+    // A failure is ignored, because silent members are reported anyway.
+    client.configuration.show({ timeoutMs: CONFIGURATION_TIMEOUT_MS }).catch(() => undefined),
+  ]);
+  client.close();
+  return { answers, configuration };
+}
+
+const CONFIGURATION_TIMEOUT_MS = 1500;
+
+/** Combines the upgrade of the members with that of agents whose records are in an external etcd. */
+function combinedUpgrade(members: Upgrade | undefined, agents: Upgrade | undefined): Upgrade | undefined {
+  if (members === undefined || agents === undefined) return members ?? agents;
+  return { to: Math.max(members.to, agents.to), waitsFor: [...members.waitsFor, ...agents.waitsFor] };
+}
+
+export const layoutIn = ({ dataDir }: FoundCluster): Layout | undefined =>
+  dataDir === undefined ? undefined : readLayout(dataDir);
+
+function nameIn(cluster: FoundCluster, endpoint: string): string | undefined {
+  return layoutIn(cluster)?.nodes.find((node) => clientUrl(node) === endpoint)?.name;
+}
+
+export const subjectAt = (agent: AgentStatus | undefined, endpoint: string): AgentStatus['subjects'][number] | undefined =>
+  agent?.subjects.find((subject) => subject.endpoint === endpoint);

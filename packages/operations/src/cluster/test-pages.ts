@@ -1,0 +1,47 @@
+// Sends a test page through every channel, from the running agent if there is one.
+import { resolve } from 'node:path';
+import { AgentError, type PagesTest, testPages } from '@reknit/host/agent';
+import { OperationError } from '../common/operation-error.js';
+import { findAgent } from './agent-launcher.js';
+import { DATA_DEFAULT, namedDirectory, nearestDirectory } from './deployment.js';
+import { outdatedAgent } from './rollout-client.js';
+import { readSettingsFile } from './settings.js';
+
+export interface PagesOutcome extends PagesTest {
+  readonly dataDir: string;
+  readonly sentBy: 'agent' | 'command';
+}
+
+export async function sendTestPages({
+  file,
+  data,
+  by,
+}: {
+  readonly file?: string;
+  readonly data?: string;
+  readonly by: string;
+}): Promise<PagesOutcome> {
+  const read = file === undefined ? undefined : await readSettingsFile(file, 'nothing was sent');
+  const dataDir = resolve(read === undefined ? nearestDirectory(data) : (namedDirectory(data) ?? read.data ?? DATA_DEFAULT));
+  // Without a file, the agent tests the channels that it uses.
+  const pages = read && (read.pages ?? []);
+  const agent = await findAgent(dataDir);
+  if (agent === undefined && pages !== undefined)
+    return { dataDir, sentBy: 'command', isApplied: false, channels: await testPages(pages, by) };
+  if (agent === undefined)
+    throw new OperationError(
+      `no agent runs in ${dataDir}`,
+      'name its directory with --data, or test a file with  reknit pages test -f reknit.yaml',
+      'unreachable',
+    );
+  try {
+    return { dataDir, sentBy: 'agent', ...(await agent.testPages(by, pages)) };
+  } catch (error) {
+    if (!(error instanceof AgentError)) throw error;
+    throw error.code === 'outdated'
+      ? outdatedAgent(error)
+      : new OperationError(error.message, 'run the command again', 'unreachable');
+  } finally {
+    agent.close();
+  }
+}

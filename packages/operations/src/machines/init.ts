@@ -1,0 +1,61 @@
+// Writes what each machine of a cluster needs, and replaces no file. DIR stays with the operator:
+//
+//   machines/NAME/   reknit.yaml, secret, certs/, the units and NAME.env   for /etc/reknit on that machine
+//   monitoring/      prometheus.yml, alerts.yml, grafana.json, targets/, certs/
+//   clients/root/    a certificate for etcdctl
+//   authority/       the key that signs the certificates
+//   secret, init.json   what a later run needs to add a machine
+import { lstatSync, mkdirSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { exposedSecretWarning } from '@reknit/host/agent';
+import { replaceNodeFile } from '@reknit/runtime/node';
+import { OperationError, systemReason } from '../common/operation-error.js';
+import { type Holder, issueMissing, memberHolder } from './certificates.js';
+import { type InitPlan, machineFolder, planInit } from './plan-init.js';
+import type { InitSettings, Machine } from './settings.js';
+
+export interface Initialised {
+  readonly plan: InitPlan;
+  readonly written: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export async function initMachines(dir: string, hosts: readonly Machine[], given: Partial<InitSettings>): Promise<Initialised> {
+  const plan = planInit(dir, hosts, given);
+  // The certificates come first, so that a machine gets no folder if the authority's key is missing.
+  const written = plan.settings.insecure ? [] : [...(await issueMissing(dir, holdersOf(dir, hosts)))];
+  for (const [path, content] of plan.files) if (writeNew(path, content)) written.push(path);
+  const warnings = [
+    ...[...plan.files.keys()].filter(isSecret).flatMap((path) => exposedSecretWarning(path) ?? []),
+    ...sizeWarnings(hosts),
+  ];
+  return { plan, written, warnings };
+}
+
+const isSecret = (path: string): boolean => basename(path) === 'secret';
+
+const holdersOf = (dir: string, machines: readonly Machine[]): readonly Holder[] => [
+  ...machines.map(({ name, address }) => memberHolder(join(machineFolder(dir, name), 'certs'), [address])),
+  { folder: join(dir, 'clients', 'root'), commonName: 'root', purpose: 'client' },
+  { folder: join(dir, 'monitoring', 'certs'), commonName: 'prometheus', purpose: 'client' },
+];
+
+function sizeWarnings({ length }: readonly Machine[]): readonly string[] {
+  if (length < 3) return ['with fewer than three machines the cluster stops when one of them fails'];
+  return length % 2 === 0 ? [`${length} machines survive no more failures than ${length - 1}`] : [];
+}
+
+/** A file appears whole or not at all, because a later run would keep a partial one. @returns false if it exists */
+function writeNew(path: string, content: string | Uint8Array): boolean {
+  try {
+    if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) return false;
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    replaceNodeFile(path, content, { mode: isSecret(path) ? 0o600 : 0o644 });
+    return true;
+  } catch (error) {
+    throw new OperationError(
+      `cannot write ${path}: ${systemReason(error)}`,
+      'check the path and its permissions, and run this again',
+    );
+  }
+}

@@ -1,0 +1,54 @@
+// Lists the TCP ports on which the machines of a reknit.yaml listen.
+import type { ReknitFile } from '@reknit/host/components';
+import { hostAddressesOf } from '../cluster/fleet-host.js';
+import { planLayout, withNodePerHost } from '../cluster/layout.js';
+import { completeSettings } from '../cluster/settings.js';
+
+export interface PortUse {
+  readonly port: number;
+  readonly purpose: 'clients' | 'peers' | 'agents' | 'metrics' | 'component';
+  readonly component?: string;
+  /** The hosts that may listen on it. It is empty without a fleet. */
+  readonly hosts: readonly string[];
+}
+
+export function portUsesIn(file: ReknitFile): readonly PortUse[] {
+  const { fleet, components, metricsPort } = file;
+  return merged([
+    ...usesOfNodes(file),
+    ...Object.entries(fleet?.hosts ?? {}).map(
+      ([host, address]): PortUse => ({ port: Number(address.split(':').at(-1)), purpose: 'agents', hosts: [host] }),
+    ),
+    ...(metricsPort === undefined
+      ? []
+      : [{ port: metricsPort, purpose: 'metrics', hosts: Object.keys(fleet?.hosts ?? {}) } as const]),
+    ...components.flatMap(({ name, ports, policy: { hosts = [] } }) =>
+      ports.map((port): PortUse => ({ port, purpose: 'component', component: name, hosts })),
+    ),
+  ]);
+}
+
+/** A node that moves to a spare host takes its ports along. */
+function usesOfNodes({ cluster, fleet }: ReknitFile): readonly PortUse[] {
+  if (cluster === undefined) return [];
+  const seats = fleet === undefined ? [] : hostAddressesOf(fleet);
+  const planned = planLayout(completeSettings(cluster), 'cluster');
+  const { nodes } = cluster.perHost ? withNodePerHost(planned, seats) : planned;
+  return nodes.flatMap(({ clientPort, peerPort }, at): readonly PortUse[] => {
+    const hosts = seats.filter((_, seat) => seat === at || seat >= nodes.length).map(({ host }) => host);
+    return [
+      { port: clientPort, purpose: 'clients', hosts },
+      { port: peerPort, purpose: 'peers', hosts },
+    ];
+  });
+}
+
+/** Lists each use of a port once, with all its hosts, in the order of the ports. */
+function merged(uses: readonly PortUse[]): readonly PortUse[] {
+  const byUse = new Map<string, PortUse>();
+  for (const use of uses) {
+    const key = `${use.port} ${use.purpose}`;
+    byUse.set(key, { ...use, hosts: [...(byUse.get(key)?.hosts ?? []), ...use.hosts] });
+  }
+  return [...byUse.values()].sort((a, b) => a.port - b.port);
+}

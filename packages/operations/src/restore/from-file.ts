@@ -1,0 +1,133 @@
+// Prepares a local cluster or one member from a snapshot file.
+import { resolve } from 'node:path';
+import { finishRestore, parseCluster, type Restored, type RestoreSource, restoreDataDirectory } from '@reknit/host/member';
+import { DATA_DEFAULT } from '../cluster/deployment.js';
+import { NO_FILE, type PlanOptions, planUp } from '../cluster/plan-up.js';
+import { readSettingsFile } from '../cluster/settings.js';
+import { formatBytes } from '../common/format.js';
+import { OperationError, reasonOf, systemReason } from '../common/operation-error.js';
+import { restoreCluster } from './restore-cluster.js';
+
+interface MemberFlags {
+  readonly dataDir?: string;
+  readonly name?: string;
+  readonly initialCluster?: string;
+  readonly initialClusterToken?: string;
+  readonly initialAdvertisePeerUrls?: string;
+}
+
+export interface RestoreOptions extends PlanOptions, MemberFlags {
+  readonly file?: string;
+  readonly force?: boolean;
+  readonly skipHashCheck?: boolean;
+  readonly issuedRevision?: number | undefined;
+  readonly keepRevisions?: boolean;
+}
+
+export interface RestoreReport extends Restored {
+  readonly directory: string;
+  readonly members: readonly string[];
+  /** The command that starts what was restored. */
+  readonly next: string;
+}
+
+const MEMBER_FLAGS = ['name', 'initialCluster', 'initialClusterToken', 'initialAdvertisePeerUrls'] as const;
+const CLUSTER_FLAGS = ['data', 'file', 'host', 'nodes', 'protocol', 'clientPort', 'portStep'] as const;
+const USAGE_ERRORS = ['data-directory-in-use', 'data-directory-not-empty', 'name-not-in-cluster', 'foreign', 'newer'];
+
+export async function restoreFromFile(
+  file: string,
+  options: RestoreOptions,
+  onProgress: (text: string) => void,
+): Promise<RestoreReport> {
+  refuseMixedFlags(options);
+  const { skipHashCheck, issuedRevision, keepRevisions, dataDir } = options;
+  const source: RestoreSource = {
+    file,
+    skipHashCheck,
+    issuedRevision,
+    revisions: keepRevisions === true ? 'keep' : 'jump',
+    onProgress: (done, total) => onProgress(`restoring ${formatBytes(total)}: ${Math.floor((100 * done) / total)} %`),
+  };
+  try {
+    return await (dataDir === undefined
+      ? restoreLocalCluster(source, options)
+      : restoreMember(source, resolve(dataDir), options));
+  } catch (error) {
+    throw explained(error, file);
+  }
+}
+
+function refuseMixedFlags(options: RestoreOptions): void {
+  const isMember = options.dataDir !== undefined;
+  const wrong = (isMember ? CLUSTER_FLAGS : MEMBER_FLAGS).find((name) => options[name] !== undefined);
+  const flag = flagOf(wrong ?? '');
+  if (wrong !== undefined && isMember)
+    throw new OperationError(`${flag} describes a local cluster, and --data-dir one member`, 'leave one of them out', 'invalid');
+  if (wrong !== undefined)
+    throw new OperationError(`${flag} describes one member`, 'name its directory with --data-dir', 'invalid');
+  if (options.keepRevisions === true && options.issuedRevision !== undefined)
+    throw new OperationError(
+      '--issued-revision needs the jump that --keep-revisions prevents',
+      'leave one of them out',
+      'invalid',
+    );
+}
+
+async function restoreLocalCluster(source: RestoreSource, options: RestoreOptions): Promise<RestoreReport> {
+  const { file, data, host, force = false } = options;
+  const given = Object.entries(options).filter(([name]) => name !== 'file' && CLUSTER_FLAGS.some((flag) => flag === name));
+  const read = file === undefined ? NO_FILE : await readSettingsFile(file);
+  finishRestore(resolve(data ?? read.data ?? DATA_DEFAULT));
+  const plan = planUp(read, Object.fromEntries(given));
+  const flags = Object.entries({ '-f': file, '--data': data, '--host': host }).filter(([, value]) => value !== undefined);
+  return {
+    ...(await restoreCluster(source, plan, force)),
+    directory: plan.dataDir,
+    next: ['reknit up', ...flags.flat()].join(' '),
+  };
+}
+
+async function restoreMember(source: RestoreSource, dataDirectory: string, options: RestoreOptions): Promise<RestoreReport> {
+  const { name = 'default', initialClusterToken: token, force: replace } = options;
+  const initialCluster = initialClusterOf(name, options);
+  const restored = await restoreDataDirectory({ ...source, dataDirectory, name, initialCluster, token, replace });
+  return {
+    ...restored,
+    directory: dataDirectory,
+    members: [name],
+    next: `reknit node --name ${name} --data-dir ${dataDirectory} …`,
+  };
+}
+
+function initialClusterOf(name: string, flags: MemberFlags): ReturnType<typeof parseCluster> | undefined {
+  const { initialCluster, initialAdvertisePeerUrls, initialClusterToken } = flags;
+  const ownItems = initialAdvertisePeerUrls?.split(',').map((url) => `${name}=${url}`);
+  const own = ownItems && parseCluster(ownItems, '--initial-advertise-peer-urls');
+  const all = initialCluster === undefined ? own : parseCluster(initialCluster.split(','), '--initial-cluster');
+  if (all === undefined && initialClusterToken !== undefined)
+    throw new OperationError(
+      '--initial-cluster-token needs --initial-cluster',
+      'give both here, or both to  reknit node',
+      'invalid',
+    );
+  const [listed, advertised] = [all, own].map((members) => members?.find((member) => member.name === name)?.peerUrls.join());
+  if (listed === undefined || advertised === undefined || listed === advertised) return all;
+  const cause = `--initial-cluster has ${name} at ${listed}, but --initial-advertise-peer-urls says ${advertised}`;
+  throw new OperationError(cause, 'make them equal', 'invalid');
+}
+
+/** Errors are recognised by their names, because each bundle has its own copy of a class. */
+function explained(error: unknown, file: string): unknown {
+  if (!(error instanceof Error)) return error;
+  const { code = '', cure = '', hint = '', path } = error as { code?: string; cure?: string; hint?: string; path?: string };
+  const kind = USAGE_ERRORS.includes(code) ? 'invalid' : 'failed';
+  if (error.name === 'SnapshotFileError') return new OperationError(`${file}: ${error.message}`, cure, kind);
+  if (error.name === 'StartError') return new OperationError(error.message.slice(0, -`; ${hint}`.length), hint, kind);
+  if (error.name === 'FlagError') return new OperationError(reasonOf(error), 'see  reknit restore --help', 'invalid');
+  if (path === file) return new OperationError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file', 'invalid');
+  if (path === undefined) return error;
+  return new OperationError(`cannot write ${path}: ${systemReason(error)}`, 'see to the disk, or choose another directory');
+}
+
+export const flagOf = (option: string): string => `--${option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
