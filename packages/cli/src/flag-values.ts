@@ -1,6 +1,6 @@
 // Parsers for the values of flags. An error says what is wrong and what would be right.
 import { formatDuration, parseLenientDuration } from '@reknit/base';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError, type OperationError } from '@reknit/operations/common';
 
 /** The help text of --endpoints in every command. */
 export const ENDPOINTS: string =
@@ -11,15 +11,18 @@ export const whole =
   (text) => {
     const value = Number(text);
     if (/^\d+$/.test(text) && value >= min && value <= max) return value;
-    throw new OperationError(`${flag} is ${JSON.stringify(text)}`, `use a whole number from ${min} to ${max}`, 'invalid');
+    throw invalidError(`${flag} is ${JSON.stringify(text)}`, `use a whole number from ${min} to ${max}`);
   };
+
+export const notOneOf = (flag: string, text: string, choices: readonly string[]): OperationError =>
+  invalidError(`${flag} is ${JSON.stringify(text)}`, `use ${choices.join(' or ')}`);
 
 /** The parser carries its choices for the shell completion. */
 export function oneOf<Choice extends string>(flag: string, choices: readonly Choice[]): (text: string) => Choice {
   const parse = (text: string): Choice => {
     const found = choices.find((choice) => choice === text);
     if (found !== undefined) return found;
-    throw new OperationError(`${flag} is ${JSON.stringify(text)}`, `use ${choices.join(' or ')}`, 'invalid');
+    throw notOneOf(flag, text, choices);
   };
   return Object.assign(parse, { choices });
 }
@@ -33,10 +36,9 @@ export const durationFrom =
   (text) => {
     const ms = parseLenientDuration(text);
     if (ms !== undefined && ms >= minMs && ms <= maxMs) return ms;
-    throw new OperationError(
+    throw invalidError(
       `${flag} is ${JSON.stringify(text)}`,
       `use a duration from ${formatDuration(minMs)} to ${formatDuration(maxMs)}, for example 90s, 10m or 1h30m`,
-      'invalid',
     );
   };
 
@@ -50,10 +52,9 @@ export const moment =
     const ago = /[a-z]/.test(text) ? parseLenientDuration(text.replace(/ ago$/, '')) : undefined;
     const time = exists ? Date.parse(`${day}T${clock}`) : Math.floor(now() - (ago ?? Number.NaN));
     if (time >= 0 && time <= now()) return time;
-    throw new OperationError(
+    throw invalidError(
       `${flag} is ${JSON.stringify(text)}${time > now() ? ', which is in the future' : ''}`,
       'use a past time such as 2030-01-31T14:05:00Z, the local "2030-01-31 14:05", or 10m for ten minutes ago',
-      'invalid',
     );
   };
 

@@ -1,7 +1,7 @@
 // Reads from /proc how this command was started: by a package manager, or detached from its terminal.
-import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
+import { textOf } from '@reknit/operations/common';
 
 const PACKAGE_MANAGER = /^(npm|npx|pnpm|yarn)(-cli)?(\.[cm]?js)?$/;
 const SHELL = /^(ba|da|a|z|k)?sh$/;
@@ -14,7 +14,7 @@ const QUOTED = /'[^']*'|"[^"]*"|\\./g;
  * the only sign of it. A shell that may have put this command in the background ends the search: it is expected to exit.
  */
 export function findWrappers(pid: number = process.ppid): readonly number[] {
-  const [first = '', second = '', third = ''] = read(`/proc/${pid}/cmdline`).split('\0');
+  const [first = '', second = '', third = ''] = textOf(`/proc/${pid}/cmdline`).split('\0');
   // npm writes its whole command over the first word.
   const program = basename(first.split(' ')[0] ?? '');
   const isWrapper = PACKAGE_MANAGER.test(program === 'node' ? basename(second) : program);
@@ -31,14 +31,6 @@ export const isUnderNohup = (): boolean => statField(process.pid, 7) > 0 && ![0,
 
 /** Fields are numbered as in proc_pid_stat(5): 4 is the parent, and 7 is the controlling terminal. */
 function statField(pid: number, field: number): number {
-  const text = read(`/proc/${pid}/stat`);
+  const text = textOf(`/proc/${pid}/stat`);
   return Number(text.slice(text.lastIndexOf(')') + 2).split(' ')[field - 3]);
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

@@ -3,10 +3,11 @@
 import { printable } from '@reknit/base';
 import { closestWord } from '@reknit/config/closest-word';
 import { ALL_DISKS_LOST, DRILL_WORDS, parseSubject } from '@reknit/drill/subjects';
-import { LAYOUT_DEFAULTS, PROTOCOLS, parseEndpoints } from '@reknit/operations/cluster';
-import { OperationError, warnings } from '@reknit/operations/common';
-import { Command, CommanderError, Option } from 'commander';
+import { PROTOCOLS, parseEndpoints } from '@reknit/operations/cluster';
+import { invalidError, warnings } from '@reknit/operations/common';
+import { type Command, CommanderError, Option } from 'commander';
 import { rethrow } from './cli-error.js';
+import { ReknitCommand } from './command.js';
 import { addBackup } from './commands/declare-backup.js';
 import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
@@ -22,7 +23,7 @@ import { addRing } from './commands/declare-ring.js';
 import { addTrust } from './commands/declare-trust.js';
 import { addUpgrade } from './commands/declare-upgrade.js';
 import { EXIT } from './exit-codes.js';
-import { duration, durationFrom, ENDPOINTS, oneOf, whole } from './flag-values.js';
+import { duration, durationFrom, ENDPOINTS, notOneOf, oneOf, whole } from './flag-values.js';
 import { sanitize } from './output/sanitize.js';
 import { ownVersion } from './version.js';
 
@@ -52,10 +53,8 @@ export async function runProgram(words: readonly string[]): Promise<number> {
   }
 }
 
-type Done = (code: number) => void;
-
-function createProgram(done: Done): Command {
-  const program = new Command('reknit')
+function createProgram(onExit: (code: number) => void): ReknitCommand {
+  const program = new ReknitCommand('reknit', onExit)
     .description('A replicated store that heals itself, with the etcd v3 API.')
     .version(ownVersion(), '-V, --version', 'print the version')
     .usage('<command> [options]')
@@ -72,33 +71,30 @@ function createProgram(done: Done): Command {
     if (command === undefined) return program.help();
     return unknownCommand(program, command);
   });
-  addUp(program, done);
-  addRun(program, done);
-  addConfig(program, done);
-  addNode(program);
-  addAgent(program);
-  addDesiredState(program, done);
-  addStatus(program, done);
-  addIncidents(program, done);
-  addWhy(program, done);
-  addRestart(program, done);
-  addOperations(program, done);
-  addMember(program, done);
-  addProtocol(program, done);
-  addUpgrade(program, done);
-  addMachines(program, done);
-  addCerts(program, done);
-  addTrust(program, done);
-  addBackup(program, done);
-  addRestore(program, done);
-  addMove(program, done);
-  addPause(program, done);
-  addPages(program, done);
-  addBundle(program, done);
-  addDemo(program, done);
-  addDrill(program, done);
-  addSimulate(program, done);
-  addRing(program, done);
+  addUp(program);
+  addRun(program);
+  addConfig(program);
+  addProcesses(program);
+  addDesiredState(program);
+  addQueries(program);
+  addRestart(program);
+  addOperations(program);
+  addMember(program);
+  addProtocol(program);
+  addUpgrade(program);
+  addMachines(program);
+  addCerts(program);
+  addTrust(program);
+  addBackup(program);
+  addRestore(program);
+  addMove(program);
+  addPause(program);
+  addPages(program);
+  addBundle(program);
+  addDemo(program);
+  addDrill(program);
+  addSimulate(program);
+  addRing(program);
   addCompletion(program);
   addHelp(program);
   configureErrors(program, 'reknit');
@@ -123,13 +119,13 @@ function oneLine(text: string, words: string): string {
   return `reknit: ${line}${line.endsWith('?') || line.endsWith('?)') ? '' : `; see  ${words} --help`}\n`;
 }
 
-function addHelp(program: Command): void {
+function addHelp(program: ReknitCommand): void {
   program
     .command('help')
     .summary('show the help of a command')
     .argument('[command...]', 'for example  member add')
     .action((words: readonly string[]) => {
-      let command = program;
+      let command: Command = program;
       for (const word of words)
         command = command.commands.find((child) => child.name() === word) ?? unknownCommand(command, word);
       command.help();
@@ -150,8 +146,7 @@ function unknownCommand(program: Command, name: string): never {
 /** The scheme `etcd://` is accepted as a synonym of `http://`. */
 const storeList = (text: string): string => parseEndpoints(text.replaceAll('etcd://', ''), '--store').join(',');
 
-function addUp(program: Command, done: Done): void {
-  const { nodes, protocol, clientPort, portStep } = LAYOUT_DEFAULTS;
+function addUp(program: ReknitCommand): void {
   program
     .command('up')
     .summary('run a local cluster, supervised and healed')
@@ -159,11 +154,9 @@ function addUp(program: Command, done: Done): void {
       'Runs a local cluster of real node processes in the foreground and heals it; with a reknit.yaml that declares components, those too, or those alone. Node i serves clients on CLIENT-PORT + (i-1) × PORT-STEP and its peers on the next port. The directory remembers its cluster: later runs need no flags. Ctrl-C stops all nodes in order.',
     )
     .option('-f, --file <file>', 'nodes and components from a reknit.yaml; flags win over it')
-    .option('--nodes <n>', `how many nodes (default: ${nodes})`, whole('--nodes', 1, 9))
-    .option('--protocol <name>', `the consensus protocol (default: "${protocol}")`, oneOf('--protocol', PROTOCOLS))
+    .nodes()
     .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
-    .option('--client-port <port>', `client port of the first node (default: ${clientPort})`, whole('--client-port', 1, 65_534))
-    .option('--port-step <n>', `from one node's ports to the next one's (default: ${portStep})`, whole('--port-step', 2, 10_000))
+    .ports()
     // There is no dashboard yet. The flag is accepted so that existing command lines keep working.
     .addOption(new Option('--dashboard-port <port>').argParser(whole('--dashboard-port', 1, 65_535)).hideHelp())
     .option(
@@ -186,31 +179,28 @@ Examples:
                                                              components:
                                                                web: { driver: process, command: node server.js }`,
     )
-    .action(async (options) => done(await (await import('./commands/up.js')).up(options)));
+    .runs(async (options) => (await import('./commands/up.js')).up(options));
 }
 
 /** This entry only appears in the help. main.ts handles `node` before the parser runs. */
-function addNode(program: Command): void {
+function addProcesses(program: ReknitCommand): void {
   program
     .command('node')
     .summary("run one member; takes etcd's flags")
     .description("Runs one member in the foreground. Takes etcd's flags: see  reknit node --help")
     .helpOption(false)
     .allowUnknownOption();
-}
-
-function addAgent(program: Command): void {
   program
     .command('agent')
     .summary('watch and heal the nodes of this machine')
     .description('Runs the agent that owns the nodes named in its configuration. "reknit up" starts one by itself.')
     .requiredOption('--config <file>', 'its configuration, JSON; "reknit up" writes DIR/agent/config.json')
     .option('--json', 'say as a JSON line that it is ready, or why it is not')
-    .addHelpText('after', '\nExample:\n  $ reknit agent --config .reknit/agent/config.json')
+    .examples('agent --config .reknit/agent/config.json')
     .action(() => program.error('agent takes --config FILE, --json and nothing else'));
 }
 
-function addStatus(program: Command, done: Done): void {
+function addQueries(program: ReknitCommand): void {
   program
     .command('status')
     .summary('show the health of the whole fleet')
@@ -218,16 +208,9 @@ function addStatus(program: Command, done: Done): void {
       'Shows the condition of every host, component and member, of the store, the backup and the certificates. Any host answers for the whole fleet. Exit code 0: healthy; 1: not; 3: nobody answers.',
     )
     .option('--local', 'judge only this host and the store, for scripts that change one host at a time')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/status.schema.json')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit status\n  $ reknit status --local\n  $ reknit status --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json',
-    )
-    .action(async (options) => done(await (await import('./commands/status.js')).status(options)));
-}
-
-function addIncidents(program: Command, done: Done): void {
+    .queries('status')
+    .examples('status', 'status --local', 'status --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')
+    .runs(async (options) => (await import('./commands/status.js')).status(options));
   program
     .command('incidents')
     .summary('what went wrong and how it was healed')
@@ -236,9 +219,9 @@ function addIncidents(program: Command, done: Done): void {
     )
     .option('--endpoints <list>', ENDPOINTS)
     .option('--last <n>', 'only so many (default: 20)', whole('--last', 1, 100_000))
-    .option('--json', 'as JSON: schemas/incidents.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit incidents\n  $ reknit incidents --last 3 --json')
-    .action(async (options) => done(await (await import('./commands/incidents.js')).incidents(options)));
+    .json('incidents')
+    .examples('incidents', 'incidents --last 3 --json')
+    .runs(async (options) => (await import('./commands/incidents.js')).incidents(options));
   program
     .command('incident')
     .summary('one incident in ten lines, with the next command')
@@ -246,24 +229,20 @@ function addIncidents(program: Command, done: Done): void {
     .argument('<id>', 'its id, or the beginning of exactly one')
     .option('--endpoints <list>', ENDPOINTS)
     .option('--evidence', 'in full: for and against each cause, every step, the verification')
-    .option('--json', 'as JSON: schemas/incident.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit incident n2-mfx1\n  $ reknit incident n2-mfx1 --evidence')
-    .action(async (id, options) => done(await (await import('./commands/incidents.js')).incident(id, options)));
-}
-
-function addWhy(program: Command, done: Done): void {
+    .json('incident')
+    .examples('incident n2-mfx1', 'incident n2-mfx1 --evidence')
+    .runs(async (id, options) => (await import('./commands/incidents.js')).incident(id, options));
   program
     .command('why')
     .summary('why something was done, or was not')
     .description('Tells what is wrong, and what the agent did or did not do about it.')
     .argument('[component]', 'an instance, a member, a component or a condition, such as web-1, n2, web, store or host/b')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/why.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit why\n  $ reknit why n2 --json')
-    .action(async (component, options) => done(await (await import('./commands/why.js')).why(component, options)));
+    .queries('why')
+    .examples('why', 'why n2 --json')
+    .runs(async (component, options) => (await import('./commands/why.js')).why(component, options));
 }
 
-function addRestart(program: Command, done: Done): void {
+function addRestart(program: ReknitCommand): void {
   program
     .command('restart')
     .summary('end a node in order, start it, verify it')
@@ -273,16 +252,15 @@ function addRestart(program: Command, done: Done): void {
     .argument('<target>', 'for example n2')
     .option('--force', 'though it costs the majority')
     .option('--no-wait', 'end as soon as the restart has begun')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/restart.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit restart n2\n  $ reknit restart n2 --no-wait --json')
-    .action(async (target, options) => done(await (await import('./commands/order.js')).order('restart', target, options)));
+    .queries('restart')
+    .examples('restart n2', 'restart n2 --no-wait --json')
+    .runs(async (target, options) => (await import('./commands/order.js')).order('restart', target, options));
 }
 
 /** No maintenance takes longer than this. A longer pause must be renewed. */
 const PAUSE_MS_MAX = 7 * 24 * 3_600_000;
 
-function addPause(program: Command, done: Done): void {
+function addPause(program: ReknitCommand): void {
   program
     .command('pause')
     .summary('let the agent only observe for a while')
@@ -291,10 +269,9 @@ function addPause(program: Command, done: Done): void {
     )
     .argument('[target]', 'for example n2 (default: everything)')
     .requiredOption('--for <duration>', 'for example 90s, 10m, 1h30m', duration('--for', PAUSE_MS_MAX))
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/pauses.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit pause --for 10m\n  $ reknit pause n2 --for 1h30m')
-    .action(async (target, options) => done(await (await import('./commands/pause.js')).pause(target, options)));
+    .queries('pauses')
+    .examples('pause --for 10m', 'pause n2 --for 1h30m')
+    .runs(async (target, options) => (await import('./commands/pause.js')).pause(target, options));
   program
     .command('resume')
     .summary('let the agent act again')
@@ -302,13 +279,12 @@ function addPause(program: Command, done: Done): void {
       'Ends a pause or a maintenance before its time: that of one component, or every one. An instance that is named may also be moved from a lost host that was paused.',
     )
     .argument('[target]', 'for example n2 (default: every pause)')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/pauses.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit resume\n  $ reknit resume n2')
-    .action(async (target, options) => done(await (await import('./commands/pause.js')).resume(target, options)));
+    .queries('pauses')
+    .examples('resume', 'resume n2')
+    .runs(async (target, options) => (await import('./commands/pause.js')).resume(target, options));
 }
 
-function addBundle(program: Command, done: Done): void {
+function addBundle(program: ReknitCommand): void {
   program
     .command('bundle')
     .summary('one file for whoever is asked for help')
@@ -319,11 +295,11 @@ function addBundle(program: Command, done: Done): void {
     .option('--data <dir>', 'the directory of the cluster (default: that of the last "reknit up")')
     .option('--endpoints <list>', ENDPOINTS)
     .option('--json', 'what is inside, as JSON: schemas/bundle.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit bundle\n  $ reknit bundle --data /srv/five --output /tmp/five.tar.gz')
-    .action(async (options) => done(await (await import('./commands/bundle.js')).bundle(options)));
+    .examples('bundle', 'bundle --data /srv/five --output /tmp/five.tar.gz')
+    .runs(async (options) => (await import('./commands/bundle.js')).bundle(options));
 }
 
-function addDemo(program: Command, done: Done): void {
+function addDemo(program: ReknitCommand): void {
   program
     .command('demo')
     .summary('watch a cluster lose its leader and heal')
@@ -332,18 +308,14 @@ function addDemo(program: Command, done: Done): void {
     )
     .option('--once', 'end after the summary: exit 0 only if the incident was resolved and nothing was lost or stale')
     .option('--seconds <n>', 'load before the kill (default: 5)', whole('--seconds', 1, 600))
-    .option(
-      '--protocol <name>',
-      `the consensus protocol (default: "${LAYOUT_DEFAULTS.protocol}")`,
-      oneOf('--protocol', PROTOCOLS),
-    )
+    .protocol()
     .option('--data <dir>', 'replaced if it holds an earlier demo (default: ".reknit/demo")')
     .option('--json', 'one JSON object a line, the summary last')
-    .addHelpText('after', '\nExamples:\n  $ reknit demo\n  $ reknit demo --once --seconds 10\n  $ reknit demo --protocol zab')
-    .action(async (options) => done(await (await import('./demo/run-demo.js')).runDemo(options)));
+    .examples('demo', 'demo --once --seconds 10', 'demo --protocol zab')
+    .runs(async (options) => (await import('./demo/run-demo.js')).runDemo(options));
 }
 
-function addDrill(program: Command, done: Done): void {
+function addDrill(program: ReknitCommand): void {
   program
     .command('drill')
     .summary('make faults for real, and see what the engine makes of them')
@@ -364,28 +336,21 @@ function addDrill(program: Command, done: Done): void {
       'draws the order and the victims (default: a random one, which is printed)',
       whole('--seed', 0, 2 ** 32 - 1),
     )
-    .option(
-      '--protocol <name>',
-      `the consensus protocol (default: "${LAYOUT_DEFAULTS.protocol}")`,
-      oneOf('--protocol', PROTOCOLS),
-    )
+    .protocol()
     .option('--data <dir>', 'where the cluster lives; kept (default: a temporary directory, kept if the drill fails)')
     .option('--json', 'one JSON object a line, the report last: schemas/drill.schema.json')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit drill crash --rounds 3\n  $ reknit drill hang,slow-disk,one-way\n  $ reknit drill all --rounds 5 --seed 7\n  $ reknit drill all-disks-lost',
-    )
-    .action(async (fault, options) => {
-      if (fault === ALL_DISKS_LOST) return done(await (await import('./drill/all-disks-lost.js')).runAllDisksLost(options));
+    .examples('drill crash --rounds 3', 'drill hang,slow-disk,one-way', 'drill all --rounds 5 --seed 7', 'drill all-disks-lost')
+    .runs(async (fault, options) => {
+      if (fault === ALL_DISKS_LOST) return (await import('./drill/all-disks-lost.js')).runAllDisksLost(options);
       const parsed = parseSubject(fault);
       if (fault.split(',').includes(ALL_DISKS_LOST))
-        throw new OperationError(`${ALL_DISKS_LOST} cannot be joined with other faults`, 'run it alone', 'invalid');
-      if ('unknown' in parsed) return void oneOf('the fault', [...DRILL_WORDS, ALL_DISKS_LOST])(parsed.unknown);
-      done(await (await import('./drill/run-drill.js')).runDrill(parsed.subject, options));
+        throw invalidError(`${ALL_DISKS_LOST} cannot be joined with other faults`, 'run it alone');
+      if ('unknown' in parsed) throw notOneOf('the fault', parsed.unknown, [...DRILL_WORDS, ALL_DISKS_LOST]);
+      return (await import('./drill/run-drill.js')).runDrill(parsed.subject, options);
     });
 }
 
-function addSimulate(program: Command, done: Done): void {
+function addSimulate(program: ReknitCommand): void {
   program
     .command('simulate')
     .summary('whole clusters in virtual time, under faults')
@@ -431,5 +396,5 @@ Examples:
 
 Exit codes: 0 no rule was broken; 1 a rule was broken; 2 the command line is wrong`,
     )
-    .action(async (options) => done(await (await import('./commands/simulate.js')).simulate(options)));
+    .runs(async (options) => (await import('./commands/simulate.js')).simulate(options));
 }

@@ -1,6 +1,7 @@
 // SIGINT, SIGTERM, SIGHUP and the end of the npx or npm that started a command ask it to end in order. A second SIGINT or SIGTERM ends it
 // at once, saying what lives on. Under nohup a closed terminal asks for nothing, although it kills npm.
 
+import type { ClusterCallbacks } from '@reknit/operations/cluster';
 import type { OperationError } from '@reknit/operations/common';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { EXIT } from './exit-codes.js';
@@ -14,7 +15,8 @@ export type CommandEnd =
 
 export interface StopSignal {
   readonly ended: Promise<CommandEnd>;
-  readonly end: (reason: CommandEnd) => void;
+  /** A supervised cluster ends the command through these. */
+  readonly callbacks: Pick<ClusterCallbacks, 'onStoppedElsewhere' | 'onFailed'>;
 }
 
 /** npm forwards the Ctrl-C that the terminal has already sent to the whole group. The two count as one signal. */
@@ -36,7 +38,8 @@ export function untilStopped(livesOn: () => string): StopSignal {
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => asked(signal));
   onAbandoned((cause) => end({ kind: 'signal', cause }));
-  return { ended, end };
+  const onFailed = (error: OperationError): void => end({ kind: 'failed', error });
+  return { ended, callbacks: { onStoppedElsewhere: () => end({ kind: 'elsewhere' }), onFailed } };
 }
 
 /** A wrapper that ends this soon after a hang-up has died of it. */

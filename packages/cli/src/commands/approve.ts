@@ -7,7 +7,7 @@ import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { printEvent } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
-import { createTerminal, terminalFor } from '../output/terminal.js';
+import { createTerminal, succeed, terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 import { printOutcome } from './order.js';
 
@@ -38,9 +38,6 @@ export async function acknowledge(id: string, options: QueryOptions): Promise<nu
 
 function tell(incident: Incident, { json = false }: QueryOptions, text: string): number {
   if (json) jsonDocument({ format: 1, incident });
-  else {
-    const { line, paint } = createTerminal();
-    line(`  ${paint.green('✔')} ${incident.id}: ${text}`);
-  }
+  else succeed(createTerminal(), `${incident.id}: ${text}`);
   return EXIT.ok;
 }

@@ -5,7 +5,7 @@ import { formatBytes, plural } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
-import { renderTable } from '../output/table.js';
+import { printTable } from '../output/table.js';
 import { type Terminal, terminalFor } from '../output/terminal.js';
 import { ownVersion } from '../version.js';
 
@@ -22,8 +22,7 @@ function show(terminal: Terminal, { entries, missing, leftOut, file, bytes }: Bu
   const { paint } = terminal;
   const noteOf = ({ tailOf }: Entry): string => (tailOf === undefined ? '' : `the end of ${formatBytes(tailOf)}`);
   const rows = entries.map((entry) => [entry.path, formatBytes(entry.bytes), paint.dim(noteOf(entry))]);
-  const head = ['inside', 'size', ''].map((title) => paint.dim(title));
-  for (const line of renderTable(head, rows, '  ')) terminal.line(line);
+  printTable(terminal, ['inside', 'size', ''], rows);
   if (missing.length > 0) terminal.line();
   for (const { path, why } of missing) terminal.line(`  ${paint.yellow('missing')}  ${path}  ${why}`);
   terminal.line();

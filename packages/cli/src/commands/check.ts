@@ -7,7 +7,7 @@ import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import type { Paint } from '../output/sanitize.js';
-import { renderTable } from '../output/table.js';
+import { printTable } from '../output/table.js';
 import { createTerminal } from '../output/terminal.js';
 
 export async function check(options: QueryOptions): Promise<number> {
@@ -19,7 +19,8 @@ export async function check(options: QueryOptions): Promise<number> {
 }
 
 function show(comparisons: readonly ReplicaComparison[], scrubs: readonly MemberScrub[]): void {
-  const { line, paint } = createTerminal();
+  const terminal = createTerminal();
+  const { line, paint } = terminal;
   const rows = comparisons.flatMap(({ keyspace, revision, replicas }) =>
     replicas.map(({ endpoint, hash, reason }) => [
       keyspace,
@@ -28,8 +29,7 @@ function show(comparisons: readonly ReplicaComparison[], scrubs: readonly Member
       hash === undefined ? paint.yellow(reason ?? 'no answer') : hash.toString(16).padStart(8, '0'),
     ]),
   );
-  const head = ['keyspace', 'member', 'revision', 'hash'].map((title) => paint.dim(title));
-  for (const each of renderTable(head, rows, '  ')) line(each);
+  printTable(terminal, ['keyspace', 'member', 'revision', 'hash'], rows);
   line();
   for (const each of comparisons) line(`  ${sentence(paint, each)}`);
   for (const { endpoint, state, damaged } of scrubs) {

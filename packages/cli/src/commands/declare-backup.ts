@@ -1,11 +1,9 @@
 // The declarations of `reknit backup`, and of the flags by which `reknit restore` reads a backup.
-import { type Command, Option } from 'commander';
-import { duration, ENDPOINTS, moment, whole } from '../flag-values.js';
-
-type Done = (code: number) => void;
+import { Option } from 'commander';
+import type { ReknitCommand } from '../command.js';
+import { duration, moment, whole } from '../flag-values.js';
 
 const KEEP_MS_MAX = 3650 * 24 * 3_600_000;
-const JSON_HELP = 'as JSON: schemas/backup.schema.json';
 
 const ABOUT = `
 The place is --storage, else the backup: of the file given with -f, else that of the running cluster.
@@ -16,22 +14,22 @@ Examples:
   $ reknit backup list --storage s3://backups/prod --s3-endpoint https://s3.example.com
   $ reknit restore --from /var/backups/reknit --to 10m`;
 
-const addAccess = (command: Command): Command =>
+const addAccess = (command: ReknitCommand): ReknitCommand =>
   command
     .option('--s3-endpoint <url>', "an S3-compatible server (default: AWS_ENDPOINT_URL, else Amazon's)")
     .option('--s3-region <name>', 'the region of the bucket (default: AWS_REGION, else us-east-1)')
     .option('--env-file <file>', 'lines of NAME=value with the AWS variables, instead of the environment');
 
-const addKey = (command: Command): Command => command.option('--key-file <file>', 'the key that encrypts the backup');
+const addKey = (command: ReknitCommand): ReknitCommand => command.option('--key-file <file>', 'the key that encrypts the backup');
 
-const addKeys = (command: Command): Command =>
+const addKeys = (command: ReknitCommand): ReknitCommand =>
   addKey(command).option(
     '--old-key-file <file>',
     'an earlier key, for files from before a change of the key (repeatable)',
     (file: string, files: readonly string[] = []) => [...files, file],
   );
 
-const addTarget = (command: Command): Command =>
+const addTarget = (command: ReknitCommand): ReknitCommand =>
   command
     .addOption(
       new Option('--to <time>', 'go back to a time: 2030-01-31T14:05:00Z, "2030-01-31 14:05" (local), or 10m (ago)')
@@ -46,7 +44,7 @@ const addTarget = (command: Command): Command =>
     );
 
 /** Returns the options that it added. */
-export function addBackupSource(restore: Command): readonly Option[] {
+export function addBackupSource(restore: ReknitCommand): readonly Option[] {
   const before = restore.options.length;
   restore
     .optionsGroup('From a backup instead of a file:')
@@ -58,13 +56,13 @@ export function addBackupSource(restore: Command): readonly Option[] {
   return restore.options.slice(before);
 }
 
-export function addBackup(program: Command, done: Done): void {
+export function addBackup(program: ReknitCommand): void {
   const backup = program
     .command('backup')
     .summary('make, list, prove and prune backups')
     .description('Works with backups in a folder or in S3. With backup: in reknit.yaml the agent makes them continuously.')
     .addHelpText('after', ABOUT);
-  const add = (name: string, summary: string, description: string, examples: readonly string[]): Command =>
+  const add = (name: string, summary: string, description: string, examples: readonly string[]): ReknitCommand =>
     addAccess(
       backup
         .command(name)
@@ -73,10 +71,9 @@ export function addBackup(program: Command, done: Done): void {
         .option('--storage <place>', 'a folder or s3://BUCKET/PREFIX (default: the backup: of reknit.yaml)')
         .option('-f, --file <file>', 'take the place and the key from this reknit.yaml'),
     )
-      .option('--endpoints <list>', ENDPOINTS)
-      .option('--json', JSON_HELP)
-      .addHelpText('after', `\nExamples:\n${examples.map((words) => `  $ reknit backup ${name} ${words}`.trimEnd()).join('\n')}`);
-  const addScratch = (command: Command): Command =>
+      .queries('backup')
+      .examples(...examples.map((words) => `backup ${name} ${words}`.trimEnd()));
+  const addScratch = (command: ReknitCommand): ReknitCommand =>
     command.option('--scratch <dir>', "where plain data lie meanwhile (default: the cluster's directory, else TMPDIR)");
   const load = (): Promise<typeof import('./backup.js')> => import('./backup.js');
 
@@ -99,7 +96,7 @@ export function addBackup(program: Command, done: Done): void {
     )
     .option('--new-branch', 'this cluster succeeds the one whose backup is stored there')
     .option('--new-place', 'begin a new backup in a place that was emptied or replaced; check first that it is mounted')
-    .action(async (options) => done(await (await load()).now(options)));
+    .runs(async (options) => (await load()).now(options));
   addKeys(
     add(
       'list',
@@ -107,7 +104,7 @@ export function addBackup(program: Command, done: Done): void {
       'Lists the snapshots with the fingerprints of their keys, and how far the log after each of them reaches. It reads only names and headers, so it needs no key. Exit code 1: there is no snapshot, the newest one lacks part of its log or has another key, or branches compete.',
       ['', '--storage /var/backups/reknit --json'],
     ),
-  ).action(async (options) => done(await (await load()).list(options)));
+  ).runs(async (options) => (await load()).list(options));
   addScratch(
     addKeys(
       add(
@@ -119,7 +116,7 @@ export function addBackup(program: Command, done: Done): void {
     ),
   )
     .option('--accept-loss', 'pass although earlier files are damaged or missing, and give up their moments')
-    .action(async (options) => done(await (await load()).verify(options)));
+    .runs(async (options) => (await load()).verify(options));
   add(
     'prune',
     'remove what is too old',
@@ -135,7 +132,7 @@ export function addBackup(program: Command, done: Done): void {
       new Option('--remove-branch <name>', 'remove this whole branch instead, such as that of a trial restore').conflicts('keep'),
     )
     .option('--dry-run', 'only tell what would be removed')
-    .action(async (options) => done(await (await load()).pruneBackups(options)));
+    .runs(async (options) => (await load()).pruneBackups(options));
   addTarget(
     addKeys(
       add(
@@ -147,5 +144,5 @@ export function addBackup(program: Command, done: Done): void {
     ),
   )
     .argument('<output>', 'the file to write')
-    .action(async (output, options) => done(await (await load()).extract(output, options)));
+    .runs(async (output, options) => (await load()).extract(output, options));
 }

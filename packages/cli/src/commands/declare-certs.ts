@@ -1,20 +1,19 @@
 // Declares `reknit certs`. What it does is loaded when it runs.
 import { isIP } from 'node:net';
-import { OperationError } from '@reknit/operations/common';
-import type { Command } from 'commander';
+import { invalidError } from '@reknit/operations/common';
+import type { ReknitCommand } from '../command.js';
 import { whole } from '../flag-values.js';
 
 const HOST_NAME = /^(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*$/i;
 /** A client's name is also the name of its directory. 64 is the longest common name that X.509 allows. */
 const CLIENT_NAME = /^\w[\w.@-]{0,63}$/;
-const JSON_HELP = 'as JSON: schemas/certs.schema.json';
 
 const listOf =
   (flag: string, isValid: (item: string) => boolean, cure: string) =>
   (text: string): readonly string[] => {
     const items = text.split(',').map((item) => item.trim());
     const wrong = items.find((item) => !isValid(item));
-    if (wrong !== undefined) throw new OperationError(`${flag} holds ${JSON.stringify(wrong)}`, cure, 'invalid');
+    if (wrong !== undefined) throw invalidError(`${flag} holds ${JSON.stringify(wrong)}`, cure);
     return [...new Set(items)];
   };
 
@@ -25,47 +24,41 @@ const hosts = listOf(
 );
 const clients = listOf('--clients', (name) => CLIENT_NAME.test(name), 'use names of letters, digits and . _ @ -');
 
-const issuing = (command: Command): Command =>
+const issuing = (command: ReknitCommand): ReknitCommand =>
   command
     .argument('[dir]', 'where the files are kept', 'certs')
     .option('--days <n>', 'how long the certificates are valid (default: 365)', whole('--days', 1, 3650))
-    .option('--json', JSON_HELP);
+    .json('certs');
 
-export function addCerts(program: Command, done: (code: number) => void): void {
+export function addCerts(program: ReknitCommand): void {
   const certs = program
     .command('certs')
     .summary('make, renew and show TLS certificates')
     .description(
       'Keeps a private certificate authority. Copy DIR/member to each host and DIR/clients/NAME to that client. DIR/authority holds the key that signs them: keep it off the members.',
     )
-    .addHelpText('after', '\nExamples:\n  $ reknit certs init --hosts 10.0.0.1,10.0.0.2,10.0.0.3\n  $ reknit certs show');
+    .examples('certs init --hosts 10.0.0.1,10.0.0.2,10.0.0.3', 'certs show');
   issuing(certs.command('init'))
     .summary('make an authority and certificates')
     .description('Makes whatever is missing in the directory, and never replaces a file. Run it again to add a client.')
     .option('--hosts <list>', 'the names and addresses of all members; loopback is always included', hosts)
     .option('--clients <list>', 'the names of clients, which are their user names (default: client)', clients)
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit certs init --hosts a.example,10.0.0.1\n  $ reknit certs init --clients root,app',
-    )
-    .action(async (dir, options) => done(await (await import('./certs.js')).certsInit(dir, options)));
+    .examples('certs init --hosts a.example,10.0.0.1', 'certs init --clients root,app')
+    .runs(async (dir, options) => (await import('./certs.js')).certsInit(dir, options));
   issuing(certs.command('renew'))
     .summary('issue the certificates again')
     .description(
       'Issues every certificate in the directory again, for the same key. Members and agents take the new files without a restart.',
     )
     .option('--hosts <list>', 'the names and addresses of all members (default: as before)', hosts)
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit certs renew\n  $ reknit certs renew /etc/reknit/certs --days 90 --hosts a,b,c,d',
-    )
-    .action(async (dir, options) => done(await (await import('./certs.js')).certsRenew(dir, options)));
+    .examples('certs renew', 'certs renew /etc/reknit/certs --days 90 --hosts a,b,c,d')
+    .runs(async (dir, options) => (await import('./certs.js')).certsRenew(dir, options));
   certs
     .command('show')
     .summary('names, hosts and ends of certificates')
     .description('Shows the certificates in a PEM file, or in all files below a directory. Exit code 1: one has expired.')
     .argument('[path]', 'a file or a directory', 'certs')
-    .option('--json', JSON_HELP)
-    .addHelpText('after', '\nExamples:\n  $ reknit certs show\n  $ reknit certs show /etc/kubernetes/pki/etcd --json')
-    .action(async (path, options) => done((await import('./certs.js')).certsShow(path, options)));
+    .json('certs')
+    .examples('certs show', 'certs show /etc/kubernetes/pki/etcd --json')
+    .runs(async (path, options) => (await import('./certs.js')).certsShow(path, options));
 }

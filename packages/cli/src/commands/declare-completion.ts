@@ -1,10 +1,11 @@
 // Declares `reknit completion`.
-import type { Command } from 'commander';
+
+import type { ReknitCommand } from '../command.js';
 import { entriesOf } from '../completion/command-tree.js';
 import { SCRIPTS } from '../completion/scripts.js';
 import { oneOf } from '../flag-values.js';
 
-export function addCompletion(program: Command): void {
+export function addCompletion(program: ReknitCommand): void {
   program
     .command('completion')
     .summary('print the completion script for a shell')

@@ -1,13 +1,12 @@
 // Declares `reknit run` and `reknit config`. Their code is loaded when they run.
-import type { Command } from 'commander';
-import { oneOf, whole } from '../flag-values.js';
 
-type Done = (code: number) => void;
+import type { ReknitCommand } from '../command.js';
+import { oneOf, whole } from '../flag-values.js';
 
 const PID_MAX = 2 ** 22;
 const again = (text: string, before: readonly string[] = []): readonly string[] => [...before, text];
 
-export function addRun(program: Command, done: Done): void {
+export function addRun(program: ReknitCommand): void {
   program
     .command('run')
     .summary('run one program, watched and healed, without any file')
@@ -46,15 +45,15 @@ Exit codes:
   1  it could not be started, or no agent could be kept alive
   2  the command line is wrong`,
     )
-    .action(async (command, options) => done(await (await import('./run.js')).run(command, options)));
+    .runs(async (command, options) => (await import('./run.js')).run(command, options));
 }
 
-export function addConfig(program: Command, done: Done): void {
+export function addConfig(program: ReknitCommand): void {
   const config = program
     .command('config')
     .summary('look at a reknit.yaml before anything is started from it')
     .description('Checks reknit.yaml: what stands there, and everything that is wrong with it.')
-    .addHelpText('after', '\nExample:\n  $ reknit config check');
+    .examples('config check');
   config
     .command('check')
     .summary('every mistake in a file, with its place')
@@ -65,7 +64,7 @@ export function addConfig(program: Command, done: Done): void {
     .option('--strict', 'exit with 2 after a warning, too')
     .option('--host <name>', 'which host of the fleet this machine is')
     .option('--data <dir>', 'the data directory that "reknit up" will be given')
-    .option('--json', 'as JSON: schemas/config.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit config check\n  $ reknit config check deploy/reknit.yaml --json')
-    .action(async (file, options) => done(await (await import('./config.js')).configCheck(file, options)));
+    .json('config')
+    .examples('config check', 'config check deploy/reknit.yaml --json')
+    .runs(async (file, options) => (await import('./config.js')).configCheck(file, options));
 }

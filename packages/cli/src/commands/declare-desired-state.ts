@@ -1,8 +1,7 @@
 // Declares `reknit apply`, `scale`, `reload` and `down`. Their code is loaded when they run.
-import type { Command } from 'commander';
-import { ENDPOINTS, whole } from '../flag-values.js';
 
-type Done = (code: number) => void;
+import type { ReknitCommand } from '../command.js';
+import { whole } from '../flag-values.js';
 
 /** reknit.yaml has the same limit. */
 const INSTANCES_MAX = 100;
@@ -15,14 +14,14 @@ Exit codes:
   2  the command line or the file is wrong, or the change cannot be made in place
   3  no agent answers`;
 
-export function addDesiredState(program: Command, done: Done): void {
-  addApply(program, done);
-  addScale(program, done);
-  addReload(program, done);
-  addDown(program, done);
+export function addDesiredState(program: ReknitCommand): void {
+  addApply(program);
+  addScale(program);
+  addReload(program);
+  addDown(program);
 }
 
-function addApply(program: Command, done: Done): void {
+function addApply(program: ReknitCommand): void {
   program
     .command('apply')
     .summary('apply a changed reknit.yaml to what runs, instance by instance')
@@ -32,7 +31,7 @@ function addApply(program: Command, done: Done): void {
     .requiredOption('-f, --file <file>', 'the reknit.yaml')
     .option('--dry-run', 'show the difference, and change nothing')
     .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
-    .option('--json', 'as JSON: schemas/apply.schema.json')
+    .json('apply')
     .addHelpText(
       'after',
       `
@@ -42,10 +41,10 @@ Examples:
   $ reknit apply -f deploy/reknit.yaml --data /srv/shop --json
 ${CHANGE_EXIT_CODES}`,
     )
-    .action(async (options) => done(await (await import('./apply.js')).apply(options)));
+    .runs(async (options) => (await import('./apply.js')).apply(options));
 }
 
-function addScale(program: Command, done: Done): void {
+function addScale(program: ReknitCommand): void {
   program
     .command('scale')
     .summary('run more or fewer instances of a component')
@@ -56,12 +55,12 @@ function addScale(program: Command, done: Done): void {
     .argument('<instances>', `from 1 to ${INSTANCES_MAX}`, whole('the number of instances', 1, INSTANCES_MAX))
     .option('--dry-run', 'show the difference, and change nothing')
     .option('--data <dir>', NEAREST_DATA)
-    .option('--json', 'as JSON: schemas/apply.schema.json')
+    .json('apply')
     .addHelpText('after', `\nExamples:\n  $ reknit scale web 5\n  $ reknit scale web 2 --json\n${CHANGE_EXIT_CODES}`)
-    .action(async (name, instances, options) => done(await (await import('./apply.js')).scale(name, instances, options)));
+    .runs(async (name, instances, options) => (await import('./apply.js')).scale(name, instances, options));
 }
 
-function addReload(program: Command, done: Done): void {
+function addReload(program: ReknitCommand): void {
   program
     .command('reload')
     .summary('let an instance read its configuration again')
@@ -70,13 +69,12 @@ function addReload(program: Command, done: Done): void {
     )
     .argument('<target>', 'for example web-1')
     .option('--no-wait', 'end as soon as it has begun')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/restart.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit reload nginx-1\n  $ reknit reload nginx-1 --json')
-    .action(async (target, options) => done(await (await import('./order.js')).order('reload', target, options)));
+    .queries('restart')
+    .examples('reload nginx-1', 'reload nginx-1 --json')
+    .runs(async (target, options) => (await import('./order.js')).order('reload', target, options));
 }
 
-function addDown(program: Command, done: Done): void {
+function addDown(program: ReknitCommand): void {
   program
     .command('down')
     .summary('stop everything in order, and then the agent')
@@ -84,7 +82,7 @@ function addDown(program: Command, done: Done): void {
       'Stops what Ctrl-C in "reknit up" would stop, also after that command or the agent was killed. The data stays. Exit code 0: nothing runs any more; 1: a process has not ended; 3: nothing was ever started there.',
     )
     .option('--data <dir>', NEAREST_DATA)
-    .option('--json', 'as JSON: schemas/down.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit down\n  $ reknit down --data /srv/shop --json')
-    .action(async (options) => done(await (await import('./down.js')).down(options)));
+    .json('down')
+    .examples('down', 'down --data /srv/shop --json')
+    .runs(async (options) => (await import('./down.js')).down(options));
 }

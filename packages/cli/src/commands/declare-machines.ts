@@ -1,10 +1,10 @@
 // Declares `reknit init` and `reknit ports`. What they do is loaded when they run.
 import { existsSync } from 'node:fs';
 import { INIT_DEFAULTS, parseFleetName, parseMachines, plainPath } from '@reknit/operations/machines';
-import type { Command } from 'commander';
+import type { ReknitCommand } from '../command.js';
 import { whole } from '../flag-values.js';
 
-export function addMachines(program: Command, done: (code: number) => void): void {
+export function addMachines(program: ReknitCommand): void {
   const { name, clientPort, agentPort, configDir, data } = INIT_DEFAULTS;
   const installed = `${configDir}/reknit.yaml`;
   program
@@ -30,20 +30,17 @@ export function addMachines(program: Command, done: (code: number) => void): voi
     .option('--config-dir <dir>', `where each machine will have its folder (default: ${configDir})`, plainPath('--config-dir'))
     .option('--data <dir>', `where each machine will keep its data (default: ${data})`, plainPath('--data'))
     .option('--program <file>', `where each machine has this command (default: ${INIT_DEFAULTS.program})`, plainPath('--program'))
-    .option('--json', 'as JSON: schemas/init.schema.json')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3\n  $ reknit init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4',
-    )
-    .action(async (dir, options) => done(await (await import('./init.js')).init(dir, options)));
+    .json('init')
+    .examples('init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3', 'init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4')
+    .runs(async (dir, options) => (await import('./init.js')).init(dir, options));
   program
     .command('ports')
     .summary('list the ports for a firewall')
     .description('Lists the ports on which the machines of a reknit.yaml listen, and who must reach them. Nothing needs to run.')
     .option('-f, --file <file>', `the file (default: ./reknit.yaml, else ${installed})`)
-    .option('--json', 'as JSON: schemas/ports.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit ports\n  $ reknit ports -f fleet/machines/a/reknit.yaml --json')
-    .action(async ({ file = existsSync('reknit.yaml') ? 'reknit.yaml' : installed, json }) =>
-      done(await (await import('./ports.js')).ports({ file, json })),
+    .json('ports')
+    .examples('ports', 'ports -f fleet/machines/a/reknit.yaml --json')
+    .runs(async ({ file = existsSync('reknit.yaml') ? 'reknit.yaml' : installed, json }) =>
+      (await import('./ports.js')).ports({ file, json }),
     );
 }

@@ -1,8 +1,8 @@
 // Declares `reknit import` and `reknit export`. What they do is loaded when they run.
 
-import { LAYOUT_DEFAULTS, PROTOCOLS } from '@reknit/operations/cluster';
-import { type Command, Option } from 'commander';
-import { duration, durationFrom, ENDPOINTS, oneOf, whole } from '../flag-values.js';
+import { Option } from 'commander';
+import type { ReknitCommand } from '../command.js';
+import { duration, durationFrom, ENDPOINTS } from '../flag-values.js';
 
 const DAY_MS = 86_400_000;
 
@@ -22,7 +22,7 @@ ${examples}
 
 Exit codes: 0 switched over; 1 failed, refused or interrupted; 2 the command line or the directory is wrong; 3 a side does not answer`;
 
-function withAccess(command: Command, prefix: string): Command {
+function withAccess(command: ReknitCommand, prefix: string): ReknitCommand {
   const password = new Option(`--${prefix}password <password>`, "the user's password");
   return command
     .option(`--${prefix}cacert <file>`, "the authority of the members' certificates")
@@ -33,7 +33,7 @@ function withAccess(command: Command, prefix: string): Command {
     .addOption(prefix === '' ? password : password.env(`REKNIT_${prefix.slice(0, -1).toUpperCase()}_PASSWORD`));
 }
 
-const withMoveFlags = (command: Command): Command =>
+const withMoveFlags = (command: ReknitCommand): ReknitCommand =>
   command
     .option('--switch-over', 'end the running move; if none runs, run it and end it once it has caught up')
     .option(
@@ -45,13 +45,12 @@ const withMoveFlags = (command: Command): Command =>
     .option('--wait <duration>', 'for the target to start (default: 1h)', duration('--wait', DAY_MS))
     .option('--json', 'one JSON object a line: schemas/move.schema.json');
 
-export function addMove(program: Command, done: (code: number) => void): void {
-  addImport(program, done);
-  addExport(program, done);
+export function addMove(program: ReknitCommand): void {
+  addImport(program);
+  addExport(program);
 }
 
-function addImport(program: Command, done: (code: number) => void): void {
-  const { nodes, protocol, clientPort, portStep } = LAYOUT_DEFAULTS;
+function addImport(program: ReknitCommand): void {
   const command = withMoveFlags(program.command('import'))
     .summary('move a running etcd to Reknit')
     .description(
@@ -62,10 +61,8 @@ function addImport(program: Command, done: (code: number) => void): void {
     .optionsGroup('A local target, as for "reknit restore":')
     .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
     .option('-f, --file <file>', 'the cluster from a reknit.yaml')
-    .option('--nodes <n>', `how many nodes (default: ${nodes})`, whole('--nodes', 1, 9))
-    .option('--protocol <name>', `the consensus protocol (default: "${protocol}")`, oneOf('--protocol', PROTOCOLS))
-    .option('--client-port <port>', `client port of the first node (default: ${clientPort})`, whole('--client-port', 1, 65_534))
-    .option('--port-step <n>', `from one node's ports to the next one's (default: ${portStep})`, whole('--port-step', 2, 10_000))
+    .nodes()
+    .ports()
     .option('--force', 'move existing data aside, instead of refusing');
   const endpoints = new Option('--endpoints <list>', 'its members, URL,…; they are started later, from the snapshot');
   const local = ['data', 'file', 'nodes', 'protocol', 'clientPort', 'portStep', 'force'];
@@ -82,10 +79,10 @@ function addImport(program: Command, done: (code: number) => void): void {
   $ reknit import --switch-over`,
       ),
     )
-    .action(async (options) => done(await (await import('./move.js')).move('import', options)));
+    .runs(async (options) => (await import('./move.js')).move('import', options));
 }
 
-function addExport(program: Command, done: (code: number) => void): void {
+function addExport(program: ReknitCommand): void {
   const command = withMoveFlags(program.command('export'))
     .summary('move a running cluster to etcd')
     .description('Moves a running cluster into a new etcd 3.4 to 3.6: keys, revisions, leases, users and alarms.');
@@ -101,5 +98,5 @@ function addExport(program: Command, done: (code: number) => void): void {
         '  $ reknit export --to https://etcd:2379 --to-cacert ca.pem --to-user root\n  $ reknit export --switch-over',
       ),
     )
-    .action(async (options) => done(await (await import('./move.js')).move('export', options)));
+    .runs(async (options) => (await import('./move.js')).move('export', options));
 }

@@ -1,17 +1,16 @@
 // Declares the commands by which operators direct the recovery engine.
-import type { Command } from 'commander';
-import { duration, ENDPOINTS, oneOf } from '../flag-values.js';
 
-type Done = (code: number) => void;
+import type { ReknitCommand } from '../command.js';
+import { duration, oneOf } from '../flag-values.js';
 
 /** No maintenance takes longer than this. */
 const MAINTENANCE_MS_MAX = 7 * 24 * 3_600_000;
 
-export function addOperations(program: Command, done: Done): void {
-  addRepairs(program, done);
-  addAnswers(program, done);
-  addMode(program, done);
-  addCheck(program, done);
+export function addOperations(program: ReknitCommand): void {
+  addRepairs(program);
+  addAnswers(program);
+  addMode(program);
+  addCheck(program);
 }
 
 const REPAIRS = {
@@ -27,8 +26,8 @@ const REPAIRS = {
   },
 } as const;
 
-function addRepairs(program: Command, done: Done): void {
-  const add = (command: Command, name: string, action: keyof typeof REPAIRS): Command =>
+function addRepairs(program: ReknitCommand): void {
+  const add = (command: ReknitCommand, name: string, action: keyof typeof REPAIRS): ReknitCommand =>
     command
       .summary(REPAIRS[action].summary)
       .description(
@@ -37,17 +36,16 @@ function addRepairs(program: Command, done: Done): void {
       .argument('<target>', 'for example n2')
       .option('--force', 'though it costs the majority')
       .option('--no-wait', 'end as soon as it has begun')
-      .option('--endpoints <list>', ENDPOINTS)
-      .option('--json', 'as JSON: schemas/restart.schema.json')
-      .addHelpText('after', `\nExamples:\n  $ reknit ${name} n2\n  $ reknit ${name} n2 --no-wait --json`)
-      .action(async (target, options) => done(await (await import('./order.js')).order(action, target, options)));
+      .queries('restart')
+      .examples(`${name} n2`, `${name} n2 --no-wait --json`)
+      .runs(async (target, options) => (await import('./order.js')).order(action, target, options));
   add(program.command('repair'), 'repair', 'repair');
   add(program.command('recreate'), 'recreate', 'replace');
   // `replace` is the former name. It is a hidden command, because the help would show an alias.
   add(program.command('replace', { hidden: true }), 'recreate', 'replace');
 }
 
-function addAnswers(program: Command, done: Done): void {
+function addAnswers(program: ReknitCommand): void {
   program
     .command('approve')
     .summary('let a plan that waits be carried out')
@@ -57,35 +55,29 @@ function addAnswers(program: Command, done: Done): void {
     .argument('<id>', 'the incident, or the beginning of exactly one')
     .option('--plan <fingerprint>', 'which plan, as "reknit incident" shows it: refused when it is another one by now')
     .option('--no-wait', 'end as soon as it has begun')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/restart.schema.json')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit approve n2-mfx1 --plan 3f2a91c0\n  $ reknit approve n2-mfx1 --plan 3f2a91c0 --no-wait',
-    )
-    .action(async (id, options) => done(await (await import('./approve.js')).approve(id, options)));
+    .queries('restart')
+    .examples('approve n2-mfx1 --plan 3f2a91c0', 'approve n2-mfx1 --plan 3f2a91c0 --no-wait')
+    .runs(async (id, options) => (await import('./approve.js')).approve(id, options));
   program
     .command('reject')
     .summary('refuse a plan that waits')
     .description('Rejects the plan of a passive recovery: the component is left as it is. A repair by hand is still recognised.')
     .argument('<id>', 'the incident, or the beginning of exactly one')
     .requiredOption('--reason <text>', 'why; kept in the incident')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/restart.schema.json')
-    .addHelpText('after', '\nExample:\n  $ reknit reject n2-mfx1 --reason "the machine is being replaced"')
-    .action(async (id, options) => done(await (await import('./approve.js')).reject(id, options)));
+    .queries('restart')
+    .examples('reject n2-mfx1 --reason "the machine is being replaced"')
+    .runs(async (id, options) => (await import('./approve.js')).reject(id, options));
   program
     .command('ack')
     .summary('say that an incident is being looked at')
     .description('Acknowledges an incident that waits for a human: nobody is paged for it any more. It stays open.')
     .argument('<id>', 'the incident, or the beginning of exactly one')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/restart.schema.json')
-    .addHelpText('after', '\nExample:\n  $ reknit ack n2-mfx1')
-    .action(async (id, options) => done(await (await import('./approve.js')).acknowledge(id, options)));
+    .queries('restart')
+    .examples('ack n2-mfx1')
+    .runs(async (id, options) => (await import('./approve.js')).acknowledge(id, options));
 }
 
-function addMode(program: Command, done: Done): void {
+function addMode(program: ReknitCommand): void {
   program
     .command('mode')
     .summary('how much the engine may do')
@@ -95,27 +87,22 @@ function addMode(program: Command, done: Done): void {
     .argument('<mode>', 'observe, passive, active, maintenance or declared')
     .argument('[target]', 'for example n2 (default: everything)')
     .option('--for <duration>', 'how long a maintenance lasts, for example 90s, 2h', duration('--for', MAINTENANCE_MS_MAX))
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/modes.schema.json')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit mode passive\n  $ reknit mode maintenance n2 --for 2h\n  $ reknit mode declared n2',
-    )
-    .action(async (name, target, options) => {
+    .queries('modes')
+    .examples('mode passive', 'mode maintenance n2 --for 2h', 'mode declared n2')
+    .runs(async (name, target, options) => {
       const { MODES, mode } = await import('./mode.js');
-      done(await mode(oneOf('the mode', MODES)(name), target, options));
+      return mode(oneOf('the mode', MODES)(name), target, options);
     });
 }
 
-function addCheck(program: Command, done: Done): void {
+function addCheck(program: ReknitCommand): void {
   program
     .command('check')
     .summary('do all replicas hold the same?')
     .description(
       'Compares the hash of every replica at one revision, in both keyspaces. Exit code 0: equal; 1: different, or not all could be compared; 3: nobody answers.',
     )
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/check.schema.json')
-    .addHelpText('after', '\nExamples:\n  $ reknit check\n  $ reknit check --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')
-    .action(async (options) => done(await (await import('./check.js')).check(options)));
+    .queries('check')
+    .examples('check', 'check --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')
+    .runs(async (options) => (await import('./check.js')).check(options));
 }

@@ -1,7 +1,7 @@
 // Declares `reknit pages`. Its code is loaded when it runs.
-import type { Command } from 'commander';
+import type { ReknitCommand } from '../command.js';
 
-export function addPages(program: Command, done: (code: number) => void): void {
+export function addPages(program: ReknitCommand): void {
   program
     .command('pages')
     .description('test the channels that page a person')
@@ -12,7 +12,7 @@ export function addPages(program: Command, done: (code: number) => void): void {
     )
     .option('-f, --file <file>', 'test the channels of this reknit.yaml (default: those of the running agent)')
     .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else that of the file, ./.reknit or the last "reknit up")')
-    .option('--json', 'as JSON: schemas/pages.schema.json')
+    .json('pages')
     .addHelpText(
       'after',
       `
@@ -26,5 +26,5 @@ Exit codes:
   2  the command line or the file is wrong
   3  no agent answers, and no file is named`,
     )
-    .action(async (options) => done(await (await import('./pages.js')).pagesTest(options)));
+    .runs(async (options) => (await import('./pages.js')).pagesTest(options));
 }

@@ -1,12 +1,10 @@
 // Declares `reknit restore`. What it does is loaded when it runs.
 
-import { LAYOUT_DEFAULTS, PROTOCOLS } from '@reknit/operations/cluster';
-import type { Command } from 'commander';
-import { oneOf, whole } from '../flag-values.js';
+import type { ReknitCommand } from '../command.js';
+import { whole } from '../flag-values.js';
 import { addBackupSource } from './declare-backup.js';
 
-export function addRestore(program: Command, done: (code: number) => void): void {
-  const { nodes, protocol, clientPort, portStep } = LAYOUT_DEFAULTS;
+export function addRestore(program: ReknitCommand): void {
   const restore = program
     .command('restore')
     .summary('begin a new cluster from a snapshot or a backup')
@@ -22,15 +20,13 @@ export function addRestore(program: Command, done: (code: number) => void): void
       whole('--issued-revision', 0, 2 ** 52),
     )
     .option('--keep-revisions', 'keep the history and do not jump; clients of the old cluster may then miss changes')
-    .option('--json', 'as JSON: schemas/restore.schema.json')
+    .json('restore')
     .optionsGroup('A local cluster, as for "reknit up":')
     .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
     .option('-f, --file <file>', 'the cluster from a reknit.yaml')
     .option('--host <name>', "which host of the file's fleet this machine is")
-    .option('--nodes <n>', `how many nodes (default: ${nodes})`, whole('--nodes', 1, 9))
-    .option('--protocol <name>', `the consensus protocol (default: "${protocol}")`, oneOf('--protocol', PROTOCOLS))
-    .option('--client-port <port>', `client port of the first node (default: ${clientPort})`, whole('--client-port', 1, 65_534))
-    .option('--port-step <n>', `from one node's ports to the next one's (default: ${portStep})`, whole('--port-step', 2, 10_000))
+    .nodes()
+    .ports()
     .optionsGroup('One member, as for "etcdutl snapshot restore":')
     .option('--data-dir <dir>', "the member's data directory")
     .option('--name <name>', 'the name of the member (default: "default")')
@@ -49,10 +45,10 @@ Examples:
 Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the command line is wrong, or the directory is taken`,
     );
   const backupOptions = addBackupSource(restore);
-  restore.action(async (snapshot, options) => {
-    if (snapshot === undefined) return done(await (await import('./restore.js')).restoreBackup(options));
+  restore.runs(async (snapshot, options) => {
+    if (snapshot === undefined) return (await import('./restore.js')).restoreBackup(options);
     const misplaced = backupOptions.find((option) => options[option.attributeName()] !== undefined);
     if (misplaced !== undefined) restore.error(`${misplaced.long} is for a backup, but ${snapshot} is given as a snapshot file`);
-    done(await (await import('./restore.js')).restore(snapshot, options));
+    return (await import('./restore.js')).restore(snapshot, options);
   });
 }

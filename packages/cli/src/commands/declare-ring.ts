@@ -1,28 +1,29 @@
 // Declares `reknit ring`, which explores consistent hashing. It needs no cluster and computes everything from the named nodes.
-import type { Command } from 'commander';
+
+import type { ReknitCommand } from '../command.js';
 import { oneOf, whole } from '../flag-values.js';
 import { RING_KINDS } from '../ring/options.js';
 
 const NODES = 'how many, or a list ID[*WEIGHT][@ZONE/RACK],…: a,b*2 or a@z1,b@z2';
 
-export function addRing(program: Command, done: (code: number) => void): void {
+export function addRing(program: ReknitCommand): void {
   const ring = program
     .command('ring')
     .summary('consistent hashing: balance, movement plans, simulations')
     .description('Shows how keys spread over nodes, and what moves when nodes join, leave or die. Needs no cluster.');
-  addShow(ring, done);
-  addPlan(ring, done);
-  addSimulate(ring, done);
+  addShow(ring);
+  addPlan(ring);
+  addSimulate(ring);
 }
 
-const common = (command: Command): Command =>
+const common = (command: ReknitCommand): ReknitCommand =>
   command
     .requiredOption('--nodes <list>', NODES)
     .option('--virtual-nodes <n>', 'points of a node on the ring (default: 2048)', whole('--virtual-nodes', 1, 100_000))
     .option('--svg <file>', 'the plot as a file too')
     .option('--json', 'as JSON');
 
-function addShow(ring: Command, done: (code: number) => void): void {
+function addShow(ring: ReknitCommand): void {
   common(ring.command('show'))
     .summary('balance: the share of each node')
     .description('Places keys and shows what each node gets beside its fair share.')
@@ -30,14 +31,15 @@ function addShow(ring: Command, done: (code: number) => void): void {
     .option('--keys <n>', 'how many keys to place', whole('--keys', 1, 10_000_000), 200_000)
     .option('--bounded <epsilon>', 'with bounded loads: no node above ⌈(1 + EPSILON) · its fair share⌉')
     .option('--sweep', 'instead: how balance grows with the number of virtual nodes, beside the formula')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit ring show --nodes 10\n  $ reknit ring show --nodes a,b*2,c --bounded 0.05\n  $ reknit ring show --nodes 100 --sweep --svg balance.svg',
+    .examples(
+      'ring show --nodes 10',
+      'ring show --nodes a,b*2,c --bounded 0.05',
+      'ring show --nodes 100 --sweep --svg balance.svg',
     )
-    .action(async (options) => done(await (await import('../ring/show.js')).showRing(options)));
+    .runs(async (options) => (await import('../ring/show.js')).showRing(options));
 }
 
-function addPlan(ring: Command, done: (code: number) => void): void {
+function addPlan(ring: ReknitCommand): void {
   common(ring.command('plan'))
     .summary('a movement plan from these nodes to others')
     .description(
@@ -52,14 +54,11 @@ function addPlan(ring: Command, done: (code: number) => void): void {
     .option('--share-domains', 'let replicas share a zone where there are too few')
     .option('--copies-per-node <n>', 'copies that a node sends or receives in one step', whole('--copies-per-node', 1, 10_000), 4)
     .option('--out <file>', 'write the plan, serialised and resumable')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit ring plan --nodes 10 --join node-11\n  $ reknit ring plan --nodes a@z1,b@z2,c@z3,d@z1 --dead d --out plan.json',
-    )
-    .action(async (options) => done(await (await import('../ring/plan.js')).planRing(options)));
+    .examples('ring plan --nodes 10 --join node-11', 'ring plan --nodes a@z1,b@z2,c@z3,d@z1 --dead d --out plan.json')
+    .runs(async (options) => (await import('../ring/plan.js')).planRing(options));
 }
 
-function addSimulate(ring: Command, done: (code: number) => void): void {
+function addSimulate(ring: ReknitCommand): void {
   common(ring.command('simulate'))
     .summary('algorithms side by side while nodes come and go')
     .description(
@@ -67,9 +66,6 @@ function addSimulate(ring: Command, done: (code: number) => void): void {
     )
     .option('--events <list>', 'join, leave:ID, die:ID, replace:ID=ID, in order (default: join,leave:…,die:…)')
     .option('--keys <n>', 'how many keys to follow', whole('--keys', 1, 10_000_000), 100_000)
-    .addHelpText(
-      'after',
-      '\nExamples:\n  $ reknit ring simulate --nodes 100\n  $ reknit ring simulate --nodes 10 --events join,join,die:node-3 --svg movement.svg',
-    )
-    .action(async (options) => done(await (await import('../ring/simulate.js')).simulateRing(options)));
+    .examples('ring simulate --nodes 100', 'ring simulate --nodes 10 --events join,join,die:node-3 --svg movement.svg')
+    .runs(async (options) => (await import('../ring/simulate.js')).simulateRing(options));
 }

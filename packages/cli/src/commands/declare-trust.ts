@@ -1,11 +1,12 @@
 // Declares `reknit auth` and `reknit secret`. What they do is loaded when they run.
-import { type Command, Option } from 'commander';
+import { Option } from 'commander';
+import type { ReknitCommand } from '../command.js';
 
-const withCluster = (command: Command, schema: string): Command =>
+const withCluster = (command: ReknitCommand, schema: string): ReknitCommand =>
   command
     .option('--endpoints <list>', 'the members, as HOST:PORT,… (default: the cluster of the last  reknit up )')
     .option('--secret-file <file>', "the cluster's secret (default: that of the cluster's directory, or REKNIT_SECRET_FILE)")
-    .option('--json', `as JSON: schemas/${schema}.schema.json`);
+    .json(schema);
 
 const RESET_HELP = `
 Examples:
@@ -25,24 +26,24 @@ on each host, restart one member at a time with --secret-file FILE, and rotate.
 
 Exit codes: 0 done, 1 a member or agent is not ready for the step, 2 wrong usage or --step is needed.`;
 
-export function addTrust(program: Command, done: (code: number) => void): void {
+export function addTrust(program: ReknitCommand): void {
   const auth = program
     .command('auth')
     .summary("regain access when root's password is lost")
     .description("Regains access with the cluster's secret. Manage users and roles with etcdctl.")
-    .addHelpText('after', '\nExamples:\n  $ reknit auth reset --disable');
+    .examples('auth reset --disable');
   withCluster(auth.command('reset'), 'auth')
     .summary("set root's password, or turn users off")
     .description("Sets root's password, or turns users off. It needs a quorum and the cluster's secret, but no password.")
     .option('--root-password-file <file>', 'set the password of root to the first line of this file; - is standard input')
     .addOption(new Option('--disable', 'turn users off; users and roles are kept').conflicts('rootPasswordFile'))
     .addHelpText('after', RESET_HELP)
-    .action(async (options) => done(await (await import('./trust.js')).resetAuth(options)));
+    .runs(async (options) => (await import('./trust.js')).resetAuth(options));
   const secret = program
     .command('secret')
     .summary("replace the cluster's secret")
     .description('Manages the secret that members, agents and this command prove to each other.')
-    .addHelpText('after', '\nExamples:\n  $ reknit secret rotate');
+    .examples('secret rotate');
   withCluster(secret.command('rotate'), 'secret')
     .summary('replace the secret without an outage')
     .description(
@@ -51,5 +52,5 @@ export function addTrust(program: Command, done: (code: number) => void): void {
     .addOption(new Option('--step <step>', 'take one step on this host').choices(['add', 'switch', 'finish']))
     .option('--force', 'go on although a member does not answer; it needs the new file before its next start')
     .addHelpText('after', ROTATE_HELP)
-    .action(async (options) => done(await (await import('./trust.js')).rotate(options)));
+    .runs(async (options) => (await import('./trust.js')).rotate(options));
 }

@@ -1,6 +1,7 @@
 // Declares `reknit upgrade`. Its code is loaded when it runs.
-import type { Command } from 'commander';
-import { duration, ENDPOINTS } from '../flag-values.js';
+
+import type { ReknitCommand } from '../command.js';
+import { duration } from '../flag-values.js';
 
 /** A member with much data may need long to start and to catch up. */
 const TIMEOUT_MAX = 24 * 3_600_000;
@@ -23,7 +24,7 @@ Examples:
 
 Exit codes: 0 go on, or done; 1 do not go on; 2 wrong usage; 3 no member answers.`;
 
-export function addUpgrade(program: Command, done: (code: number) => void): void {
+export function addUpgrade(program: ReknitCommand): void {
   const upgrade = program
     .command('upgrade')
     .summary('from one version of Reknit to the next')
@@ -39,30 +40,28 @@ export function addUpgrade(program: Command, done: (code: number) => void): void
       'how long to wait for the cluster at each step (default: 2m)',
       duration('--timeout', TIMEOUT_MAX),
     )
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/upgrade-steps.schema.json')
+    .queries('upgrade-steps')
     .configureHelp({ visibleArguments: () => [] })
     .addHelpText('after', ABOUT_UPGRADES)
-    .action(async (word: string | undefined, options) => {
+    .runs(async (word: string | undefined, options) => {
       if (word !== undefined) return upgrade.error(`there is no "reknit upgrade ${word}"; there is  reknit upgrade finish`);
       const commands = await import('./upgrade.js');
       if (Object.keys(options).length === 0 && !(await commands.hasMembers())) return upgrade.help();
-      done(await commands.upgrade(options));
+      return commands.upgrade(options);
     });
-  const finish: Command = upgrade
+  const finish: ReknitCommand = upgrade
     .command('finish')
-    .option('--endpoints <list>', ENDPOINTS)
-    .option('--json', 'as JSON: schemas/upgrade.schema.json')
+    .queries('upgrade')
     .summary('use what is new; there is no way back to the older version')
     .description(
       'Raises the level of the formats that the cluster uses to that which all its members and agents speak. Refused while one of them runs an older version or cannot be reached. Exit code 0: finished, now or before; 1: refused; 3: no member answers.',
     )
-    .addHelpText('after', '\nExamples:\n  $ reknit upgrade finish\n  $ reknit upgrade finish --endpoints 10.0.0.1:2379 --json')
-    .action(async () => {
+    .examples('upgrade finish', 'upgrade finish --endpoints 10.0.0.1:2379 --json')
+    .runs(async () => {
       // Flags that stand before the word belong to the parent command.
       const { endpoints, json, ...others } = finish.optsWithGlobals();
       const [other] = Object.keys(others);
       if (other !== undefined) finish.error(`--${other} does not go with finish, which cannot be taken back`);
-      done(await (await import('./upgrade.js')).finish({ endpoints, json }));
+      return (await import('./upgrade.js')).finish({ endpoints, json });
     });
 }

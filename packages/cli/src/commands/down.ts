@@ -4,11 +4,11 @@ import { announceStopping, deploymentIn, nearestDirectory, SupervisedCluster } f
 import { EXIT } from '../exit-codes.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
-import { createTerminal, silentTerminal } from '../output/terminal.js';
+import { terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
 export async function down({ data, json = false }: { readonly data?: string; readonly json?: boolean }): Promise<number> {
-  const terminal = json ? silentTerminal() : createTerminal();
+  const terminal = terminalFor({ json });
   const deployment = deploymentIn(nearestDirectory(data));
   const { dataDir } = deployment;
   await announceStopping(takeSystemd(process.env), dataDir);

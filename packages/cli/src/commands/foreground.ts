@@ -63,8 +63,7 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
   const { cluster, agent, wasRunning } = await SupervisedCluster.open(dataDir, layout, opening, {
     onEvent: say,
     onNote: tell,
-    onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
-    onFailed: (error) => stop.end({ kind: 'failed', error }),
+    ...stop.callbacks,
   });
   for (const text of await notesOnPages(dataDir, settings.pages, agent)) tell(text);
   if (agent === 'attached' && 'backup' in settings && !isDeepStrictEqual(settings.backup, readAgentConfig(dataDir)?.backup))

@@ -9,21 +9,16 @@ import { describeIncident } from '../output/incident-details.js';
 import { summariseIncident } from '../output/incident-summary.js';
 import { jsonDocument } from '../output/json.js';
 import type { Paint } from '../output/sanitize.js';
-import { renderTable } from '../output/table.js';
-import { createTerminal } from '../output/terminal.js';
+import { titledTable } from '../output/table.js';
+import { type Terminal, terminalFor } from '../output/terminal.js';
 
 const LAST_DEFAULT = 20;
 
 export async function incidents(options: QueryOptions & { readonly last?: number }): Promise<number> {
   const cluster = findCluster(options.endpoints);
   const { source, total, incidents: shown } = await readIncidents(cluster, { last: options.last ?? LAST_DEFAULT });
-  if (options.json === true) {
-    jsonDocument({ format: 1, source, total, incidents: shown });
-    return EXIT.ok;
-  }
-  const terminal = createTerminal();
-  const from = sourceNote(source, cluster);
-  if (from !== undefined) terminal.line(`  ${terminal.paint.yellow(from)}\n`);
+  if (options.json === true) jsonDocument({ format: 1, source, total, incidents: shown });
+  const terminal = withSourceNote(terminalFor(options), sourceNote(source, cluster));
   if (total === 0) terminal.line('  No incidents.');
   else for (const line of table(terminal.paint, shown)) terminal.line(line);
   if (shown.length < total)
@@ -31,21 +26,24 @@ export async function incidents(options: QueryOptions & { readonly last?: number
   return EXIT.ok;
 }
 
+function withSourceNote(terminal: Terminal, note: string | undefined): Terminal {
+  if (note !== undefined) terminal.line(`  ${terminal.paint.yellow(note)}\n`);
+  return terminal;
+}
+
 function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
-  const head = ['began', 'component', 'cause', 'state', 'MTTD', 'MTTA', 'MTTM', 'MTTR', 'id'].map((title) => paint.dim(title));
-  const time = (ms: number | undefined): string => (ms === undefined ? '–' : formatElapsed(ms));
   const rows = shown.map(({ moments, subject, diagnosis, phase, times, id }) => [
     dateTime(moments.onset),
     paint.bold(subject),
     diagnosis?.verdict ?? '–',
     paintPhase(paint, phase.kind),
-    time(times.mttd),
-    time(times.mtta),
-    time(times.mttm),
-    time(times.mttr),
+    formatElapsed(times.mttd),
+    formatElapsed(times.mtta),
+    formatElapsed(times.mttm),
+    formatElapsed(times.mttr),
     id,
   ]);
-  return renderTable(head, rows, '  ');
+  return titledTable(paint, ['began', 'component', 'cause', 'state', 'MTTD', 'MTTA', 'MTTM', 'MTTR', 'id'], rows);
 }
 
 function paintPhase(paint: Paint, kind: Incident['phase']['kind']): string {
@@ -58,15 +56,10 @@ export async function incident(id: string, options: QueryOptions & { readonly ev
   const cluster = findCluster(options.endpoints);
   const { source, incidents: all } = await readIncidents(cluster, { id });
   const found = findIncident(all, id);
-  if (options.json === true) {
-    jsonDocument({ format: 1, source, incident: found });
-    return EXIT.ok;
-  }
-  const terminal = createTerminal();
-  const from = sourceNote(source, cluster);
-  if (from !== undefined) terminal.line(`  ${terminal.paint.yellow(from)}\n`);
+  if (options.json === true) jsonDocument({ format: 1, source, incident: found });
+  const terminal = withSourceNote(terminalFor(options), sourceNote(source, cluster));
   if (options.evidence === true) describeIncident(terminal, found);
-  else summariseIncident(terminal, found, await presentState(cluster, found));
+  else if (options.json !== true) summariseIncident(terminal, found, await presentState(cluster, found));
   return EXIT.ok;
 }
 

@@ -1,7 +1,7 @@
 // The table of nodes: each member's own status, and what the agent knows of its process.
 import type { AgentStatus } from '@reknit/host/agent';
 import { clientUrl, type Layout, type MemberRole, type MemberView, peerUrl, roleOf } from '@reknit/operations/cluster';
-import { renderTable } from '../output/table.js';
+import { titledTable } from '../output/table.js';
 import type { Paint } from '../output/terminal.js';
 
 export interface NodeRow {
@@ -27,12 +27,14 @@ export function nodeRows(layout: Layout, members: readonly MemberView[], status:
 }
 
 export function nodeTable(paint: Paint, rows: readonly NodeRow[]): readonly string[] {
-  const head = ['node', 'pid', 'role', 'clients', 'peers'].map((title) => paint.dim(title));
-  return renderTable(
-    head,
-    rows.map((row) => [paint.bold(row.name), String(row.pid ?? '–'), paintRole(paint, row.role), row.clientUrl, row.peerUrl]),
-    '  ',
-  );
+  const cells = rows.map((row) => [
+    paint.bold(row.name),
+    String(row.pid ?? '–'),
+    paintRole(paint, row.role),
+    row.clientUrl,
+    row.peerUrl,
+  ]);
+  return titledTable(paint, ['node', 'pid', 'role', 'clients', 'peers'], cells);
 }
 
 export function paintRole(paint: Paint, role: MemberRole): string {

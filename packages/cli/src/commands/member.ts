@@ -1,7 +1,7 @@
 // `reknit member …` and `reknit protocol switch`: they list and change the configuration of a cluster.
 import type { ClusterConfiguration, ConfigurationChange, ConfiguredMember, ProtocolName } from '@reknit/client';
 import { configuredSecret, findCluster } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError, OperationError } from '@reknit/operations/common';
 import {
   memberNamed,
   planSentence,
@@ -13,8 +13,8 @@ import {
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
-import { renderTable } from '../output/table.js';
-import { createTerminal, stepPrinter, type Terminal, terminalFor } from '../output/terminal.js';
+import { printTable } from '../output/table.js';
+import { createTerminal, stepPrinter, succeed, type Terminal, terminalFor } from '../output/terminal.js';
 
 type ChangeCommandOptions = QueryOptions & Pick<ReconfigureOptions, 'timeout' | 'wait'>;
 
@@ -42,7 +42,7 @@ export async function memberAdd(name: string | undefined, options: AddOptions): 
     () => ({ kind: 'add', peerUrls, learner }),
     (terminal, done) => {
       const added = newMember(done);
-      terminal.line(`  ${terminal.paint.green('✔')} added ${learner ? 'a learner' : 'a member'}${added && `, ${added.id}`}`);
+      succeed(terminal, `added ${learner ? 'a learner' : 'a member'}${added && `, ${added.id}`}`);
       if (!learner) terminal.line('  It votes once it is up and has caught up: nobody waits for it before.');
       howToStart(terminal, done.after, { name, peerUrls, secretFile: secretOf(options) });
     },
@@ -54,7 +54,7 @@ export async function memberPromote(member: string, options: ChangeCommandOption
     options,
     (now) => ({ kind: 'promote', member: memberNamed(now, member).id }),
     (terminal, { after }) => {
-      terminal.line(`  ${terminal.paint.green('✔')} ${member} votes`);
+      succeed(terminal, `${member} votes`);
       showMembers(terminal, after);
     },
   );
@@ -65,9 +65,7 @@ export async function memberRemove(member: string, options: ChangeCommandOptions
     options,
     (now) => ({ kind: 'remove', member: memberNamed(now, member).id }),
     (terminal, { after }) => {
-      terminal.line(
-        `  ${terminal.paint.green('✔')} ${member} is removed: its process ends by itself, its directory is refused from now on`,
-      );
+      succeed(terminal, `${member} is removed: its process ends by itself, its directory is refused from now on`);
       showMembers(terminal, after);
     },
   );
@@ -78,7 +76,7 @@ export async function memberReplace(member: string, options: AddOptions): Promis
   return carryOut(
     options,
     (now) => ({ kind: 'replace', member: memberNamed(now, member).id, peerUrls }),
-    (terminal) => terminal.line(`  ${terminal.paint.green('✔')} ${member} is replaced`),
+    (terminal) => succeed(terminal, `${member} is replaced`),
     (terminal, now) => {
       terminal.line(`  announced: ${member} goes in the moment in which the new member stands in its place`);
       howToStart(terminal, now, { peerUrls, secretFile: secretOf(options) });
@@ -94,7 +92,7 @@ export async function memberCancel(options: ChangeCommandOptions): Promise<numbe
       what = plan?.what ?? '';
       return plan === undefined ? { kind: 'cancel' } : { kind: 'cancel', plan: plan.id };
     },
-    (terminal) => terminal.line(`  ${terminal.paint.green('✔')} cancelled: ${what}`),
+    (terminal) => succeed(terminal, `cancelled: ${what}`),
   );
 }
 
@@ -133,11 +131,7 @@ const urlsOf = (list: string): readonly string[] => {
   const urls = list.split(',').map((url) => url.trim());
   const wrong = urls.find((url) => !/^https?:\/\/[^/]+:\d+\/?$/.test(url));
   if (wrong === undefined) return urls;
-  throw new OperationError(
-    `--peer-urls holds ${JSON.stringify(wrong)}`,
-    'write http://HOST:PORT, several separated by commas',
-    'invalid',
-  );
+  throw invalidError(`--peer-urls holds ${JSON.stringify(wrong)}`, 'write http://HOST:PORT, several separated by commas');
 };
 
 const newMember = ({ before, after }: Reconfigured): ConfiguredMember | undefined =>
@@ -173,7 +167,6 @@ function howToStart(
 
 function showMembers(terminal: Terminal, { members, plan, protocol, epoch, keyspaces }: ClusterConfiguration): void {
   const { paint } = terminal;
-  const head = ['member', 'id', 'role', 'started', 'peers', 'leads'].map((title) => paint.dim(title));
   const rows = members.map(({ name, id, role, started, peerUrls }) => [
     paint.bold(name || '–'),
     id,
@@ -182,7 +175,7 @@ function showMembers(terminal: Terminal, { members, plan, protocol, epoch, keysp
     peerUrls.join(','),
     keyspaces.flatMap((keyspace) => (keyspace.leader === id ? [keyspace.name] : [])).join(', ') || '–',
   ]);
-  for (const line of renderTable(head, rows, '  ')) terminal.line(line);
+  printTable(terminal, ['member', 'id', 'role', 'started', 'peers', 'leads'], rows);
   terminal.line(`  ${protocol}, configuration ${epoch}`);
   if (plan === undefined) return;
   terminal.line(`  ${paint.yellow('under way')}  ${planSentence(plan)}`);

@@ -1,7 +1,7 @@
 // `reknit mode MODE [TARGET]`: how much the engine may do, of one component or of everything.
 import type { AgentStatus, ModeSetting } from '@reknit/host/agent';
 import { changeRestraints } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { modeSentence } from '../output/restraints.js';
@@ -17,10 +17,9 @@ export interface ModeOptions extends QueryOptions {
 }
 
 export async function mode(name: ModeSetting['mode'], target: string | undefined, options: ModeOptions): Promise<number> {
-  if (name === 'maintenance' && options.for === undefined)
-    throw new OperationError('a maintenance has an end', 'add  --for 2h', 'invalid');
+  if (name === 'maintenance' && options.for === undefined) throw invalidError('a maintenance has an end', 'add  --for 2h');
   if (name !== 'maintenance' && options.for !== undefined)
-    throw new OperationError(`--for goes with maintenance, not with ${name}`, 'leave it out', 'invalid');
+    throw invalidError(`--for goes with maintenance, not with ${name}`, 'leave it out');
   const { answer: modes, shortfall } = await changeRestraints(options.endpoints, target, (agent) =>
     agent.setMode({
       mode: name,

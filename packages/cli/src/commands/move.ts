@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type MoveError, type MoveResult, moveCluster, type SwitchRequest } from '@reknit/backup';
-import { OperationError, systemReason } from '@reknit/operations/common';
+import { invalidError, OperationError, systemReason } from '@reknit/operations/common';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { connect, type Direction, type MoveFlags, namedCluster, otherSide, ownSide, withFlagNames } from '../move/flags.js';
@@ -22,13 +22,8 @@ export async function move(direction: Direction, flags: MoveFlags): Promise<numb
   const switchCommand = `reknit ${direction} --switch-over${flags.workDir === undefined ? '' : ` --work-dir ${flags.workDir}`}`;
   const output = new MoveOutput(flags.json === true ? 'json' : 'text', switchCommand);
   const isRunning = existsSync(directory.path) && !directory.lock();
-  if (isRunning && flags.switchOver !== true) {
-    throw new OperationError(
-      `a move runs in ${directory.path}`,
-      `end it with  ${switchCommand} , or choose another --work-dir`,
-      'invalid',
-    );
-  }
+  if (isRunning && flags.switchOver !== true)
+    throw invalidError(`a move runs in ${directory.path}`, `end it with  ${switchCommand} , or choose another --work-dir`);
   if (isRunning) output.show({ event: 'switching' });
   const answer = isRunning
     ? await directory.requestSwitchOver(flags.quietFor ?? QUIET_MS)
@@ -77,8 +72,7 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
   const source = connect(sourceConnection);
   void untilStopped(() => 'run it again to go on').ended.then(() => stopping.abort());
   try {
-    if (isNew && !directory.lock())
-      throw new OperationError(`a move runs in ${directory.path}`, 'choose another --work-dir', 'invalid');
+    if (isNew && !directory.lock()) throw invalidError(`a move runs in ${directory.path}`, 'choose another --work-dir');
     return await moveCluster({
       source,
       connectTarget() {

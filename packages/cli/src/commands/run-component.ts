@@ -2,7 +2,7 @@
 // not a template: the shell has already expanded it, so the program gets it literally. The port is in its environment.
 import type { ProcessComponent } from '@reknit/drivers';
 import { parseReknitFile } from '@reknit/host/components';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 
 export interface RunOptions {
   readonly probe?: readonly string[];
@@ -27,7 +27,7 @@ export function componentOf(command: readonly string[], options: RunOptions): Pr
   const read = parseReknitFile(JSON.stringify({ components: { [name]: declared(command, options) } }), process.cwd());
   if (!read.ok) {
     const what = read.problems.map(({ path, text }) => `${flagOf(path, name)} ${text}`);
-    throw new OperationError([...new Set(what)].join('\n  '), 'see  reknit run --help', 'invalid');
+    throw invalidError([...new Set(what)].join('\n  '), 'see  reknit run --help');
   }
   const [component] = read.file.components;
   return { ...component!, ...(observe === undefined ? { rollBack: false } : { observe: { pid: observe } }) };

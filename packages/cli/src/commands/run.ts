@@ -1,10 +1,10 @@
 // `reknit run`: one component in the foreground, healed, without any file.
 import { resolve } from 'node:path';
 import { acquireRunLock, completeSettings, isAgentRunning, planLayout, readLastUp, readLayout } from '@reknit/operations/cluster';
-import { OperationError, plural } from '@reknit/operations/common';
+import { invalidError, plural } from '@reknit/operations/common';
 import type { Processes } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { createTerminal, silentTerminal } from '../output/terminal.js';
+import { terminalFor } from '../output/terminal.js';
 import { runInForeground } from './foreground.js';
 import { componentOf, NAME_DEFAULT, type RunOptions } from './run-component.js';
 
@@ -19,8 +19,7 @@ export async function run(command: readonly string[], options: RunOptions): Prom
   const component = componentOf(command, options);
   const dataDir = resolve(options.data ?? `${DATA_DEFAULT}/${name}`);
   const layout = readLayout(dataDir) ?? planLayout({ ...completeSettings({ nodes: 1 }), nodes: 0 }, 'cluster');
-  if (layout.nodes.length > 0)
-    throw new OperationError(`${dataDir} holds a cluster`, 'choose another directory with --data', 'invalid');
+  if (layout.nodes.length > 0) throw invalidError(`${dataDir} holds a cluster`, 'choose another directory with --data');
   await acquireRunLock(dataDir, component, runtime.disk);
   const what = observe === undefined ? command.join(' ') : `pid ${observe}, only observed`;
   return await runInForeground(
@@ -28,7 +27,7 @@ export async function run(command: readonly string[], options: RunOptions): Prom
     {
       command: observe === undefined ? 'reknit run' : 'reknit run --observe',
       about: `${name} · ${what}${component.instances === 1 ? '' : ` · ${plural(component.instances, 'instance')}`} · ${dataDir}`,
-      terminal: json ? silentTerminal() : createTerminal(),
+      terminal: terminalFor({ json }),
       json,
     },
   );
@@ -37,11 +36,11 @@ export async function run(command: readonly string[], options: RunOptions): Prom
 function requireEither(command: readonly string[], observe: number | undefined, processes: Processes): void {
   const [first] = command;
   if (observe === undefined && first === undefined)
-    throw new OperationError('there is nothing to run', 'name it behind two dashes:  reknit run -- node server.js', 'invalid');
+    throw invalidError('there is nothing to run', 'name it behind two dashes:  reknit run -- node server.js');
   if (observe !== undefined && first !== undefined)
-    throw new OperationError(`--observe ${observe} and a command contradict each other`, 'leave one of them out', 'invalid');
+    throw invalidError(`--observe ${observe} and a command contradict each other`, 'leave one of them out');
   if (observe !== undefined && processes.identify(observe) === undefined)
-    throw new OperationError(`no process has pid ${observe}`, 'find it with  pgrep -f NAME', 'invalid');
+    throw invalidError(`no process has pid ${observe}`, 'find it with  pgrep -f NAME');
 }
 
 /** If a cluster runs, it stays the default of later commands. */

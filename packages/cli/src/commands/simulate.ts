@@ -14,7 +14,7 @@ import {
 } from '@reknit/simulator';
 import { EXIT } from '../exit-codes.js';
 import { jsonLine } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { type Terminal, terminalFor } from '../output/terminal.js';
 import { TraceFile, writePage } from '../simulate/files.js';
 import { planOf, type RunPlan, type SimulateOptions } from '../simulate/plan.js';
 import { type Ran, runHere, runOnThreads } from '../simulate/runs.js';
@@ -27,7 +27,7 @@ type Failure = Pick<Ran, 'options' | 'report'>;
 
 export async function simulate(options: SimulateOptions): Promise<number> {
   const plan = planOf(options);
-  const terminal = options.json === true ? silentTerminal() : createTerminal();
+  const terminal = terminalFor(options);
   // With --shrink the trace is that of the run that is left in the end.
   const trace = options.trace === undefined ? undefined : new TraceFile(options.trace);
   const runs = new Runs(plan, options, terminal, options.shrink === true ? undefined : trace);

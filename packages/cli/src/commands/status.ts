@@ -22,7 +22,7 @@ import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restr
 import { rolloutSentence } from '../output/rollout.js';
 import type { Paint } from '../output/sanitize.js';
 import { adviceOf, noteOnOtherDirectory, whyUnreachable } from '../output/status-advice.js';
-import { renderTable } from '../output/table.js';
+import { titledTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
 import { paintRole } from './member-table.js';
 
@@ -159,9 +159,6 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
 
 function table(paint: Paint, members: readonly MemberView[], agent: AgentStatus | undefined): readonly string[] {
   const round = members.find(({ replica }) => replica !== undefined)?.replica?.roundName ?? 'term';
-  const head = ['node', 'pid', 'role', 'clients', 'revision', 'applied', 'protocol', round, 'size', 'restarts'].map((title) =>
-    paint.dim(title),
-  );
   const number = (value: number | undefined): string => (value === undefined ? '–' : formatCount(value));
   const rows = members.map((member) => {
     const subject = subjectAt(agent, member.endpoint);
@@ -178,7 +175,11 @@ function table(paint: Paint, members: readonly MemberView[], agent: AgentStatus 
       number(subject?.restarts),
     ];
   });
-  return renderTable(head, rows, '  ');
+  return titledTable(
+    paint,
+    ['node', 'pid', 'role', 'clients', 'revision', 'applied', 'protocol', round, 'size', 'restarts'],
+    rows,
+  );
 }
 
 /** Adds the replica's current phase, if the protocol names one. */

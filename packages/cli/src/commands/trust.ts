@@ -1,7 +1,7 @@
 // `reknit secret rotate` and `reknit auth reset`.
 import { readFileSync } from 'node:fs';
 import { findClusterWithSecret, type SecretOptions } from '@reknit/operations/cluster';
-import { OperationError, systemReason } from '@reknit/operations/common';
+import { invalidError, OperationError, systemReason } from '@reknit/operations/common';
 import { disableAuth, type RotateOptions, rotateSecret, setRootPassword } from '@reknit/operations/trust';
 import { EXIT } from '../exit-codes.js';
 import type { JsonFlag } from '../flag-values.js';
@@ -26,7 +26,7 @@ export interface ResetOptions extends SecretOptions, JsonFlag {
 export async function resetAuth(options: ResetOptions): Promise<number> {
   const { disable = false, rootPasswordFile } = options;
   if (!disable && rootPasswordFile === undefined)
-    throw new OperationError('it is not said what to reset', 'give --root-password-file FILE or --disable', 'invalid');
+    throw invalidError('it is not said what to reset', 'give --root-password-file FILE or --disable');
   const cluster = findClusterWithSecret(options);
   await (rootPasswordFile === undefined ? disableAuth(cluster) : setRootPassword(cluster, passwordIn(rootPasswordFile)));
   if (options.json === true) jsonDocument({ format: 1, done: disable ? 'disabled' : 'root-password' });
@@ -46,5 +46,5 @@ function passwordIn(file: string): string {
   }
   const [password = ''] = text.split(/\r?\n/);
   if (password !== '') return password;
-  throw new OperationError('the new password is empty', 'write it on the first line of --root-password-file', 'invalid');
+  throw invalidError('the new password is empty', 'write it on the first line of --root-password-file');
 }

@@ -13,8 +13,8 @@ import {
   storageFlagsOf,
   withJoining,
 } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
-import { createTerminal, silentTerminal } from '../output/terminal.js';
+import { invalidError } from '@reknit/operations/common';
+import { terminalFor } from '../output/terminal.js';
 import { runInForeground } from './foreground.js';
 import { describeLayout } from './member-table.js';
 
@@ -42,7 +42,7 @@ export async function up(options: UpOptions): Promise<number> {
     {
       command: 'reknit up',
       about: aboutBoth(layout, components, dataDir),
-      terminal: json ? silentTerminal() : createTerminal(),
+      terminal: terminalFor({ json }),
       json,
       hint,
     },
@@ -63,11 +63,10 @@ function unreadFileHint(named: string | undefined): string | undefined {
 /** Without nodes and without a file, `up` can only attach to a running agent. */
 async function requireAgent(dataDir: string, hint: string | undefined): Promise<void> {
   if (await isAgentRunning(dataDir)) return;
-  throw new OperationError(
+  throw invalidError(
     `${dataDir} has no nodes, and nothing of what it last ran still runs`,
     hint ??
       'start that again as it was started:  reknit run -- COMMAND  or  reknit up -f FILE ; for a cluster choose another directory with --data',
-    'invalid',
   );
 }
 

@@ -20,12 +20,8 @@ function show(terminal: Terminal, { now, decisions, incidents }: Why): void {
   for (const sentence of now) terminal.line(`  ${paint.bold(sentence)}`);
   const rows = [...decisions.map(decisionRow), ...incidents.map(incidentRow)].sort((left, right) => left.at - right.at);
   if (rows.length > 0) terminal.line();
-  const lines = renderTable(
-    ['', '', ''],
-    rows.map(({ at, subject, text }) => [paint.dim(dateTime(at)), paint.bold(subject), text]),
-    '  ',
-  );
-  for (const line of lines.slice(1)) terminal.line(line);
+  const cells = rows.map(({ at, subject, text }) => [paint.dim(dateTime(at)), paint.bold(subject), text]);
+  for (const line of renderTable(['', '', ''], cells, '  ').slice(1)) terminal.line(line);
 }
 
 interface Row {

@@ -16,14 +16,14 @@ import {
 import { CheckedLoad, type ClientFactory } from '@reknit/drill/load';
 import type { ProtocolName } from '@reknit/host/embedded';
 import { freeBlock, LAYOUT_DEFAULTS, livesOn, planLayout, SupervisedCluster } from '@reknit/operations/cluster';
-import { formatCount, type OperationError, plural, sleep } from '@reknit/operations/common';
+import { formatCount, plural, sleep } from '@reknit/operations/common';
 import type { EngineEvent, Incident } from '@reknit/recovery';
-import { createNodeRuntime } from '@reknit/runtime/node';
+import { createNodeProcesses } from '@reknit/runtime/node';
 import { nodeRows, nodeTable } from '../commands/member-table.js';
 import { EXIT } from '../exit-codes.js';
 import { note, printEvent, tell } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { keepProgress, type Terminal, terminalFor } from '../output/terminal.js';
 import { type StopSignal, untilStopped } from '../stop-signal.js';
 import { showSummary } from './summary.js';
 
@@ -48,19 +48,14 @@ export interface DemoParts {
 const DATA_DEFAULT = join('.reknit', 'demo');
 const SECONDS_DEFAULT = 5;
 const RESOLVED_WITHIN_MS = 40_000;
-const PROGRESS_EVERY_MS = 250;
 
 export async function runDemo(options: DemoOptions = {}, parts: DemoParts = {}): Promise<number> {
   const json = options.json === true;
-  const terminal = parts.terminal ?? (json ? silentTerminal() : createTerminal());
+  const terminal = parts.terminal ?? terminalFor({ json });
   const dataDir = resolve(options.data ?? DATA_DEFAULT);
   const stop = untilStopped(() => livesOn(dataDir));
   const demo = await Demo.begin(dataDir, options, { terminal, stop, json, createClient: parts.createClient });
-  try {
-    return await runSteps(demo, options, stop);
-  } finally {
-    await settle(demo, stop);
-  }
+  return await runSteps(demo, options, stop).finally(() => settle(demo, stop));
 }
 
 /** @returns the exit code */
@@ -163,18 +158,13 @@ class Demo {
 
   async #open(directory: string, { soakMs, protocol = LAYOUT_DEFAULTS.protocol }: DemoOptions): Promise<void> {
     const { stop } = this.#scene;
-    const { processes } = createNodeRuntime({ log: { log: () => undefined } });
+    const processes = createNodeProcesses();
     const dataDir = await prepareDirectory(directory, processes, (text) => this.#note(text));
     const { nodes, portStep, clientPort } = LAYOUT_DEFAULTS;
     const firstPort = await freeBlock(clientPort, nodes, portStep);
     const layout = planLayout({ ...LAYOUT_DEFAULTS, protocol, clientPort: firstPort }, 'demo');
     this.#note(`starting ${nodes} nodes that run ${protocol}; the data is in ${dataDir}`);
-    const watcher = {
-      onEvent: (event: EngineEvent) => this.#hear(event),
-      onNote: (text: string) => this.#note(text),
-      onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
-      onFailed: (error: OperationError) => stop.end({ kind: 'failed', error }),
-    };
+    const watcher = { ...stop.callbacks, onEvent: this.#hear.bind(this), onNote: this.#note.bind(this) };
     const { cluster } = await SupervisedCluster.open(dataDir, layout, { soakMs }, watcher);
     claim(dataDir, processes);
     this.#cluster = cluster;
@@ -215,20 +205,15 @@ class Demo {
 
   /** @returns a function that ends the display */
   #showProgress(load: CheckedLoad): () => void {
-    const { terminal } = this.#scene;
     const began = performance.now();
     let last = { at: began, operations: 0 };
-    const timer = setInterval(() => {
+    return keepProgress(this.#scene.terminal, () => {
       const now = { at: performance.now(), operations: load.operations };
       const rate = ((now.operations - last.operations) / (now.at - last.at)) * 1000;
       last = now;
       const seconds = Math.round((now.at - began) / 1000);
-      terminal.progress(`  ${seconds} s   ${plural(now.operations, 'operation')}   ${formatCount(Math.round(rate))} per second`);
-    }, PROGRESS_EVERY_MS);
-    return () => {
-      clearInterval(timer);
-      terminal.endProgress();
-    };
+      return `  ${seconds} s   ${plural(now.operations, 'operation')}   ${formatCount(Math.round(rate))} per second`;
+    });
   }
 
   async #killLeader(): Promise<Killed> {

@@ -4,7 +4,7 @@ import { formatCount, formatElapsed } from '@reknit/operations/common';
 import type { Incident } from '@reknit/recovery';
 import type { Paint } from '../output/sanitize.js';
 import { renderTable } from '../output/table.js';
-import type { Terminal } from '../output/terminal.js';
+import { showVerdict, type Terminal } from '../output/terminal.js';
 
 export function showSummary(terminal: Terminal, summary: Summary, incident: Incident | undefined): void {
   const { paint } = terminal;
@@ -13,15 +13,7 @@ export function showSummary(terminal: Terminal, summary: Summary, incident: Inci
   for (const line of renderTable(['', '', ''], timesRows(paint, summary, incident), '    ').slice(1)) terminal.line(line);
   terminal.line();
   for (const line of renderTable(['', '', ''], countRows(paint, summary), '    ').slice(1)) terminal.line(line);
-  terminal.line();
-  if (summary.passed) {
-    terminal.line(
-      `  ${paint.green('✔')} ${paint.bold('Healed and verified: nothing lost, nothing stale, and the history is linearizable.')}`,
-    );
-    return;
-  }
-  terminal.line(`  ${paint.red('✗')} ${paint.bold('Not in order:')}`);
-  for (const objection of summary.objections) terminal.line(`    ${objection}`);
+  showVerdict(terminal, summary.objections, 'Healed and verified: nothing lost, nothing stale, and the history is linearizable.');
 }
 
 function timesRows(
@@ -29,7 +21,7 @@ function timesRows(
   { firstAcceptedWriteMs }: Summary,
   incident: Incident | undefined,
 ): readonly (readonly string[])[] {
-  const time = (ms: number | null | undefined): string => paint.bold(ms === undefined || ms === null ? '–' : formatElapsed(ms));
+  const time = (ms: number | null | undefined): string => paint.bold(formatElapsed(ms));
   const { mttd, mtta, mttm, mttr } = incident?.times ?? {};
   return [
     ['detected', time(mttd), paint.dim(`MTTD, from the ${incident?.moments.onsetSource ?? 'onset'}`)],

@@ -7,9 +7,9 @@ import { formatCount, formatElapsed, OperationError, plural } from '@reknit/oper
 import { Prng } from '@reknit/runtime/simulated';
 import { EXIT } from '../exit-codes.js';
 import { jsonLine } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { showVerdict, type Terminal, terminalFor } from '../output/terminal.js';
 import { type CommandEnd, untilStopped } from '../stop-signal.js';
-import { type DrillOptions, directoryFor, INTERRUPTED, randomSeed } from './run-drill.js';
+import { begin, type DrillOptions, directoryFor, INTERRUPTED, note, randomSeed, type Show } from './run-drill.js';
 
 /** The seed draws the moment of the loss from this range after a snapshot. */
 const CALM_MS = { min: 500, spread: 1500 };
@@ -17,13 +17,12 @@ const CALM_MS = { min: 500, spread: 1500 };
 /** @returns the exit code */
 export async function runAllDisksLost(options: DrillOptions): Promise<number> {
   const { rounds = 1, seed = randomSeed(), json = false, protocol = LAYOUT_DEFAULTS.protocol } = options;
-  const terminal = json ? silentTerminal() : createTerminal();
+  const terminal = terminalFor({ json });
   const emit = (line: object): void => (json ? jsonLine(line) : undefined);
   const dataDir = await directoryFor(options.data, (text) => terminal.line(`  ${text}`));
-  const { watcher, ending } = watch(dataDir, terminal, emit);
-  emit({ kind: 'begin', format: 1, subject: ALL_DISKS_LOST, protocol, rounds, seed, dataDir });
-  const what = `${plural(rounds, 'round')} · seed ${seed} · three nodes with a backup, under checked load in ${dataDir}`;
-  terminal.line(`${terminal.paint.bold(`reknit drill ${ALL_DISKS_LOST}`)}  ${what}`);
+  const show = { terminal, json, wanted: rounds };
+  const { watcher, ending } = watch(dataDir, show);
+  begin(show, { subject: ALL_DISKS_LOST, protocol, seed, dataDir }, 'three nodes with a backup, under checked load');
   const cluster = await RestoredCluster.open(dataDir, protocol, watcher);
   claim(dataDir, cluster.runtime.processes);
   const random = new Prng(`drill/${seed}`);
@@ -46,31 +45,23 @@ export async function runAllDisksLost(options: DrillOptions): Promise<number> {
   }
   const passed = objections.length === 0;
   emit({ kind: 'restore-report', passed, objections });
-  showVerdict(terminal, objections);
+  showVerdict(terminal, objections, 'The data are back: every key is as it was at the restored revision.');
   if (options.data === undefined && (passed || objections.includes(INTERRUPTED)))
     rmSync(dataDir, { recursive: true, force: true });
   else if (!passed) terminal.line(`  The logs are in ${dataDir}`);
   return passed ? EXIT.ok : EXIT.failed;
 }
 
-function watch(
-  dataDir: string,
-  terminal: Terminal,
-  emit: (line: object) => void,
-): { readonly watcher: Watcher; readonly ending: () => CommandEnd | undefined } {
+function watch(dataDir: string, show: Show): { readonly watcher: Watcher; readonly ending: () => CommandEnd | undefined } {
   const stop = untilStopped(() => livesOn(dataDir));
   const aborter = new AbortController();
   void stop.ended.then((end) => aborter.abort(end));
   const watcher: Watcher = {
     signal: aborter.signal,
     onEvent: () => undefined,
-    onActivity: (text) => terminal.progress(`  ${text}`),
-    onNote: (text) => {
-      emit({ kind: 'note', at: Date.now(), text });
-      terminal.line(`  ${terminal.paint.dim(text)}`);
-    },
-    onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
-    onFailed: (error) => stop.end({ kind: 'failed', error }),
+    onActivity: (text) => show.terminal.progress(`  ${text}`),
+    onNote: (text) => note(show, text),
+    ...stop.callbacks,
   };
   return { watcher, ending: () => aborter.signal.reason };
 }
@@ -89,12 +80,4 @@ function showRound({ line, paint }: Terminal, round: number, result: RestoredRou
     `${formatCount(lostWrites)} of ${plural(acknowledged, 'acknowledged write')}, from the last ${formatElapsed(lostMs)}`,
   );
   row('status', `had announced at most ${formatElapsed(promisedMs)}`);
-}
-
-function showVerdict({ line, paint }: Terminal, objections: readonly string[]): void {
-  line();
-  if (objections.length === 0)
-    return line(`  ${paint.green('✔')} ${paint.bold('The data are back: every key is as it was at the restored revision.')}`);
-  line(`  ${paint.red('✗')} ${paint.bold('Not in order:')}`);
-  for (const objection of objections) line(`    ${objection}`);
 }

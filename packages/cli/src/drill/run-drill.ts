@@ -17,10 +17,10 @@ import {
 import { type DrillSubject, nameOfSubject } from '@reknit/drill/subjects';
 import { LAYOUT_DEFAULTS, livesOn, type Protocol } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError, plural } from '@reknit/operations/common';
-import { createNodeRuntime } from '@reknit/runtime/node';
+import { createNodeProcesses } from '@reknit/runtime/node';
 import { EXIT } from '../exit-codes.js';
 import { jsonLine } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { keepProgress, type Terminal, terminalFor } from '../output/terminal.js';
 import { type StopSignal, untilStopped } from '../stop-signal.js';
 import { showHead, showReport, showRound } from './show.js';
 
@@ -37,27 +37,24 @@ export interface DrillOptions {
 
 const ROUNDS_DEFAULT = 5;
 const SEED_MAX = 2 ** 31;
-const PROGRESS_EVERY_MS = 250;
 
 export const randomSeed = (): number => Math.floor(Math.random() * SEED_MAX);
 
 /** @returns the exit code */
 export async function runDrill(subject: DrillSubject, options: DrillOptions = {}): Promise<number> {
   const { rounds = subject === 'all' ? 1 : ROUNDS_DEFAULT, seed = randomSeed(), json = false } = options;
-  const terminal = json ? silentTerminal() : createTerminal();
+  const terminal = terminalFor({ json });
   const plan = planRounds(subject, rounds, seed);
   const wanted = plan.length;
   const dataDir = await directoryFor(options.data, (text) => terminal.line(`  ${text}`));
   const show: Show = { terminal, json, wanted };
   const stop = untilStopped(() => livesOn(dataDir));
-  begin(show, { subject, seed, dataDir, protocol: options.protocol ?? LAYOUT_DEFAULTS.protocol });
-  const drilled = await DrillCluster.open(dataDir, options.protocol, {
-    onNote: (text) => note(show, text),
-    onStoppedElsewhere: () => stop.end({ kind: 'elsewhere' }),
-    onFailed: (error) => stop.end({ kind: 'failed', error }),
-  });
+  const { protocol = LAYOUT_DEFAULTS.protocol } = options;
+  begin(show, { subject: nameOfSubject(subject), protocol, seed, dataDir }, 'three nodes under checked load');
+  terminal.line();
+  const drilled = await DrillCluster.open(dataDir, protocol, { ...stop.callbacks, onNote: (text) => note(show, text) });
   claim(dataDir, drilled.processes);
-  const performed = await performAndSettle(drilled, plan, show, stop);
+  const performed = await perform(drilled, plan, show, stop).finally(() => settle(drilled, stop, show));
   const scratch = options.data === undefined ? dataDir : undefined;
   const full = tally(performed.results, { seed, wanted, cutShort: performed.cutShort });
   const isSpent = full.passed || performed.cutShort === INTERRUPTED;
@@ -68,7 +65,7 @@ export async function runDrill(subject: DrillSubject, options: DrillOptions = {}
 
 export const INTERRUPTED = 'it was ended from outside';
 
-interface Show {
+export interface Show {
   readonly terminal: Terminal;
   readonly json: boolean;
   readonly wanted: number;
@@ -82,36 +79,18 @@ interface Performed {
 
 export async function directoryFor(data: string | undefined, say: (text: string) => void): Promise<string> {
   if (data === undefined) return await mkdtemp(join(tmpdir(), 'reknit-drill-'));
-  const { processes } = createNodeRuntime({ log: { log: () => undefined } });
+  const processes = createNodeProcesses();
   return await prepareDirectory(resolve(data), processes, say);
-}
-
-async function performAndSettle(
-  drilled: DrillCluster,
-  rounds: readonly Round[],
-  show: Show,
-  stop: StopSignal,
-): Promise<Performed> {
-  try {
-    return await perform(drilled, rounds, show, stop);
-  } finally {
-    await settle(drilled, stop, show);
-  }
 }
 
 async function perform(drilled: DrillCluster, rounds: readonly Round[], show: Show, { ended }: StopSignal): Promise<Performed> {
   const results: RoundResult[] = [];
-  const endProgress = showProgress(drilled, show.terminal);
-  const outside = ended.then((end) => {
-    if (end.kind === 'failed') throw end.error;
-    return INTERRUPTED;
+  const endProgress = keepProgress(show.terminal, () => {
+    const { text, since } = drilled.doing;
+    return `  ${text}   ${formatElapsed(Math.round((performance.now() - since) / 100) * 100)}`;
   });
-  try {
-    const cutShort = await Promise.race([allRounds(drilled, rounds, show, results), outside]);
-    return { results, cutShort };
-  } finally {
-    endProgress();
-  }
+  const outside = ended.then((end) => (end.kind === 'failed' ? Promise.reject(end.error) : INTERRUPTED));
+  return { results, cutShort: await Promise.race([allRounds(drilled, rounds, show, results), outside]).finally(endProgress) };
 }
 
 /**
@@ -149,22 +128,20 @@ async function settle(drilled: DrillCluster, { ended }: StopSignal, { terminal }
   terminal.endProgress();
 }
 
-interface Begun {
-  readonly subject: DrillSubject;
-  readonly seed: number;
-  readonly dataDir: string;
-  readonly protocol: Protocol;
+/** Prints the first line of a drill. @param load says what runs */
+export function begin(
+  { terminal, json, wanted }: Show,
+  begun: { subject: string; protocol: Protocol; seed: number; dataDir: string },
+  load: string,
+): void {
+  const { subject, protocol, seed, dataDir } = begun;
+  if (json) jsonLine({ kind: 'begin', format: 1, subject, protocol, rounds: wanted, seed, dataDir });
+  terminal.line(
+    `${terminal.paint.bold(`reknit drill ${subject}`)}  ${plural(wanted, 'round')} · seed ${seed} · ${load} in ${dataDir}`,
+  );
 }
 
-function begin({ terminal, json, wanted }: Show, { subject, seed, dataDir, protocol }: Begun): void {
-  if (json)
-    return jsonLine({ kind: 'begin', format: 1, subject: nameOfSubject(subject), protocol, rounds: wanted, seed, dataDir });
-  const what = `${plural(wanted, 'round')} · seed ${seed} · three nodes under checked load in ${dataDir}`;
-  terminal.line(`${terminal.paint.bold(`reknit drill ${nameOfSubject(subject)}`)}  ${what}`);
-  terminal.line();
-}
-
-function note({ terminal, json }: Show, text: string): void {
+export function note({ terminal, json }: Show, text: string): void {
   if (json) jsonLine({ kind: 'note', at: Date.now(), text });
   else terminal.line(`  ${terminal.paint.dim(text)}`);
 }
@@ -173,16 +150,4 @@ function conclude({ terminal, json }: Show, report: Report, scratch: string | un
   if (json) return jsonLine(report);
   showReport(terminal, report);
   if (!report.passed && scratch !== undefined) terminal.line(`  The logs are in ${scratch}`);
-}
-
-/** @returns a function that ends the display */
-function showProgress(drilled: DrillCluster, terminal: Terminal): () => void {
-  const timer = setInterval(() => {
-    const { text, since } = drilled.doing;
-    terminal.progress(`  ${text}   ${formatElapsed(Math.round((performance.now() - since) / 100) * 100)}`);
-  }, PROGRESS_EVERY_MS);
-  return () => {
-    clearInterval(timer);
-    terminal.endProgress();
-  };
 }

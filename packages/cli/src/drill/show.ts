@@ -4,8 +4,8 @@ import type { Report, RoundResult, TimeName } from '@reknit/drill';
 import { formatCount, formatElapsed, plural } from '@reknit/operations/common';
 import type { Diagnosed } from '@reknit/simulator';
 import type { Paint } from '../output/sanitize.js';
-import { pad, renderTable } from '../output/table.js';
-import type { Terminal } from '../output/terminal.js';
+import { pad, titledTable } from '../output/table.js';
+import { showVerdict, type Terminal } from '../output/terminal.js';
 
 const COLUMNS: readonly (readonly [title: string, width: number])[] = [
   ['round', 6],
@@ -36,11 +36,11 @@ export function showRound({ line, paint }: Terminal, result: RoundResult, wanted
       fault,
       fault === 'nothing' ? '–' : `${victim.name}${victim.role === 'leader' ? ' (leads)' : ''}`,
       colour(diagnosedAs),
-      spokenTime(times.mttd),
-      spokenTime(times.mtta),
-      spokenTime(times.mttm),
-      spokenTime(times.mttr),
-      spokenTime(firstAcceptedWriteMs),
+      formatElapsed(times.mttd),
+      formatElapsed(times.mtta),
+      formatElapsed(times.mttm),
+      formatElapsed(times.mttr),
+      formatElapsed(firstAcceptedWriteMs),
       count(paint, lost),
       count(paint, stale),
       passed ? paint.green('✔') : paint.red('✗'),
@@ -49,7 +49,8 @@ export function showRound({ line, paint }: Terminal, result: RoundResult, wanted
   for (const objection of objections) line(`          ${paint.red(objection)}`);
 }
 
-export function showReport({ line, paint }: Terminal, report: Report): void {
+export function showReport(terminal: Terminal, report: Report): void {
+  const { line, paint } = terminal;
   if (report.rounds > 0) {
     line();
     for (const text of [...confusionTable(paint, report), ...timesTable(paint, report)]) line(text);
@@ -59,23 +60,16 @@ export function showReport({ line, paint }: Terminal, report: Report): void {
   line(
     `  ${plural(acknowledged, 'acknowledged write')}, ${count(paint, lost)} lost; ${count(paint, stale)} stale; ${count(paint, falseActions)} false actions`,
   );
-  line();
-  if (report.passed) {
-    return line(
-      `  ${paint.green('✔')} ${paint.bold(`${plural(report.rounds, 'round')}, each rightly named and dealt with: nothing lost, nothing stale.`)}`,
-    );
-  }
-  line(`  ${paint.red('✗')} ${paint.bold(`${report.rightlyNamed} of ${report.rounds} rightly named. Not in order:`)}`);
-  for (const objection of report.objections) line(`    ${objection}`);
-  line(`  The same faults again:  --seed ${report.seed}`);
+  const success = `${plural(report.rounds, 'round')}, each rightly named and dealt with: nothing lost, nothing stale.`;
+  showVerdict(terminal, report.objections, success, `${report.rightlyNamed} of ${report.rounds} rightly named. Not in order:`);
+  if (!report.passed) line(`  The same faults again:  --seed ${report.seed}`);
 }
 
 function confusionTable(paint: Paint, { confusion }: Report): readonly string[] {
   const injected = Object.entries(confusion);
   const diagnosed = [...new Set(injected.flatMap(([, row]) => Object.keys(row)))].sort() as Diagnosed[];
-  const head = ['injected ╲ diagnosed as', ...diagnosed].map((title) => paint.dim(title));
   const rows = injected.map(([fault, counts]) => [fault, ...diagnosed.map((verdict) => String(counts[verdict] ?? '·'))]);
-  return renderTable(head, rows, '  ');
+  return titledTable(paint, ['injected ╲ diagnosed as', ...diagnosed], rows);
 }
 
 const TIME_TITLES: readonly (readonly [TimeName, string])[] = [
@@ -88,16 +82,13 @@ const TIME_TITLES: readonly (readonly [TimeName, string])[] = [
 
 /** Rounds that needed no repair have no times. */
 function timesTable(paint: Paint, { times }: Report): readonly string[] {
-  const head = ['from the fault', 'median', 'max', 'rounds'].map((title) => paint.dim(title));
   const rows = TIME_TITLES.flatMap(([name, title]) => {
     const spread = times[name];
     return spread === undefined
       ? []
       : [[title, formatElapsed(spread.median), formatElapsed(spread.max), formatCount(spread.count)]];
   });
-  return rows.length === 0 ? [] : ['', ...renderTable(head, rows, '  ')];
+  return rows.length === 0 ? [] : ['', ...titledTable(paint, ['from the fault', 'median', 'max', 'rounds'], rows)];
 }
-
-const spokenTime = (ms: number | null | undefined): string => (ms === undefined || ms === null ? '–' : formatElapsed(ms));
 
 const count = (paint: Paint, value: number): string => (value === 0 ? paint.green('0') : paint.red(formatCount(value)));

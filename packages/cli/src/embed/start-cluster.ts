@@ -92,9 +92,8 @@ const RULES: OptionRules<ClusterOptions> = {
 export async function startCluster(options: ClusterOptions = {}): Promise<LocalCluster> {
   checkOptions('startCluster', options, RULES);
   const size = options.nodes ?? 3;
-  if (!Number.isInteger(size) || size < 1 || size > NODES_MAX) {
+  if (!Number.isInteger(size) || size < 1 || size > NODES_MAX)
     throw new RangeError(`nodes: ${size} is not a whole number from 1 to ${NODES_MAX}`);
-  }
   for (let attempt = 1; ; attempt++) {
     const cluster = new EmbeddedCluster(await freeLoopbackPorts(2 * size), options);
     try {

@@ -1,7 +1,7 @@
 // The flags of `reknit import` and `reknit export`, and the clients that they describe.
 import { type Client, type ClientOptions, type Credentials, createClient } from '@reknit/client';
 import { type ClusterAccess, connectionOptions, findCluster, parseEndpoints } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 import type { RestoreOptions } from '@reknit/operations/restore';
 
 export type Direction = 'import' | 'export';
@@ -54,7 +54,7 @@ export function otherSide(side: 'from' | 'to', flags: MoveFlags): Connection {
   const list = flags[side];
   if (list === undefined) {
     const cause = flags.switchOver === true ? 'no move runs in this directory' : `--${side} is missing`;
-    throw new OperationError(cause, `name the other cluster, as in  --${side} https://etcd:2379`, 'invalid');
+    throw invalidError(cause, `name the other cluster, as in  --${side} https://etcd:2379`);
   }
   const prefix = `${side}-`;
   return {
@@ -81,7 +81,7 @@ export function connect({ prefix, ...options }: Connection): Client {
     return createClient({ ...options, balance: 'sticky', timeoutMs: TIMEOUT_MS });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    throw new OperationError(withFlagNames(error.message, prefix), 'name files in PEM that can be read', 'invalid');
+    throw invalidError(withFlagNames(error.message, prefix), 'name files in PEM that can be read');
   }
 }
 
@@ -106,5 +106,5 @@ function authOf({ user, password }: AccessFlags, prefix: string): Credentials | 
   const variable = prefix === '' ? 'ETCDCTL_PASSWORD' : `REKNIT_${prefix.slice(0, -1).toUpperCase()}_PASSWORD`;
   const given = password ?? process.env[variable];
   if (given !== undefined && user !== '') return { user, password: given };
-  throw new OperationError(`--${prefix}user needs a name and a password`, `write NAME:PASSWORD, or set ${variable}`, 'invalid');
+  throw invalidError(`--${prefix}user needs a name and a password`, `write NAME:PASSWORD, or set ${variable}`);
 }

@@ -2,7 +2,7 @@
 import type { MoveEvent, MoveResult } from '@reknit/backup';
 import { formatBytes, formatCount, formatElapsed, plural } from '@reknit/operations/common';
 import { jsonLine } from '../output/json.js';
-import { createTerminal, silentTerminal, type Terminal } from '../output/terminal.js';
+import { type Terminal, terminalFor } from '../output/terminal.js';
 
 type Shown =
   | MoveEvent
@@ -24,7 +24,7 @@ export class MoveOutput {
   constructor(format: 'text' | 'json', switchCommand: string) {
     this.#isJson = format === 'json';
     this.#switchCommand = switchCommand;
-    this.terminal = this.#isJson ? silentTerminal() : createTerminal();
+    this.terminal = terminalFor({ json: this.#isJson });
   }
 
   show(shown: Shown): void {

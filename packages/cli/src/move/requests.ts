@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MoveResult } from '@reknit/backup';
-import { OperationError, sleep, systemReason } from '@reknit/operations/common';
+import { hasCode, invalidError, sleep, systemReason } from '@reknit/operations/common';
 import { createNodeDisk, replaceNodeFile } from '@reknit/runtime/node';
 import { EXIT, type ExitCode } from '../exit-codes.js';
 
@@ -34,11 +34,7 @@ export class WorkDirectory {
       mkdirSync(this.path, { recursive: true, mode: 0o700 });
       return this.#disk.lock(join(this.path, `${name}.lock`));
     } catch (error) {
-      throw new OperationError(
-        `cannot write ${this.path}: ${systemReason(error)}`,
-        'choose another directory with --work-dir',
-        'invalid',
-      );
+      throw invalidError(`cannot write ${this.path}: ${systemReason(error)}`, 'choose another directory with --work-dir');
     }
   }
 
@@ -54,7 +50,7 @@ export class WorkDirectory {
 
   /** Waits for the answer of the running move. */
   async requestSwitchOver(quietMs: number): Promise<Answer> {
-    if (!this.lock('switch-over')) throw new OperationError('a switch-over is under way', 'wait for its result', 'invalid');
+    if (!this.lock('switch-over')) throw invalidError('a switch-over is under way', 'wait for its result');
     this.#take('answer');
     this.#write('request', { pid: process.pid, quietMs } satisfies Request);
     for (;;) {
@@ -87,6 +83,6 @@ function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {
-    return error instanceof Error && 'code' in error && error.code === 'EPERM';
+    return hasCode(error, 'EPERM');
   }
 }

@@ -2,7 +2,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { clientUrls, clusterIn, NO_FILE, planUp, readAgentConfig, readSettingsFile } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 import { restoreFromFile } from '@reknit/operations/restore';
 import type { Terminal } from '../output/terminal.js';
 import { type Connection, type Direction, type LocalFlags, type MoveFlags, namedCluster, otherSide, ownSide } from './flags.js';
@@ -67,5 +67,5 @@ export function refuseSharedEndpoint(source: readonly string[], target: readonly
   const shared = target.map(addressOf).find((address) => source.some((url) => addressOf(url) === address));
   if (shared === undefined) return;
   const cure = 'give the target other addresses; a local one takes --client-port';
-  throw new OperationError(`the source and the target would both be at ${shared}`, cure, 'invalid');
+  throw invalidError(`the source and the target would both be at ${shared}`, cure);
 }

@@ -1,7 +1,7 @@
 // The tables of components: their declarations, and the state of their instances.
 import type { ProcessComponent } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
-import { renderTable } from './table.js';
+import { titledTable } from './table.js';
 import type { Paint } from './terminal.js';
 
 export function describeComponents(components: readonly ProcessComponent[]): readonly string[] {
@@ -32,8 +32,9 @@ export const instanceRows = ({ subjects }: AgentStatus, isNode: (subject: string
     }));
 
 export const instanceTable = (paint: Paint, rows: readonly InstanceRow[]): readonly string[] =>
-  renderTable(
-    ['instance', 'pid', 'state', 'address'].map((title) => paint.dim(title)),
+  titledTable(
+    paint,
+    ['instance', 'pid', 'state', 'address'],
     rows.map(({ name, pid, state, address, slow }) => [
       paint.bold(name),
       String(pid ?? '–'),
@@ -44,7 +45,6 @@ export const instanceTable = (paint: Paint, rows: readonly InstanceRow[]): reado
           : paint.red(state),
       state === 'elsewhere' ? '–' : (address ?? '–'),
     ]),
-    '  ',
   );
 
 /** Returns the agent's own summary, which `why` and `incident` show too. It is empty for a healthy subject. */

@@ -65,11 +65,9 @@ const MENDED: Readonly<Record<Mender, string>> = {
   itself: ' · it came back by itself',
 };
 
-const time = (ms: number | undefined): string => (ms === undefined ? '–' : formatElapsed(ms));
-
 function times(paint: Paint, { times: { mttd, mtta, mttm, mttr }, moments }: Incident): readonly string[] {
   const row = (name: string, value: number | undefined, what: string): string =>
-    `${pad(name, 6)}${pad(time(value), 10)}${paint.dim(what)}`;
+    `${pad(name, 6)}${pad(formatElapsed(value), 10)}${paint.dim(what)}`;
   return [
     row('MTTD', mttd, `to detection, counted from the ${moments.onsetSource}`),
     row('MTTA', mtta, 'to the first action'),

@@ -1,5 +1,7 @@
 // Lays out tables and wrapped text for the width of a terminal.
-import { visibleLength, widthOf } from './terminal.js';
+
+import type { Paint } from './sanitize.js';
+import { type Terminal, visibleLength, widthOf } from './terminal.js';
 
 const GAP = '  ';
 /** With less room than this beside the other columns, a note goes on lines of its own. */
@@ -75,4 +77,16 @@ export function wrap(text: string, width: number, indent: string): readonly stri
     empty = false;
   }
   return [...lines, line];
+}
+
+/** The usual table of a command: indented, with a dim head. */
+export const titledTable = (paint: Paint, head: Row, rows: readonly Row[]): string[] =>
+  renderTable(
+    head.map((title) => paint.dim(title)),
+    rows,
+    '  ',
+  );
+
+export function printTable({ line, paint }: Terminal, head: Row, rows: readonly Row[]): void {
+  for (const each of titledTable(paint, head, rows)) line(each);
 }

@@ -16,6 +16,7 @@ export interface Terminal {
   endProgress(): void;
 }
 
+const PROGRESS_EVERY_MS = 250;
 const PLAIN_PROGRESS_EVERY_MS = 5000;
 const WIDTH_DEFAULT = 100;
 const ERASE_LINE = '\r\u001b[2K';
@@ -59,7 +60,7 @@ export function createTerminal(stream: NodeJS.WriteStream = process.stdout): Ter
 }
 
 /** A terminal that prints nothing, for a command that writes JSON. */
-export const silentTerminal = (): Terminal => ({
+const silentTerminal = (): Terminal => ({
   paint: createPaint(false),
   width: WIDTH_DEFAULT,
   interactive: false,
@@ -86,3 +87,26 @@ export const stepPrinter =
     else if (kind === 'done') succeed(terminal, text);
     else terminal.line(kind === 'begun' ? `  ${terminal.paint.dim('…')} ${text}` : `  ${text}`);
   };
+
+/** The last lines of a demo or a drill. */
+export function showVerdict(
+  terminal: Terminal,
+  objections: readonly string[],
+  success: string,
+  failure: string = 'Not in order:',
+): void {
+  const { line, paint } = terminal;
+  line();
+  if (objections.length === 0) return succeed(terminal, paint.bold(success));
+  line(`  ${paint.red('✗')} ${paint.bold(failure)}`);
+  for (const objection of objections) line(`    ${objection}`);
+}
+
+/** Rewrites the bottom line regularly. @returns a function that ends the display */
+export function keepProgress(terminal: Terminal, text: () => string): () => void {
+  const timer = setInterval(() => terminal.progress(text()), PROGRESS_EVERY_MS);
+  return () => {
+    clearInterval(timer);
+    terminal.endProgress();
+  };
+}

@@ -10,10 +10,10 @@ import {
   type ReplicaPolicy,
   serializePlan,
 } from '@reknit/hashring';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
-import { renderTable } from '../output/table.js';
+import { printTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
 import { asUsageError, hashOf, listOf, parseEpsilon, parseNodes, writeText } from './nodes.js';
 import type { RingOptions } from './options.js';
@@ -59,8 +59,7 @@ function makePlan(options: PlanRingOptions): Planned {
 function changed(before: ConsistentHash, { join, leave }: PlanRingOptions, dead: readonly string[]): ConsistentHash {
   const joining = join === undefined ? [] : parseNodes('--join', join);
   const leaving = [...listOf(leave), ...dead];
-  if (joining.length + leaving.length === 0)
-    throw new OperationError('nothing changes', 'name nodes with --join, --leave or --dead', 'invalid');
+  if (joining.length + leaving.length === 0) throw invalidError('nothing changes', 'name nodes with --join, --leave or --dead');
   const joined = joining.reduce<ConsistentHash>((hash, node) => hash.with(node), before);
   return leaving.reduce((hash, id) => hash.without(id), joined);
 }
@@ -95,7 +94,7 @@ function show(terminal: Terminal, { from, to, plan }: Planned, { partitions, rep
     paint.cyan(bar(after.get(id) ?? 0, most, BAR_COLUMNS)),
   ]);
   terminal.line(`  ${partitions} partitions × ${replicas} replicas, version ${plan.fromVersion} to ${plan.toVersion}\n`);
-  for (const line of renderTable(['node', 'before', 'after', 'change', ''].map(paint.dim), rows, '  ')) terminal.line(line);
+  printTable(terminal, ['node', 'before', 'after', 'change', ''], rows);
   terminal.line(`\n  ${plan.moved} replicas are copied; no plan to these loads copies fewer than ${plan.leastMoves}`);
   for (const [why, count] of reasons(plan)) terminal.line(`    ${String(count).padStart(6)}  ${why}`);
   terminal.line(

@@ -1,9 +1,9 @@
 // `reknit ring show`: shows each node's share, and with --sweep how virtual nodes improve the balance.
 import { type Balance, BoundedLoads, balanceOf, type ConsistentHash, measureBalance, Ring } from '@reknit/hashring';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
-import { renderTable } from '../output/table.js';
+import { printTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
 import { asUsageError, hashOf, parseEpsilon, parseNodes, sampleKeys, writeText } from './nodes.js';
 import type { RingOptions } from './options.js';
@@ -54,8 +54,7 @@ function showBalance(terminal: Terminal, title: string, { nodes }: ConsistentHas
     paint.cyan(bar(load, most, BAR_COLUMNS)),
   ]);
   terminal.line(`  ${title}, ${balance.keys} keys\n`);
-  for (const line of renderTable(['node', 'weight', 'domain', 'keys', '÷ fair', ''].map(paint.dim), rows, '  '))
-    terminal.line(line);
+  printTable(terminal, ['node', 'weight', 'domain', 'keys', '÷ fair', ''], rows);
   terminal.line(
     `\n  peak ${balance.peak.toFixed(3)} of the fair share, least ${balance.least.toFixed(3)}, deviation ${(100 * balance.deviation).toFixed(2)} %`,
   );
@@ -84,11 +83,7 @@ interface Point {
 /** Uses the exact shares instead of sampled keys. */
 function sweep({ nodes, kind }: ConsistentHash, options: ShowOptions): number {
   if (kind !== 'ring' || nodes.length < 2)
-    throw new OperationError(
-      '--sweep is about a ring of at least two nodes',
-      'leave --algorithm away, or name more nodes',
-      'invalid',
-    );
+    throw invalidError('--sweep is about a ring of at least two nodes', 'leave --algorithm away, or name more nodes');
   const total = nodes.reduce((sum, { weight }) => sum + weight, 0);
   const points = SWEEP.map((virtualNodes): Point => {
     const ring = asUsageError(() => new Ring(nodes, { virtualNodes }));
@@ -120,7 +115,7 @@ function showSweep(terminal: Terminal, nodes: number, points: readonly Point[]):
   ]);
   const head = ['virtual nodes', 'deviation', '√((1-1/n)/V)', 'peak', '1+√(2 ln n/V)', 'above the mean'];
   terminal.line(`  ring: ${nodes} nodes, exact shares\n`);
-  for (const line of renderTable(head.map(paint.dim), rows, '  ')) terminal.line(line);
+  printTable(terminal, head, rows);
 }
 
 const sweepChart = (nodes: number, points: readonly Point[]): Chart => ({

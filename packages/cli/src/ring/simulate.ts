@@ -1,9 +1,9 @@
 // `reknit ring simulate`: nodes come and go, all algorithms side by side.
 import { type ConsistentHash, HASH_KINDS, measureBalance, measureMovement } from '@reknit/hashring';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
-import { renderTable } from '../output/table.js';
+import { printTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
 import { asUsageError, hashOf, listOf, parseNodes, sampleKeys, writeText } from './nodes.js';
 import type { RingOptions } from './options.js';
@@ -63,7 +63,7 @@ function toRingEvent(event: string, at: number): RingEvent {
       apply: (hash) => hash.replace(old, { ...hash.nodes.find((node) => node.id === old), id: fresh }),
     };
   }
-  throw new OperationError(`--events has ${JSON.stringify(event)}`, 'write join, leave:ID, die:ID or replace:ID=ID', 'invalid');
+  throw invalidError(`--events has ${JSON.stringify(event)}`, 'write join, leave:ID, die:ID or replace:ID=ID');
 }
 
 function run(start: ConsistentHash, happenings: readonly RingEvent[], keys: readonly string[]): readonly Outcome[] {
@@ -91,8 +91,7 @@ function show(terminal: Terminal, nodes: number, outcomes: readonly Outcome[], k
     paint.cyan(bar(moved, most, BAR_COLUMNS)),
   ]);
   terminal.line(`  ${nodes} nodes, ${keys} keys\n`);
-  for (const line of renderTable(['algorithm', 'event', 'moved', 'ideal', 'peak', ''].map(paint.dim), rows, '  '))
-    terminal.line(line);
+  printTable(terminal, ['algorithm', 'event', 'moved', 'ideal', 'peak', ''], rows);
   terminal.line('\n  ideal: what a perfectly balanced hash must move. peak: the fullest node over its fair share.');
 }
 

@@ -1,6 +1,6 @@
 // Writes the output files of a simulation: the trace with one event per line, and the HTML page of a run.
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 import { Recording, replayCommand, runPage, runSimulation, type SimulationOptions } from '@reknit/simulator';
 
 const TRACE_LINES_PER_WRITE = 1000;
@@ -46,6 +46,6 @@ function creating<T>(what: string, create: () => T): T {
   try {
     return create();
   } catch (error) {
-    throw new OperationError(`the ${what} cannot be written: ${String(error)}`, 'name a file that can be made', 'invalid');
+    throw invalidError(`the ${what} cannot be written: ${String(error)}`, 'name a file that can be made');
   }
 }

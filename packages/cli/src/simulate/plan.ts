@@ -1,7 +1,7 @@
 // Validates the flags of `reknit simulate` and plans the runs.
 import { availableParallelism } from 'node:os';
 import { PROTOCOLS, type Protocol } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
+import { invalidError } from '@reknit/operations/common';
 import { FAULT_KINDS, parseFaults, parseWorkloads, type ReplayOptions, WORKLOAD_KINDS } from '@reknit/simulator';
 
 export interface SimulateOptions {
@@ -76,18 +76,18 @@ function threadsOf({ trace, workers }: SimulateOptions, runs: number): number {
 function faultKinds(text: string) {
   const parsed = parseFaults(text);
   if ('faults' in parsed) return parsed.faults;
-  throw new OperationError(`--faults holds "${parsed.unknown}"`, `there are ${FAULT_KINDS.join(', ')}, or none`, 'invalid');
+  throw invalidError(`--faults holds "${parsed.unknown}"`, `there are ${FAULT_KINDS.join(', ')}, or none`);
 }
 
 function workloadKinds(text: string) {
   const parsed = parseWorkloads(text);
   if ('workloads' in parsed) return parsed.workloads;
-  throw new OperationError(`--workloads holds "${parsed.unknown}"`, `there are ${WORKLOAD_KINDS.join(', ')}, or none`, 'invalid');
+  throw invalidError(`--workloads holds "${parsed.unknown}"`, `there are ${WORKLOAD_KINDS.join(', ')}, or none`);
 }
 
 function eventNumbers(text: string): readonly number[] {
   const words = text.split(',');
   const wrong = words.find((word) => !/^\d+$/.test(word.trim()));
   if (wrong === undefined) return words.map(Number);
-  throw new OperationError(`--without holds "${wrong}"`, 'give numbers of fault events, separated by commas: 3,7,12', 'invalid');
+  throw invalidError(`--without holds "${wrong}"`, 'give numbers of fault events, separated by commas: 3,7,12');
 }

@@ -4,11 +4,10 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { join, resolve } from 'node:path';
 import { markStopping } from '@reknit/host/agent';
 import { cannotWrite, findAgent, readLayout } from '@reknit/operations/cluster';
-import { OperationError, sleep } from '@reknit/operations/common';
+import { invalidError, OperationError, orElse, poll } from '@reknit/operations/common';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 
 const GONE_WITHIN_MS = 20_000;
-const GONE_POLL_MS = 20;
 
 const watcherPath = (dataDir: string): string => join(dataDir, 'demo.json');
 
@@ -19,10 +18,10 @@ const watcherPath = (dataDir: string): string => join(dataDir, 'demo.json');
 export async function prepareDirectory(directory: string, processes: Processes, say: (text: string) => void): Promise<string> {
   const dataDir = resolve(directory);
   if (!hasEntries(dataDir)) return dataDir;
-  if (readLayout(dataDir)?.purpose !== 'demo') {
-    throw new OperationError(`${dataDir} is not empty and holds no demo`, 'name another directory with --data', 'invalid');
-  }
-  const watcher = readWatcher(dataDir);
+  if (readLayout(dataDir)?.purpose !== 'demo')
+    throw invalidError(`${dataDir} is not empty and holds no demo`, 'name another directory with --data');
+  // Only `claim` writes this file.
+  const watcher = orElse((): ProcessIdentity => JSON.parse(readFileSync(watcherPath(dataDir), 'utf8')), undefined);
   if (watcher !== undefined && processes.state(watcher) !== 'gone') {
     throw new OperationError(
       `a demo runs there already (pid ${watcher.pid}, ${dataDir})`,
@@ -50,19 +49,8 @@ async function stopLeftOver(dataDir: string, processes: Processes): Promise<bool
   const living = [process, ...subjects.flatMap((subject) => subject.process ?? [])];
   markStopping(dataDir);
   await agent.stopAll('a new demo');
-  const deadline = performance.now() + GONE_WITHIN_MS;
-  while (living.some((identity) => processes.state(identity) !== 'gone') && performance.now() < deadline)
-    await sleep(GONE_POLL_MS);
+  await poll(GONE_WITHIN_MS, () => living.every((identity) => processes.state(identity) === 'gone'));
   return true;
-}
-
-function readWatcher(dataDir: string): ProcessIdentity | undefined {
-  try {
-    // Only `claim` writes this file.
-    return JSON.parse(readFileSync(watcherPath(dataDir), 'utf8')) as ProcessIdentity;
-  } catch {
-    return undefined;
-  }
 }
 
 function hasEntries(directory: string): boolean {

@@ -2,7 +2,7 @@
 // healthy again for the next round.
 import type { Millis } from '@reknit/base';
 import type { ClusterCallbacks, Protocol, SupervisedCluster } from '@reknit/operations/cluster';
-import { sleep } from '@reknit/operations/common';
+import { poll, sleep } from '@reknit/operations/common';
 import { type EngineEvent, type Incident, isClosed, isFinal } from '@reknit/recovery';
 import type { Processes } from '@reknit/runtime';
 import { CheckedLoad } from '../load/checked-load.js';
@@ -24,7 +24,6 @@ const QUIET_MS = 4000;
 const AFTER_MS = 500;
 const SERVES_WITHIN_MS = 10_000;
 const WHOLE_WITHIN_MS = 60_000;
-const POLL_MS = 50;
 
 export interface Activity {
   readonly text: string;
@@ -169,36 +168,25 @@ export class DrillCluster {
   /** Checks that the other nodes serve while one is left down. */
   async #goesOn(): Promise<readonly string[]> {
     const since = this.#cluster.runtime.clock.now();
-    const deadline = performance.now() + SERVES_WITHIN_MS;
-    while (this.#load.firstAcknowledgedWriteAfter(since) === undefined) {
-      if (performance.now() > deadline) return [`no write was accepted for ${SERVES_WITHIN_MS / 1000} s with one node down`];
-      await sleep(POLL_MS);
-    }
-    return [];
+    const serves = await poll(SERVES_WITHIN_MS, () => this.#load.firstAcknowledgedWriteAfter(since) !== undefined);
+    return serves ? [] : [`no write was accepted for ${SERVES_WITHIN_MS / 1000} s with one node down`];
   }
 
   /** Waits until every node runs and no incident is open. It restarts what the engine gave up, as an operator would. */
   async #whole(victim: string): Promise<readonly string[]> {
     this.#do(`waiting for ${victim} to be whole again`);
-    const deadline = performance.now() + WHOLE_WITHIN_MS;
     let restarted = false;
-    for (;;) {
+    const isWhole = await poll(WHOLE_WITHIN_MS, async () => {
       const { subjects, open } = await this.#cluster.agentStatus();
-      if (open.length === 0 && subjects.every(({ state }) => state === 'living')) break;
       if (!restarted && subjects.some(({ subject, state }) => subject === victim && state === 'halted')) {
         restarted = true;
         await this.#cluster.restart(victim, 'the drill');
       }
-      if (performance.now() > deadline) return this.#notWhole(victim);
-      await sleep(POLL_MS);
-    }
-    await this.#cluster.ready();
-    return [];
-  }
-
-  #notWhole(victim: string): readonly string[] {
-    this.#isWhole = false;
-    return [`${victim} was not whole again after ${WHOLE_WITHIN_MS / 1000} s`];
+      return open.length === 0 && subjects.every(({ state }) => state === 'living');
+    });
+    if (isWhole) await this.#cluster.ready();
+    else this.#isWhole = false;
+    return isWhole ? [] : [`${victim} was not whole again after ${WHOLE_WITHIN_MS / 1000} s`];
   }
 
   #do(text: string): void {

@@ -1,7 +1,7 @@
 // Kills a node as `kill -9` does: exactly the process that the agent knows, never a later holder of its pid.
 import type { Millis } from '@reknit/base';
 import type { SupervisedCluster } from '@reknit/operations/cluster';
-import { OperationError, sleep } from '@reknit/operations/common';
+import { OperationError, poll } from '@reknit/operations/common';
 import type { ProcessIdentity } from '@reknit/runtime';
 
 export interface Killed {
@@ -14,17 +14,12 @@ export interface Killed {
 }
 
 const LEADER_WITHIN_MS = 10_000;
-const POLL_MS = 50;
 
 /** The leader of the clients' keyspace. */
 export async function leaderName(cluster: SupervisedCluster): Promise<string> {
-  const deadline = performance.now() + LEADER_WITHIN_MS;
-  for (;;) {
-    const leader = (await cluster.members()).find(({ role }) => role === 'leader');
-    if (leader !== undefined) return leader.name;
-    if (performance.now() > deadline) throw new OperationError('the cluster has no leader', `see the logs in ${cluster.dataDir}`);
-    await sleep(POLL_MS);
-  }
+  const leader = await poll(LEADER_WITHIN_MS, async () => (await cluster.members()).find(({ role }) => role === 'leader'));
+  if (leader === undefined) throw new OperationError('the cluster has no leader', `see the logs in ${cluster.dataDir}`);
+  return leader.name;
 }
 
 export async function processOf(cluster: SupervisedCluster, name: string): Promise<ProcessIdentity> {

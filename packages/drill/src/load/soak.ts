@@ -10,7 +10,7 @@ import { type Millis, printable } from '@reknit/base';
 import type { ProtocolName } from '@reknit/host/embedded';
 import { injectFault } from '@reknit/host/member';
 import { clientUrl, isLed, peerUrl, type SupervisedCluster, secretPath } from '@reknit/operations/cluster';
-import { formatCount, formatElapsed, OperationError, plural, sleep } from '@reknit/operations/common';
+import { formatCount, formatElapsed, OperationError, plural, poll, sleep } from '@reknit/operations/common';
 import { isClosed } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { CheckedLoad, describeViolations, type LoadVerdict } from './checked-load.js';
@@ -64,7 +64,6 @@ const CUT_MS_SPREAD = 3000;
 const STALL_MS_MIN = 100;
 const STALL_MS_SPREAD = 2500;
 const WHOLE_WITHIN_MS = 60_000;
-const POLL_MS = 50;
 /** The load runs this long between two faults, so that there are writes to lose. */
 const BETWEEN_MS_MIN = 500;
 const BETWEEN_MS_SPREAD = 1500;
@@ -150,15 +149,8 @@ class CheckedSoak implements Soak {
   }
 
   #strikeOne(fault: Exclude<SoakFault, 'kill-all'>, victim: string): Promise<StrikeReport> {
-    switch (fault) {
-      case 'cut':
-        return this.#cut(victim);
-      case 'stall':
-        return this.#stall(victim);
-      case 'kill':
-      case 'stop':
-        return this.#signal(fault, [victim]);
-    }
+    if (fault === 'cut') return this.#cut(victim);
+    return fault === 'stall' ? this.#stall(victim) : this.#signal(fault, [victim]);
   }
 
   async #victim(): Promise<string> {
@@ -180,21 +172,20 @@ class CheckedSoak implements Soak {
     });
     const incidents = await Promise.all(processes.map((process) => this.#incidents.closed(process, RESOLVED_WITHIN_MS, past)));
     const served = this.#load.firstAcknowledgedWriteAfter(at);
-    const mttr = incidents.map((incident) => spokenTime(incident?.times.mttr)).join(', ');
+    const mttr = incidents.map((incident) => formatElapsed(incident?.times.mttr)).join(', ');
     return {
       served,
-      line: `${DEEDS[fault]} ${victims.join(', ')}  first write ${spokenTime(served)}  MTTR ${mttr}`,
+      line: `${FAULTS[fault].action} ${victims.join(', ')}  first write ${formatElapsed(served)}  MTTR ${mttr}`,
       objections: incidents.flatMap((incident, n) =>
         incident?.phase.kind === 'resolved' ? [] : [`${victims[n]} is not healed: ${incident?.phase.kind ?? 'no incident'}`],
       ),
-      figures: { [FIGURES[fault]]: victims.length },
+      figures: { [FAULTS[fault].figure]: victims.length },
     };
   }
 
   #send(signal: 'SIGKILL' | 'SIGSTOP', name: string, process: ProcessIdentity): void {
-    if (!this.#cluster.runtime.processes.signal(process, signal)) {
+    if (!this.#cluster.runtime.processes.signal(process, signal))
       throw new OperationError(`${name} (pid ${process.pid}) was gone before the soak struck it`, `see  reknit why ${name}`);
-    }
   }
 
   /** The node continues by itself, unless the engine has replaced it. */
@@ -206,14 +197,7 @@ class CheckedSoak implements Soak {
     this.#send('SIGSTOP', victim, process);
     await sleep(ms);
     const replaced = processes.signal(process, 'SIGCONT') ? '' : ', and replaced';
-    const objections = await this.#whole();
-    const served = this.#load.firstAcknowledgedWriteAfter(at);
-    return {
-      served,
-      line: `${DEEDS.stall} ${victim} for ${formatElapsed(ms)}${replaced}  first write ${spokenTime(served)}`,
-      objections,
-      figures: { [FIGURES.stall]: 1 },
-    };
+    return await this.#outlast('stall', at, `${victim} for ${formatElapsed(ms)}${replaced}`);
   }
 
   /** Cuts the node's links in both directions at nearly the same moment. */
@@ -231,27 +215,23 @@ class CheckedSoak implements Soak {
     );
     const at = clock.now();
     await sleep(ms);
-    const objections = await this.#whole();
-    const served = this.#load.firstAcknowledgedWriteAfter(at);
-    return {
-      served,
-      line: `${DEEDS.cut} ${victim} for ${formatElapsed(ms)}  first write ${spokenTime(served)}`,
-      objections,
-      figures: { [FIGURES.cut]: 1 },
-    };
+    return await this.#outlast('cut', at, `${victim} for ${formatElapsed(ms)}`);
   }
 
   /** The members recover from this by themselves, but any incident that the engine opened must be closed too. */
-  async #whole(): Promise<readonly string[]> {
-    const deadline = performance.now() + WHOLE_WITHIN_MS;
-    for (;;) {
+  async #outlast(fault: 'stall' | 'cut', at: Millis, what: string): Promise<StrikeReport> {
+    const isWhole = await poll(WHOLE_WITHIN_MS, async () => {
       const members = await this.#cluster.members();
       const leaders = new Set(members.map(({ leaderId }) => leaderId));
-      const agree = leaders.size === 1 && members.every(isLed);
-      if (agree && this.#incidents.all.every(isClosed)) return [];
-      if (performance.now() > deadline) return [`the members were not one cluster again after ${WHOLE_WITHIN_MS / 1000} s`];
-      await sleep(POLL_MS);
-    }
+      return leaders.size === 1 && members.every(isLed) && this.#incidents.all.every(isClosed);
+    });
+    const served = this.#load.firstAcknowledgedWriteAfter(at);
+    return {
+      served,
+      line: `${FAULTS[fault].action} ${what}  first write ${formatElapsed(served)}`,
+      objections: isWhole ? [] : [`the members were not one cluster again after ${WHOLE_WITHIN_MS / 1000} s`],
+      figures: { [FAULTS[fault].figure]: 1 },
+    };
   }
 
   async #turnHistory(): Promise<SoakReport> {
@@ -277,28 +257,19 @@ interface StrikeReport extends SoakReport {
   readonly served: Millis | undefined;
 }
 
-const DEEDS: Readonly<Record<SoakFault, string>> = {
-  kill: 'kill -9',
-  stop: 'kill -STOP',
-  stall: 'kill -STOP, -CONT',
-  cut: 'links cut of',
-  'kill-all': 'kill -9',
-};
-const FIGURES: Readonly<Record<SoakFault, string>> = {
-  kill: 'kills',
-  stop: 'stops',
-  stall: 'stalls',
-  cut: 'cuts',
-  'kill-all': 'kills',
+const FAULTS: Readonly<Record<SoakFault, { readonly action: string; readonly figure: string }>> = {
+  kill: { action: 'kill -9', figure: 'kills' },
+  stop: { action: 'kill -STOP', figure: 'stops' },
+  stall: { action: 'kill -STOP, -CONT', figure: 'stalls' },
+  cut: { action: 'links cut of', figure: 'cuts' },
+  'kill-all': { action: 'kill -9', figure: 'kills' },
 };
 
 function formatOutages([fault, times]: readonly [SoakFault, readonly number[]]): string {
   const sorted = times.toSorted((left, right) => left - right);
-  const median = spokenTime(sorted[Math.floor(sorted.length / 2)]);
-  return `leader: ${fault} → first accepted write: median ${median}, worst ${spokenTime(sorted.at(-1))}, ${plural(sorted.length, 'time')}`;
+  const median = formatElapsed(sorted[Math.floor(sorted.length / 2)]);
+  return `leader: ${fault} → first accepted write: median ${median}, worst ${formatElapsed(sorted.at(-1))}, ${plural(sorted.length, 'time')}`;
 }
-
-const spokenTime = (ms: number | undefined): string => (ms === undefined ? '–' : formatElapsed(ms));
 
 const spokenVerdict = ({ operations, writes, linearizability }: LoadVerdict): string =>
   `  judged ${plural(operations, 'operation')}: ${formatCount(writes.acknowledged)} acknowledged, ${writes.lost} lost, ${writes.stale} stale, ${formatCount(writes.unknown)} unknown, ${linearizability.kind}`;

@@ -16,7 +16,7 @@ import { readAgentConfig } from '../cluster/agent-config.js';
 import { connectTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { readReknit } from '../cluster/settings.js';
-import { OperationError, type OperationErrorCode } from '../common/operation-error.js';
+import { invalidError, OperationError, type OperationErrorCode } from '../common/operation-error.js';
 
 export interface AccessFlags {
   readonly s3Endpoint?: string;
@@ -47,7 +47,7 @@ export interface DeclaredPlace {
 export async function declaredIn(file: string): Promise<DeclaredPlace | undefined> {
   const read = await readReknit(file);
   if (read.ok) return read.file.backup;
-  throw new OperationError(`${file} cannot be used`, `see  reknit config check ${file}`, 'invalid');
+  throw invalidError(`${file} cannot be used`, `see  reknit config check ${file}`);
 }
 
 /** A flag that names the declared place keeps the rest of the declaration, so that it does not switch the encryption off. */
@@ -78,18 +78,16 @@ export async function withPlaceMemory<T>(
   return await work(placeMemoryIn(system, place)).finally(() => system.close());
 }
 
-export const targetOf = ({
-  to,
-  revision,
-  prefix,
-  branch,
-}: TargetFlags): Pick<MaterializeOptions, keyof TargetFlags | 'ifNewerIsUnusable'> => ({
-  to: to?.time,
-  ifNewerIsUnusable: 'refuse',
-  revision,
-  branch,
-  prefix: prefix === undefined ? undefined : utf8Encode(prefix),
-});
+export function targetOf(flags: TargetFlags): Pick<MaterializeOptions, keyof TargetFlags | 'ifNewerIsUnusable'> {
+  const { to, revision, prefix, branch } = flags;
+  return {
+    to: to?.time,
+    ifNewerIsUnusable: 'refuse',
+    revision,
+    branch,
+    prefix: prefix === undefined ? undefined : utf8Encode(prefix),
+  };
+}
 
 const ERROR_CODES: Partial<Record<BackupFault, OperationErrorCode>> = {
   'bad-setting': 'invalid',

@@ -18,7 +18,7 @@ import { readAgentConfig } from '../cluster/agent-config.js';
 import { connectTo } from '../cluster/connections.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { formatBytes } from '../common/format.js';
-import { OperationError, systemReason } from '../common/operation-error.js';
+import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import {
   type AccessFlags,
   choosePlace,
@@ -56,7 +56,7 @@ async function findPlace(options: BackupOptions): Promise<DeclaredPlace> {
   const place = choosePlace(storage, file === undefined ? running : await declaredIn(file));
   if (place !== undefined) return place;
   const cause = file === undefined ? 'no known cluster declares a backup' : `${file} declares no backup`;
-  throw new OperationError(cause, 'name the place with --storage, or a reknit.yaml that has backup: with -f', 'invalid');
+  throw invalidError(cause, 'name the place with --storage, or a reknit.yaml that has backup: with -f');
 }
 
 const scratchOf = ({ scratch }: BackupOptions, cluster: FoundCluster | undefined): string =>
@@ -84,11 +84,7 @@ export async function storeBackup(
   const store = (memory?: PlaceMemory): ReturnType<typeof backupNow> =>
     backupNow({ ...repository, client, memory, scratchDirectory, newBranch, newPlace, onProgress });
   if (newPlace === true && cluster.dataDir === undefined)
-    throw new OperationError(
-      '--new-place needs the directory of the cluster',
-      'run it on one of its hosts, with REKNIT_DATA set',
-      'invalid',
-    );
+    throw invalidError('--new-place needs the directory of the cluster', 'run it on one of its hosts, with REKNIT_DATA set');
   const remembers = newPlace === true || declaresPlace(cluster, declared);
   const { name, branch, revision, bytes, time } = await (remembers ? withPlaceMemory(cluster, declared, store) : store());
   return { place: repository.storage.place, file: name, branch, revision, time, bytes, encrypted: repository.key !== undefined };
@@ -181,7 +177,7 @@ export async function pruneBackup(options: BackupOptions & PruneFlags): Promise<
   const place = await findPlace(options);
   const { keep: keepMs = place.keepMs, removeBranch: branch, dryRun = false } = options;
   if (keepMs === undefined && branch === undefined)
-    throw new OperationError('it is not said what to keep', 'give --keep, for example --keep 7d', 'invalid');
+    throw invalidError('it is not said what to keep', 'give --keep, for example --keep 7d');
   const { storage } = await openRepository(withoutKeys(place), options);
   options.onProgress(`pruning ${storage.place}`);
   const { removed, bytes, kept } = await (branch === undefined

@@ -3,7 +3,7 @@ import { BackupError, tryPlace } from '@reknit/backup';
 import { type BackupSettings, isInS3 } from '@reknit/host/agent';
 import { connectTo } from '../cluster/connections.js';
 import { clusterIn } from '../cluster/find-cluster.js';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 import { openRepository, withPlaceMemory } from './backup-place.js';
 
 const PLACE_FIELDS = ['to', 'endpoint', 'region', 'envFile'] as const;
@@ -21,15 +21,12 @@ export async function tryBackupPlace(
   if (PLACE_FIELDS.every((field) => next[field] === current?.[field])) return;
   if (isInS3(next.to) && next.envFile === undefined && !process.env.AWS_ACCESS_KEY_ID) return;
   const cluster = clusterIn(dataDir);
-  const client = connectTo(cluster);
+  await using client = connectTo(cluster);
   try {
     const repository = await openRepository(next, {});
     await withPlaceMemory(cluster, next, (memory) => tryPlace({ ...repository, client, memory }, depth));
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
-    if (error.fault !== 'cluster-away')
-      throw new OperationError('backup.to cannot be used, so nothing was changed', error.message, 'invalid');
-  } finally {
-    client.close();
+    if (error.fault !== 'cluster-away') throw invalidError('backup.to cannot be used, so nothing was changed', error.message);
   }
 }

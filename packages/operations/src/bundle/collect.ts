@@ -19,6 +19,7 @@ import type { FoundCluster } from '../cluster/find-cluster.js';
 import { readIncidents } from '../cluster/incident-source.js';
 import { type Layout, nodeDirectory, readLayout, secretPath } from '../cluster/layout.js';
 import { readMembers } from '../cluster/members.js';
+import { orElse } from '../common/files.js';
 import { Collection } from './collection.js';
 import { machineFacts, processFacts, versions } from './machine.js';
 import { envFileValues, secretValues, spellingsOf, withoutSecrets } from './redact.js';
@@ -92,29 +93,11 @@ function backupSecrets(dataDir: string, environments: readonly NodeJS.ProcessEnv
   return [...environments.flatMap((each) => backupCredentials(backup, each)), ...keys.flatMap((key) => spellingsOf(key))];
 }
 
-const readLayoutQuietly = (dataDir: string): Layout | undefined => {
-  try {
-    return readLayout(dataDir);
-  } catch {
-    return undefined;
-  }
-};
+const readLayoutQuietly = (dataDir: string): Layout | undefined => orElse(() => readLayout(dataDir), undefined);
 
-function bytesOf(path: string): Uint8Array | undefined {
-  try {
-    return readFileSync(path);
-  } catch {
-    return undefined;
-  }
-}
+const bytesOf = (path: string): Uint8Array | undefined => orElse(() => readFileSync(path), undefined);
 
-function parsed(path: string): unknown {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8'));
-  } catch {
-    return undefined;
-  }
-}
+const parsed = (path: string): unknown => orElse(() => JSON.parse(readFileSync(path, 'utf8')), undefined);
 
 async function collectConfiguration(collection: Collection, dataDir: string): Promise<void> {
   await collection.addJson('cluster.json', () => readLayout(dataDir));
@@ -194,29 +177,19 @@ function logsIn(dataDir: string): readonly string[] {
   );
 }
 
-function entriesIn(directory: string): readonly Dirent[] {
-  try {
-    return readdirSync(directory, { withFileTypes: true });
-  } catch {
-    return [];
-  }
-}
+const entriesIn = (directory: string): readonly Dirent[] => orElse(() => readdirSync(directory, { withFileTypes: true }), []);
 
 async function collectMembers(collection: Collection, cluster: FoundCluster): Promise<void> {
   if (cluster.endpoints.length === 0) return;
-  const client = connectTo(cluster);
-  try {
-    const views = await readMembers(client, cluster, { withOthers: true });
-    await collection.addJson('members.json', () => views);
-    for (const { endpoint, name, role } of views) {
-      const folder = `members/${name.replace(/[^\w.-]+/g, '_')}`;
-      if (role === 'unreachable') continue;
-      await collection.add(`${folder}/metrics.txt`, () => bodyOf(cluster, `${endpoint}/metrics`));
-      await collection.add(`${folder}/replicas.json`, () => bodyOf(cluster, `${endpoint}/reknit/replicas`));
-      await collection.add(`${folder}/version.json`, () => bodyOf(cluster, `${endpoint}/version`));
-    }
-  } finally {
-    client.close();
+  await using client = connectTo(cluster);
+  const views = await readMembers(client, cluster, { withOthers: true });
+  await collection.addJson('members.json', () => views);
+  for (const { endpoint, name, role } of views) {
+    const folder = `members/${name.replace(/[^\w.-]+/g, '_')}`;
+    if (role === 'unreachable') continue;
+    await collection.add(`${folder}/metrics.txt`, () => bodyOf(cluster, `${endpoint}/metrics`));
+    await collection.add(`${folder}/replicas.json`, () => bodyOf(cluster, `${endpoint}/reknit/replicas`));
+    await collection.add(`${folder}/version.json`, () => bodyOf(cluster, `${endpoint}/version`));
   }
 }
 

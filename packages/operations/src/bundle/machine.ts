@@ -1,6 +1,7 @@
 // Facts about this machine and its processes. They come from the operating system alone, because a process may be hung.
 import { readdirSync, readFileSync, statfsSync } from 'node:fs';
 import os from 'node:os';
+import { orElse } from '../common/files.js';
 
 export function versions(release: string): object {
   return {
@@ -50,18 +51,6 @@ export function processFacts(pid: number): object | undefined {
   };
 }
 
-function countIn(directory: string): number | null {
-  try {
-    return readdirSync(directory).length;
-  } catch {
-    return null;
-  }
-}
+const countIn = (directory: string): number | null => orElse(() => readdirSync(directory).length, null);
 
-function read(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch {
-    return null;
-  }
-}
+const read = (path: string): string | null => orElse(() => readFileSync(path, 'utf8').trim(), null);

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import { createTar } from 'nanotar';
 import { type ClusterFlags, clusterOf } from '../cluster/find-cluster.js';
-import { OperationError, systemReason } from '../common/operation-error.js';
+import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { collectBundle } from './collect.js';
 import type { Missing, Piece } from './collection.js';
 import { checksumOf } from './redact.js';
@@ -38,7 +38,7 @@ export async function writeBundle(options: BundleOptions, version: string, onPro
   const at = new Date();
   const name = `reknit-bundle-${at.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')}`;
   const file = resolve(options.output ?? `${name}.tar.gz`);
-  if (existsSync(file)) throw new OperationError(`${file} is there already`, 'name another with --output', 'invalid');
+  if (existsSync(file)) throw invalidError(`${file} is there already`, 'name another with --output');
   const { collection, redact } = await collectBundle(clusterOf(options), version, onProgress);
   const pieces = collection.pieces.map((piece) => ({ ...piece, path: fittingPath(name, piece.path) }));
   const entries = pieces.map(({ path, text, tailOf }) => ({

@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import { type AgentConfig, agentConfigPath, writeConfigFile } from '@reknit/host/agent';
+import { orElse } from '../common/files.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { MAIN } from './installation.js';
 import {
@@ -20,7 +21,7 @@ import {
   secretPath,
 } from './layout.js';
 import { areSameComponents } from './same-components.js';
-import { changesStorageFlags, configuredStorageFlags } from './storage-flags.js';
+import { configuredStorageFlags } from './storage-flags.js';
 
 export interface AgentSettings {
   /** How long a healed node must hold before its incident is resolved. Default: the agent's. */
@@ -89,14 +90,6 @@ export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSe
   };
 }
 
-/** Whether the running agent was configured with other components than these. */
-export function hasOtherComponents(dataDir: string, components: readonly ProcessComponent[]): boolean {
-  return !areSameComponents(configuredComponents(dataDir), components);
-}
-
-export const hasOtherStorageFlags = (dataDir: string, flags: AgentSettings['storageFlags']): boolean =>
-  changesStorageFlags(readAgentConfig(dataDir), flags);
-
 export const configuredComponents = (dataDir: string): readonly ProcessComponent[] => readAgentConfig(dataDir)?.components ?? [];
 
 /** Returns the secret with which the nodes authenticate, or undefined if no agent was ever configured. */
@@ -110,14 +103,9 @@ export function configuredSubjects(dataDir: string): readonly string[] | undefin
     : [...config.nodes.map(({ name }) => name), ...(config.components ?? []).flatMap(subjectsOf)];
 }
 
-export function readAgentConfig(dataDir: string): AgentConfig | undefined {
-  try {
-    // The file is written atomically, by `writeAgentConfig` or by the agent.
-    return JSON.parse(readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig;
-  } catch {
-    return undefined;
-  }
-}
+/** The file is written atomically, by `writeAgentConfig` or by the agent. */
+export const readAgentConfig = (dataDir: string): AgentConfig | undefined =>
+  orElse(() => JSON.parse(readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig, undefined);
 
 /** In an etcd that others use too, the token keeps this cluster's records apart from theirs. */
 export const recordsOf = (store: string, token: string): NonNullable<AgentConfig['store']> => ({

@@ -1,7 +1,6 @@
 // Keeps one agent alive beside the foreground command: attaches to the one that runs, or starts it; follows its events; and
 // when it dies, starts it again. The agent is a process of its own session, so neither Ctrl-C nor the command's end reaches it.
 
-import { readFileSync } from 'node:fs';
 import {
   type AgentConnection,
   AgentError,
@@ -16,7 +15,8 @@ import {
 import type { EngineEvent } from '@reknit/recovery';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { createNodeProcesses } from '@reknit/runtime/node';
-import { OperationError } from '../common/operation-error.js';
+import { lastLineOf } from '../common/files.js';
+import { OperationError, unreachableError } from '../common/operation-error.js';
 import { sleep } from '../common/sleep.js';
 import { MAIN } from './installation.js';
 
@@ -143,10 +143,9 @@ export async function findAgent(dataDir: string): Promise<AgentConnection | unde
   const found = await unlessSilent(connectToLatest(dataDir), CONNECT_WITHIN_MS);
   if (found !== 'silent') return found;
   const pid = readAgentFile(dataDir)?.process.pid;
-  throw new OperationError(
+  throw unreachableError(
     `the agent (pid ${pid}) has not answered for ${CONNECT_WITHIN_MS / 1000} s`,
     `end it with  kill -9 ${pid}  and try again; what it has started runs on`,
-    'unreachable',
   );
 }
 
@@ -230,14 +229,6 @@ async function unlessProcess(
 
 function cannotRun(dataDir: string, what: string): OperationError {
   const log = agentLogPath(dataDir);
-  const words = lastLine(log).replace(/^reknit agent: /, '');
+  const words = lastLineOf(log).replace(/^reknit agent: /, '');
   return new OperationError(`the agent ${what}${words === '' ? '' : `: ${words}`}`, `see ${log}`);
-}
-
-function lastLine(path: string): string {
-  try {
-    return readFileSync(path, 'utf8').trimEnd().split('\n').at(-1) ?? '';
-  } catch {
-    return '';
-  }
 }

@@ -1,6 +1,6 @@
 // Sends a request to the agent of the cluster that a command addresses. Without an agent the command fails.
 import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
 import { configuredSubjects } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
 import { findCluster } from './find-cluster.js';
@@ -52,16 +52,12 @@ export function changeRestraints<Answer>(
 
 const nobodyToAsk = (dataDir: string | undefined): OperationError =>
   dataDir === undefined
-    ? new OperationError(
-        'no agent of this cluster is known here',
-        'run this where "reknit up" runs, or leave --endpoints out',
-        'unreachable',
-      )
-    : new OperationError(`no agent answers in ${dataDir}`, `start one with  reknit up --data ${dataDir}`, 'unreachable');
+    ? unreachableError('no agent of this cluster is known here', 'run this where "reknit up" runs, or leave --endpoints out')
+    : unreachableError(`no agent answers in ${dataDir}`, `start one with  reknit up --data ${dataDir}`);
 
 /** Refuses a name that is not in the agent's configuration. If the configuration is unknown here, the agent checks the name. */
 export function requireComponent(dataDir: string | undefined, component: string | undefined): void {
   const names = dataDir === undefined ? undefined : configuredSubjects(dataDir);
   if (component === undefined || names === undefined || names.includes(component)) return;
-  throw new OperationError(`there is no component "${component}"`, `there are ${names.join(', ')}`, 'invalid');
+  throw invalidError(`there is no component "${component}"`, `there are ${names.join(', ')}`);
 }

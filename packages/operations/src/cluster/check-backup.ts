@@ -2,24 +2,20 @@
 import { accessSync, constants } from 'node:fs';
 import { sep } from 'node:path';
 import type { BackupSettings } from '@reknit/host/agent';
-import { OperationError, reasonOf, systemReason } from '../common/operation-error.js';
+import { invalidError, reasonOf, systemReason } from '../common/operation-error.js';
 
 /** @throws OperationError */
 export async function checkBackupFiles({ keyFile, oldKeyFiles, envFile }: BackupSettings): Promise<void> {
   try {
     if (envFile !== undefined) accessSync(envFile, constants.R_OK);
   } catch (error) {
-    throw new OperationError(
-      `backup.envFile ${envFile} cannot be read: ${systemReason(error)}`,
-      'put the credentials there',
-      'invalid',
-    );
+    throw invalidError(`backup.envFile ${envFile} cannot be read: ${systemReason(error)}`, 'put the credentials there');
   }
   if (keyFile === undefined && oldKeyFiles === undefined) return;
   const { readKeyFiles } = await import('@reknit/backup');
   for (const [field, value] of Object.entries({ keyFile, oldKeyFiles }))
     await readKeyFiles({ [field]: value }).catch((error: unknown) => {
-      throw new OperationError(`backup.${field} cannot be used`, reasonOf(error), 'invalid');
+      throw invalidError(`backup.${field} cannot be used`, reasonOf(error));
     });
 }
 

@@ -1,7 +1,7 @@
 // Checks the files of `tls:` before anything is started. With a certificate that its own members refuse, `up` would wait for ever.
 
 import { type AgentConfig, judgeCertificateFiles } from '@reknit/host/agent';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError, type OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import type { FleetHost } from './fleet-host.js';
 import { isSecure, type Layout } from './layout.js';
@@ -15,14 +15,13 @@ export function checkCertificate(tls: AgentConfig['tls'], host: FleetHost | unde
     first.kind === 'host' && host !== undefined
       ? '; if  reknit init  was given a wrong address, run it again with the right one'
       : '';
-  throw new OperationError(first.problem, `${first.cure}${mistyped}`, 'invalid');
+  throw invalidError(first.problem, `${first.cure}${mistyped}`);
 }
 
 export const stillPlain = (dataDir: string): OperationError =>
-  new OperationError(
+  invalidError(
     `the cluster in ${dataDir} still runs without TLS`,
     'stop this host with  reknit down , and run this command again',
-    'invalid',
   );
 
 /** A cluster that has TLS keeps it, so a later `up` needs no file. */
@@ -30,9 +29,5 @@ export function rememberedTls(dataDir: string, layout: Layout): AgentConfig['tls
   if (!isSecure(layout)) return undefined;
   const tls = readAgentConfig(dataDir)?.tls;
   if (tls !== undefined) return tls;
-  throw new OperationError(
-    `the cluster in ${dataDir} uses TLS`,
-    'start it with  reknit up -f FILE  and  tls:  in that file',
-    'invalid',
-  );
+  throw invalidError(`the cluster in ${dataDir} uses TLS`, 'start it with  reknit up -f FILE  and  tls:  in that file');
 }

@@ -1,7 +1,7 @@
 // Checks the variables and files of `pages:` for `reknit up` and `reknit apply`.
 import { isDeepStrictEqual } from 'node:util';
 import { AgentError, findPageProblems, type PageSpec } from '@reknit/host/agent';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
 import { outdatedAgent } from './rollout-client.js';
@@ -16,7 +16,7 @@ export async function requireUsablePages(dataDir: string, pages: readonly PageSp
   const agent = await findAgent(dataDir);
   try {
     const problems = (await agent?.checkPages(pages)) ?? [];
-    if (problems.length > 0) throw new OperationError(problems.join('\n  '), 'nothing was changed', 'invalid');
+    if (problems.length > 0) throw invalidError(problems.join('\n  '), 'nothing was changed');
   } catch (error) {
     throw error instanceof AgentError && error.code === 'outdated' ? outdatedAgent(error) : error;
   } finally {

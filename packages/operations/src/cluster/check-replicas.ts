@@ -2,7 +2,7 @@
 import { createEtcdStoreClient } from '@reknit/drivers';
 import { compareReplicas, type ReplicaComparison } from '@reknit/recovery';
 import { createNodeClock } from '@reknit/runtime/node';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 import { connectionOptions } from './connections.js';
 import { findCluster } from './find-cluster.js';
 import { currentEndpoints } from './members.js';
@@ -19,7 +19,7 @@ export interface ReplicaCheck {
 export async function checkReplicas(options: { readonly endpoints?: string }): Promise<ReplicaCheck> {
   const found = findCluster(options.endpoints);
   if (found.endpoints.length === 0)
-    throw new OperationError('this agent has no nodes, and so no replicas', 'name the members with  --endpoints', 'invalid');
+    throw invalidError('this agent has no nodes, and so no replicas', 'name the members with  --endpoints');
   const endpoints = options.endpoints === undefined ? await currentEndpoints(found) : found.endpoints;
   const store = createEtcdStoreClient(endpoints, connectionOptions(found));
   const comparisons = await compareReplicas({ store, clock: createNodeClock(), endpoints, timeoutMs: TIMEOUT_MS });

@@ -2,14 +2,14 @@
 // which they would listen. Nothing is written, and no declared port is bound.
 import { createServer } from 'node:net';
 import { type AgentConfig, parseAgentConfig } from '@reknit/host/agent';
-import { OperationError, systemReason } from '../common/operation-error.js';
+import { invalidError, systemReason } from '../common/operation-error.js';
 import type { FleetHost } from './fleet-host.js';
 import type { Layout } from './layout.js';
 
 /** Returns a sentence for each node that would refuse to start. Rejects with AgentError or OperationError if the agent would. */
 export async function startRefusals(config: AgentConfig): Promise<readonly string[]> {
   if (config.nodes.length + (config.components?.length ?? 0) === 0)
-    throw new OperationError('nothing is declared for this host', 'give it a component, or leave it out of the fleet', 'invalid');
+    throw invalidError('nothing is declared for this host', 'give it a component, or leave it out of the fleet');
   const { nodes } = parseAgentConfig(JSON.stringify(config));
   if (nodes.length === 0) return [];
   const { whyStartIsRefused } = await import('@reknit/host/member');
@@ -27,7 +27,7 @@ export function requireOwnAddress({ seat: { host, address } }: FleetHost): Promi
   return new Promise((resolve, reject) => {
     const server = createServer().once('error', (error) => {
       const cause = `this machine cannot listen at ${address}, the address of host ${host} (${systemReason(error)})`;
-      reject(new OperationError(cause, 'correct it under  fleet.hosts , or name this machine with --host', 'invalid'));
+      reject(invalidError(cause, 'correct it under  fleet.hosts , or name this machine with --host'));
     });
     server.listen({ port: 0, host: address.replace(/^\[|\]$/g, '') }, () => server.close(() => resolve()));
   });

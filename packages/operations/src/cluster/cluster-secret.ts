@@ -1,7 +1,7 @@
 // Finds the cluster for a command that cannot work without its secret.
 import { resolve } from 'node:path';
 import { AgentError, readSecret } from '@reknit/host/agent';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError, OperationError } from '../common/operation-error.js';
 import { type FoundCluster, findCluster } from './find-cluster.js';
 
 export interface SecretOptions {
@@ -18,11 +18,7 @@ export function findClusterWithSecret(options: SecretOptions): ClusterWithSecret
   const cluster = findCluster(options.endpoints);
   const file = options.secretFile ?? cluster.secretFile;
   if (file === undefined)
-    throw new OperationError(
-      "the cluster's secret is not known here",
-      'name its file with --secret-file or REKNIT_SECRET_FILE',
-      'invalid',
-    );
+    throw invalidError("the cluster's secret is not known here", 'name its file with --secret-file or REKNIT_SECRET_FILE');
   try {
     readSecret(file);
   } catch (error) {

@@ -13,7 +13,7 @@ import {
 } from '@reknit/drivers';
 import { AgentError, followSecretFile, judgeCertificateFiles, openClusterTls, readSecret } from '@reknit/host/agent';
 import { TlsError } from '@reknit/runtime/node';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 
 export interface ClusterAccess {
@@ -32,7 +32,7 @@ export function openTls({ tls }: Pick<ClusterAccess, 'tls'>): ClusterTls | undef
     return opened;
   } catch (error) {
     if (!(error instanceof TlsError)) throw error;
-    throw new OperationError(`the certificate files cannot be used: ${error.problem}`, error.hint, 'invalid');
+    throw invalidError(`the certificate files cannot be used: ${error.problem}`, error.hint);
   }
 }
 

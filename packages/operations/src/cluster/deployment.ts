@@ -2,7 +2,7 @@
 // was last started elsewhere.
 import { resolve } from 'node:path';
 import type { AgentConfig } from '@reknit/host/agent';
-import { OperationError } from '../common/operation-error.js';
+import { unreachableError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { readLastUp } from './last-up.js';
 import { type Layout, readLayout } from './layout.js';
@@ -26,9 +26,8 @@ export function deploymentIn(directory: string): Deployment {
   const dataDir = resolve(directory);
   const [layout, config] = [readLayout(dataDir), readAgentConfig(dataDir)];
   if (layout !== undefined && config !== undefined) return { dataDir, layout, config };
-  throw new OperationError(
+  throw unreachableError(
     `nothing was started in ${dataDir}`,
     'name the data directory with --data, or start one with  reknit up -f FILE',
-    'unreachable',
   );
 }

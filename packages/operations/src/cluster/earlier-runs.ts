@@ -1,10 +1,11 @@
 // Reads what earlier agents of a data directory left behind: instances that still run, and which subjects have ever been ready.
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { statSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join, resolve } from 'node:path';
 import { findRunningInstances, type RunningInstance, subjectsOf } from '@reknit/drivers';
 import { agentConfigPath, componentsDirectory, readLastKnown } from '@reknit/host/agent';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
+import { textOf } from '../common/files.js';
 import { readAgentConfig } from './agent-config.js';
 
 /** No agent may be running in the directory. */
@@ -34,7 +35,7 @@ export function recordEverReady(dataDir: string): ReadonlySet<string> {
     ...subjects.filter(({ wasReady }) => wasReady),
     ...incidents.filter(({ patient }) => patient.boot !== undefined),
   ];
-  const recorded = readLines(path);
+  const recorded = textOf(path).split('\n').filter(Boolean);
   const all = new Set([...recorded, ...ready.map(({ subject }) => subject)]);
   try {
     if (all.size > recorded.length) writeFileSync(path, `${[...all].join('\n')}\n`, { mode: 0o600 });
@@ -42,12 +43,4 @@ export function recordEverReady(dataDir: string): ReadonlySet<string> {
     // A full disk must not prevent a start.
   }
   return all;
-}
-
-function readLines(path: string): readonly string[] {
-  try {
-    return readFileSync(path, 'utf8').split('\n').filter(Boolean);
-  } catch {
-    return [];
-  }
 }

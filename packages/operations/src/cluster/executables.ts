@@ -2,6 +2,7 @@
 import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
 import { envFileEntries, instantiate, launchObstacle, type ProcessComponent, type ProcessInstance } from '@reknit/drivers';
+import { orElse } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { isFixed } from './fleet-host.js';
 
@@ -50,13 +51,8 @@ export function refuseMissing(name: string, { command, cwd, env }: Pick<ProcessI
   throw new OperationError(`cannot run ${name}: ${where}`, cure);
 }
 
-function kindOf(path: string): 'file' | 'directory' | undefined {
-  try {
-    return statSync(path).isDirectory() ? 'directory' : 'file';
-  } catch {
-    return undefined;
-  }
-}
+const kindOf = (path: string): 'file' | 'directory' | undefined =>
+  orElse(() => (statSync(path).isDirectory() ? 'directory' : 'file'), undefined);
 
 function isExecutable(path: string): boolean {
   try {

@@ -22,31 +22,23 @@ const CALL_TIMEOUT_MS = 2000;
 export async function readExternalAgents(cluster: FoundCluster): Promise<ExternalAgents | undefined> {
   const records = externalRecords(cluster);
   if (records === undefined) return undefined;
-  const client = connectTo(cluster, { endpoints: records.endpoints, secret: undefined, timeoutMs: CALL_TIMEOUT_MS });
-  try {
-    const [stored, agents] = await Promise.all([
-      client.kv.range({ key: records.prefix + LEVEL_KEY }),
-      client.kv.range({ key: records.prefix + agentKey(''), prefix: true }),
-    ]);
-    const level = levelIn(stored.kvs[0] && utf8Decode(stored.kvs[0].value));
-    const speakers = agents.kvs.map(({ value }) => speakerOf(utf8Decode(value)));
-    const to = Math.max(level, ...speakers.map((speaker) => speaker.level));
-    const waitsFor = speakers.filter((speaker) => speaker.level < to);
-    return { level, upgrade: to === level ? undefined : { to, waitsFor } };
-  } finally {
-    client.close();
-  }
+  await using client = connectTo(cluster, { endpoints: records.endpoints, secret: undefined, timeoutMs: CALL_TIMEOUT_MS });
+  const [stored, agents] = await Promise.all([
+    client.kv.range({ key: records.prefix + LEVEL_KEY }),
+    client.kv.range({ key: records.prefix + agentKey(''), prefix: true }),
+  ]);
+  const level = levelIn(stored.kvs[0] && utf8Decode(stored.kvs[0].value));
+  const speakers = agents.kvs.map(({ value }) => speakerOf(utf8Decode(value)));
+  const to = Math.max(level, ...speakers.map((speaker) => speaker.level));
+  const waitsFor = speakers.filter((speaker) => speaker.level < to);
+  return { level, upgrade: to === level ? undefined : { to, waitsFor } };
 }
 
 export async function raiseExternalAgents(cluster: FoundCluster, level: number): Promise<void> {
   const records = externalRecords(cluster);
   if (records === undefined) return;
-  const client = connectTo(cluster, { endpoints: records.endpoints, secret: undefined, timeoutMs: CALL_TIMEOUT_MS });
-  try {
-    await client.kv.put({ key: records.prefix + LEVEL_KEY, value: String(level) });
-  } finally {
-    client.close();
-  }
+  await using client = connectTo(cluster, { endpoints: records.endpoints, secret: undefined, timeoutMs: CALL_TIMEOUT_MS });
+  await client.kv.put({ key: records.prefix + LEVEL_KEY, value: String(level) });
 }
 
 function speakerOf(text: string): Upgrade['waitsFor'][number] & { readonly level: number } {

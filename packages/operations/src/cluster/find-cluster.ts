@@ -2,7 +2,7 @@
 // up`. The agent can be reached only through a directory: the named one, or that of the last `up`, which is also matched by its
 // endpoints.
 import { resolve } from 'node:path';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError, unreachableError } from '../common/operation-error.js';
 import { configuredSecret, readAgentConfig } from './agent-config.js';
 import type { ClusterAccess } from './connections.js';
 import { readLastUp } from './last-up.js';
@@ -26,11 +26,7 @@ export function findCluster(given: string | undefined): FoundCluster {
     return withAccess({ endpoints, dataDir: isLast ? last?.dataDir : undefined });
   }
   if (last !== undefined) return withAccess(last);
-  throw new OperationError(
-    'no cluster is known here',
-    'start one with  reknit up , or name one with --endpoints 127.0.0.1:2379',
-    'unreachable',
-  );
+  throw unreachableError('no cluster is known here', 'start one with  reknit up , or name one with --endpoints 127.0.0.1:2379');
 }
 
 /** The layout in the directory gives the endpoints, even if it is not that of the last `up`. */
@@ -38,7 +34,7 @@ export function clusterIn(data: string): FoundCluster {
   const dataDir = resolve(data);
   const layout = readLayout(dataDir);
   if (layout !== undefined) return withAccess({ dataDir, endpoints: clientUrls(layout) });
-  throw new OperationError(`there is no cluster in ${dataDir}`, 'name its directory with --data or REKNIT_DATA', 'invalid');
+  throw invalidError(`there is no cluster in ${dataDir}`, 'name its directory with --data or REKNIT_DATA');
 }
 
 export interface ClusterFlags {
@@ -76,10 +72,9 @@ export function parseEndpoints(text: string, source: string): readonly string[] 
   return text.split(',').map((part) => {
     const match = /^(?:(https?):\/\/)?([^/:\s]+|\[[^\]]+\]):(\d+)\/?$/.exec(part.trim());
     if (match !== null && Number(match[3]) < 65_536) return `${match[1] ?? 'http'}://${match[2]}:${match[3]}`;
-    throw new OperationError(
+    throw invalidError(
       `${source} holds ${JSON.stringify(part)}`,
       'write HOST:PORT, http://HOST:PORT or https://HOST:PORT, several separated by commas',
-      'invalid',
     );
   });
 }

@@ -2,14 +2,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AgentConfig } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError, type OperationError } from '../common/operation-error.js';
 import { agentConfigOf } from './agent-config.js';
 import { type FleetHost, hostIn } from './fleet-host.js';
 import { isPerHost, type Layout } from './layout.js';
 import { changesStorageFlags, storageFlagsOf } from './storage-flags.js';
 
-const refusal = (what: string, cure: string): OperationError =>
-  new OperationError(`${what}, which cannot be applied in place`, cure, 'invalid');
+const refusal = (what: string, cure: string): OperationError => invalidError(`${what}, which cannot be applied in place`, cure);
 
 const NEW_DIRECTORY = 'start it in another directory with  reknit up -f FILE --data DIR';
 const DOWN_AND_UP = 'stop this host with  reknit down , and start it with  reknit up -f FILE';

@@ -4,7 +4,7 @@ import { ownValue } from '@reknit/base';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { GossipConfig } from '@reknit/host/agent';
 import type { ClusterSettings, Fleet } from '@reknit/host/components';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 import { clientUrl, type HostAddress, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from './layout.js';
 
 export interface FleetHost {
@@ -29,10 +29,9 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
   const host = given ?? names.find((name) => name === own || name === own.split('.')[0]);
   const listen = host === undefined ? undefined : ownValue(hosts, host);
   if (host === undefined || listen === undefined)
-    throw new OperationError(
+    throw invalidError(
       given === undefined ? `this machine, ${own}, is no host of the fleet` : `there is no host "${given}" in the fleet`,
       `say which one it is with  --host ${names.join(' | ')}`,
-      'invalid',
     );
   const seeds = Object.values(hosts).filter((address) => address !== listen);
   return {

@@ -4,7 +4,7 @@ import { concatBytes, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import { readLastKnown } from '@reknit/host/agent';
 import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/recovery';
-import { OperationError } from '../common/operation-error.js';
+import { OperationError, unreachableError } from '../common/operation-error.js';
 import { recordsOf } from './agent-config.js';
 import { connectTo } from './connections.js';
 import type { FoundCluster } from './find-cluster.js';
@@ -41,10 +41,9 @@ const READ_TIMEOUT_MS = 2000;
 export async function readIncidents(cluster: FoundCluster, wanted: WantedIncidents = {}): Promise<KnownIncidents> {
   const incidents = (await fromStore(cluster, wanted)) ?? (await fromAgent(cluster, wanted)) ?? fromJournal(cluster, wanted);
   if (incidents !== undefined) return incidents;
-  throw new OperationError(
+  throw unreachableError(
     `no member with a quorum answers at ${cluster.endpoints.join(', ')}, and no agent is known here`,
     'start the cluster with  reknit up , or name another with --endpoints',
-    'unreachable',
   );
 }
 
@@ -54,13 +53,11 @@ async function fromStore(cluster: FoundCluster, wanted: WantedIncidents): Promis
   if (where.endpoints.length === 0) return undefined;
   // The secret is proven only to the cluster's own members.
   const access = where.keyspace === undefined ? { ...cluster, secretFile: undefined } : cluster;
-  const client = connectTo(access, { ...where, timeoutMs: READ_TIMEOUT_MS });
+  await using client = connectTo(access, { ...where, timeoutMs: READ_TIMEOUT_MS });
   try {
     return { source: 'store', ...(await listIncidents(client, prefix, wanted)) };
   } catch {
     return undefined;
-  } finally {
-    client.close();
   }
 }
 

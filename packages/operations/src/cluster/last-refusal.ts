@@ -1,11 +1,11 @@
 // Finds out from the members' logs why a start failed, for the time in which no agent can say it.
 import { readRefusal } from '@reknit/drivers';
-import { createNodeRuntime } from '@reknit/runtime/node';
+import { createNodeDisk } from '@reknit/runtime/node';
 import { readAgentConfig } from './agent-config.js';
 
 /** Returns the cause and the cure if a member refused its last start. Without that cure, another start fails in the same way. */
 export function lastRefusal(dataDir: string): string | undefined {
-  const { disk } = createNodeRuntime({ log: { log: () => undefined } });
+  const disk = createNodeDisk();
   for (const { name, logFile } of readAgentConfig(dataDir)?.nodes ?? []) {
     const refusal = readRefusal(disk, logFile);
     if (refusal !== undefined) return `the last start of ${name} failed: ${refusal.detail}`;

@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { orElse } from '../common/files.js';
 
 export interface LastUp {
   /** An absolute path. */
@@ -26,11 +27,7 @@ export function rememberUp(up: LastUp): void {
 }
 
 export function readLastUp(): LastUp | undefined {
-  try {
-    const value: Partial<LastUp> | null = JSON.parse(readFileSync(statePath(), 'utf8'));
-    if (typeof value?.dataDir !== 'string' || !Array.isArray(value.endpoints)) return undefined;
-    return { dataDir: value.dataDir, endpoints: value.endpoints.map(String) };
-  } catch {
-    return undefined;
-  }
+  const value: Partial<LastUp> | null = orElse(() => JSON.parse(readFileSync(statePath(), 'utf8')), null);
+  if (typeof value?.dataDir !== 'string' || !Array.isArray(value.endpoints)) return undefined;
+  return { dataDir: value.dataDir, endpoints: value.endpoints.map(String) };
 }

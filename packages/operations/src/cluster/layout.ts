@@ -19,8 +19,9 @@ import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ProtocolName } from '@reknit/host/embedded';
 import { replaceNodeFile } from '@reknit/runtime/node';
+import { orElse } from '../common/files.js';
 import { formatBytes } from '../common/format.js';
-import { OperationError, systemReason } from '../common/operation-error.js';
+import { hasCode, invalidError, OperationError, systemReason } from '../common/operation-error.js';
 
 /** This repeats the store's list, so that printing the help does not load the store. */
 export const PROTOCOLS: readonly ProtocolName[] = ['raft', 'paxos', 'zab'];
@@ -117,22 +118,12 @@ export function withNodePerHost(layout: Layout, hosts: readonly HostAddress[]): 
 export function readLayout(dataDir: string): Layout | undefined {
   const text = readIfThere(layoutPath(dataDir));
   if (text === undefined) return undefined;
-  const layout = parse(text);
-  if (layout !== undefined) return layout;
-  throw new OperationError(
+  const layout: Partial<Layout> | null = orElse(() => JSON.parse(text), null);
+  if (layout?.format === 1 && Array.isArray(layout.nodes)) return layout as Layout;
+  throw invalidError(
     `${layoutPath(dataDir)} does not describe a cluster of this version`,
     'restore the file, or choose another directory with --data',
-    'invalid',
   );
-}
-
-function parse(text: string): Layout | undefined {
-  try {
-    const value: Partial<Layout> | null = JSON.parse(text);
-    return value !== null && value.format === 1 && Array.isArray(value.nodes) ? (value as Layout) : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Creates the directory of a new cluster atomically. It is durable on return, because no member's data can be used without it. */
@@ -187,19 +178,19 @@ export function sync(path: string): void {
 
 /** Refuses a directory that has a cluster's files but no layout. They belong to another cluster or to a partly deleted one. */
 function refuseForeign(dataDir: string): void {
-  const entries = listIfThere(dataDir);
+  const entries = orElse(() => readdirSync(dataDir), []);
   const foreign = entries.find((name) => /^n\d+$/.test(name) || name === 'agent' || name === 'secret');
   if (foreign === undefined) return;
-  throw new OperationError(
+  throw invalidError(
     `${dataDir} holds "${foreign}" but no cluster.json: it is not a directory that "reknit up" made`,
     'choose another with --data',
-    'invalid',
   );
 }
 
 /** A node without room would end in the middle of its first start. */
 function refuseFull(dataDir: string, nodes: number): void {
-  const free = freeBytes(nearestExisting(resolve(dataDir)));
+  const disk = orElse(() => statfsSync(nearestExisting(resolve(dataDir))), undefined);
+  const free = disk && disk.bavail * disk.bsize;
   const needed = nodes * NODE_BYTES_MIN;
   if (free === undefined || free >= needed) return;
   throw new OperationError(
@@ -209,15 +200,6 @@ function refuseFull(dataDir: string, nodes: number): void {
 }
 
 const nearestExisting = (path: string): string => (existsSync(path) ? path : nearestExisting(dirname(path)));
-
-function freeBytes(directory: string): number | undefined {
-  try {
-    const { bavail, bsize } = statfsSync(directory);
-    return bavail * bsize;
-  } catch {
-    return undefined;
-  }
-}
 
 /** @returns the topmost directory that had to be made */
 function makeDirectory(dataDir: string): string | undefined {
@@ -231,36 +213,24 @@ function makeDirectory(dataDir: string): string | undefined {
 export const cannotWrite = (path: string, error: unknown): OperationError =>
   new OperationError(
     `cannot write to ${path}: ${systemReason(error)}`,
-    isFull(error) ? `free some space there, or choose another directory with --data` : 'choose another directory with --data',
+    hasCode(error, 'ENOSPC', 'EDQUOT')
+      ? `free some space there, or choose another directory with --data`
+      : 'choose another directory with --data',
     'failed',
     { cause: error },
   );
-
-const isFull = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
 
 function readIfThere(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
-    if (isMissing(error)) return undefined;
+    if (hasCode(error, 'ENOENT', 'ENOTDIR')) return undefined;
     throw new OperationError(
       `cannot read ${path}: ${systemReason(error)}`,
       `choose another directory with --data, or repair ${dirname(path)}`,
     );
   }
 }
-
-function listIfThere(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
-  }
-}
-
-const isMissing = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR');
 
 export type Given = Partial<LayoutSettings>;
 
@@ -275,10 +245,9 @@ export function refuseContradiction(dataDir: string, layout: Layout, given: Give
       name === 'protocol'
         ? ['began with', `change it while it runs with  reknit protocol switch ${wanted}`]
         : ['has', 'make another cluster with --data DIR'];
-    throw new OperationError(
+    throw invalidError(
       `the cluster in ${dataDir} ${has} ${is[name] === undefined ? `no ${flag}` : `${flag} ${is[name]}`}, not ${wanted}`,
       `leave ${flag} out to run it, or ${change}`,
-      'invalid',
     );
   }
 }

@@ -67,7 +67,7 @@ export async function readMembers(
   const { endpoints } = access;
   const views = await Promise.all(endpoints.map((endpoint) => viewOf(client, access, endpoint)));
   const answering = views.find(({ role }) => role !== 'unreachable');
-  const listed = answering === undefined ? [] : await listedBy(client, answering.endpoint);
+  const listed = answering === undefined ? [] : await listedBy(client, { endpoint: answering.endpoint });
   const names = namesOf(listed);
   const isTaken = ({ role, endpoint }: MemberView): boolean => role !== 'unreachable' || names.size === 0 || names.has(endpoint);
   // Members are matched by id, because one that was asked at `localhost` lists itself at 127.0.0.1.
@@ -87,19 +87,16 @@ export async function readMembers(
   }));
 }
 
-/** Returns the voters' current client URLs as one member lists them, or the given endpoints if none answers. */
-export async function currentEndpoints(access: ClusterAccess): Promise<readonly string[]> {
-  const { endpoints } = access;
-  const client = connectTo(access);
-  try {
-    const { members } = await client.cluster.memberList({ linearizable: false, timeoutMs: STATUS_TIMEOUT_MS });
-    const urls = members.flatMap(({ clientURLs, isLearner }) => (isLearner ? [] : clientURLs.slice(0, 1)));
-    return urls.length === 0 ? endpoints : urls;
-  } catch {
-    return endpoints;
-  } finally {
-    client.close();
-  }
+/** Returns the current client URLs as one member lists them, or the given endpoints if none answers. */
+export async function currentEndpoints(
+  access: ClusterAccess,
+  of: 'voters' | 'all' = 'voters',
+  timeoutMs: number = STATUS_TIMEOUT_MS,
+): Promise<readonly string[]> {
+  await using client = connectTo(access);
+  const listed = await listedBy(client, { timeoutMs });
+  const urls = listed.flatMap(({ clientURLs, isLearner }) => (isLearner && of === 'voters' ? [] : clientURLs.slice(0, 1)));
+  return urls.length === 0 ? access.endpoints : urls;
 }
 
 /** A member that answers so may be healthy, and must not be shown as one without a leader. */
@@ -152,13 +149,9 @@ async function replicaOf(access: ClusterAccess, endpoint: string): Promise<Repli
   }
 }
 
-async function listedBy(client: Client, endpoint: string): Promise<Listed> {
-  try {
-    return (await client.cluster.memberList({ linearizable: false, endpoint, timeoutMs: STATUS_TIMEOUT_MS })).members;
-  } catch {
-    return [];
-  }
-}
+const listedBy = async (client: Client, call: { readonly endpoint?: string; readonly timeoutMs?: number }): Promise<Listed> =>
+  (await client.cluster.memberList({ linearizable: false, timeoutMs: STATUS_TIMEOUT_MS, ...call }).catch(() => undefined))
+    ?.members ?? [];
 
 /** Maps member ids to names, and client URLs too for members that do not answer. */
 const namesOf = (members: Listed): ReadonlyMap<string, string> =>

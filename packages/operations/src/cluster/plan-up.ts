@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 import { DATA_DEFAULT } from './deployment.js';
 import { componentsOn, type FleetHost, hostAddressesOf, hostIn } from './fleet-host.js';
 import {
@@ -52,13 +52,12 @@ export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Pla
 /** The nodes of the two kinds of cluster have different names, so neither finds the other's data. */
 function refuseOtherPlacement(dataDir: string, { perHost }: ClusterSettings, flags: Partial<LayoutSettings>): void {
   if (perHost && (flags.nodes ?? flags.portStep) !== undefined)
-    throw new OperationError('the file has  nodes: per-host', 'leave --nodes and --port-step out', 'invalid');
+    throw invalidError('the file has  nodes: per-host', 'leave --nodes and --port-step out');
   const existing = readLayout(dataDir);
   if (existing === undefined || isPerHost(existing) === (perHost ?? false)) return;
-  throw new OperationError(
+  throw invalidError(
     `the cluster in ${dataDir} was made ${perHost ? 'without' : 'with'}  nodes: per-host`,
     'keep it so in the file, or make another cluster with --data DIR',
-    'invalid',
   );
 }
 
@@ -73,11 +72,7 @@ function secured(dataDir: string, layout: Layout): Layout {
 function hostOf({ fleet, cluster }: ReknitFile, name: string | undefined): FleetHost | undefined {
   if (fleet !== undefined) return hostIn(fleet, cluster, name);
   if (name === undefined) return undefined;
-  throw new OperationError(
-    `--host ${name} names a host of a fleet`,
-    'say in a reknit.yaml what the fleet is:  fleet: { hosts: … }',
-    'invalid',
-  );
+  throw invalidError(`--host ${name} names a host of a fleet`, 'say in a reknit.yaml what the fleet is:  fleet: { hosts: … }');
 }
 
 /** The token separates these records from others in the same store. It is the same on every host of a fleet. */

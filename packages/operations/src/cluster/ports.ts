@@ -1,7 +1,8 @@
 // Checks whether ports are free, and finds the process that holds a port.
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readdirSync, readlinkSync } from 'node:fs';
 import { createServer } from 'node:net';
 import type { ProcessComponent } from '@reknit/drivers';
+import { orElse, textOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { isFixed } from './fleet-host.js';
 import type { Layout } from './layout.js';
@@ -110,26 +111,6 @@ function commandOf(pid: string): string {
   return /\/reknit(\.mjs)?$|\/(cli\/dist|dist\/package)\/main\.js$/.test(script ?? '') ? 'reknit' : name;
 }
 
-function listed(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
-  }
-}
+const listed = (directory: string): readonly string[] => orElse(() => readdirSync(directory), []);
 
-function linkOf(path: string): string {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return '';
-  }
-}
-
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
+const linkOf = (path: string): string => orElse(() => readlinkSync(path), '');

@@ -10,7 +10,7 @@ import {
   EtcdError,
   type PlanUnderWay,
 } from '@reknit/client';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep } from '../common/sleep.js';
 import { isInEffect } from './change-outcome.js';
@@ -42,13 +42,11 @@ const ATTEMPT_MS = 5000;
 const LOOK_EVERY_MS = 100;
 
 export async function withClient<T>(options: { readonly endpoints?: string }, work: (client: Client) => Promise<T>): Promise<T> {
-  const client = connectTo(findCluster(options.endpoints));
+  await using client = connectTo(findCluster(options.endpoints));
   try {
     return await work(client);
   } catch (error) {
     throw error instanceof EtcdError ? explained(error) : error;
-  } finally {
-    client.close();
   }
 }
 
@@ -95,8 +93,8 @@ export function memberNamed({ members }: ClusterConfiguration, given: string): C
   const found = members.filter((member) => member.id === id || (member.name !== '' && member.name === given));
   if (found.length === 1) return found[0]!;
   const known = members.map((member) => (member.name === '' ? member.id : `${member.name} (${member.id})`)).join(', ');
-  if (found.length > 1) throw new OperationError(`several members are named ${given}`, `use the id: ${known}`, 'invalid');
-  throw new OperationError(`no member ${given} in this cluster`, `there are ${known}`, 'invalid');
+  if (found.length > 1) throw invalidError(`several members are named ${given}`, `use the id: ${known}`);
+  throw invalidError(`no member ${given} in this cluster`, `there are ${known}`);
 }
 
 interface Asking {
@@ -184,7 +182,7 @@ const CURES: readonly (readonly [text: string, cure: string])[] = [
 ];
 
 function explained(error: EtcdError): Error {
-  if (error.reason === 'unreachable') return new OperationError(error.message, 'see  reknit status', 'unreachable');
+  if (error.reason === 'unreachable') return unreachableError(error.message, 'see  reknit status');
   const cure = CURES.find(([text]) => error.message.includes(text))?.[1];
   if (cure !== undefined) return new OperationError(error.message, cure);
   const [cause, ...rest] = error.message.split('; ');

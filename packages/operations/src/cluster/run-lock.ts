@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fillIn, type ProcessComponent } from '@reknit/drivers';
 import type { Disk } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 import { configuredComponents } from './agent-config.js';
 import { isAgentRunning } from './agent-launcher.js';
 import { leftInstances } from './earlier-runs.js';
@@ -16,19 +16,15 @@ export async function acquireRunLock(dataDir: string, component: ProcessComponen
   const otherwise = 'call this one otherwise with --name';
   // Two commands at once would write one configuration, and one agent would run whatever was written last.
   if (!claim(dataDir, disk))
-    throw new OperationError(
-      `another "reknit run" is at work in ${dataDir}`,
-      `${otherwise}, or stop that one where it was started`,
-      'invalid',
-    );
+    throw invalidError(`another "reknit run" is at work in ${dataDir}`, `${otherwise}, or stop that one where it was started`);
   const told = configuredComponents(dataDir)[0];
   if (told === undefined) return;
   const other = `${component.name} runs already: ${spoken(told)}`;
   const isRunning = await isAgentRunning(dataDir);
   if (isRunning && !areSameComponents([told], [component]))
-    throw new OperationError(other, `${otherwise}, or stop that one:  reknit down --data ${dataDir}`, 'invalid');
+    throw invalidError(other, `${otherwise}, or stop that one:  reknit down --data ${dataDir}`);
   const left = !isRunning && wayOf(told) !== wayOf(component) ? leftOf(dataDir) : undefined;
-  if (left !== undefined) throw new OperationError(other, `${otherwise}, or end that one:  kill ${left}`, 'invalid');
+  if (left !== undefined) throw invalidError(other, `${otherwise}, or end that one:  kill ${left}`);
 }
 
 const spoken = ({ command, observe }: ProcessComponent): string =>

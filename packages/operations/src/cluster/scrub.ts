@@ -1,4 +1,6 @@
 // Asks one member to read and check all that it has stored.
+
+import { orElse } from '../common/files.js';
 import { type ClusterAccess, getFrom } from './connections.js';
 
 /** A member checks about a hundred thousand rows a second, and fewer under load. */
@@ -23,10 +25,6 @@ export async function scrubMember(access: ClusterAccess, endpoint: string, alive
 }
 
 function damagedIn(body: string): readonly string[] | undefined {
-  try {
-    const { damaged } = JSON.parse(body) as Readonly<Record<string, unknown>>;
-    return Array.isArray(damaged) ? damaged.map(String) : undefined;
-  } catch {
-    return undefined;
-  }
+  const damaged: unknown = orElse(() => JSON.parse(body).damaged, undefined);
+  return Array.isArray(damaged) ? damaged.map(String) : undefined;
 }

@@ -1,13 +1,13 @@
 // Reads the settings of `up` from its flags and reknit.yaml. Flags win. Everything is checked before anything is changed.
 import type { Problem, ReknitFile } from '@reknit/host/components';
-import { OperationError, systemReason } from '../common/operation-error.js';
+import { invalidError, systemReason } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 import { LAYOUT_DEFAULTS, type LayoutSettings } from './layout.js';
 
 /** Publishes its warnings. @throws OperationError with every mistake that it has */
 export async function readSettingsFile(path: string, consequence: string = 'nothing was started'): Promise<ReknitFile> {
   const read = await readReknit(path);
-  if (!read.ok) throw new OperationError(describeProblems(path, read.problems), consequence, 'invalid');
+  if (!read.ok) throw invalidError(describeProblems(path, read.problems), consequence);
   for (const warning of read.warnings ?? []) warnings.publish(`warning: ${lineOf(path, warning)}`);
   return read.file;
 }
@@ -18,7 +18,7 @@ export async function readReknit(path: string): Promise<ReturnType<typeof import
   try {
     return readReknitFile(path);
   } catch (error) {
-    throw new OperationError(`cannot read ${path}: ${systemReason(error)}`, 'name another file', 'invalid');
+    throw invalidError(`cannot read ${path}: ${systemReason(error)}`, 'name another file');
   }
 }
 
@@ -36,9 +36,8 @@ export function completeSettings(given: Partial<LayoutSettings>): LayoutSettings
   const settings = { ...LAYOUT_DEFAULTS, ...given };
   const last = settings.clientPort + (settings.nodes - 1) * settings.portStep + 1;
   if (last < 65_536) return settings;
-  throw new OperationError(
+  throw invalidError(
     `the ports of ${settings.nodes} nodes from ${settings.clientPort} on would reach ${last}`,
     'choose a lower --client-port or --port-step',
-    'invalid',
   );
 }

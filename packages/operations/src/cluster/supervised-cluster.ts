@@ -15,10 +15,11 @@ import {
 import type { EngineEvent, Incident } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
+import { lastLineOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
-import { sleep } from '../common/sleep.js';
+import { poll, sleep } from '../common/sleep.js';
 import { type AgentSettings, specOf, writeAgentConfig } from './agent-config.js';
-import { AgentLauncher, findAgent } from './agent-launcher.js';
+import { AgentLauncher, isAgentRunning } from './agent-launcher.js';
 import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
 import { checkRunningAgent } from './check-running-agent.js';
 import { type ClusterAccess, connectTo, openTls } from './connections.js';
@@ -97,13 +98,7 @@ export class SupervisedCluster {
   #stopping = false;
 
   private constructor(
-    {
-      dataDir,
-      layout,
-      host,
-      tls,
-      components = [],
-    }: Pick<OpenSettings, 'components' | 'host' | 'tls'> & { dataDir: string; layout: Layout },
+    { dataDir, layout, host, tls, components = [] }: OpenSettings & Pick<Deployment, 'dataDir' | 'layout'>,
     runtime: Runtime,
     watcher: ClusterCallbacks,
   ) {
@@ -140,10 +135,9 @@ export class SupervisedCluster {
     const stored = readLayout(dataDir);
     const isNew = stored === undefined;
     const movesToTls = !isNew && isSecure(layout) && !isSecure(stored);
-    const agent = isNew ? undefined : await findAgent(dataDir);
-    agent?.close();
-    if (movesToTls && (agent !== undefined || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
-    if (agent === undefined) {
+    const hasAgent = !isNew && (await isAgentRunning(dataDir));
+    if (movesToTls && (hasAgent || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
+    if (!hasAgent) {
       checkCertificate(settings.tls, settings.host);
       const ours = isNew ? new Set<string>() : await livingNodes(dataDir, layout, settings, runtime);
       await requireFreePorts(startsOn(settings.host, unremovedNodes(runtime, dataDir, layout)), ours);
@@ -153,7 +147,7 @@ export class SupervisedCluster {
       else if (isPerHost(layout) || movesToTls) updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
     } else checkRunningAgent(dataDir, settings, watcher.onNote);
-    const wasRunning = agent !== undefined || isAnyLeft(dataDir, runtime);
+    const wasRunning = hasAgent || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
     const how = await cluster.#launcher.begin();
@@ -164,11 +158,10 @@ export class SupervisedCluster {
   /** Stops all that runs in a directory. If the agent is dead, one is started for the stop. @returns whether anything ran */
   static async shutDown({ dataDir, layout, config }: Deployment, by: string, tell: (text: string) => void): Promise<boolean> {
     const runtime = createNodeRuntime({ log: { log: () => undefined } });
-    const agent = await findAgent(dataDir);
-    agent?.close();
+    const hasAgent = await isAgentRunning(dataDir);
     // In a copy of the directory, the journal's processes are somebody else's.
     const canStartAgent = config.dataDir === dataDir && config.nodes.length + (config.components?.length ?? 0) > 0;
-    const needsAgent = agent !== undefined || (canStartAgent && isAnyLeft(dataDir, runtime));
+    const needsAgent = hasAgent || (canStartAgent && isAnyLeft(dataDir, runtime));
     const ignore = (): void => undefined;
     const watcher = { onEvent: ignore, onNote: tell, onStoppedElsewhere: ignore, onFailed: ignore };
     if (needsAgent) {
@@ -349,18 +342,11 @@ export class SupervisedCluster {
   }
 
   async #gone(processes: readonly ProcessIdentity[]): Promise<void> {
-    const deadline = performance.now() + GONE_WITHIN_MS;
-    const living = (): ProcessIdentity | undefined =>
-      processes.find((identity) => this.runtime.processes.state(identity) !== 'gone');
-    for (let left = living(); left !== undefined; left = living()) {
-      if (performance.now() > deadline) {
-        throw new OperationError(
-          `process ${left.pid} has not ended for ${GONE_WITHIN_MS / 1000} s`,
-          `end it with  kill -9 ${left.pid}`,
-        );
-      }
-      await sleep(GONE_POLL_MS);
-    }
+    const isLiving = (identity: ProcessIdentity): boolean => this.runtime.processes.state(identity) !== 'gone';
+    await poll(GONE_WITHIN_MS, () => !processes.some(isLiving), GONE_POLL_MS);
+    const pid = processes.find(isLiving)?.pid;
+    if (pid === undefined) return;
+    throw new OperationError(`process ${pid} has not ended for ${GONE_WITHIN_MS / 1000} s`, `end it with  kill -9 ${pid}`);
   }
 
   /** A node that refuses to start says why in its last line, and no restart will help. */
@@ -368,7 +354,7 @@ export class SupervisedCluster {
     if (state === 'halted') return new OperationError(`${subject} cannot start: ${reason}`, `its log is below ${this.dataDir}`);
     if (state === 'living' || state === 'finished' || restarts === 0) return undefined;
     const log = nodeLog(this.dataDir, subject);
-    const refusal = refusalIn(log);
+    const refusal = /^reknit node: (.*)/s.exec(lastLineOf(log))?.[1];
     return refusal === undefined ? undefined : new OperationError(`${subject} cannot start: ${refusal}`, `its log is ${log}`);
   }
 
@@ -417,16 +403,6 @@ const unremovedNodes = ({ disk }: Pick<Runtime, 'disk'>, dataDir: string, { node
 const startsOn = (host: FleetHost | undefined, { nodes }: Pick<Layout, 'nodes'>): Pick<Layout, 'nodes'> => ({
   nodes: nodes.filter(({ home }) => home === undefined || home.host === host?.seat.host),
 });
-
-/** The last line of a node that ended by itself before it served. */
-function refusalIn(log: string): string | undefined {
-  try {
-    const last = readFileSync(log, 'utf8').trimEnd().split('\n').at(-1) ?? '';
-    return last.startsWith('reknit node: ') ? last.slice('reknit node: '.length) : undefined;
-  } catch {
-    return undefined;
-  }
-}
 
 /** Finds the nodes of this cluster that run without an agent. They authenticate with the cluster's secret. */
 async function livingNodes(

@@ -1,7 +1,7 @@
 // Sends a test page through every channel, from the running agent if there is one.
 import { resolve } from 'node:path';
 import { AgentError, type PagesTest, testPages } from '@reknit/host/agent';
-import { OperationError } from '../common/operation-error.js';
+import { unreachableError } from '../common/operation-error.js';
 import { findAgent } from './agent-launcher.js';
 import { DATA_DEFAULT, namedDirectory, nearestDirectory } from './deployment.js';
 import { outdatedAgent } from './rollout-client.js';
@@ -29,18 +29,15 @@ export async function sendTestPages({
   if (agent === undefined && pages !== undefined)
     return { dataDir, sentBy: 'command', isApplied: false, channels: await testPages(pages, by) };
   if (agent === undefined)
-    throw new OperationError(
+    throw unreachableError(
       `no agent runs in ${dataDir}`,
       'name its directory with --data, or test a file with  reknit pages test -f reknit.yaml',
-      'unreachable',
     );
   try {
     return { dataDir, sentBy: 'agent', ...(await agent.testPages(by, pages)) };
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    throw error.code === 'outdated'
-      ? outdatedAgent(error)
-      : new OperationError(error.message, 'run the command again', 'unreachable');
+    throw error.code === 'outdated' ? outdatedAgent(error) : unreachableError(error.message, 'run the command again');
   } finally {
     agent.close();
   }

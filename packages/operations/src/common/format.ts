@@ -1,6 +1,8 @@
 // Formats numbers and times for people.
 
-export function formatElapsed(ms: number): string {
+/** A time that was not measured is a dash. */
+export function formatElapsed(ms: number | null | undefined): string {
+  if (ms === undefined || ms === null) return '–';
   if (ms < 10) return `${Math.round(ms * 10) / 10} ms`;
   if (ms < 1000) return `${Math.round(ms)} ms`;
   if (ms < 60_000) return `${Number((ms / 1000).toFixed(ms < 10_000 ? 2 : 1))} s`;

@@ -18,13 +18,17 @@ export class OperationError extends Error {
   }
 }
 
+export const invalidError = (reason: string, cure: string): OperationError => new OperationError(reason, cure, 'invalid');
+export const unreachableError = (reason: string, cure: string): OperationError => new OperationError(reason, cure, 'unreachable');
+
 export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
+const codeOf = (error: unknown): string => (error instanceof Error && 'code' in error ? String(error.code) : '');
+
+export const hasCode = (error: unknown, ...codes: readonly string[]): boolean => codes.includes(codeOf(error));
+
 /** Returns the reason without the path and the system call, which the caller's message names. */
-export function systemReason(error: unknown): string {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : undefined;
-  return (code === undefined ? undefined : REASONS[code]) ?? reasonOf(error);
-}
+export const systemReason = (error: unknown): string => REASONS[codeOf(error)] ?? reasonOf(error);
 
 const REASONS: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',

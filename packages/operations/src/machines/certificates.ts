@@ -18,7 +18,7 @@ import {
   writePem,
 } from '@reknit/host/tls';
 import { TlsError } from '@reknit/runtime/node';
-import { OperationError, systemReason } from '../common/operation-error.js';
+import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 
 export interface CertsOptions {
   readonly hosts?: readonly string[];
@@ -123,10 +123,9 @@ function requireHosts(dir: string, hosts: readonly string[]): void {
     named.includes(host.toLowerCase()) || (host.includes(':') && !!certificate.checkIP(host));
   const missing = hosts.filter((host) => !isNamed(host));
   if (missing.length === 0) return;
-  throw new OperationError(
+  throw invalidError(
     `${cert} exists, and is not valid for ${missing.join(', ')}`,
     `replace it with  reknit certs renew ${dir} --hosts ${hosts.join(',')}`,
-    'invalid',
   );
 }
 
@@ -161,19 +160,17 @@ export async function renewCertificates(dir: string, options: CertsOptions): Pro
 function refuseIdleRenewal(dir: string, { hosts }: CertsOptions): void {
   const holders = holdersIn(dir);
   if (holders.length === 0)
-    throw new OperationError(`${dir} holds no certificate to renew`, `make them with  reknit certs init ${dir}`, 'invalid');
+    throw invalidError(`${dir} holds no certificate to renew`, `make them with  reknit certs init ${dir}`);
   if (hosts === undefined || holders.includes(join(dir, 'member'))) return;
-  throw new OperationError(
+  throw invalidError(
     `--hosts changes ${join(dir, 'member')}, which does not exist`,
     'leave it out: a machine of  reknit init  keeps the address that it was given there',
-    'invalid',
   );
 }
 
 /** The copies of one certificate are listed once. */
 export function findCertificates(path: string): readonly CertificateSummary[] {
-  if (!existsSync(path))
-    throw new OperationError(`${path} does not exist`, 'make certificates with  reknit certs init', 'invalid');
+  if (!existsSync(path)) throw invalidError(`${path} does not exist`, 'make certificates with  reknit certs init');
   if (!statSync(path).isDirectory()) return describe(path);
   const found = usingFiles(path, () => readdirSync(path, { recursive: true, encoding: 'utf8' }))
     .filter((name) => /\.(pem|crt)$/.test(name) && !/key\.pem$/.test(name))
@@ -181,8 +178,7 @@ export function findCertificates(path: string): readonly CertificateSummary[] {
     .map((name) => join(path, name))
     .filter((file) => usingFiles(file, () => readFileSync(file, 'latin1')).includes('BEGIN CERTIFICATE'))
     .flatMap(describe);
-  if (found.length === 0)
-    throw new OperationError(`${path} holds no certificate`, 'make some with  reknit certs init', 'invalid');
+  if (found.length === 0) throw invalidError(`${path} holds no certificate`, 'make some with  reknit certs init');
   return found.filter(
     (one, at) => found.findIndex(({ serial, issuer }) => serial === one.serial && issuer === one.issuer) === at,
   );
@@ -191,14 +187,13 @@ export function findCertificates(path: string): readonly CertificateSummary[] {
 function readAuthority(dir: string): CertifiedKey {
   const files = authorityFiles(dir);
   if (!existsSync(files.key))
-    throw new OperationError(
+    throw invalidError(
       `the authority's key ${files.key} is not here`,
       'run this where  reknit certs init  was run, or begin anew in another directory',
-      'invalid',
     );
   const authority = readPair(files);
   if (createPrivateKey(authority.key).asymmetricKeyDetails?.namedCurve === 'prime256v1') return authority;
-  throw new OperationError(`${files.key} was not made by reknit`, 'issue certificates with the tool that made it', 'invalid');
+  throw invalidError(`${files.key} was not made by reknit`, 'issue certificates with the tool that made it');
 }
 
 function readPair(files: PairFiles): CertifiedKey {

@@ -7,7 +7,8 @@ import { shellWord } from '@reknit/base';
 import { AgentError, readSecret } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, withChangedHosts } from '@reknit/host/components';
 import { lineOf } from '../cluster/settings.js';
-import { OperationError, systemReason } from '../common/operation-error.js';
+import { orElse } from '../common/files.js';
+import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { type Files, monitoringFiles, reknitYaml, serviceFiles } from './machine-files.js';
 import { hostPort, INIT_DEFAULTS, type InitSettings, type Machine } from './settings.js';
 
@@ -36,11 +37,7 @@ export function planInit(dir: string, machines: readonly Machine[], given: Parti
   const { settings, founders } = record;
   refuseOtherSettings(dir, settings, given);
   if (Math.abs(settings.clientPort - settings.agentPort) < 2)
-    throw new OperationError(
-      '--client-port and --agent-port overlap',
-      'each also takes the next port, so leave a gap',
-      'invalid',
-    );
+    throw invalidError('--client-port and --agent-port overlap', 'each also takes the next port, so leave a gap');
   const fresh = machines.filter(({ name }) => !existsSync(yamlPath(dir, name)));
   for (const machine of machines) if (!fresh.includes(machine)) refuseOtherAddress(dir, settings, machine);
   const isFounding = isDeepStrictEqual(agentsOf(settings, machines), agentsOf(settings, founders));
@@ -78,11 +75,7 @@ function readRecord(dir: string): InitRecord | undefined {
   } catch {
     // Every kind of damage has the same cure.
   }
-  throw new OperationError(
-    `${path} is missing, damaged or of a later version`,
-    'restore it, or name another directory',
-    'invalid',
-  );
+  throw invalidError(`${path} is missing, damaged or of a later version`, 'restore it, or name another directory');
 }
 
 function refuseOtherSettings(dir: string, settings: InitSettings, given: Partial<InitSettings>): void {
@@ -90,11 +83,7 @@ function refuseOtherSettings(dir: string, settings: InitSettings, given: Partial
     if (given[key] === settings[key]) continue;
     const flag = `--${key.replace(/[A-Z]/g, (capital) => `-${capital.toLowerCase()}`)}`;
     const how = key === 'insecure' ? `without ${flag}` : `with ${flag} ${settings[key]}`;
-    throw new OperationError(
-      `${dir} was made ${how}`,
-      `leave ${flag} out, or name another directory for another cluster`,
-      'invalid',
-    );
+    throw invalidError(`${dir} was made ${how}`, `leave ${flag} out, or name another directory for another cluster`);
   }
 }
 
@@ -102,20 +91,14 @@ function refuseOtherAddress(dir: string, settings: InitSettings, machine: Machin
   const path = yamlPath(dir, machine.name);
   const known = parsed(readText(path), settings, path).fleet?.hosts[machine.name];
   if (known === hostPort(machine, settings.agentPort)) return;
-  throw new OperationError(
+  throw invalidError(
     `${path} has ${machine.name} at ${known ?? 'no address'}, not at ${machine.address}`,
     `give a new machine a new name; to correct a mistake before the cluster has begun, use  rm -r ${shellWord(dir)} , run this again with all its flags, and copy each machine's folder anew; a machine that had started then prints the  mv  command that it needs`,
-    'invalid',
   );
 }
 
-function knownMachines(dir: string): readonly string[] {
-  try {
-    return readdirSync(join(dir, 'machines')).filter((name) => existsSync(yamlPath(dir, name)));
-  } catch {
-    return [];
-  }
-}
+const knownMachines = (dir: string): readonly string[] =>
+  orElse(() => readdirSync(join(dir, 'machines')).filter((name) => existsSync(yamlPath(dir, name))), []);
 
 /** A new machine gets the file that was changed last, with whatever the operator has added to it. */
 function latestYaml(dir: string, settings: InitSettings): string | undefined {
@@ -131,11 +114,10 @@ function latestYaml(dir: string, settings: InitSettings): string | undefined {
 function parsed(text: string, { configDir }: InitSettings, path?: string): ReknitFile {
   const read = parseReknitFile(text, configDir);
   if (read.ok && read.file.cluster?.perHost) return read.file;
-  if (read.ok)
-    throw new OperationError(`${path} no longer has  nodes: per-host`, 'restore it, or add the machine by hand', 'invalid');
+  if (read.ok) throw invalidError(`${path} no longer has  nodes: per-host`, 'restore it, or add the machine by hand');
   const problem = read.problems[0]!;
-  if (path === undefined) throw new OperationError(`the ${problem.path} ${problem.text}`, 'change --hosts', 'invalid');
-  throw new OperationError(lineOf(path, problem), 'correct that file first', 'invalid');
+  if (path === undefined) throw invalidError(`the ${problem.path} ${problem.text}`, 'change --hosts');
+  throw invalidError(lineOf(path, problem), 'correct that file first');
 }
 
 function readText(path: string): string {
@@ -154,6 +136,6 @@ function secretOf(dir: string): Uint8Array {
     return readSecret(path);
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    throw new OperationError(error.message, `if the cluster runs, copy the secret of one of its machines to ${path}`, 'invalid');
+    throw invalidError(error.message, `if the cluster runs, copy the secret of one of its machines to ${path}`);
   }
 }

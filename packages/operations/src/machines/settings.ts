@@ -1,6 +1,6 @@
 // The settings of `reknit init`. The first run records them in DIR/init.json, so that a machine that is added later gets the same.
 import { isIP } from 'node:net';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError, type OperationError } from '../common/operation-error.js';
 
 export interface Machine {
   readonly name: string;
@@ -44,14 +44,13 @@ export function parseMachines(text: string): readonly Machine[] {
   const machines = text.split(',').map((item) => parseMachine(item.trim()));
   for (const field of ['name', 'address'] as const) {
     const twice = machines.map((machine) => machine[field]).find((value, at, all) => all.indexOf(value) !== at);
-    if (twice !== undefined)
-      throw new OperationError(`--hosts has the ${field} ${twice} twice`, 'give each machine its own', 'invalid');
+    if (twice !== undefined) throw invalidError(`--hosts has the ${field} ${twice} twice`, 'give each machine its own');
   }
   return machines;
 }
 
 function parseMachine(item: string): Machine {
-  const refusal = (cure: string): OperationError => new OperationError(`--hosts holds ${JSON.stringify(item)}`, cure, 'invalid');
+  const refusal = (cure: string): OperationError => invalidError(`--hosts holds ${JSON.stringify(item)}`, cure);
   const [, name, given] = /^([^=]+)=([^=]+)$/.exec(item) ?? [];
   if (name === undefined || given === undefined) throw refusal(HOSTS_FORM);
   if (!NAME.test(name)) throw refusal('use lower-case letters, digits, dots and dashes for the name');
@@ -66,7 +65,7 @@ function parseMachine(item: string): Machine {
 
 export function parseFleetName(text: string): string {
   if (NAME.test(text)) return text;
-  throw new OperationError(`--name is ${JSON.stringify(text)}`, 'use lower-case letters, digits, dots and dashes', 'invalid');
+  throw invalidError(`--name is ${JSON.stringify(text)}`, 'use lower-case letters, digits, dots and dashes');
 }
 
 /** Such a path needs no quoting in a unit, a shell or an environment file. */
@@ -74,9 +73,5 @@ export const plainPath =
   (flag: string): ((text: string) => string) =>
   (text) => {
     if (/^(\/[\w.+@-]+)+\/?$/.test(text)) return text.replace(/\/$/, '');
-    throw new OperationError(
-      `${flag} is ${JSON.stringify(text)}`,
-      'use an absolute path of letters, digits and . _ + @ -',
-      'invalid',
-    );
+    throw invalidError(`${flag} is ${JSON.stringify(text)}`, 'use an absolute path of letters, digits and . _ + @ -');
   };

@@ -14,7 +14,7 @@ import {
   withBackupErrors,
 } from '../backup/backup-place.js';
 import { readSettingsFile } from '../cluster/settings.js';
-import { OperationError, systemReason } from '../common/operation-error.js';
+import { invalidError, systemReason } from '../common/operation-error.js';
 import { flagOf, type RestoreOptions, type RestoreReport, restoreFromFile } from './from-file.js';
 
 export interface BackupRestoreOptions extends RestoreOptions, AccessFlags, TargetFlags {
@@ -39,10 +39,9 @@ export async function restoreFromBackup(
 ): Promise<BackupRestoreReport> {
   const place = choosePlace(options.from, options.file === undefined ? undefined : await declaredIn(options.file));
   if (place === undefined)
-    throw new OperationError(
+    throw invalidError(
       'it is not said what to restore',
       'name a snapshot file, a backup with --from, or a reknit.yaml that has backup: with -f',
-      'invalid',
     );
   const isShared = await spansMachines(options);
   return await inScratchFolder(options.scratch ?? tmpdir(), exiting, async (folder) => {
@@ -74,10 +73,9 @@ async function pinned(asked: MaterializeOptions, options: BackupRestoreOptions):
   if (asked.revision !== undefined) return asked;
   const { branch, revision } = await (asked.to === undefined ? findNewest(asked) : materialize(asked));
   if (options.to?.isRelative !== true) return { ...asked, to: undefined, branch, revision };
-  throw new OperationError(
+  throw invalidError(
     'a relative --to would mean another moment on each host, and the members could not form a cluster',
     `that moment is revision ${revision}, so run this on every host:  ${commandFor({ branch, revision }, options)}`,
-    'invalid',
   );
 }
 
@@ -97,11 +95,7 @@ async function inScratchFolder<T>(parent: string, exiting: AbortSignal, work: (f
   try {
     folder = mkdtempSync(join(parent, 'reknit-restore-'));
   } catch (error) {
-    throw new OperationError(
-      `cannot write in ${parent}: ${systemReason(error)}`,
-      'name another folder with --scratch',
-      'invalid',
-    );
+    throw invalidError(`cannot write in ${parent}: ${systemReason(error)}`, 'name another folder with --scratch');
   }
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
   exiting.addEventListener('abort', remove);

@@ -5,7 +5,7 @@ import { DATA_DEFAULT } from '../cluster/deployment.js';
 import { NO_FILE, type PlanOptions, planUp } from '../cluster/plan-up.js';
 import { readSettingsFile } from '../cluster/settings.js';
 import { formatBytes } from '../common/format.js';
-import { OperationError, reasonOf, systemReason } from '../common/operation-error.js';
+import { invalidError, OperationError, reasonOf, systemReason } from '../common/operation-error.js';
 import { restoreCluster } from './restore-cluster.js';
 
 interface MemberFlags {
@@ -63,15 +63,10 @@ function refuseMixedFlags(options: RestoreOptions): void {
   const wrong = (isMember ? CLUSTER_FLAGS : MEMBER_FLAGS).find((name) => options[name] !== undefined);
   const flag = flagOf(wrong ?? '');
   if (wrong !== undefined && isMember)
-    throw new OperationError(`${flag} describes a local cluster, and --data-dir one member`, 'leave one of them out', 'invalid');
-  if (wrong !== undefined)
-    throw new OperationError(`${flag} describes one member`, 'name its directory with --data-dir', 'invalid');
+    throw invalidError(`${flag} describes a local cluster, and --data-dir one member`, 'leave one of them out');
+  if (wrong !== undefined) throw invalidError(`${flag} describes one member`, 'name its directory with --data-dir');
   if (options.keepRevisions === true && options.issuedRevision !== undefined)
-    throw new OperationError(
-      '--issued-revision needs the jump that --keep-revisions prevents',
-      'leave one of them out',
-      'invalid',
-    );
+    throw invalidError('--issued-revision needs the jump that --keep-revisions prevents', 'leave one of them out');
 }
 
 async function restoreLocalCluster(source: RestoreSource, options: RestoreOptions): Promise<RestoreReport> {
@@ -106,15 +101,11 @@ function initialClusterOf(name: string, flags: MemberFlags): ReturnType<typeof p
   const own = ownItems && parseCluster(ownItems, '--initial-advertise-peer-urls');
   const all = initialCluster === undefined ? own : parseCluster(initialCluster.split(','), '--initial-cluster');
   if (all === undefined && initialClusterToken !== undefined)
-    throw new OperationError(
-      '--initial-cluster-token needs --initial-cluster',
-      'give both here, or both to  reknit node',
-      'invalid',
-    );
+    throw invalidError('--initial-cluster-token needs --initial-cluster', 'give both here, or both to  reknit node');
   const [listed, advertised] = [all, own].map((members) => members?.find((member) => member.name === name)?.peerUrls.join());
   if (listed === undefined || advertised === undefined || listed === advertised) return all;
   const cause = `--initial-cluster has ${name} at ${listed}, but --initial-advertise-peer-urls says ${advertised}`;
-  throw new OperationError(cause, 'make them equal', 'invalid');
+  throw invalidError(cause, 'make them equal');
 }
 
 /** Errors are recognised by their names, because each bundle has its own copy of a class. */
@@ -124,8 +115,8 @@ function explained(error: unknown, file: string): unknown {
   const kind = USAGE_ERRORS.includes(code) ? 'invalid' : 'failed';
   if (error.name === 'SnapshotFileError') return new OperationError(`${file}: ${error.message}`, cure, kind);
   if (error.name === 'StartError') return new OperationError(error.message.slice(0, -`; ${hint}`.length), hint, kind);
-  if (error.name === 'FlagError') return new OperationError(reasonOf(error), 'see  reknit restore --help', 'invalid');
-  if (path === file) return new OperationError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file', 'invalid');
+  if (error.name === 'FlagError') return invalidError(reasonOf(error), 'see  reknit restore --help');
+  if (path === file) return invalidError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file');
   if (path === undefined) return error;
   return new OperationError(`cannot write ${path}: ${systemReason(error)}`, 'see to the disk, or choose another directory');
 }

@@ -8,7 +8,7 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { leftInstances } from '../cluster/earlier-runs.js';
 import type { FleetHost } from '../cluster/fleet-host.js';
 import { type Layout, nodeDirectory, readLayout, requireUsableDirectory, sync, writeLayout } from '../cluster/layout.js';
-import { OperationError } from '../common/operation-error.js';
+import { invalidError } from '../common/operation-error.js';
 
 interface Target {
   readonly dataDir: string;
@@ -25,7 +25,7 @@ export async function restoreCluster(
   const [first, ...others] = members;
   if (first === undefined) {
     const cure = 'choose another directory with --data; for a fleet, name its file with -f and a host that has a node';
-    throw new OperationError(`the cluster in ${dataDir} has no node on this machine`, cure, 'invalid');
+    throw invalidError(`the cluster in ${dataDir} has no node on this machine`, cure);
   }
   if (readLayout(dataDir) === undefined) requireUsableDirectory(dataDir, layout);
   const isOld = (name: string): boolean => name === 'agent' || layout.nodes.some((node) => node.name === name);
@@ -43,7 +43,7 @@ export async function restoreCluster(
 /** The next agent would not know programs that have outlived the old one, and would start them a second time. */
 function refuseRunningComponents(dataDir: string): void {
   if (leftInstances(dataDir, createNodeRuntime({ log: { log: () => undefined } })).length === 0) return;
-  throw new OperationError(`components still run in ${dataDir}`, `stop them with  reknit down --data ${dataDir}`, 'invalid');
+  throw invalidError(`components still run in ${dataDir}`, `stop them with  reknit down --data ${dataDir}`);
 }
 
 function keepAgentConfig(dataDir: string, staged: string): void {

@@ -6,7 +6,7 @@ import { createAuthUserChangePasswordRequest, encodeAuthUserChangePasswordReques
 import { readSecret } from '@reknit/host/agent';
 import type { ClusterWithSecret } from '../cluster/cluster-secret.js';
 import { openTls } from '../cluster/connections.js';
-import { OperationError } from '../common/operation-error.js';
+import { OperationError, unreachableError } from '../common/operation-error.js';
 
 /** This leaves time for an election and for hashing the password. */
 const CALL_TIMEOUT_MS = 10_000;
@@ -51,5 +51,5 @@ async function callAuth(cluster: ClusterWithSecret, method: string, message: Uin
   } finally {
     transport.close();
   }
-  throw new OperationError(`no member with a quorum answers (${failures.join(', ')})`, 'see  reknit status', 'unreachable');
+  throw unreachableError(`no member with a quorum answers (${failures.join(', ')})`, 'see  reknit status');
 }

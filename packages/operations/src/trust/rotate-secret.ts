@@ -16,8 +16,10 @@ import { replaceNodeFile } from '@reknit/runtime/node';
 import { readAgentConfig } from '../cluster/agent-config.js';
 import { isAgentRunning } from '../cluster/agent-launcher.js';
 import { type ClusterWithSecret, findClusterWithSecret, type SecretOptions } from '../cluster/cluster-secret.js';
-import { connectTo, getFrom } from '../cluster/connections.js';
+import { getFrom } from '../cluster/connections.js';
 import { sync } from '../cluster/layout.js';
+import { currentEndpoints } from '../cluster/members.js';
+import { orElse } from '../common/files.js';
 import { OperationError, systemReason } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep } from '../common/sleep.js';
@@ -151,31 +153,10 @@ async function requireMembers(
         cure,
       );
   };
-  await Promise.all((await memberUrls(cluster)).map(check));
+  if (cluster.endpoints.length > 0) await Promise.all((await currentEndpoints(cluster, 'all', ASK_TIMEOUT_MS)).map(check));
 }
 
-function idsIn(body: string): SecretIds {
-  try {
-    return Object(JSON.parse(body));
-  } catch {
-    return {};
-  }
-}
-
-/** Learners are included. Without a list from a member, the known endpoints are used. */
-async function memberUrls(cluster: ClusterWithSecret): Promise<readonly string[]> {
-  if (cluster.endpoints.length === 0) return [];
-  const client = connectTo(cluster);
-  try {
-    const { members } = await client.cluster.memberList({ linearizable: false, timeoutMs: ASK_TIMEOUT_MS });
-    const urls = members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
-    return urls.length === 0 ? cluster.endpoints : urls;
-  } catch {
-    return cluster.endpoints;
-  } finally {
-    client.close();
-  }
-}
+const idsIn = (body: string): SecretIds => orElse(() => Object(JSON.parse(body)), {});
 
 /** The change is durable before the next step relies on it. */
 function changeFiles(file: string, change: () => void): void {

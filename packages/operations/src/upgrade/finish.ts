@@ -5,7 +5,7 @@ import { raiseExternalAgents, readExternalAgents, type Upgrade } from '../cluste
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { currentEndpoints } from '../cluster/members.js';
 import { withClient } from '../cluster/reconfigure.js';
-import { OperationError, reasonOf } from '../common/operation-error.js';
+import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { sleep } from '../common/sleep.js';
 
 const CALL_TIMEOUT_MS = 5000;
@@ -75,8 +75,7 @@ async function finishingEndpoints(
   const answering = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
   const found = answering.find(({ configuration }) => configuration.level !== undefined);
   if (found !== undefined) return found;
-  if (answering.length === 0)
-    throw new OperationError(`no member answers at ${endpoints.join(', ')}`, 'see  reknit status', 'unreachable');
+  if (answering.length === 0) throw unreachableError(`no member answers at ${endpoints.join(', ')}`, 'see  reknit status');
   throw new OperationError(
     `the members at ${answering.map(({ endpoint }) => endpoint).join(', ')} still run an older version`,
     'start the new version there first',
@@ -90,8 +89,4 @@ const waits = ({ waitsFor }: Upgrade): OperationError =>
   );
 
 const noStore = (): OperationError =>
-  new OperationError(
-    'there is nothing to finish here: neither members nor agents that share a store',
-    'see  reknit status',
-    'invalid',
-  );
+  invalidError('there is nothing to finish here: neither members nor agents that share a store', 'see  reknit status');

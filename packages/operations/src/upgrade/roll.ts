@@ -8,7 +8,7 @@ import { connectTo } from '../cluster/connections.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { readMembers } from '../cluster/members.js';
 import { formatCount, plural } from '../common/format.js';
-import { OperationError, reasonOf, systemReason } from '../common/operation-error.js';
+import { invalidError, OperationError, reasonOf, systemReason, unreachableError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep } from '../common/sleep.js';
 import {
@@ -79,14 +79,10 @@ async function unreachableReason(cluster: FoundCluster): Promise<string | undefi
 export async function rollUpgrade(options: UpgradeOptions): Promise<Rolled> {
   const cluster = findCluster(options.endpoints);
   const reason = await unreachableReason(cluster);
-  if (reason !== undefined) throw new OperationError(reason, 'see  reknit status  and  reknit upgrade --help', 'unreachable');
-  const [client, system] = [connectTo(cluster), connectTo(cluster, { keyspace: '_system' })];
-  try {
-    return await roll({ cluster, client, system, options });
-  } finally {
-    client.close();
-    system.close();
-  }
+  if (reason !== undefined) throw unreachableError(reason, 'see  reknit status  and  reknit upgrade --help');
+  await using client = connectTo(cluster);
+  await using system = connectTo(cluster, { keyspace: '_system' });
+  return await roll({ cluster, client, system, options });
 }
 
 async function roll(context: Roll): Promise<Rolled> {
@@ -181,7 +177,7 @@ async function withSnapshot(
   const [from] = older;
   if (from === undefined || (record !== undefined && older.length < versions.length)) return record;
   const file = resolve(options.snapshot ?? `before-upgrade-${new Date().toISOString().replace(/[-:.]/g, '')}.db`);
-  if (existsSync(file)) throw new OperationError(`${file} exists`, 'name another file with --snapshot', 'invalid');
+  if (existsSync(file)) throw invalidError(`${file} exists`, 'name another file with --snapshot');
   options.onStep('begun', `saving the data to ${file}`);
   const saved = await saveData(client, file).catch((cause: unknown) => {
     const cure = 'nothing was changed: try again, or name another file with --snapshot';

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import type { Millis } from '@reknit/base';
 import type { BackupReport, BackupSettings } from '@reknit/host/agent';
 import { type ClusterCallbacks, MAIN, nodeDirectory, type Protocol, SupervisedCluster } from '@reknit/operations/cluster';
-import { formatElapsed, OperationError, plural, sleep } from '@reknit/operations/common';
+import { formatElapsed, OperationError, plural, poll, sleep } from '@reknit/operations/common';
 import { CheckedLoad } from '../../load/checked-load.js';
 import { openScratchCluster } from '../../load/scratch-cluster.js';
 import { type Loss, lossOf } from './loss.js';
@@ -30,7 +30,6 @@ export interface Watcher extends ClusterCallbacks {
 
 const PREFIX = 'checked/';
 const WITHIN_MS = 120_000;
-const POLL_MS = 50;
 const HOUR_MS = 3_600_000;
 /** Snapshots come this often, so that the restore needs one that was taken under load, and the log after it. */
 const SNAPSHOT_EVERY_MS = 3000;
@@ -111,15 +110,15 @@ export class RestoredCluster {
 
   async #untilBackup(what: string, isMet: (report: BackupReport) => boolean): Promise<BackupReport> {
     this.#watcher.onActivity(`waiting for ${what}`);
-    for (const deadline = performance.now() + WITHIN_MS; ; await sleep(POLL_MS)) {
+    const met = await poll(WITHIN_MS, async () => {
       this.#watcher.signal.throwIfAborted();
       const { backup } = await this.#cluster.agentStatus();
       const [problem] = backup?.problems ?? [];
       if (problem !== undefined) throw new OperationError('the backup has a problem', problem.text);
-      if (backup !== undefined && isMet(backup)) return backup;
-      if (performance.now() > deadline)
-        throw new OperationError(`${what} did not come in ${WITHIN_MS / 1000} s`, this.#seeLogs());
-    }
+      return backup !== undefined && isMet(backup) ? backup : undefined;
+    });
+    if (met !== undefined) return met;
+    throw new OperationError(`${what} did not come in ${WITHIN_MS / 1000} s`, this.#seeLogs());
   }
 
   /** @returns the moment of the loss */
