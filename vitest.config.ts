@@ -56,7 +56,7 @@ const SLOW = [
   'packages/store/test/{restore/restored-cluster,unsafe-recovery,watch-answers}.test.ts',
   'packages/store/test/system-compaction.test.ts',
   'packages/wal/test/{crash,damage}.test.ts',
-  'tests/{gate,linear-parsers,node-start,run-tests,truth-virtual}.test.ts',
+  'tests/{gate,linear-parsers,new-kind,node-start,run-tests,truth-virtual}.test.ts',
 ];
 
 /** `npm test` has time for these main paths of tests/e2e. */

@@ -17,6 +17,7 @@ const NODE = {
 const COPIES = {
   LICENSE: 'LICENSE',
   'dist/package': 'dist/package',
+  'docs/drivers.md': 'docs/drivers.md',
   'docs/runbooks': 'docs/runbooks',
   'packages/cli/deploy': 'deploy',
   'packages/cli/schemas': 'schemas',

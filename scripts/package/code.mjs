@@ -14,7 +14,7 @@ export async function bundleCode(root, output) {
   const outside = Object.keys({ ...dependencies, ...peerDependencies });
   const result = await build({
     cwd: root,
-    input: { index: join(root, 'packages/cli/dist/index.js') },
+    input: { index: join(root, 'packages/cli/dist/index.js'), driver: join(root, 'packages/cli/dist/driver.js') },
     platform: 'node',
     // A library gets its own copy of an optional peer: prom-client cannot load without @opentelemetry/api.
     external: (id, importer) => isOurs(root, importer ?? '') && outside.some((name) => `${id}/`.startsWith(`${name}/`)),

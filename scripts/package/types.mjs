@@ -1,4 +1,4 @@
-// Copies the declaration files that the library's entry point reaches, and turns imports of workspace packages into relative ones.
+// Copies the declaration files that the library's entry points reach, and turns imports of workspace packages into relative ones.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
@@ -7,10 +7,10 @@ const REFERENCES = '/// <reference types="node" />\n/// <reference lib="esnext.d
 
 export function copyTypes(root, output) {
   const packages = join(root, 'packages');
-  const entry = join(packages, 'cli/dist/index.d.ts');
+  const entries = ['index', 'driver'].map((name) => join(packages, `cli/dist/${name}.d.ts`));
   const copyOf = (file) => join(output, relative(packages, file).replace('/dist/', '/'));
   // The loop also visits the files that are added while it runs.
-  const files = new Set([entry]);
+  const files = new Set(entries);
   for (const file of files) {
     const text = readFileSync(file, 'utf8').replace(IMPORT, (whole, from, _quote, named, call, _other, called) => {
       const target = declarationOf(named ?? called, file, packages);
@@ -19,7 +19,7 @@ export function copyTypes(root, output) {
       return `${from ?? call}'./${relative(dirname(copyOf(file)), copyOf(target)).replace(/\.d\.ts$/, '.js')}'`;
     });
     mkdirSync(dirname(copyOf(file)), { recursive: true });
-    writeFileSync(copyOf(file), (file === entry ? REFERENCES : '') + text.replace(/^\/\/# sourceMappingURL=.*$/m, ''));
+    writeFileSync(copyOf(file), (entries.includes(file) ? REFERENCES : '') + text.replace(/^\/\/# sourceMappingURL=.*$/m, ''));
   }
   // With `module: node16`, TypeScript lets a CommonJS file import only CommonJS declarations. An ES module may import both kinds.
   writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }\n');

@@ -1,8 +1,19 @@
 // Installs the last commit as a user does, from a tarball and from a git URL, into empty projects outside the repository.
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { createReadStream, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  createReadStream,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:https';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -124,6 +135,34 @@ describe('the tarball', () => {
     for (const file of ['typed.cts', 'typed.mts']) writeFileSync(join(project, file), code);
     await compile(project, 'node16', 'node16', ['typed.cts', 'typed.mts']);
     await compile(project, 'esnext', 'bundler', ['typed.mts']);
+  });
+
+  test('reknit/driver has types, and resolves through import and require beside the paths inside the package', async () => {
+    const code = `import { defineKind, type FieldSchema } from 'reknit/driver';
+      const size: FieldSchema<number> = { '~standard': { validate: () => ({ value: 3 }) } };
+      const kind = defineKind({ fields: { size }, process: ({ size }) => ({ command: size.toFixed(1) }) });
+      // @ts-expect-error
+      defineKind({ fields: { size }, process: ({ size }) => ({ command: size }) });
+      console.log(kind.process({ size: 3 }, { name: '', directory: '' }).command);`;
+    for (const file of ['kind.cts', 'kind.mts']) writeFileSync(join(project, file), code);
+    await compile(project, 'esnext', 'bundler', ['kind.mts']);
+    await compile(project, 'node16', 'node16', ['kind.cts', 'kind.mts']);
+    for (const file of ['kind.cjs', 'kind.mjs']) expect(await run(project, process.execPath, `node16/${file}`)).toBe('3.0\n');
+
+    const { resolve } = createRequire(join(project, 'package.json'));
+    const paths = ['package', 'package.json', 'dist/package', 'dist/package/main', 'dist/package/main.js'];
+    for (const path of [...paths, 'packages/cli/bin/reknit.mjs', 'packages/cli/schemas/reknit.schema', 'docs/drivers.md'])
+      expect(resolve(`reknit/${path}`)).toContain(`node_modules/reknit/${path}`);
+  });
+
+  test('the example of a custom driver passes the conformance suite', async () => {
+    const example = join(project, 'custom-driver');
+    const [port] = await freePorts(1);
+    cpSync(join(clone, 'examples/custom-driver'), example, { recursive: true });
+    cpSync(join(clone, 'node_modules/valibot'), join(example, 'node_modules/valibot'), { recursive: true });
+    const file = join(example, 'reknit.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('7811', `${port}`));
+    expect(await run(example, process.execPath, '--test-reporter=tap', 'driver.test.mjs')).toContain('# pass 4\n');
   });
 
   test("it names git's origin without credentials, and packing leaves the checkout unchanged", async () => {

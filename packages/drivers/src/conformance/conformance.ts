@@ -23,7 +23,7 @@ export interface ConformanceBench {
   /** Ends whatever is left. */
   close(): void | Promise<void>;
   /** The longest wait for something that has to happen. The default is 20 s. */
-  readonly patienceMs?: Millis;
+  readonly patienceMs?: Millis | undefined;
 }
 
 /** `it` of vitest, `test` of node:test and jest: anything that takes a name and a body. */
@@ -40,7 +40,13 @@ const NOBODY = 'a subject that nobody has named';
  * @param bench creates a new bench for each check
  */
 export function driverConformance(bench: () => Promise<ConformanceBench>, define: DefineCheck): void {
-  for (const [name, body] of Object.entries(CHECKS)) {
+  defineChecks(CHECKS, bench, define);
+}
+
+export type Checks = Readonly<Record<string, (trial: Trial) => Promise<void>>>;
+
+export function defineChecks(checks: Checks, bench: () => Promise<ConformanceBench>, define: DefineCheck): void {
+  for (const [name, body] of Object.entries(checks)) {
     define(name, async () => {
       const here = await bench();
       try {
@@ -59,7 +65,7 @@ interface Started {
 }
 
 /** The helpers that the checks are written with. */
-class Trial {
+export class Trial {
   readonly bench: ConformanceBench;
   readonly driver: Driver;
   readonly subject: string;
@@ -101,7 +107,8 @@ class Trial {
     for (;;) {
       const value = await look();
       if (value !== undefined) return value;
-      ok(performance.now() < deadline, `${what}, within the patience of the bench`);
+      const why = this.driver.whyNotReady?.(this.subject);
+      ok(performance.now() < deadline, `${what}, within the patience of the bench${why === undefined ? '' : `: ${why}`}`);
       await pause();
     }
   }
@@ -109,7 +116,7 @@ class Trial {
 
 const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, POLL_MS));
 
-const CHECKS: Readonly<Record<string, (trial: Trial) => Promise<void>>> = {
+const CHECKS: Checks = {
   'names its subjects, each once and with an address': async ({ driver, subject }) => {
     ok(driver.subjects.includes(subject), 'the tried subject is among them');
     deepStrictEqual(new Set(driver.subjects).size, driver.subjects.length);
@@ -253,7 +260,7 @@ const CHECKS: Readonly<Record<string, (trial: Trial) => Promise<void>>> = {
   },
 };
 
-const ORDER: Order = {
+export const ORDER: Order = {
   incident: 'conformance',
   step: 0,
   attempt: 1,

@@ -324,7 +324,11 @@ export class ProcessDriver implements Driver {
       if (outcome.kind === 'done') this.noteReloaded(subject);
       return outcome;
     }
-    return this.#redacted(subject, await this.#acts.carryOut(subject, action, order));
+    const managed = this.#managed(subject);
+    const outcome = await this.#acts.carryOut(subject, action, order);
+    // The same process goes on after an action of its kind, and must not be judged by what its detectors saw before.
+    if (outcome.kind === 'done' && managed.component.kind?.actions.includes(action)) this.#detectAnew(subject, managed);
+    return this.#redacted(subject, outcome);
   }
 
   hook(subject: string, hook: Hook, incident: Incident | undefined): Promise<HookOutcome> {
