@@ -11,9 +11,10 @@ import { type BoundedMove, Changes, type MoveReason } from './changes.js';
 import { refuse } from './errors.js';
 import { fairShares } from './fair-share.js';
 import { leastCrowding, type Placement } from './placement.js';
+import { movesAfterJoin, movesAfterLoss } from './rebalance.js';
 import { findRelocation, type Relocation } from './relocation.js';
 import { type ReplicaPolicy, type Topology, topologyOf } from './topology.js';
-import type { ConsistentHash } from './types.js';
+import type { ConsistentHash, NodeSpec } from './types.js';
 
 export interface BoundedLoadsOptions {
   /** How far above its fair share a node may go: 0.05 is 5 %. The smaller, the more keys sit away from their first choice. */
@@ -105,6 +106,29 @@ export class BoundedLoads {
     for (const [key, placed] of this.#keys)
       for (const id of topology.crowdedOf(placed, this.#policy.replicas)) this.#take(key, id, 'crowded', changes);
     return this.#rebalance(changes);
+  }
+
+  /**
+   * Removes a node, and moves only its replicas. Unlike after `update`, a node may then be above its bound.
+   * @throws 'unknown-node', 'empty-ring', 'too-many-replicas', 'too-few-domains'
+   */
+  leave(id: string): readonly BoundedMove[] {
+    this.#adopt(this.#hash.without(id));
+    const moves = movesAfterLoss(this.#hash, this.#keys, this.#policy);
+    for (const move of moves) this.#apply(move);
+    this.#held.delete(id);
+    return moves;
+  }
+
+  /**
+   * Adds a node, which takes replicas from the fullest nodes until it has its share. `update` gives it only what exceeds a bound.
+   * @throws 'duplicate-node', 'bad-weight', 'bad-id', 'bad-domain'
+   */
+  join(node: NodeSpec): readonly BoundedMove[] {
+    this.#adopt(this.#hash.with(node));
+    const moves = movesAfterJoin(this.#hash, this.#keys, this.#policy, [node.id]);
+    for (const move of moves) this.#apply(move);
+    return moves;
   }
 
   placement(): Placement {
@@ -212,9 +236,13 @@ export class BoundedLoads {
       .find((id) => !placed.includes(id) && this.#hasRoom(id) && this.#topology.crowding(id, placed) === 0);
   }
 
-  #relocate({ key, from, to }: Relocation, changes: Changes): void {
+  #relocate(move: Relocation, changes: Changes): void {
+    changes.goes(move.key, this.#placedOf(move.key), move.from, 'made-room');
+    this.#apply(move);
+  }
+
+  #apply({ key, from, to }: Relocation): void {
     const placed = this.#keys.get(key)!;
-    changes.goes(key, placed, from, 'made-room');
     placed[placed.indexOf(from)] = to;
     this.#held.get(from)!.delete(key);
     this.#held.get(to)!.add(key);

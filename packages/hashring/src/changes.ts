@@ -1,7 +1,7 @@
 // The net effect of one operation of bounded loads on each key. A replica may be removed and put back, or moved twice, but the
 // caller that copies data needs only its old and its new node.
 
-export type MoveReason = 'left' | 'over-bound' | 'crowded' | 'made-room';
+export type MoveReason = 'left' | 'joined' | 'over-bound' | 'crowded' | 'made-room';
 
 export interface BoundedMove {
   readonly key: string;

@@ -19,6 +19,8 @@ export type HashRingErrorCode =
   | 'too-many-replicas'
   /** There are more replicas than failure domains, and each replica must have its own. */
   | 'too-few-domains'
+  /** No eligible node can take another replica. */
+  | 'no-room'
   /** The virtual nodes would take too much memory. */
   | 'too-many-points'
   /** This package did not write the text. */

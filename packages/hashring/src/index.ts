@@ -27,8 +27,10 @@ export type {
   PlanStep,
   ReplicaMove,
 } from './plan/types.js';
+export { movesAfterJoin, movesAfterLoss, placeEvenly, type RebalancePolicy, type Replicas } from './rebalance.js';
 export { portableLog, Rendezvous } from './rendezvous.js';
 export { Ring, type RingOptions, VIRTUAL_NODES_DEFAULT } from './ring.js';
 export { createHash, deserialize, HASH_KINDS, serialize } from './serialize.js';
+export { hashTag, SHARD_HASH_VERSION, shardOf, shardOfRange } from './shards.js';
 export type { ReplicaPolicy, Spread } from './topology.js';
 export * from './types.js';
