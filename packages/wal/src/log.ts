@@ -8,8 +8,16 @@ import { GroupCommit } from './commit/group-commit.js';
 import type { PendingBatch } from './commit/pending-batch.js';
 import { SegmentPreparer } from './commit/segment-preparer.js';
 import type { BodyBuffer } from './format/body-buffer.js';
-import { NO_BALLOT } from './format/entry.js';
-import { writeBase, writeBeginEpoch, writeCheckpoint, writeEntries, writeHardState, writeTruncate } from './format/records.js';
+import { headerBytes, NO_BALLOT } from './format/entry.js';
+import {
+  writeBase,
+  writeBeginEpoch,
+  writeCheckpoint,
+  writeDropGroup,
+  writeEntries,
+  writeHardState,
+  writeTruncate,
+} from './format/records.js';
 import type { Segment } from './state/batch-location.js';
 import { GroupState } from './state/group-state.js';
 import { PayloadCache } from './state/payload-cache.js';
@@ -40,6 +48,7 @@ export class WriteAheadLog implements Wal {
   readonly #commit: GroupCommit;
   readonly #preparer: SegmentPreparer;
   readonly #cache: PayloadCache;
+  readonly #dropped = new Set<GroupId>();
   #appends = 0;
   #state: 'running' | 'failed' | 'closed' = 'running';
 
@@ -60,7 +69,8 @@ export class WriteAheadLog implements Wal {
     base: { readonly index: number; readonly round: number },
     epochStart: number = 0,
   ): WalGroupLog {
-    assert(!this.groups.has(identity.group), 'the number of a group is used once', () => identity);
+    const isUsed = this.groups.has(identity.group) || this.#dropped.has(identity.group);
+    assert(!isUsed, 'the number of a group is used once', () => identity);
     const group = new GroupState(identity, base, [{ epoch: identity.epoch, start: epochStart }]);
     this.groups.set(identity.group, group);
     return group;
@@ -92,6 +102,40 @@ export class WriteAheadLog implements Wal {
     group.beginEpoch(identity, start);
     writeBeginEpoch(pending.body, identity, start);
     this.#whenDurable(durable);
+  }
+
+  dropGroup(id: GroupId, durable: () => void): void {
+    if (this.#state !== 'running') return;
+    this.#appends++;
+    const group = this.#group(id);
+    // Taking the batch may close the one before it, whose checkpoints must still have the group.
+    if (group.recorded) writeDropGroup(this.#commit.batch().body, group.identity);
+    group.releaseEntries();
+    this.groups.delete(id);
+    this.#dropped.add(id);
+    this.#whenDurable(durable);
+  }
+
+  /** An entry that is appended again replaces itself and truncates nothing, so this needs no record of its own. */
+  relocate(id: GroupId, segments: number, bytesMax: number, durable: () => void): number {
+    if (this.#state !== 'running') return 0;
+    assert(segments >= 1, 'entries are not relocated from the segment that is being written', () => segments);
+    const group = this.#group(id);
+    const { table, identity } = group;
+    const newestOld = this.#segments.at(-segments - 1)?.sequence ?? 0;
+    let copied = 0;
+    for (let index = table.first, left = bytesMax; index <= table.last && left > 0; index++) {
+      const segment = table.place(index)?.segment;
+      if (segment === undefined || segment.sequence > newestOld) continue;
+      // A damaged entry reads as none. It stays where it is, and keeps its segment until it is repaired.
+      const entries = group.read(index, index, 0);
+      if (entries.length === 0) continue;
+      this.#appendOne({ ...identity, truncateFrom: undefined, entries, hardState: undefined });
+      left -= headerBytes(table.ballot(index)) + table.payloadBytes(index);
+      copied++;
+    }
+    this.#whenDurable(durable);
+    return copied;
   }
 
   oldThrough(group: GroupId, segments: number, limit: number): number {

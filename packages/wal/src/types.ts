@@ -166,6 +166,18 @@ export interface Wal {
    * durable, it proves that this replica has begun the epoch.
    */
   beginEpoch(identity: LogIdentity, start: number, durable: () => void): void;
+  /**
+   * Removes a group with its entries and its hard state. It leaves `groups` at once, and after a crash it may be back until
+   * `durable` has been called. Versions below cluster level 5 cannot open a log that holds this record.
+   */
+  dropGroup(group: GroupId, durable: () => void): void;
+  /**
+   * Writes the group's entries that lie before the newest `segments` segments again, lowest index first, so that they no longer
+   * hold those segments. The group's log reads the same before and after. The copies take room like any append.
+   * @param bytesMax it stops after the entry that reaches this size
+   * @returns the number of copied entries
+   */
+  relocate(group: GroupId, segments: number, bytesMax: number, durable: () => void): number;
   /** Returns the highest index, up to `limit`, through which the group's entries lie before the newest `segments` segments. */
   oldThrough(group: GroupId, segments: number, limit: number): number;
   statistics(): WalStatistics;

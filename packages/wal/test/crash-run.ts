@@ -52,6 +52,8 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
       form: fc.constantFrom('entries' as const, 'slots' as const),
     }),
   },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('relocate' as const), group, bytesMax: fc.constantFrom(1, 2000, 1e6) }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('drop' as const), group }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('base' as const), group, keep: fc.nat({ max: 5 }) }) },
   {
     weight: 1,

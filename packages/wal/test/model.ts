@@ -1,7 +1,7 @@
 // A model of the log: its state after each operation, as text. A reopened log must equal one of these states, at or after the last
 // acknowledged one.
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
-import type { GroupId, LogEntry, LogHardState, LogIdentity, Wal, WalGroupLog } from '../src/index.js';
+import type { LogEntry, LogHardState, LogIdentity, Wal, WalGroupLog } from '../src/index.js';
 import { appendOf, entryOf, identityOf, slotOf } from './support.js';
 
 interface ModelEntry {
@@ -33,6 +33,9 @@ export type Operation =
   | { readonly kind: 'vote'; readonly group: number }
   | { readonly kind: 'epoch'; readonly group: number; readonly back: number; readonly form: ModelGroup['form'] }
   | { readonly kind: 'base'; readonly group: number; readonly keep: number }
+  | { readonly kind: 'relocate'; readonly group: number; readonly bytesMax: number }
+  /** Later operations with this number go to a new group. */
+  | { readonly kind: 'drop'; readonly group: number }
   /** A snapshot, of this epoch or of a later one. */
   | { readonly kind: 'install'; readonly group: number; readonly ahead: number; readonly epochs: number };
 
@@ -41,6 +44,7 @@ export class Model {
   readonly #texts: string[] = [''];
   #acknowledged = 0;
   #round = 1;
+  #drops = 0;
 
   /** Does the same to the log and to the model. */
   apply(wal: Wal, operation: Operation): void {
@@ -50,9 +54,13 @@ export class Model {
       this.#acknowledged = number;
     };
     const state = new Map(this.#states.at(-1)!);
-    const group = state.get(operation.group) ?? create(operation.group);
-    if (!wal.groups.has(operation.group as GroupId)) wal.createGroup(group.identity, group.base);
-    state.set(operation.group, this.#change(wal, group, operation, durable));
+    const group = state.get(operation.group) ?? create(operation.group, this.#drops);
+    if (!wal.groups.has(group.identity.group)) wal.createGroup(group.identity, group.base);
+    // Relocating nothing would not record a new group.
+    if (operation.kind === 'relocate' && !state.has(operation.group)) wal.append([appendOf(group.identity.group, {})], () => {});
+    const changed = this.#change(wal, group, operation, durable);
+    if (changed === undefined) state.delete(operation.group);
+    else state.set(operation.group, changed);
     this.#states.push(state);
     this.#texts.push([...state.values()].map(describeGroup).sort().join('\n'));
     strictEqual(contentsOf(wal), this.#texts.at(-1));
@@ -72,7 +80,7 @@ export class Model {
     return this.#states.length - 1 - this.#acknowledged;
   }
 
-  #change(wal: Wal, group: ModelGroup, operation: Operation, durable: () => void): ModelGroup {
+  #change(wal: Wal, group: ModelGroup, operation: Operation, durable: () => void): ModelGroup | undefined {
     const { identity, base } = group;
     const last = lastOf(group);
     const floor = Math.max(base.index, group.start);
@@ -122,6 +130,13 @@ export class Model {
         wal.setBase({ ...identity, index, round }, durable);
         return rebase(group, { index, round });
       }
+      case 'relocate':
+        wal.relocate(identity.group, 1, operation.bytesMax, durable);
+        return group;
+      case 'drop':
+        this.#drops++;
+        wal.dropGroup(identity.group, durable);
+        return undefined;
       case 'install': {
         const next = { index: last + operation.ahead, round: ++this.#round };
         if (operation.epochs === 0) {
@@ -140,8 +155,8 @@ export class Model {
   }
 }
 
-const create = (group: number): ModelGroup => ({
-  identity: identityOf(group),
+const create = (group: number, drops: number): ModelGroup => ({
+  identity: identityOf(group + 100 * drops),
   base: { index: 0, round: 0 },
   start: 0,
   form: group === 3 ? 'slots' : 'entries',

@@ -108,4 +108,32 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     },
     edits: [{ file: 'packages/wal/src/open.ts', find: 'readCloseMark(disk, options)', replace: '0' }],
   },
+  {
+    ...common,
+    name: 'drop-not-recorded',
+    why: 'A group is dropped only in memory, so a deleted replica is back after a restart.',
+    reference: {
+      text: 'raft-engine #141: a lost tombstone brings deleted data back',
+      url: 'https://github.com/tikv/raft-engine/issues/141',
+    },
+    edits: [
+      { file: 'packages/wal/src/log.ts', find: 'if (group.recorded) writeDropGroup(', replace: 'if (false) writeDropGroup(' },
+    ],
+  },
+  {
+    ...common,
+    name: 'relocation-truncates',
+    why: 'Copying an old entry forward removes the acknowledged entries after it, as an overwrite in Raft does.',
+    reference: {
+      text: 'raft-engine #142: a rewrite of old files removes later entries',
+      url: 'https://github.com/tikv/raft-engine/issues/142',
+    },
+    edits: [
+      {
+        file: 'packages/wal/src/log.ts',
+        find: '{ ...identity, truncateFrom: undefined, entries, hardState: undefined }',
+        replace: '{ ...identity, truncateFrom: index > group.epochStart ? index : undefined, entries, hardState: undefined }',
+      },
+    ],
+  },
 ];

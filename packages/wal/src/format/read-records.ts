@@ -26,6 +26,7 @@ export type BodyRecord = Extent &
     | { readonly type: 'hard-state'; readonly identity: LogIdentity; readonly hardState: LogHardState }
     | { readonly type: 'base'; readonly base: BaseChange }
     | { readonly type: 'begin-epoch'; readonly identity: LogIdentity; readonly epochStart: number }
+    | { readonly type: 'drop-group'; readonly identity: LogIdentity }
     | { readonly type: 'echo'; readonly echo: Echo }
     /** In an echo, only the entries' headers follow each other. `entriesAt` is where the first entry was in the repeated body. */
     | {
@@ -84,6 +85,8 @@ function readRecord(reader: ByteReader): BodyRecord {
       return { ...extent, type: 'entry-headers', form: 'slot', ...readEntryHeaders(fields) };
     case RECORD_TYPE.beginEpoch:
       return { ...extent, type: 'begin-epoch', identity: readIdentity(fields), epochStart: fields.u64() };
+    case RECORD_TYPE.dropGroup:
+      return { ...extent, type: 'drop-group', identity: readIdentity(fields) };
     default:
       throw new MalformedBytesError(`a record of unknown type ${type}`);
   }

@@ -21,6 +21,7 @@ export const RECORD_TYPE: {
   readonly slots: 9;
   readonly slotHeaders: 10;
   readonly beginEpoch: 11;
+  readonly dropGroup: 12;
 } = {
   create: 1,
   checkpoint: 2,
@@ -33,6 +34,7 @@ export const RECORD_TYPE: {
   slots: 9,
   slotHeaders: 10,
   beginEpoch: 11,
+  dropGroup: 12,
 };
 
 /** Type u8, three zero bytes, length of what follows u32. */
@@ -105,6 +107,12 @@ export function writeBeginEpoch(body: BodyBuffer, identity: LogIdentity, start: 
   const at = beginRecord(body, RECORD_TYPE.beginEpoch);
   writeIdentity(body, identity);
   body.u64(start);
+  endRecord(body, at);
+}
+
+export function writeDropGroup(body: BodyBuffer, identity: LogIdentity): void {
+  const at = beginRecord(body, RECORD_TYPE.dropGroup);
+  writeIdentity(body, identity);
   endRecord(body, at);
 }
 

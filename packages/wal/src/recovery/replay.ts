@@ -28,7 +28,11 @@ export class Replay {
       // The checkpoint says which of these entries remain after the whole batch.
       if (group.table.has(entry.index)) putAt(group, entry, place, at);
     };
-    for (const record of records) this.#applyEntries(record, body, put);
+    // A group that this batch drops has no checkpoint in it.
+    const dropped = new Set(records.flatMap((record) => (record.type === 'drop-group' ? [record.identity.group] : [])));
+    for (const record of records) {
+      if ('identity' in record && !dropped.has(record.identity.group)) this.#applyEntries(record, body, put);
+    }
   }
 
   /** Entries above a base whose bytes could not be found. */
@@ -55,6 +59,10 @@ export class Replay {
         return this.#group(record.base.identity).changeBase(record.base);
       case 'begin-epoch':
         return this.#group(record.identity).beginEpoch(record.identity, record.epochStart);
+      case 'drop-group':
+        this.#own(record.identity).releaseEntries();
+        this.groups.delete(record.identity.group);
+        return;
       case 'entries':
       case 'entry-headers':
         this.#own(record.identity);

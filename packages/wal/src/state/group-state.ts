@@ -107,6 +107,11 @@ export class GroupState implements WalGroupLog {
     this.table.truncate(from);
   }
 
+  /** Lets go of all entries of a group that is dropped, so that they hold no segment. */
+  releaseEntries(): void {
+    this.table.truncate(this.table.first);
+  }
+
   /** @param ballot NO_BALLOT when it is no slot */
   put(index: number, round: number, ballot: number, payloadBytes: number, place: BatchPlace | undefined, offset: number): void {
     assert(index > this.base.index, 'an entry lies above the base', () => [index, this.base.index]);
