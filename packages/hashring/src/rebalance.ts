@@ -20,7 +20,8 @@ export type Replicas = ReadonlyMap<string, readonly string[]>;
 const ROUNDING = 1e-9;
 
 /**
- * Places new keys so that each node is as near to its share as single moves can bring it.
+ * Places new keys so that each node is as near to its share as single moves can bring it. The first nodes of the keys are
+ * spread too, so they can serve as preferred leaders.
  * @throws 'bad-option', 'too-many-replicas', 'too-few-domains', 'no-room'
  */
 export function placeEvenly(hash: ConsistentHash, keys: Iterable<string>, policy: RebalancePolicy): Replicas {
@@ -33,7 +34,25 @@ export function placeEvenly(hash: ConsistentHash, keys: Iterable<string>, policy
     }
   }
   layout.fill(hash.nodes.map(({ id }) => id));
-  return layout.keys;
+  return spreadFirstNodes(layout.keys);
+}
+
+/** It ends, because each change lowers the sum of the squared counts. */
+function spreadFirstNodes(keys: ReadonlyMap<string, string[]>): Replicas {
+  const counts = new Map([...keys.values()].flat().map((id) => [id, 0]));
+  for (const [first] of keys.values()) add(counts, first!, 1);
+  for (let changed = true; changed; ) {
+    changed = false;
+    for (const placed of keys.values()) {
+      const at = placed.findIndex((id) => counts.get(id)! + 1 < counts.get(placed[0]!)!);
+      if (at < 0) continue;
+      add(counts, placed[0]!, -1);
+      add(counts, placed[at]!, 1);
+      placed.unshift(...placed.splice(at, 1));
+      changed = true;
+    }
+  }
+  return keys;
 }
 
 /**

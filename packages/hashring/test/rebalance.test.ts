@@ -103,6 +103,16 @@ test('equal nodes differ by at most one replica, at first and after each join', 
   );
 });
 
+test('no node comes first for two more keys than another node of those keys', () => {
+  fc.assert(
+    fc.property(fc.nat(), fc.integer({ min: 3, max: 9 }), (name, nodes) => {
+      const lists = [...placeEvenly(ringOf(nodesNamed(nodes)), keysNamed(16, `${name}`), THREE).values()];
+      const firsts = (id: string): number => lists.filter(([first]) => first === id).length;
+      for (const placed of lists) expect(firsts(placed[0]!) - Math.min(...placed.map(firsts))).toBeLessThanOrEqual(1);
+    }),
+  );
+});
+
 test('a node of twice the weight takes twice the replicas', () => {
   const ring = ringOf(nodesNamed(10));
   const keys = placeEvenly(ring, keysNamed(64), THREE);
