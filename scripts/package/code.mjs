@@ -7,6 +7,9 @@ import { build } from 'rolldown';
 /** This is how a module names a worker thread, a program or a data file. */
 const FILE_URL = /new URL\((['"])([^'"]+)\1, import\.meta\.url\)/g;
 
+/** These modules of packages/cli are what users import. Each but `index` has a file of its name in the root. */
+export const ENTRY_POINTS = ['index', 'client', 'driver', 'hashring'];
+
 /** @returns the paths of all bundled modules */
 export async function bundleCode(root, output) {
   const { version, dependencies, peerDependencies } = manifestIn(root);
@@ -14,7 +17,7 @@ export async function bundleCode(root, output) {
   const outside = Object.keys({ ...dependencies, ...peerDependencies });
   const result = await build({
     cwd: root,
-    input: { index: join(root, 'packages/cli/dist/index.js'), driver: join(root, 'packages/cli/dist/driver.js') },
+    input: Object.fromEntries(ENTRY_POINTS.map((name) => [name, join(root, `packages/cli/dist/${name}.js`)])),
     platform: 'node',
     // A library gets its own copy of an optional peer: prom-client cannot load without @opentelemetry/api.
     external: (id, importer) => isOurs(root, importer ?? '') && outside.some((name) => `${id}/`.startsWith(`${name}/`)),

@@ -1,13 +1,14 @@
 // Copies the declaration files that the library's entry points reach, and turns imports of workspace packages into relative ones.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { ENTRY_POINTS } from './code.mjs';
 
 const IMPORT = /^((?:import|export|\}).*\bfrom |import )(['"])([^'"]+)\2|(\bimport\()(['"])([^'"]+)\5/gm;
 const REFERENCES = '/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n';
 
 export function copyTypes(root, output) {
   const packages = join(root, 'packages');
-  const entries = ['index', 'driver'].map((name) => join(packages, `cli/dist/${name}.d.ts`));
+  const entries = ENTRY_POINTS.map((name) => join(packages, `cli/dist/${name}.d.ts`));
   const copyOf = (file) => join(output, relative(packages, file).replace('/dist/', '/'));
   // The loop also visits the files that are added while it runs.
   const files = new Set(entries);

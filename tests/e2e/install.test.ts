@@ -18,7 +18,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { build } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startCluster } from '../../packages/cli/src/index.js';
 import { testAuthority } from '../support/certificates.js';
 import { freePorts } from '../support/ports.js';
 
@@ -153,6 +155,34 @@ describe('the tarball', () => {
     const paths = ['package', 'package.json', 'dist/package', 'dist/package/main', 'dist/package/main.js'];
     for (const path of [...paths, 'packages/cli/bin/reknit.mjs', 'packages/cli/schemas/reknit.schema', 'docs/drivers.md'])
       expect(resolve(`reknit/${path}`)).toContain(`node_modules/reknit/${path}`);
+  });
+
+  test('reknit/hashring and reknit/client have types, and resolve through import and require', async () => {
+    const code = `import { EtcdError } from 'reknit';
+      import { EtcdError as ClientError } from 'reknit/client';
+      import { HashRing, Ring, shardOf } from 'reknit/hashring';
+      // @ts-expect-error
+      export const wrong = () => shardOf('key', 'many');
+      console.log(new Ring([{ id: 'a' }]).locate('key'), new HashRing('b:1').get('key'), EtcdError === ClientError);`;
+    for (const file of ['parts.cts', 'parts.mts']) writeFileSync(join(project, file), code);
+    await compile(project, 'esnext', 'bundler', ['parts.mts']);
+    await compile(project, 'node16', 'node16', ['parts.cts', 'parts.mts']);
+    for (const file of ['parts.cjs', 'parts.mjs'])
+      expect(await run(project, process.execPath, `node16/${file}`)).toBe('a b:1 true\n');
+  });
+
+  test.each(['esm', 'cjs'] as const)('a program with reknit/client becomes one %s file that needs no package', async (format) => {
+    const input = join(project, 'app.mjs');
+    const file = join(scratch, format === 'esm' ? 'app.mjs' : 'app.cjs');
+    const code = `import { createClient } from 'reknit/client';
+      const client = createClient({ endpoints: process.argv[2] });
+      client.put('format', '${format}').finally(() => client.close());`;
+    writeFileSync(input, code);
+    const { output } = await build({ input, platform: 'node', treeshake: false, output: { file, format } });
+    expect(output[0].moduleIds.filter((id) => id.includes('node_modules/') && !id.includes('node_modules/reknit/'))).toEqual([]);
+    await using cluster = await startCluster({ nodes: 1 });
+    await run(scratch, process.execPath, file, cluster.endpoints.join());
+    expect(await cluster.client().get('format')).toBe(format);
   });
 
   test('the example of a custom driver passes the conformance suite', async () => {
