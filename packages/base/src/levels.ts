@@ -48,10 +48,11 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   part: [
     { level: 1, format: 14 },
     { level: 4, format: 16 },
+    { level: 5, format: 17 },
   ],
   /**
    * The format of the cluster's record: packages/store/src/configuration/record.ts. A member drops fields that it does not know,
-   * so a new field needs a new format.
+   * so a new field needs a new format or a feature.
    */
   configuration: [{ level: 1, format: 1 }],
   // The records that agents share in `_system`, by key prefix. A record that names no format has the first.
@@ -66,7 +67,7 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/turns/': [{ level: 1, format: 1 }],
 };
 
-export type Feature = 'alarms' | 'log-positions' | 'withdrawals' | 'users' | 'deferred-voters' | 'hash-checks';
+export type Feature = 'alarms' | 'log-positions' | 'withdrawals' | 'users' | 'deferred-voters' | 'hash-checks' | 'keyspaces';
 
 /** Features that older versions would misunderstand although no format changes. */
 export const FEATURES: Readonly<Record<Feature, number>> = {
@@ -78,6 +79,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   /** An older leader would never give a vote to a pending member that has no plan. */
   'deferred-voters': 4,
   'hash-checks': 4,
+  /** An older member would drop the shard table from the cluster's record. */
+  keyspaces: 5,
 };
 
 /** The level that this version speaks. */

@@ -48,6 +48,11 @@ export interface ReplicaOptions {
   readonly electionTimeout: Millis;
   /** It must be well below the election timeout. The default is 100 ms. */
   readonly heartbeatInterval: Millis;
+  /**
+   * A leader whose followers have answered everything sends heartbeats only this often. It must be below half the election
+   * timeout. By default an idle leader keeps `heartbeatInterval`.
+   */
+  readonly idleHeartbeatInterval?: Millis | undefined;
   /** Returns a uniform number in [0, 1). */
   readonly random: () => number;
   readonly limits?: Partial<ReplicaLimits>;

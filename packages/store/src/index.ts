@@ -1,5 +1,13 @@
 export { KEYSPACE_METADATA } from './api/context.js';
 export { httpHandler } from './api/http.js';
+export type {
+  KeyspaceDescription,
+  KeyspaceList,
+  KeyspaceSummary,
+  PlannedMove,
+  ShardDescription,
+} from './api/keyspaces/descriptions.js';
+export { keyspaceServices } from './api/keyspaces/listener.js';
 export { ETCD_API_VERSION } from './api/maintenance.js';
 export { servicesOf } from './api/services.js';
 export type { JwtClaims, JwtSigner, PasswordHasher, TokenOptions } from './auth/adapters.js';
@@ -18,6 +26,7 @@ export type { Vitals } from './health/peer-monitor.js';
 export { type StoreAlarm, type StoreSignal, storeSignals } from './health/signals.js';
 export { type MemberEvents, StoreMember } from './member.js';
 export {
+  type GroupName,
   KEYSPACES,
   type KeyspaceName,
   MEMBER_DEFAULTS,
@@ -29,6 +38,7 @@ export {
 export { loadSnapshot, revisionAfterRestore, writeRestoredRecord } from './restore/load-snapshot.js';
 export type { RestoredRecord } from './restore/restored-record.js';
 export { commitSwap, finishSwap, stagingOf } from './restore/swap.js';
+export type { ShardTable } from './shards/table.js';
 export { StartError, type StartErrorCode } from './start-error.js';
 export { carryOutRecovery } from './unsafe-recovery/carry-out.js';
 export { forceNewCluster } from './unsafe-recovery/force-new-cluster.js';

@@ -8,7 +8,8 @@
 //   4. Apply      In a later turn, once a majority has the entry, `Group.finishTurn` applies it (group/state-machine.ts).
 //   5. Reply      The member that received the write finds its waiter by the entry's envelope, and answers (group/writes.ts).
 //
-// Membership is in cluster/coordinator.ts. Failure detection, disk space and scrubbing are in health/, upkeep in housekeeping/.
+// Membership is in cluster/coordinator.ts. Failure detection, disk space and scrubbing are in health/, upkeep in housekeeping/, and
+// the groups that come and go in shards/.
 import { assert, type ByteReader, type Millis, newestLevel, toHex } from '@reknit/base';
 import { type BeginEffect, type NodeId, nextBeat } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
@@ -21,7 +22,7 @@ import { type Membership, openMembership } from './cluster/membership.js';
 import type { Quarantine } from './cluster/quarantine.js';
 import type { Reconfiguration } from './configuration/reconfiguration.js';
 import type { Group } from './group/group.js';
-import type { BegunTurn, GroupHost, Storing } from './group/group-host.js';
+import type { BegunTurn, GroupHost, SharedByGroups, Storing } from './group/group-host.js';
 import { GroupSet } from './group/group-set.js';
 import { openGroup } from './group/open-group.js';
 import { DiskSpace } from './health/disk-space.js';
@@ -36,6 +37,7 @@ import { CommitNotices } from './peers/commit-notices.js';
 import { PartKind, readAddress } from './peers/frames.js';
 import { peerDirectoryOf } from './peers/peer-directory.js';
 import { PeerLinks, type PeerTraffic } from './peers/peer-links.js';
+import { Shards } from './shards/shards.js';
 import { Slices } from './slices.js';
 import { StartError } from './start-error.js';
 import type { DataDirectory } from './storage/data-directory.js';
@@ -65,6 +67,7 @@ export class StoreMember {
   readonly scrubber: Scrubber;
   readonly diskSpace: DiskSpace;
   readonly housekeeping: Housekeeping;
+  readonly shards: Shards;
   readonly #events: MemberEvents;
   readonly #membership: Membership;
   readonly #groups = new GroupSet();
@@ -74,8 +77,6 @@ export class StoreMember {
   readonly #clock: MemberClock;
   readonly #coordinator: ClusterCoordinator;
   readonly #diskSpacePolicy: DiskSpacePolicy;
-  /** The groups that have had input since their last turn. */
-  readonly #needTurn = new Set<GroupId>();
   #turnScheduled = false;
   #nextExpiry: Millis = 0;
   #published = false;
@@ -120,9 +121,10 @@ export class StoreMember {
     this.diskSpace = diskSpace;
     const { electionTimeout, heartbeatInterval, processorTime, meters } = options;
     const timings = { electionTimeout, heartbeatInterval, tickEvery: TICK, processorTime, level, meters };
-    const monitor = new PeerMonitor(timings, runtime.log, { groups, links, diskSpace }, runtime.clock.now());
+    const monitored = { [Symbol.iterator]: () => [...groups, this.shards].values() };
+    const monitor = new PeerMonitor(timings, runtime.log, { groups: monitored, links, diskSpace }, runtime.clock.now());
     this.#monitor = monitor;
-    this.#clock = new MemberClock(runtime.clock, monitor, groups, () => this.#tick());
+    this.#clock = new MemberClock(runtime.clock, monitor, groups.timed, () => this.#tick());
     this.#coordinator = new ClusterCoordinator({
       ...common,
       self,
@@ -131,16 +133,18 @@ export class StoreMember {
       ownTime: () => this.#clock.own,
       wake: () => this.#scheduleTurn(),
       startGroups: (branch) => this.#startGroups(branch),
+      configurationStored: () => this.shards.onConfigurationStored(),
       failed: (error) => events.failed(error),
     });
     const { reconfiguration } = this.#coordinator;
     this.reconfiguration = reconfiguration;
-    this.#diskSpacePolicy = new DiskSpacePolicy({
-      self: self.nodeId,
-      log: runtime.log,
-      groups,
-      diskSpace,
-      monitor,
+    this.#diskSpacePolicy = new DiskSpacePolicy({ self: self.nodeId, log: runtime.log, groups, diskSpace, monitor });
+    this.shards = new Shards({
+      ...{ groups, membership, reconfiguration, links, monitor, diskSpace },
+      shared: this.#sharedByGroups(),
+      advance: () => this.#clock.advance(),
+      scheduleTurn: () => this.#scheduleTurn(),
+      fail: (error) => this.fail(error),
     });
     this.housekeeping = new Housekeeping({
       ...common,
@@ -159,8 +163,9 @@ export class StoreMember {
   #onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): void {
     if (this.#closed || this.#coordinator.onPart(from, kind, reader, fresh)) return;
     if (kind === PartKind.pulse) return this.#monitor.onPulse(from, reader, this.runtime.clock.now());
+    if (kind === PartKind.relay) return this.shards.relay.onPart(from, reader, fresh);
     const { group: id, branch, epoch } = readAddress(reader);
-    const group = this.#groups.withId(id);
+    const group = this.#groups.at(id);
     if (group === undefined || group.log.identity.branch !== branch) return;
     if (!isHashPart(kind)) group.onPart(from, kind, epoch, reader, fresh);
     else if (fresh) this.housekeeping.onPart(from, kind, group, reader);
@@ -186,13 +191,12 @@ export class StoreMember {
   #turn(): void {
     if (this.#closed) return;
     // An idle member has at most a pulse to send.
-    if (this.#needTurn.size === 0 && this.#ready) return this.#links.flush();
+    if (!this.#groups.hasWork() && this.#ready) return this.#links.flush();
 
     // 2. Replicate. A group that gets new input during this turn waits for the next one.
     const batch: { group: Group; storing: Storing }[] = [];
     const begun: { group: Group; turn: BegunTurn }[] = [];
-    for (const group of this.#groups) {
-      if (!this.#needTurn.delete(group.id)) continue;
+    for (const group of this.#groups.takeWoken()) {
       const turn = group.beginTurn();
       begun.push({ group, turn });
       if (turn.storing !== undefined) batch.push({ group, storing: turn.storing });
@@ -202,6 +206,7 @@ export class StoreMember {
     if (batch.length > 0) this.#persist(batch);
     for (const { group, turn } of begun) if (turn.effects.begin !== undefined) this.#persistEpoch(group, turn.effects.begin);
     this.#applyAndReply(begun);
+    for (const { group } of begun) this.#groups.shards.noteDeadline(group);
     if (begun.length > 0 && !this.#closed) this.#clock.sleepNoLonger();
     if (!this.#ready) this.#checkReady();
   }
@@ -217,11 +222,12 @@ export class StoreMember {
 
   /** The turn after the sync sends the acknowledgements, and applies the entries that this copy has decided. */
   #persist(batch: readonly { readonly group: Group; readonly storing: Storing }[]): void {
+    for (const { group } of batch) this.#groups.shards.onStoring(group);
     this.wal.append(batch.length === 1 ? batch[0]!.storing.appends : batch.flatMap(({ storing }) => storing.appends), () => {
       this.#clock.advance();
       for (const { group, storing } of batch) {
-        group.onStored(storing);
-        this.#needTurn.add(group.id);
+        this.#groups.shards.onStored(group);
+        if (this.#groups.wake(group)) group.onStored(storing);
       }
       this.#turn();
     });
@@ -232,15 +238,14 @@ export class StoreMember {
     const { branch } = group.log.identity;
     this.wal.beginEpoch({ group: group.id, branch, epoch: begin.stage.epoch }, begin.index, () => {
       this.#clock.advance();
-      group.onBegun(begin);
-      this.#needTurn.add(group.id);
+      if (this.#groups.wake(group)) group.onBegun(begin);
       this.#turn();
     });
   }
 
   readonly #onSynced = (took: Millis): void => {
     this.#monitor.onLogSynced(took, this.runtime.clock.now());
-    for (const group of this.#groups) group.onSynced();
+    this.#groups.onSynced();
     this.options.meters?.logSync(took);
   };
 
@@ -253,11 +258,12 @@ export class StoreMember {
     this.options.meters?.loopDelay(late);
     this.#diskSpacePolicy.tick(now);
     this.#clock.ticks(late);
-    this.#tickGroups(now);
+    this.#groups.tick(now, this.#monitor.ownTime(now), now >= this.#nextExpiry ? 'all' : 'due');
     if (now >= this.#nextExpiry) {
       this.#nextExpiry = nextBeat(now, EXPIRE_EVERY);
       const { own } = this.#clock;
-      for (const group of this.#groups) group.expire(own);
+      for (const group of this.#groups.core) group.expire(own);
+      this.shards.tick(own);
       this.reconfiguration.tick(own);
       this.#links.tick(own);
       this.scrubber.tick(now);
@@ -269,18 +275,11 @@ export class StoreMember {
     if (!this.#closed) this.#clock.sleep(now);
   }
 
-  #tickGroups(now: Millis): void {
-    const own = this.#monitor.ownTime(now);
-    for (const group of this.#groups) {
-      group.tick(now, own);
-      if (group.hasWork()) this.#needTurn.add(group.id);
-    }
-  }
-
   #onPeerUp(peer: NodeId): void {
     this.#clock.advance();
     this.#monitor.onUp(peer, this.runtime.clock.now());
     this.#coordinator.onPeerUp(peer);
+    this.shards.onPeerUp(peer);
     for (const group of this.#groups) group.onPeerUp(peer);
   }
 
@@ -288,6 +287,7 @@ export class StoreMember {
     this.#clock.advance();
     this.#monitor.onLost(peer);
     for (const group of this.#groups) group.onPeerLost(peer);
+    this.shards.relay.onPeerLost(peer);
   }
 
   // Start and end
@@ -307,18 +307,22 @@ export class StoreMember {
       for (const { name, group } of KEYSPACES) {
         const identity = { group: group as GroupId, branch, epoch: 1 };
         const options = { name, identity, configuration: this.#membership.configuration };
-        this.#groups.add(this.directory.opening(() => openGroup(this.#groupHost(identity.group), options)));
+        this.#groups.addCore(this.directory.opening(() => openGroup(this.#coreHost(identity.group), options)));
       }
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
       return this.#events.failed(error);
     }
     // A replica's time begins with its first tick. Input before that could not set its timers.
-    this.#tickGroups(this.runtime.clock.now());
+    const now = this.runtime.clock.now();
+    this.#groups.tick(now, this.#monitor.ownTime(now), 'due');
+    this.shards.follow();
+    if (this.#closed) return;
     for (const { nodeId } of this.cluster.members) if (this.#links.isUp(nodeId)) this.#onPeerUp(nodeId);
     const system = this.group('_system');
     assert(system !== undefined, 'attributes are published once the groups run');
-    const attributes = { name: this.self.name, clientURLs: this.options.advertiseClientUrls };
+    const { advertiseClientUrls: clientURLs, advertiseKeyspaceUrls: keyspaceURLs } = this.options;
+    const attributes = { name: this.self.name, clientURLs, keyspaceURLs };
     publish({ system, clock: this.runtime.clock, closed: () => this.#closed }, this.self.id, attributes, () => {
       this.#published = true;
       this.#scheduleTurn();
@@ -326,20 +330,26 @@ export class StoreMember {
     this.#scheduleTurn();
   }
 
-  #groupHost(id: GroupId): GroupHost {
+  #sharedByGroups(): SharedByGroups {
     return {
       runtime: this.runtime,
       options: this.options,
       self: this.self.nodeId,
-      origin: Number.parseInt(this.bootId.slice(0, 8), 16),
       directory: this.directory,
       wal: this.wal,
       links: this.#links,
       diskSpace: this.diskSpace,
       damage: this.scrubber,
       ownTime: () => this.#clock.own,
+    };
+  }
+
+  #coreHost(id: GroupId): GroupHost {
+    return {
+      ...this.#sharedByGroups(),
+      origin: Number.parseInt(this.bootId.slice(0, 8), 16),
       wake: () => {
-        this.#needTurn.add(id);
+        this.#groups.wakeCore(id);
         this.#scheduleTurn();
       },
       epochChanged: () => this.#coordinator.onEpochChanged(),
@@ -350,7 +360,7 @@ export class StoreMember {
   #checkReady(): void {
     if (!this.#published || !this.started || this.#membership.isPending) return;
     if (!this.housekeeping.passedInitialCheck) return;
-    for (const group of this.#groups) if (!group.hasLeader) return;
+    for (const group of this.#groups.core) if (!group.hasLeader) return;
     this.#ready = true;
     this.#events.ready();
   }
@@ -365,7 +375,8 @@ export class StoreMember {
     this.#closed = true;
     this.#clock.close();
     this.#commitNotices.close();
-    for (const group of this.#groups) group.close();
+    this.shards.close();
+    for (const group of this.#groups.core) group.close();
     this.reconfiguration.close();
     this.#links.close();
     this.wal.close();
@@ -388,8 +399,14 @@ export class StoreMember {
     return this.#groups.named(keyspace);
   }
 
+  /** `_system` and `default`. */
   get groups(): Iterable<Group> {
-    return this.#groups;
+    return this.#groups.core;
+  }
+
+  /** The shards that this member holds now. */
+  get replicas(): Iterable<Group> {
+    return this.#groups.shards;
   }
 
   /** A learner receives the log but does not vote. As in etcd, it serves few calls. */

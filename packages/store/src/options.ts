@@ -14,22 +14,24 @@ export const KEYSPACES = [
   { name: 'default', group: 2 },
 ] as const;
 export type KeyspaceName = (typeof KEYSPACES)[number]['name'];
+/** A group is one of those keyspaces, or a shard such as `orders/7`. */
+export type GroupName = KeyspaceName | `${string}/${number}`;
 
 /** Checkers and traces use an observer to see synchronously what a member's groups do. It must not call back into the member. */
 export interface MemberObserver {
   /** The group has started, with its state applied up to this index. */
-  started(keyspace: KeyspaceName, applied: number): void;
+  started(keyspace: GroupName, applied: number): void;
   /** The group has installed a snapshot that ends at this index. Entries decided beyond it stay decided. */
-  installed(keyspace: KeyspaceName, applied: number): void;
+  installed(keyspace: GroupName, applied: number): void;
   /** This member leads. */
-  leads(keyspace: KeyspaceName, round: number, log: WalGroupLog, epoch: number): void;
+  leads(keyspace: GroupName, round: number, log: WalGroupLog, epoch: number): void;
   /** This member leads and knows every decided entry, the last of which is `commit`. From now on it answers reads and writes. */
-  serves(keyspace: KeyspaceName, round: number, commit: number, epoch: number): void;
+  serves(keyspace: GroupName, round: number, commit: number, epoch: number): void;
   /** Entries go into the log behind one of `previousRound`. */
-  stores(keyspace: KeyspaceName, entries: readonly LogEntry[], previousRound: number | undefined, epoch: number): void;
+  stores(keyspace: GroupName, entries: readonly LogEntry[], previousRound: number | undefined, epoch: number): void;
   /** The replica has handed out this entry as decided. Entries come in order. */
-  decided(keyspace: KeyspaceName, entry: LogEntry): void;
-  applied(keyspace: KeyspaceName, entry: LogEntry): void;
+  decided(keyspace: GroupName, entry: LogEntry): void;
+  applied(keyspace: GroupName, entry: LogEntry): void;
 }
 
 /** The meters receive durations in ms as they are measured. */
@@ -116,8 +118,19 @@ export interface MemberOptions {
   readonly processorTime?: () => Millis;
   /** Hashes a snapshot of about this size. The default is written in JavaScript, and several times slower than the platform's. */
   readonly createSha256?: (bytes: number) => Sha256;
-  /** Returns the storage for one keyspace's durable tables; `directory` lies within the data directory. */
-  pagesHome(keyspace: KeyspaceName, directory: string): PagesHome;
+  /** Whether this member takes requests to create sharded keyspaces, which are experimental. Every member serves existing ones. */
+  readonly keyspaces?: boolean | undefined;
+  /** The URLs of the listeners that serve one keyspace each, by keyspace. */
+  readonly advertiseKeyspaceUrls?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** The replicas of a member that has been unreachable for this long are rebuilt on others. The default is five minutes. */
+  readonly rebuildReplicasAfter?: Millis | undefined;
+  /**
+   * Returns the storage for one group's durable tables; `directory` lies within the data directory.
+   * @param name `default`, `_system`, or for a shard's replica a name such as `replica-17`, which is never used again
+   */
+  pagesHome(name: string, directory: string): PagesHome;
+  /** A replica and its directory were deleted. Storage that lies elsewhere may be freed now. */
+  forgetPages?(name: string): void;
 }
 
 export const DEFAULT_SCRUB_EVERY: Millis = 12 * 3600 * 1000;

@@ -42,6 +42,7 @@ export interface Core {
   readonly majority: number;
   readonly electionTimeout: Millis;
   readonly heartbeatInterval: Millis;
+  readonly idleHeartbeatInterval: Millis | undefined;
   readonly random: () => number;
   readonly limits: ReplicaLimits;
   readonly log: ReplicaLog;
@@ -125,6 +126,7 @@ export function createCore(options: ReplicaOptions, log: ReplicaLog): Omit<Core,
     majority: majorityOf(voters.length),
     electionTimeout: options.electionTimeout,
     heartbeatInterval: options.heartbeatInterval,
+    idleHeartbeatInterval: options.idleHeartbeatInterval,
     random: options.random,
     limits: { ...DEFAULT_LIMITS, ...options.limits },
     promises: new HardStateLedger(hardState),

@@ -19,7 +19,7 @@ import {
   onPeerTrusted,
   tickFollower,
 } from './elections.js';
-import { beginTransfer, leaderDueAt, onLearners, peersOf, resignIfUnreadable, tickLeader } from './leadership.js';
+import { beginTransfer, leaderDueAt, onDoubted, onLearners, peersOf, resignIfUnreadable, tickLeader } from './leadership.js';
 import type { Outdated, PreVoteAnswer, Probe, ReadAnswer, ReadRequest, TimeoutNow } from './messages.js';
 import { type ElectionRules, onPreVote, onPreVoteGranted } from './pre-vote.js';
 import * as reads from './reads.js';
@@ -281,7 +281,10 @@ export abstract class EngineReplica<
   private receive(from: NodeId, message: Message): void {
     const { state, engine } = this;
     if (from === state.self || !isMember(state, from)) return;
-    if (isProbe<Asked>(message)) return onPreVote(state, from, message, engine.elections);
+    if (isProbe<Asked>(message)) {
+      if (state.role.kind === 'leader') onDoubted(state, state.role);
+      return onPreVote(state, from, message, engine.elections);
+    }
     if (isGrant(message)) return onPreVoteGranted(state, from, message, engine.elections);
     if (message.round < state.round) {
       if (engine.awaitsAnswer(message)) state.outbox.send(from, { kind: 'outdated', round: state.round });

@@ -17,7 +17,8 @@ const ASIDE_TIMEOUTS = 4;
 
 type Peers = Pick<Core, 'self' | 'voters' | 'learners' | 'log' | 'now'>;
 type Transferring = Pick<Core, 'self' | 'voters' | 'role' | 'now' | 'electionTimeout' | 'outbox' | 'round' | 'log'>;
-type Serving = Trusting & Pick<Core, 'self' | 'voters' | 'storeSequence' | 'storedSequence' | 'diskAnsweredAt'>;
+type Beating = Pick<Core, 'heartbeatInterval' | 'idleHeartbeatInterval' | 'commit' | 'log' | 'sequence'>;
+type Serving = Trusting & Beating & Pick<Core, 'self' | 'voters' | 'storeSequence' | 'storedSequence' | 'diskAnsweredAt'>;
 
 /** The part of a new leader's role that every protocol has. */
 export const beginLeading = (state: Peers & Pick<Core, 'heartbeatInterval'>): Leading => ({
@@ -36,7 +37,7 @@ export function tickLeader(state: Serving, leader: Leading): void {
   if (leader.transfer !== undefined && now >= leader.transfer.giveUpAt) leader.transfer = undefined;
   if (!hearsMajority(state, leader)) return renounce(state, 'no majority answers');
   if (diskIsStalled(state) && state.majority > 1) return resign(state, leader, 'its disk does not answer');
-  if (now < leader.heartbeatAt) return;
+  if (now < heartbeatDueAt(state, leader)) return;
   leader.heartbeatAt = nextBeat(now, state.heartbeatInterval);
   leader.heartbeatDue = true;
 }
@@ -45,7 +46,26 @@ export function tickLeader(state: Serving, leader: Leading): void {
 export function leaderDueAt(state: Serving, leader: Leading): Millis {
   const giveUpAt = leader.transfer?.giveUpAt ?? Number.POSITIVE_INFINITY;
   const stalledAt = state.majority > 1 ? diskStallsAt(state) : Number.POSITIVE_INFINITY;
-  return Math.min(leader.heartbeatAt, giveUpAt, stalledAt, quorumEndsAt(state, leader));
+  return Math.min(heartbeatDueAt(state, leader), giveUpAt, stalledAt, quorumEndsAt(state, leader));
+}
+
+/** Idleness is judged anew each time, so a request or a lost link makes the postponed heartbeat due at once. */
+function heartbeatDueAt(state: Beating, leader: Leading): Millis {
+  const { heartbeatInterval, idleHeartbeatInterval } = state;
+  if (idleHeartbeatInterval === undefined || !isIdle(state, leader)) return leader.heartbeatAt;
+  return Math.max(leader.heartbeatAt, nextBeat(leader.heartbeatAt - heartbeatInterval / 2, idleHeartbeatInterval));
+}
+
+function isIdle({ commit, log, sequence }: Beating, leader: Leading): boolean {
+  if (commit !== log.last || leader.transfer !== undefined) return false;
+  for (const { reachable, flow, match, acknowledged } of leader.progress.values())
+    if (!reachable || flow.kind !== 'replicate' || match !== commit || acknowledged !== sequence) return false;
+  return true;
+}
+
+/** A follower that asks for support has missed the leader, so it must not wait for a postponed heartbeat. */
+export function onDoubted({ idleHeartbeatInterval }: Beating, leader: Leading): void {
+  if (idleHeartbeatInterval !== undefined) leader.heartbeatDue = true;
 }
 
 export function beginTransfer(state: Transferring, to: NodeId): void {

@@ -213,11 +213,14 @@ function tick(state: ReconfigurableState, now: number): void {
 }
 
 function onMessage(state: ReconfigurableState, from: NodeId, epoch: Epoch, message: EngineMessage): void {
-  if (epoch !== state.stage.epoch) return;
+  if (epoch !== state.stage.epoch || isBeforeAdded(state, epoch)) return;
   if (state.phase.kind !== 'running') return answerStopped(state, from, epoch);
   state.heardAt = clock(state);
   state.phase.engine.step({ kind: 'message', from, message });
 }
+
+/** A leader of such an epoch would count this replica's answers as those of its member's earlier log. */
+const isBeforeAdded = ({ options }: ReconfigurableState, epoch: Epoch): boolean => epoch < (options.addedIn?.epoch ?? 0);
 
 function onForeign(state: ReconfigurableState, from: NodeId, epoch: Epoch, bytes: Uint8Array): void {
   if (epoch <= state.stage.epoch) return answerStopped(state, from, epoch);
@@ -264,7 +267,7 @@ function begun(state: ReconfigurableState, epoch: Epoch): void {
   const { phase } = state;
   if (state.stage.epoch !== epoch) return;
   const early = state.early.splice(0);
-  if (phase.kind !== 'running') return;
+  if (phase.kind !== 'running' || isBeforeAdded(state, epoch)) return;
   for (const { from, bytes } of early) {
     const message = readEarly(phase.protocol, bytes);
     if (message !== undefined) phase.engine.step({ kind: 'message', from, message });

@@ -182,8 +182,10 @@ export function enterEnd(state: ReconfigurableState, end: EpochEnd): void {
 }
 
 /** A guest adds itself as a learner to epochs that do not name it. Others are told of the epoch as it was decided. */
-const asSeenHere = ({ guest, self }: ReconfigurableReplicaOptions, stage: ConfigurationEpoch): ConfigurationEpoch =>
-  guest !== true || isMemberOf(stage, self) ? stage : { ...stage, learners: [...stage.learners, self].sort() };
+function asSeenHere({ guest, self, addedIn }: ReconfigurableReplicaOptions, stage: ConfigurationEpoch): ConfigurationEpoch {
+  if (addedIn !== undefined && stage.epoch < addedIn.epoch) return { ...stage, voters: addedIn.voters, learners: [self] };
+  return guest !== true || isMemberOf(stage, self) ? stage : { ...stage, learners: [...stage.learners, self].sort() };
+}
 
 /** Starts or restarts the replica of the current epoch. */
 export function runEpoch(state: ReconfigurableState, hardState: HardState = BEGUN): void {
@@ -209,6 +211,7 @@ export function runEpoch(state: ReconfigurableState, hardState: HardState = BEGU
     applied: higher(state.delivered, start),
     electionTimeout: options.electionTimeout,
     heartbeatInterval: options.heartbeatInterval,
+    idleHeartbeatInterval: options.idleHeartbeatInterval,
     random: options.random,
     ...(options.limits === undefined ? {} : { limits: options.limits }),
   });

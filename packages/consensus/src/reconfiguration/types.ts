@@ -65,10 +65,16 @@ export interface ReconfigurableReplicaOptions {
    * that do not name it yet, and never takes one of them for its removal.
    */
   readonly guest?: boolean;
+  /**
+   * The epoch in which a guest with an empty log was added, and that epoch's voters. Earlier epochs may name its member as a voter,
+   * for a log that is gone. So it ignores their protocols, and only fetches what they decided from these voters.
+   */
+  readonly addedIn?: Pick<ConfigurationEpoch, 'epoch' | 'voters'> | undefined;
   /** The last `prepare` effect that was made durable before a restart. */
   readonly prepared?: Pick<ConfigurationEpoch, 'epoch' | 'plan'> | undefined;
   readonly electionTimeout: Millis;
   readonly heartbeatInterval: Millis;
+  readonly idleHeartbeatInterval?: Millis | undefined;
   readonly random: () => number;
   readonly limits?: Partial<ReplicaLimits>;
 }

@@ -1,6 +1,6 @@
 // This observer passes a member's events to the protocol invariants, and counts them for the run's coverage.
 import { crc32c } from '@reknit/base';
-import type { KeyspaceName, MemberObserver } from '@reknit/store';
+import type { GroupName, MemberObserver } from '@reknit/store';
 import type { LogEntry } from '@reknit/wal';
 import type { ProtocolInvariants } from '../checkers/protocol-invariants.js';
 import type { Coverage } from './coverage.js';
@@ -9,8 +9,8 @@ export interface InvariantObserverOptions {
   readonly node: string;
   readonly invariants: ProtocolInvariants;
   readonly coverage: Coverage;
-  readonly onLeader: (node: string, keyspace: KeyspaceName, round: number) => void;
-  readonly onDecided: (keyspace: KeyspaceName, entry: LogEntry) => void;
+  readonly onLeader: (node: string, keyspace: GroupName, round: number) => void;
+  readonly onDecided: (keyspace: GroupName, entry: LogEntry) => void;
 }
 
 export function createInvariantObserver({

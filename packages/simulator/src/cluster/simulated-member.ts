@@ -10,7 +10,6 @@ import {
   carryOutRecovery,
   type InitialMember,
   joinCluster,
-  type KeyspaceName,
   MEMBER_DEFAULTS,
   type MemberObserver,
   type MemberOptions,
@@ -91,7 +90,7 @@ export class SimulatedMember {
   readonly #options: SimulatedMemberOptions;
   readonly #prng: Prng;
   readonly #log: Logger;
-  readonly #homes: Map<KeyspaceName, MemoryPagesHome> = new Map();
+  readonly #homes: Map<string, MemoryPagesHome> = new Map();
   /** The runtime of the current or the starting process. */
   #runtime: Runtime | undefined;
   #life: Life = { kind: 'down' };
@@ -353,7 +352,7 @@ export class SimulatedMember {
     };
   }
 
-  #home(keyspace: KeyspaceName): MemoryPagesHome {
+  #home(keyspace: string): MemoryPagesHome {
     const known = this.#homes.get(keyspace);
     if (known !== undefined) return known;
     const home = memoryPagesHome({

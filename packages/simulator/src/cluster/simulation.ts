@@ -2,7 +2,7 @@
 // must converge within a time limit, and the history is checked. The same seed gives the same run, byte for byte.
 import type { Millis } from '@reknit/base';
 import { createWorld, type Machine, type Prng, type World } from '@reknit/runtime/simulated';
-import type { InitialMember, KeyspaceName } from '@reknit/store';
+import type { GroupName, InitialMember } from '@reknit/store';
 import type { LogEntry } from '@reknit/wal';
 import { appliedOnce } from '../checkers/applied-once.js';
 import { type Judgement, judgeHistory } from '../checkers/judge.js';
@@ -149,11 +149,11 @@ class Simulation {
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const cluster: InitialMember[] = names.map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
     const [invariants, coverage] = [this.#invariants, this.#coverage];
-    const onLeader = (name: string, keyspace: KeyspaceName, round: number): void => {
+    const onLeader = (name: string, keyspace: GroupName, round: number): void => {
       observer?.leads(this.#world.now, name, keyspace, round);
       this.#nemesis.onLeader(name, keyspace);
     };
-    const onDecided = (keyspace: KeyspaceName, entry: LogEntry): void => {
+    const onDecided = (keyspace: GroupName, entry: LogEntry): void => {
       if (keyspace === 'default') this.#decided.take(entry, this.#world.now);
       this.#plans.onDecided(entry);
     };

@@ -2,7 +2,7 @@
 // numbered and each has its own generator, so a replay can skip one event or a whole kind without changing the others.
 import type { Millis } from '@reknit/base';
 import type { Prng, World } from '@reknit/runtime/simulated';
-import type { KeyspaceName } from '@reknit/store';
+import type { GroupName } from '@reknit/store';
 import { AMBIENT_KINDS, type EventKind, type FaultPlan } from '../cluster/plan.js';
 import type { SimulatedMember } from '../cluster/simulated-member.js';
 import { type ConfigurationChange, FaultContext, type FaultEnvironment } from './fault-context.js';
@@ -91,7 +91,7 @@ export class Nemesis implements FaultEnvironment {
   }
 
   /** It is called from within the member's own turn. */
-  onLeader(name: string, keyspace: KeyspaceName): void {
+  onLeader(name: string, keyspace: GroupName): void {
     this.reigns.onLeader(name);
     if (keyspace === 'default') this.figureEight.onLeader(name);
   }

@@ -26,6 +26,7 @@ import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
 import type { ApiMember } from './context.js';
 import { decoded, headerOf, leaderRequired, learnersRefusal } from './context.js';
+import { listenerOf } from './keyspaces/listener.js';
 import { serving } from './serving.js';
 
 export function clusterMethods(member: ApiMember): Record<string, UnaryHandler> {
@@ -52,7 +53,7 @@ export function clusterMethods(member: ApiMember): Record<string, UnaryHandler> 
       if (system === undefined || request === undefined) return;
       const list = (): void =>
         serving(member, reply, () => {
-          reply.ok(encodeMemberListResponse({ header: clusterHeader(member, system), members: listOf(member, system) }));
+          reply.ok(encodeMemberListResponse({ header: clusterHeader(member, system), members: listOf(member, system, context) }));
         });
       if (!request.linearizable) return list();
       system.read({ ready: list, failed: (failure: Failure) => reply.fail(failure) });
@@ -129,7 +130,7 @@ function makeChange(
     done: (configuration) => {
       if (!context.open) return;
       serving(member, reply, () =>
-        answer({ header: clusterHeader(member, system), members: listOf(member, system, configuration), change }),
+        answer({ header: clusterHeader(member, system), members: listOf(member, system, context, configuration), change }),
       );
     },
     failed: (failure) => reply.fail(failure),
@@ -140,21 +141,21 @@ function makeChange(
 const clusterHeader = (member: ApiMember, system: Group): ResponseHeader =>
   headerOf(member, member.group('default') ?? system, 0);
 
-function listOf(member: ApiMember, system: Group, configuration?: Configuration): readonly Member[] {
+function listOf(member: ApiMember, system: Group, context: CallContext, configuration?: Configuration): readonly Member[] {
   const members = configuration === undefined ? member.cluster.members : configuration.members.map(memberOf);
   return members.map(({ id, peerUrls, role }) => ({
     ID: id,
     // A member that has never been up has no name yet, as in etcd.
-    ...attributes(system, id),
+    ...attributes(system, id, listenerOf(context)),
     peerURLs: peerUrls,
     isLearner: role === 'learner',
   }));
 }
 
-function attributes(system: Group, id: bigint): MemberAttributes {
+function attributes(system: Group, id: bigint, keyspace: string | undefined): MemberAttributes {
   const outcome = system.space.range(createRangeRequest({ key: utf8Encode(memberKey(id)) }));
   const stored = outcome.ok ? outcome.value.kvs[0] : undefined;
-  return (stored && decodeAttributes(stored.value)) ?? { name: '', clientURLs: [] };
+  return (stored && decodeAttributes(stored.value, keyspace)) ?? { name: '', clientURLs: [] };
 }
 
 /**

@@ -12,6 +12,7 @@ import type { DamageReports } from '../group/state-damage.js';
 import type { DiskSpace } from '../health/disk-space.js';
 import type { Housekeeping } from '../housekeeping/housekeeping.js';
 import { KEYSPACES, type MemberOptions, systemRequestBytesMax } from '../options.js';
+import type { Shards } from '../shards/shards.js';
 import type { Slices } from '../slices.js';
 
 /** The part of a member that the API handlers use. `StoreMember` implements it. */
@@ -29,6 +30,7 @@ export interface ApiMember {
   readonly scrubber: Pick<DamageReports, 'note'>;
   readonly diskSpace: Pick<DiskSpace, 'quotaBytes'>;
   readonly housekeeping: Pick<Housekeeping, 'defragment' | 'defragmenting' | 'holdsClients'>;
+  readonly shards: Pick<Shards, 'table' | 'replicas' | 'relay' | 'answers' | 'view'>;
   group(keyspace: string): Group | undefined;
   newRequestId(): string;
 }
@@ -45,6 +47,9 @@ export function headerOf(member: ApiMember, group: Group, revision: number = gro
   return { clusterId: member.cluster.id, memberId: member.self.id, revision, raftTerm: clientTerm(group) };
 }
 
+/** Returns the group that keyspaces/router.ts has chosen for a call, given its context or its reply. */
+export const boundGroup = (call: object): Group | undefined => (call as { readonly boundGroup?: Group }).boundGroup;
+
 /**
  * Returns the group that a call is for, or fails the call.
  * @param learner whether a learner serves this call; etcd's serve only Status and serializable ranges
@@ -56,7 +61,7 @@ export function groupFor(
   learner: 'refuses' | 'serves' = 'refuses',
 ): Group | undefined {
   const name = context.metadata(KEYSPACE_METADATA) ?? 'default';
-  const group = member.group(name);
+  const group = member.group(name) ?? boundGroup(context);
   const failure = objection(member, context, group, name) ?? (learner === 'refuses' ? learnersRefusal(member) : undefined);
   if (failure === undefined) return group;
   reply.fail(failure);

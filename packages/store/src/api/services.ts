@@ -11,6 +11,8 @@ import type { ApiMember } from './context.js';
 import { electionMethods, observeHandler } from './election.js';
 import { FormingGate } from './forming-gate.js';
 import { healthMethods } from './health-service.js';
+import { keyspaceMethods } from './keyspaces/keyspace-service.js';
+import { KeyspaceRouter } from './keyspaces/router.js';
 import { kvMethods } from './kv.js';
 import { keepAliveHandler } from './lease/keep-alive.js';
 import { leaseMethods } from './lease/lease-service.js';
@@ -33,6 +35,8 @@ const READS: ReadonlySet<string> = new Set([
   'Hash',
   'HashKV',
   'Show',
+  'List',
+  'Describe',
   'Authenticate',
   'AuthStatus',
   'UserGet',
@@ -65,6 +69,9 @@ export function servicesOf(member: ApiMember & { readonly isReady: boolean }): S
   add('etcdserverpb.Cluster', clusterMethods(member));
   add('reknit.v1.Configuration', configurationMethods(member));
   add('etcdserverpb.Auth', authMethods(member));
+  const router = new KeyspaceRouter(member, new Map(services));
+  for (const [path, method] of services) services.set(path, router.before(path, method));
+  add('reknit.v1.Keyspaces', keyspaceMethods(member, router));
   for (const [path, method] of services) services.set(path, guarded(member, path, method));
   const gate = new FormingGate(member);
   for (const [path, method] of services) if (!ANSWERED_WHILE_FORMING.test(path)) services.set(path, gate.before(method));

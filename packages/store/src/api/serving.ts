@@ -4,7 +4,7 @@
 import type { CallContext, Failure, UnaryReply } from '@reknit/grpc';
 import { CorruptRecordError, type Job, type Outcome } from '@reknit/mvcc';
 import { EtcdErrors, mvccFailure } from '../errors.js';
-import type { ApiMember } from './context.js';
+import { type ApiMember, boundGroup } from './context.js';
 
 /** @param abandon frees what `serve` would have used up */
 export function serving(member: ApiMember, reply: UnaryReply, serve: () => void, abandon?: () => void): void {
@@ -17,7 +17,7 @@ export function serving(member: ApiMember, reply: UnaryReply, serve: () => void,
   } catch (error) {
     if (!(error instanceof CorruptRecordError)) throw error;
     abandon?.();
-    member.scrubber.note(error.message);
+    (boundGroup(reply)?.damage ?? member.scrubber).note(error.message);
     member.runtime.log.log('error', 'a stored record is damaged; who reads it is sent to another member', {
       cause: error.message,
     });

@@ -13,6 +13,7 @@ import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
 import { unlessDamaged } from '../group/state-damage.js';
 import { exportedRecord } from '../restore/group-record-in-file.js';
+import { listOf } from '../shards/table-changes.js';
 import { failWhenEnabled } from './auth/identify.js';
 import { type ApiMember, groupFor } from './context.js';
 
@@ -59,6 +60,9 @@ export function snapshotHandler(member: ApiMember): ServerStreamHandler {
     if (group === undefined) return;
     if (calls >= CALLS_MAX) return reply.fail(TOO_MANY);
     calls++;
+    const { keyspaces } = member.shards.table;
+    if (group.name === 'default' && keyspaces.length > 0)
+      member.runtime.log.log('warn', 'a snapshot of default holds no sharded keyspace', { omitted: listOf(keyspaces) });
     new SnapshotCall(member, group, reply, () => calls--).begin(context);
   };
 }
@@ -119,7 +123,7 @@ class SnapshotCall {
     unlessDamaged(
       () => this.#step(),
       (damage) => {
-        this.#member.scrubber.note(damage);
+        this.#group.damage.note(damage);
         this.#fail(EtcdErrors.damagedHere);
       },
     );

@@ -71,6 +71,15 @@ export class Access {
     return allowed ? undefined : AuthErrors.permissionDenied;
   }
 
+  /** The roles `keyspace:NAME:read` and `keyspace:NAME:write` cover a whole sharded keyspace. The second includes the first. */
+  checkKeyspace(caller: Caller, use: KeyUse, keyspace: string): Failure | undefined {
+    if (!this.enabled || caller.kind !== 'user') return this.checkUser(caller);
+    if (caller.tokenRevision !== 0 && caller.tokenRevision < this.record.revision) return AuthErrors.oldRevision;
+    const granting = [ROOT, `keyspace:${keyspace}:write`, `keyspace:${keyspace}:${use}`];
+    const allowed = this.users.get(caller.name)?.roles.some((role) => granting.includes(role)) === true;
+    return allowed ? undefined : AuthErrors.permissionDenied;
+  }
+
   /** Whoever ends or prolongs a lease changes all its keys. @param lease undefined if it does not exist */
   checkLease(caller: Caller, use: KeyUse, lease: Lease | undefined): Failure | undefined {
     if (lease === undefined || lease.keyCount === 0 || this.checkRoot(caller) === undefined) return this.checkUser(caller);

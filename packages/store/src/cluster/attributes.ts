@@ -10,21 +10,30 @@ import type { Group } from '../group/group.js';
 export interface MemberAttributes {
   readonly name: string;
   readonly clientURLs: readonly string[];
+  /** The URLs of the listeners that serve one keyspace each. */
+  readonly keyspaceURLs?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 /** Returns the key of a member's attributes in `_system`. */
 export const memberKey = (id: bigint): string => `reknit/members/${id.toString(16)}`;
 
-const encodeAttributes = ({ name, clientURLs }: MemberAttributes): Uint8Array => utf8Encode(JSON.stringify({ name, clientURLs }));
-
-/** Returns undefined for a malformed record. */
-export function decodeAttributes(bytes: Uint8Array): MemberAttributes | undefined {
-  const { name, clientURLs } = parse(bytes);
-  if (typeof name !== 'string' || !Array.isArray(clientURLs)) return undefined;
-  return clientURLs.every((url) => typeof url === 'string') ? { name, clientURLs } : undefined;
+function encodeAttributes({ name, clientURLs, keyspaceURLs = {} }: MemberAttributes): Uint8Array {
+  return utf8Encode(JSON.stringify({ name, clientURLs, ...(Object.keys(keyspaceURLs).length > 0 ? { keyspaceURLs } : {}) }));
 }
 
-function parse(bytes: Uint8Array): { readonly name?: unknown; readonly clientURLs?: unknown } {
+/** Returns undefined for a malformed record. @param keyspace if it is given, the client URLs are those of its own listeners */
+export function decodeAttributes(bytes: Uint8Array, keyspace?: string): MemberAttributes | undefined {
+  const { name, clientURLs, keyspaceURLs } = parse(bytes);
+  if (typeof name !== 'string' || !isTextList(clientURLs)) return undefined;
+  if (keyspace === undefined) return { name, clientURLs };
+  const urls: unknown = Object(keyspaceURLs)[keyspace];
+  return { name, clientURLs: isTextList(urls) ? urls : [] };
+}
+
+const isTextList = (value: unknown): value is readonly string[] =>
+  Array.isArray(value) && value.every((item) => typeof item === 'string');
+
+function parse(bytes: Uint8Array): Partial<Record<keyof MemberAttributes, unknown>> {
   try {
     return Object(JSON.parse(utf8Decode(bytes)));
   } catch {

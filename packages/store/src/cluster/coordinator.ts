@@ -36,6 +36,8 @@ export interface CoordinatorHost {
   wake(): void;
   /** The genesis is complete, so the groups may start. It is called once. */
   startGroups(branch: string): void;
+  /** A newer configuration is durable here. */
+  configurationStored(): void;
   failed(error: StartError): void;
 }
 
@@ -123,7 +125,10 @@ export class ClusterCoordinator {
   /** A configuration has come from an entry of `_system`, a snapshot or a peer. */
   onConfiguration(configuration: Configuration): void {
     const { membership, self } = this.#host;
-    if (membership.learn(configuration)) this.#connect();
+    if (membership.learn(configuration)) {
+      this.#connect();
+      this.#host.configurationStored();
+    }
     if (!membership.isRemoved(self.nodeId)) return this.onEpochChanged();
     // A client that asked this very member for its removal gets its answer before the member ends.
     this.reconfiguration.onChange();
@@ -133,7 +138,7 @@ export class ClusterCoordinator {
   onEpochChanged(): void {
     const { configuration } = this.#host.membership;
     if (configuration === undefined) return;
-    for (const group of this.#host.groups) group.setMembers(metMembers(configuration));
+    for (const group of this.#host.groups.core) group.setMembers(metMembers(configuration));
     this.reconfiguration.onChange();
   }
 

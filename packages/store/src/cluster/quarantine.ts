@@ -66,11 +66,12 @@ export class Quarantine {
 
   #sayPositions(peer: NodeId): void {
     this.#write(peer, PartKind.positions, (writer) => {
-      const groups = [...this.#host.groups];
+      // A leader of an earlier epoch would compare a new replica's log with what its member's last one acknowledged.
+      const groups = [...this.#host.groups].filter(({ log, addedIn }) => log.identity.epoch >= addedIn);
       writer.u32(groups.length);
-      for (const { log } of groups) {
+      for (const { log, address } of groups) {
         // This is the log's epoch, not the replica's: when an epoch begins, the log is cut before the replica enters it.
-        writeAddress(writer, log.identity);
+        writeAddress(writer, { ...log.identity, group: address });
         writer.u64(log.heldThrough).u64(log.hardState?.round ?? 0);
       }
     });

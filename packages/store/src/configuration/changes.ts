@@ -5,6 +5,7 @@ import type { NodeId, ProtocolName } from '@reknit/consensus';
 import { type Failure, Status } from '@reknit/grpc';
 import { speaks } from '../cluster/level.js';
 import { EtcdErrors } from '../errors.js';
+import { changeTable, removalFailure, type TableChange, tableOf } from '../shards/table-changes.js';
 import { describePlan, newcomer, voterIds } from './plans.js';
 import type { Configuration, MemberRecord, MemberRole, Plan, PlannedChange } from './record.js';
 import { type UpgradeParticipant, unfinished, upgradeOf } from './upgrade.js';
@@ -31,7 +32,8 @@ export type Change =
   /** Cancels the plan with that id, or without an id whichever plan is under way. */
   | { readonly kind: 'cancel'; readonly plan: string | undefined }
   /** The cluster's level rises: no older version is wanted back. */
-  | { readonly kind: 'finish-upgrade' };
+  | { readonly kind: 'finish-upgrade' }
+  | { readonly kind: 'shards'; readonly table: TableChange };
 
 export interface Request {
   /** Two requests with the same id make one change. */
@@ -67,6 +69,7 @@ export function decide(now: Configuration, request: Request, view: ClusterView):
   if (now.cancelled?.includes(id)) return refused(cancelledFailure);
   if (epoch !== undefined && epoch !== now.epoch) return refused(otherEpoch(epoch, now.epoch));
   if (change.kind === 'cancel') return cancel(now, id, change.plan);
+  if (change.kind === 'shards') return changeShards(now, id, change.table, view);
   if (now.plan !== undefined) return withPlan(now, now.plan, request, view);
   switch (change.kind) {
     case 'add':
@@ -150,7 +153,8 @@ function remove(now: Configuration, request: string, id: NodeId, view: ClusterVi
   const rest = voters.filter((voter) => voter !== id);
   if (rest.length === 0) return refused(EtcdErrors.notEnoughStarted);
   if (!keepsQuorum(voters, rest, view)) return refused(EtcdErrors.unhealthy);
-  return planned(now, request, { kind: 'remove', member: id }, rest);
+  const failure = removalFailure(now, id, (node) => view.reaches(node));
+  return failure === undefined ? planned(now, request, { kind: 'remove', member: id }, rest) : refused(failure);
 }
 
 function promote(now: Configuration, request: string, id: NodeId, view: ClusterView): Decision {
@@ -178,6 +182,8 @@ function replace(now: Configuration, request: string, change: Change & { kind: '
   if (failure !== undefined) return refused(failure);
   const voters = voterIds(now.members);
   if (!keepsQuorum(voters, voters, view)) return refused(EtcdErrors.unhealthy);
+  const shardFailure = removalFailure(now, old, (node) => view.reaches(node));
+  if (shardFailure !== undefined) return refused(shardFailure);
   const target = [...voters.filter((voter) => voter !== old), id];
   return planned(now, request, { kind: 'replace', member: old, by: id }, target, newMember(id, peerUrls, 'pending'));
 }
@@ -192,6 +198,13 @@ function switchProtocol(now: Configuration, request: string, protocol: ProtocolN
     phase: 'catching-up',
   };
   return { kind: 'next', next: { ...after(now), plan: next } };
+}
+
+/** The table changes beside a plan, and keeps the ids of its own requests, so that the flags go on describing the members. */
+function changeShards(now: Configuration, request: string, change: TableChange, view: ClusterView): Decision {
+  const shards = changeTable(now, request, change, (node) => view.reaches(node));
+  if ('code' in shards) return refused(shards);
+  return shards === tableOf(now) ? SETTLED : next({ ...now, version: now.version + 1, shards });
 }
 
 /** The request's id is not kept. A repeat finds the upgrade finished anyway, and the flags go on describing the members. */

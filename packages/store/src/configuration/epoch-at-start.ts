@@ -55,14 +55,19 @@ export function epochAtStart(
   log: WalGroupLog,
   configuration: Configuration | undefined,
 ): EpochAtStart {
-  const first: EpochRecord = { stage: firstEpoch(genesis, configuration), start: 0, previous: undefined };
+  const at = epochSince(firstEpoch(genesis, configuration), space, log, !(self in genesis.voters));
+  return configuration === undefined ? at : { ...at, stage: { ...at.stage, learners: learnersOf(configuration, at.stage) } };
+}
+
+/** @param began the group's first epoch */
+export function epochSince(began: ConfigurationEpoch, space: KeySpace, log: WalGroupLog, guest: boolean): EpochAtStart {
+  const first: EpochRecord = { stage: began, start: 0, previous: undefined };
   const applied = groupRecordOf(space).stage ?? first;
   const { epoch } = log.identity;
   const stage =
     epoch > applied.stage.epoch ? namedInLog(log) : epoch === applied.stage.epoch ? applied.stage : before(applied, epoch);
   const stopped = epoch < applied.stage.epoch ? endOf(applied, log.identity.epoch as Epoch) : undefined;
-  const learners = configuration === undefined ? stage.learners : learnersOf(configuration, stage);
-  return { stage: { ...stage, learners }, stopped, applied, first, guest: !(self in genesis.voters) };
+  return { stage, stopped, applied, first, guest };
 }
 
 /** The stop-sign is not flushed with the state yet, so it stands in the log. */

@@ -1,8 +1,11 @@
 // The configuration of the cluster: one record that `_system` replicates beside its keys. An entry carries the version that
 // it expects and the whole next record, so applying it is a comparison, and it is the same bytes on every member. Version 0
 // is the genesis and is nowhere stored: every member computes it from what it began with.
-import { FIRST_LEVEL, FORMATS, formatAt, MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
+import { FIRST_LEVEL, FORMATS, formatAt, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId, ProtocolName } from '@reknit/consensus';
+import type { ShardTable } from '../shards/table.js';
+import { readTable } from '../shards/table-format.js';
+import { fields, list, malformed, nodeOf, protocolOf, text, whole } from './record-fields.js';
 
 /** A `pending` member will vote once it has caught up. Like a learner, it receives the log and is in no quorum. */
 export type MemberRole = 'voter' | 'learner' | 'pending';
@@ -54,6 +57,8 @@ export interface Configuration {
   readonly requests: readonly string[];
   /** The ids of the latest cancelled plans, newest last. Repeating one does not start it again. */
   readonly cancelled?: readonly string[] | undefined;
+  /** It is absent until the first request that concerns sharded keyspaces. */
+  readonly shards?: ShardTable | undefined;
 }
 
 /** One compare-and-set, as it stands in the log. */
@@ -85,7 +90,7 @@ export function decodeEntry(bytes: Uint8Array): ConfigurationEntry {
 
 /** Throws MalformedBytesError unless it is a record of this shape. */
 export function configurationOf(value: unknown): Configuration {
-  const { format, version, epoch, protocol, members, removed, plan, level, requests } = fields(value);
+  const { format, version, epoch, protocol, members, removed, plan, level, requests, shards } = fields(value);
   if (!FORMATS.configuration.some((known) => known.format === format)) malformed(`a configuration of format ${String(format)}`);
   return {
     version: whole(version),
@@ -97,6 +102,7 @@ export function configurationOf(value: unknown): Configuration {
     ...(level === undefined ? {} : { level: whole(level) }),
     requests: list(requests, text),
     ...cancelledOf(fields(value)),
+    ...(shards === undefined ? {} : { shards: readTable(shards) }),
   };
 }
 
@@ -145,30 +151,4 @@ function parse(bytes: Uint8Array): unknown {
   } catch {
     return malformed('no configuration');
   }
-}
-
-const fields = (value: unknown): Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : malformed('a record is missing');
-
-const list = <T>(value: unknown, each: (item: unknown) => T): readonly T[] =>
-  Array.isArray(value) ? value.map(each) : malformed('a list is missing');
-
-const text = (value: unknown): string => (typeof value === 'string' ? value : malformed('a text is missing'));
-
-const whole = (value: unknown): number =>
-  typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : malformed('a number is missing');
-
-const nodeOf = (value: unknown): NodeId => {
-  const id = text(value);
-  return /^[0-9a-f]{16}$/.test(id) ? (id as NodeId) : malformed(`${id} is no member's id`);
-};
-
-/** Only the name is checked here. The pre-flight checks whether this version can run the protocol. */
-const protocolOf = (value: unknown): ProtocolName => {
-  const name = text(value);
-  return name === 'raft' || name === 'paxos' || name === 'zab' ? name : malformed(`no protocol ${name}`);
-};
-
-function malformed(what: string): never {
-  throw new MalformedBytesError(`not a configuration of this version: ${what}`);
 }

@@ -9,11 +9,13 @@ import {
   ReconfigurableReplica,
 } from '@reknit/consensus';
 import type { LogHardState } from '@reknit/wal';
-import type { KeyspaceName } from '../options.js';
 import type { DataDirectory, Prepared } from '../storage/data-directory.js';
 import type { GroupHost, GroupOptions } from './group-host.js';
 
-export function createReplica(host: GroupHost, { name, at, log, space }: GroupOptions): ReconfigurableReplica {
+/** The pulses of the members detect a hung leader, so an idle shard needs heartbeats only to prevent elections. */
+const IDLE_HEARTBEAT_TIMEOUTS = 0.4;
+
+export function createReplica(host: GroupHost, { storageName, at, log, space, shard }: GroupOptions): ReconfigurableReplica {
   return new ReconfigurableReplica({
     self: host.self,
     // The log's entries have the protocol's shape; only the brands of their numbers differ.
@@ -24,10 +26,12 @@ export function createReplica(host: GroupHost, { name, at, log, space }: GroupOp
     applied: space.flushed.index as Index,
     stopped: at.stopped,
     guest: at.guest,
-    prepared: preparedFor(host.directory, name) as Pick<ConfigurationEpoch, 'epoch' | 'plan'> | undefined,
+    addedIn: shard?.addedIn,
+    prepared: preparedFor(host.directory, storageName) as Pick<ConfigurationEpoch, 'epoch' | 'plan'> | undefined,
     protocols,
     electionTimeout: host.options.electionTimeout,
     heartbeatInterval: host.options.heartbeatInterval,
+    idleHeartbeatInterval: shard && IDLE_HEARTBEAT_TIMEOUTS * host.options.electionTimeout,
     random: () => host.runtime.random.next(),
   });
 }
@@ -35,7 +39,7 @@ export function createReplica(host: GroupHost, { name, at, log, space }: GroupOp
 const NO_PROMISES: LogHardState = { round: 0, vote: undefined, history: 0, commit: 0 };
 
 /** Durably notes that this member can run the epoch, or returns the reason why it cannot. */
-export function recordPrepared(directory: DataDirectory, keyspace: KeyspaceName, stage: ConfigurationEpoch): string | undefined {
+export function recordPrepared(directory: DataDirectory, keyspace: string, stage: ConfigurationEpoch): string | undefined {
   const { protocol } = stage;
   if (protocols[protocol] === undefined) return `its version of Reknit does not know ${protocol}`;
   directory.writePrepared(keyspace, stage);
@@ -43,7 +47,7 @@ export function recordPrepared(directory: DataDirectory, keyspace: KeyspaceName,
 }
 
 /** The note still counts after a restart, unless this version cannot run its protocol. */
-function preparedFor(directory: DataDirectory, keyspace: KeyspaceName): Prepared | undefined {
+function preparedFor(directory: DataDirectory, keyspace: string): Prepared | undefined {
   const prepared = directory.prepared(keyspace);
   return prepared !== undefined && protocols[prepared.protocol] !== undefined ? prepared : undefined;
 }

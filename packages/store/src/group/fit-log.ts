@@ -6,7 +6,7 @@ import type { AppliedPosition } from '@reknit/mvcc';
 import type { Runtime } from '@reknit/runtime';
 import type { LogIdentity, Wal, WalGroupLog } from '@reknit/wal';
 import type { EpochRecord } from '../configuration/group-record.js';
-import type { KeyspaceName } from '../options.js';
+import type { GroupName } from '../options.js';
 import { isJustLoaded } from '../restore/restored-state.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import { InstallNotes } from '../storage/install-notes.js';
@@ -16,6 +16,8 @@ export interface LogLocation {
   /** The data directory. */
   readonly directory: string;
   readonly wal: Wal;
+  /** The name of the group's files, if that is not the group's name. */
+  readonly storageName?: string;
 }
 
 /**
@@ -25,7 +27,7 @@ export interface LogLocation {
  */
 export function fitLog(
   place: LogLocation,
-  name: KeyspaceName,
+  name: GroupName,
   identity: LogIdentity,
   flushed: AppliedPosition,
   at: EpochRecord | undefined,
@@ -33,7 +35,7 @@ export function fitLog(
   const log = place.wal.groups.get(identity.group) ?? place.wal.createGroup(identity, { index: 0, round: 0 });
   if (isJustLoaded(flushed) && log.lastIndex === 0) standAt(place.wal, log, flushed, undefined, () => undefined);
   if (fits(log, flushed)) return log;
-  const notes = new InstallNotes(place.runtime, place.directory, name);
+  const notes = new InstallNotes(place.runtime, place.directory, place.storageName ?? name);
   if (!notes.has(flushed) || flushed.index <= log.base.index) throw misfit(name, log, flushed);
   standAt(place.wal, log, flushed, at, () => notes.settle(flushed.index));
   return log;
@@ -67,7 +69,7 @@ export function standAt(
   wal.beginEpoch(next, index, durable);
 }
 
-function misfit(name: KeyspaceName, log: WalGroupLog, flushed: AppliedPosition): StartError {
+function misfit(name: GroupName, log: WalGroupLog, flushed: AppliedPosition): StartError {
   const { epoch, index, round } = flushed;
   if (index < log.base.index) {
     return new StartError(

@@ -1,14 +1,15 @@
 // The interface between a group and the member that hosts it.
 import type { Millis } from '@reknit/base';
-import type { EngineMessage, Epoch, NodeId, ReconfigurableEffects, StoreEffect } from '@reknit/consensus';
+import type { ConfigurationEpoch, EngineMessage, Epoch, NodeId, ReconfigurableEffects, StoreEffect } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
 import type { Runtime } from '@reknit/runtime';
-import type { LogAppend, Wal, WalGroupLog } from '@reknit/wal';
+import type { GroupId, LogAppend, Wal, WalGroupLog } from '@reknit/wal';
 import type { EpochAtStart } from '../configuration/epoch-at-start.js';
 import type { Configuration } from '../configuration/record.js';
 import type { DiskSpace } from '../health/disk-space.js';
-import type { KeyspaceName, MemberOptions } from '../options.js';
+import type { GroupName, MemberOptions } from '../options.js';
 import type { PeerLinks } from '../peers/peer-links.js';
+import type { BudgetShare } from '../shards/budget.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { DamageReports } from './state-damage.js';
 
@@ -17,13 +18,15 @@ export interface GroupHost {
   readonly runtime: Runtime;
   readonly options: MemberOptions;
   readonly self: NodeId;
-  /** A random number for each process start, which marks the entries that this process proposed. */
+  /** A random number for each opened group, which marks the entries that it proposed. */
   readonly origin: number;
   readonly directory: DataDirectory;
   readonly wal: Wal;
   readonly links: Pick<PeerLinks, 'writer' | 'unsentTo' | 'flush'>;
   readonly diskSpace: Pick<DiskSpace, 'admits' | 'takes' | 'spareBytes'>;
   readonly damage: DamageReports;
+  /** The shards of a member share their limits. `default` and `_system` have their own. */
+  readonly budget?: BudgetShare | undefined;
   /** Returns the clock minus the time in which this member did not run. Time-outs use it, so that a stall expires nothing. */
   ownTime(): Millis;
   /** Asks for a turn of this group soon. */
@@ -34,13 +37,27 @@ export interface GroupHost {
   configurationChanged(configuration: Configuration): void;
 }
 
+export type SharedByGroups = Omit<GroupHost, 'origin' | 'wake' | 'epochChanged' | 'configurationChanged'>;
+
 /** A group's name and what `openGroup` found for it on disk. */
 export interface GroupOptions {
-  readonly name: KeyspaceName;
+  readonly name: GroupName;
+  /** Names the group's directory and notes. */
+  readonly storageName: string;
+  readonly shard: ShardOptions | undefined;
   readonly log: WalGroupLog;
   readonly space: KeySpace;
   /** The log's epoch, and how far the state is beyond it. */
   readonly at: EpochAtStart;
+}
+
+export interface ShardOptions {
+  /** The shard's id, which addresses its messages. The log knows the group by the id of the replica instead. */
+  readonly address: GroupId;
+  /** The shard's first epoch. */
+  readonly first: ConfigurationEpoch;
+  /** The epoch in which a move added this replica, or undefined if it is one of the first. */
+  readonly addedIn: Pick<ConfigurationEpoch, 'epoch' | 'voters'> | undefined;
 }
 
 /** A store effect on its way to the disk: give it back to `onStored`. */

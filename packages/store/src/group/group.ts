@@ -23,7 +23,7 @@ import { levelOf } from '../cluster/level.js';
 import { protocolNamed } from '../cluster/protocol.js';
 import { EtcdErrors } from '../errors.js';
 import type { Timed } from '../member-clock.js';
-import type { KeyspaceName } from '../options.js';
+import type { GroupName } from '../options.js';
 import { PartKind } from '../peers/frames.js';
 import { AlarmRaiser } from './alarm-raiser.js';
 import { Alarms } from './alarms.js';
@@ -45,8 +45,13 @@ import { narrower } from './write-admission.js';
 import { Writes, type WriteWaiter } from './writes.js';
 
 export class Group implements Timed {
+  /** The group's number in this member's log. */
   readonly id: GroupId;
-  readonly name: KeyspaceName;
+  /** The group's number in messages, which is the same on all members. */
+  readonly address: GroupId;
+  readonly name: GroupName;
+  /** The epoch in which a move added this replica, or 0. */
+  readonly addedIn: number;
   readonly space: KeySpace;
   readonly log: WalGroupLog;
   readonly leases: GroupLeases;
@@ -59,6 +64,7 @@ export class Group implements Timed {
   /** A request waits this long for its outcome: 5 s plus two election time-outs, as in etcd. */
   readonly requestTimeout: Millis;
   readonly #host: GroupHost;
+  readonly #storageName: string;
   readonly #replica: ReconfigurableReplica;
   readonly #sender: GroupSender;
   readonly #logWriter: LogWriter;
@@ -70,12 +76,16 @@ export class Group implements Timed {
   #leaderLostAt: Millis = Number.NEGATIVE_INFINITY;
   #leaderChanges = 0;
   #met: readonly NodeId[] | undefined;
+  #closed = false;
 
   constructor(host: GroupHost, options: GroupOptions) {
     const { name, log, space } = options;
     const { electionTimeout, observer } = host.options;
     this.id = log.identity.group;
+    this.address = options.shard?.address ?? this.id;
     this.name = name;
+    this.addedIn = options.shard?.addedIn?.epoch ?? 0;
+    this.#storageName = options.storageName;
     this.space = space;
     this.log = log;
     this.damage = host.damage;
@@ -112,6 +122,7 @@ export class Group implements Timed {
       },
       forward: (leader, payloads) => sender.forward(leader, payloads),
       refuse: (origin, sequences) => sender.refuse(origin, sequences),
+      shared: host.budget?.writes,
     });
     this.#reads = new Reads(
       (token) => replica.step({ kind: 'read', token }),
@@ -134,11 +145,11 @@ export class Group implements Timed {
     this.#machine = new StateMachine(host, options, parts);
   }
 
-  /** Only the clients' keyspace has a quota. */
+  /** `default` and each shard have a quota of their own. */
   #createQuota(): Quota | undefined {
     const { self, runtime, options } = this.#host;
     const { quotaBytes } = options;
-    if (quotaBytes === undefined || this.name !== 'default') return undefined;
+    if (quotaBytes === undefined || this.name === '_system') return undefined;
     const cure = 'delete keys or compact, defragment, then run  etcdctl alarm disarm';
     return new Quota(quotaBytes, {
       size: () => this.size,
@@ -154,6 +165,7 @@ export class Group implements Timed {
   // 1. Receive
 
   write(operation: Operation, request: Uint8Array, waiter: WriteWaiter): void {
+    if (this.#closed) return waiter.failed(EtcdErrors.stopped);
     // Enabled users prove that the level has risen, even if `_system` lags behind on this member.
     const known =
       mayWrite('operation', operation, this.#level) || (this.auth.access.enabled && operation <= Operation.withCaller);
@@ -166,6 +178,7 @@ export class Group implements Timed {
 
   /** Calls the waiter once everything that was acknowledged before now is applied here. */
   read(waiter: ReadWaiter, within: Millis = this.requestTimeout): void {
+    if (this.#closed) return waiter.failed(EtcdErrors.stopped);
     this.#reads.submit(this.#host.ownTime() + within, waiter);
     this.#host.wake();
   }
@@ -357,8 +370,14 @@ export class Group implements Timed {
   /** Names the members that have connected at least once. Those without a vote are learners, in this epoch and the next ones. */
   setMembers(met: readonly NodeId[]): void {
     this.#met = met;
+    this.setLearners(this.#replica.epoch, met);
+  }
+
+  /** Names the learners of one epoch. Nothing happens in any other. */
+  setLearners(epoch: number, members: readonly NodeId[]): void {
+    if (epoch !== this.#replica.epoch) return;
     const { voters } = this.#replica.status().stage;
-    this.#replica.step({ kind: 'learners', learners: met.filter((id) => !voters.includes(id)) });
+    this.#replica.step({ kind: 'learners', learners: members.filter((id) => !voters.includes(id)) });
     this.#host.wake();
   }
 
@@ -377,17 +396,16 @@ export class Group implements Timed {
   }
 
   #onPrepare(stage: ConfigurationEpoch): void {
-    const refusal = recordPrepared(this.#host.directory, this.name, stage);
+    const refusal = recordPrepared(this.#host.directory, this.#storageName, stage);
     this.#replica.step({ kind: 'prepared', plan: stage.plan, refusal });
     this.#host.wake();
   }
 
   // Status and upkeep
 
-  /** The log's identity, with the epoch that this member acts in. */
+  /** The address of the group's messages, with the epoch that this member acts in. */
   get identity(): LogIdentity {
-    const { group, branch } = this.log.identity;
-    return { group, branch, epoch: this.#replica.epoch };
+    return { group: this.address, branch: this.log.identity.branch, epoch: this.#replica.epoch };
   }
 
   get protocol(): Pick<Protocol<EngineMessage>, 'name' | 'roundName'> {
@@ -449,7 +467,14 @@ export class Group implements Timed {
   /** @deprecated Use `dropLogThrough`. */
   readonly pass = (index: number): void => this.dropLogThrough(index);
 
+  readonly flushSoon = (): void => this.#machine.maintenance.flushSoon();
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
   close(): void {
+    this.#closed = true;
     this.#writes.failAll(EtcdErrors.stopped);
     this.leases.close();
     this.#reads.failAll(EtcdErrors.stopped);

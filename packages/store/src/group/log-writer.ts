@@ -36,7 +36,7 @@ export class LogWriter {
     this.#segmentBytes = host.options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
     this.#appendBytesMax = this.#segmentBytes / APPENDS_PER_SEGMENT_MIN;
     this.durable = new DurableIndex(options.log);
-    this.installNotes = new InstallNotes(host.runtime, host.directory.path, options.name);
+    this.installNotes = new InstallNotes(host.runtime, host.directory.path, options.storageName);
   }
 
   /** Returns the highest index, up to `limit`, through which this group's entries keep old segments of the shared log alive. */

@@ -2,22 +2,24 @@
 import { assert } from '@reknit/base';
 import { UnreadableLogError } from '@reknit/consensus';
 import type { LogIdentity } from '@reknit/wal';
-import { epochAtStart } from '../configuration/epoch-at-start.js';
+import { epochAtStart, epochSince } from '../configuration/epoch-at-start.js';
 import { groupRecordOf } from '../configuration/group-record.js';
 import type { Configuration } from '../configuration/record.js';
-import type { KeyspaceName } from '../options.js';
+import type { GroupName } from '../options.js';
+import { replicaName } from '../shards/table.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import { openState } from '../storage/open-state.js';
 import { fitLog } from './fit-log.js';
 import { Group } from './group.js';
-import type { GroupHost } from './group-host.js';
+import type { GroupHost, ShardOptions } from './group-host.js';
 
 export interface OpenGroupOptions {
-  readonly name: KeyspaceName;
+  readonly name: GroupName;
   /** A new log begins with this identity. */
   readonly identity: LogIdentity;
   /** The newest configuration that the member knows. */
   readonly configuration: Configuration | undefined;
+  readonly shard?: ShardOptions;
 }
 
 /** Throws StartError. */
@@ -36,12 +38,18 @@ export function openGroup(host: GroupHost, options: OpenGroupOptions): Group {
   }
 }
 
-function open(host: GroupHost, { name, identity, configuration }: OpenGroupOptions): Group {
+function open(host: GroupHost, { name, identity, configuration, shard }: OpenGroupOptions): Group {
   const { runtime, options, directory, wal } = host;
   const { genesis } = directory;
   assert(genesis !== undefined, 'groups run after the genesis');
   const entries = wal.groups.get(identity.group);
-  const space = openState({ options, directory, log: runtime.log, name, branch: identity.branch, entries });
-  const log = fitLog({ runtime, directory: directory.path, wal }, name, identity, space.flushed, groupRecordOf(space).stage);
-  return new Group(host, { name, log, space, at: epochAtStart(host.self, genesis, space, log, configuration) });
+  const storageName = shard === undefined ? name : replicaName(identity.group);
+  const space = openState({ options, directory, log: runtime.log, name, storageName, branch: identity.branch, entries });
+  const place = { runtime, directory: directory.path, wal, storageName };
+  const log = fitLog(place, name, identity, space.flushed, groupRecordOf(space).stage);
+  const at =
+    shard === undefined
+      ? epochAtStart(host.self, genesis, space, log, configuration)
+      : epochSince(shard.first, space, log, shard.addedIn !== undefined);
+  return new Group(host, { name, storageName, shard, log, space, at });
 }

@@ -1,6 +1,6 @@
 // How a group tells its member that it met damage in its stored state.
 import { CorruptRecordError } from '@reknit/mvcc';
-import type { KeyspaceName } from '../options.js';
+import type { GroupName } from '../options.js';
 
 export interface DamageReports {
   /** The work that met it was given up, and the member goes on. */
@@ -8,7 +8,7 @@ export interface DamageReports {
   /** Entries cannot be applied or flushed any more, so the member ends. */
   halt(damage: string): void;
   /** A snapshot from another member has taken the place of this keyspace's state. */
-  replaced(keyspace: KeyspaceName): void;
+  replaced(keyspace: GroupName): void;
   /** The next start will rebuild the state from the log, which must not be shortened until then. */
   readonly needsWholeLog: boolean;
   /** The damage that was found in the log, with its places. */

@@ -113,7 +113,7 @@ export class StateMachine {
   readonly #applyDecided = (): void => {
     const { replica, logWriter, watches } = this.#parts;
     if (this.installer.snapshots.replacing || (this.maintenance.flushing && this.#space.overlayFull)) return;
-    if (watches.midRevision) return;
+    if (watches.midRevision || this.#host.budget?.mustPause() === true) return;
     const through = this.maintenance.flushWanted ? logWriter.durable.value : Number.POSITIVE_INFINITY;
     let applied = this.#applier.applyThrough(through);
     const advanced = applied !== undefined;
@@ -180,7 +180,7 @@ export class StateMachine {
     const { logWriter, replica } = this.#parts;
     const matches = (): number[] => replica.status().progress.map(({ match }) => match);
     const { snapshotCount, catchupEntries, meters } = host.options;
-    const options = { snapshotCount, catchupEntries, random: () => host.runtime.random.next() };
+    const options = { snapshotCount, catchupEntries, random: () => host.runtime.random.next(), permits: host.budget };
     return new StorageMaintenance(space, host.runtime.clock, options, {
       durableIndex: () => logWriter.durable.value,
       base: () => log.base.index,

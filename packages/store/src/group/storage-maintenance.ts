@@ -17,6 +17,15 @@ const FLUSH_INTERVAL_SPREAD: Millis = 4000;
 const COMPACT_PAUSE: Millis = 1;
 /** Large syncs of a compaction delay those of the log. So it writes at full speed only once nothing was applied for this long. */
 const QUIET_AFTER: Millis = 1000;
+/** A compaction that waits for another group's asks this often. */
+const PERMIT_PAUSE: Millis = 20;
+
+/** Limits how many groups do one kind of work at once. */
+export interface Permit {
+  /** Returns false if the work must wait. The holder may take it again. */
+  take(): boolean;
+  release(): void;
+}
 
 export interface MaintenanceOptions {
   /** The base moves after this many applied entries (etcd's --snapshot-count). */
@@ -25,6 +34,7 @@ export interface MaintenanceOptions {
   readonly catchupEntries: number;
   /** Returns a uniform number in [0, 1). */
   readonly random: () => number;
+  readonly permits?: { readonly flush: Permit; readonly compaction: Permit } | undefined;
 }
 
 export interface MaintenanceCallbacks {
@@ -131,15 +141,19 @@ export class StorageMaintenance {
   close(): void {
     this.#closed = true;
     this.#compaction?.cancel();
+    this.#options.permits?.flush.release();
+    this.#options.permits?.compaction.release();
     for (const waiter of this.#takeWaiters()) waiter.closed();
   }
 
   #flush(now: Millis): void {
+    if (this.#options.permits?.flush.take() === false) return;
     this.#flushing = true;
     this.#inUseBeforeFlush = this.#space.statistics().inUseBytes;
     this.#flushAt = this.#nextFlush(now);
     this.#space.flush((error) => {
       this.#flushing = false;
+      this.#options.permits?.flush.release();
       if (this.#closed) return;
       if (error !== undefined) return this.#callbacks.failed(error);
       this.#shorten();
@@ -195,7 +209,10 @@ export class StorageMaintenance {
 
   #compactStep(job: Job<true>): void {
     if (this.#closed) return;
+    const permit = this.#options.permits?.compaction;
+    if (permit?.take() === false) return void this.#clock.after(PERMIT_PAUSE, () => this.#compactStep(job));
     const finished = this.#stepUnlessFailed(job);
+    if (finished !== false) permit?.release();
     if (finished === undefined) {
       job.cancel();
       this.#compaction = undefined;

@@ -59,6 +59,8 @@ export interface WriteCallbacks {
   /** Returns false, and sends nothing, if the link is down or busy. */
   forward(leader: NodeId, payloads: readonly Uint8Array[]): boolean;
   refuse(origin: NodeId, sequences: readonly number[]): void;
+  /** Groups that are given the same counter share the limit on waiting writes. */
+  readonly shared?: { waitingBytes: number } | undefined;
 }
 
 export class Writes implements Schedulable {
@@ -73,6 +75,7 @@ export class Writes implements Schedulable {
   #refused: PendingWrite[] = [];
   #nextSequence = 1;
   #waitingBytes = 0;
+  readonly #shared: { waitingBytes: number };
   #failures = 0;
 
   /** @param origin random for each process start, so that entries from before a restart answer nobody */
@@ -81,6 +84,7 @@ export class Writes implements Schedulable {
     this.#origin = origin;
     this.#sealer = new EnvelopeSealer(origin);
     this.#callbacks = callbacks;
+    this.#shared = callbacks.shared ?? { waitingBytes: 0 };
   }
 
   /** The number of submitted writes that have failed since the start. */
@@ -102,11 +106,12 @@ export class Writes implements Schedulable {
 
   /** @param deadline not before that of any write submitted earlier */
   submit(operation: Operation, request: Uint8Array, deadline: Millis, waiter: WriteWaiter): void {
-    if (this.#waitingBytes + request.length > WAITING_BYTES_MAX) return waiter.failed(EtcdErrors.tooManyRequests);
+    if (this.#shared.waitingBytes + request.length > WAITING_BYTES_MAX) return waiter.failed(EtcdErrors.tooManyRequests);
     const sequence = this.#nextSequence++;
     const payload = this.#sealer.seal(operation, sequence, request);
     const write: PendingWrite = { sequence, payload, waiter, deadline, sentTo: undefined, sentIn: 0 };
     this.#waitingBytes += payload.length + WRITE_OVERHEAD_BYTES;
+    this.#shared.waitingBytes += payload.length + WRITE_OVERHEAD_BYTES;
     this.#pending.add(sequence, write);
     this.#queue.push(write);
   }
@@ -278,6 +283,7 @@ export class Writes implements Schedulable {
   #settle(write: PendingWrite): void {
     this.#pending.delete(write.sequence);
     this.#waitingBytes -= write.payload.length + WRITE_OVERHEAD_BYTES;
+    this.#shared.waitingBytes -= write.payload.length + WRITE_OVERHEAD_BYTES;
   }
 }
 

@@ -12,7 +12,7 @@ import type { Membership } from '../cluster/membership.js';
 import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group/group-set.js';
 import type { DamageReports } from '../group/state-damage.js';
-import { DEFAULT_SCRUB_EVERY, type KeyspaceName, type MemberOptions } from '../options.js';
+import { DEFAULT_SCRUB_EVERY, type GroupName, type MemberOptions } from '../options.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import type { Slices } from '../slices.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
@@ -123,10 +123,11 @@ export class Scrubber implements FoundInLog, DamageReports {
     return (this.stateDamaged || this.#halted) && this.#restartRebuilds();
   }
 
-  replaced(keyspace: KeyspaceName): void {
+  replaced(keyspace: GroupName): void {
     const [work] = this.#work;
     // A scan that is under way may hold findings about the old state.
-    if (work?.kind === 'state' && work.group.name === keyspace) this.#work[0] = { ...work, job: work.group.space.scrubJob() };
+    if (work?.kind === 'state' && work.group.name === keyspace && !work.group.closed)
+      this.#work[0] = { ...work, job: work.group.space.scrubJob() };
     if (!this.stateDamaged) return;
     // The damage may lie in another keyspace, so only a whole round without a finding clears it.
     this.#mayBeHealed = true;
@@ -212,13 +213,13 @@ export class Scrubber implements FoundInLog, DamageReports {
 
   #advance(): void {
     const [work] = this.#work;
-    if (work !== undefined && this.#step(work) === 'done') this.#next(work);
+    if (work !== undefined && (work.group.closed || this.#step(work) === 'done')) this.#next(work);
   }
 
   #next(done: Work): void {
     const rest = this.#work.slice(1);
     const { group } = done;
-    this.#work = done.kind === 'log' ? [{ kind: 'state', group, job: group.space.scrubJob() }, ...rest] : rest;
+    this.#work = done.kind === 'log' && !group.closed ? [{ kind: 'state', group, job: group.space.scrubJob() }, ...rest] : rest;
     if (this.#work.length > 0) return;
     this.#rounds++;
     if (this.#mayBeHealed) this.#found.clear();
@@ -229,7 +230,7 @@ export class Scrubber implements FoundInLog, DamageReports {
     if (work.kind === 'log') return scrubLog(work);
     const result = work.job.step();
     if (result === undefined) return 'more';
-    for (const { message } of result.damaged) this.note(`keyspace ${work.group.name}: ${message}`);
+    for (const { message } of result.damaged) work.group.damage.note(`keyspace ${work.group.name}: ${message}`);
     return 'done';
   }
 
@@ -249,7 +250,7 @@ export class Scrubber implements FoundInLog, DamageReports {
     if (this.#old === 'intact') return;
     const old =
       this.#old === 'damaged' ? [...this.#host.groups].map((group) => ({ group, last: group.log.lastIndex })) : this.#old;
-    const left = old.filter(({ group, last }) => group.log.base.index < last);
+    const left = old.filter(({ group, last }) => !group.closed && group.log.base.index < last);
     for (const { group, last } of left) group.dropLogThrough(last);
     this.#old = left.length === 0 ? 'intact' : left;
   }

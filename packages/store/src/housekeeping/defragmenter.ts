@@ -49,7 +49,7 @@ export class Defragmenter {
 
   /** The copy gives way if the disk fills up meanwhile, because a failed flush would end the member. */
   tick(): void {
-    if (this.#running !== undefined && this.#host.diskSpace.spareBytes() === 0)
+    if (this.#running?.closed === false && this.#host.diskSpace.spareBytes() === 0)
       this.#running.space.cancelDefragmentation('the disk is nearly full; free some space and try again');
   }
 
@@ -81,7 +81,7 @@ export class Defragmenter {
   #run(group: Group, done: Done): void {
     const { name, space } = group;
     const { runtime, diskSpace, scrubber } = this.#host;
-    if (this.#host.closed()) return done(EtcdErrors.stopped);
+    if (this.#host.closed() || group.closed) return done(EtcdErrors.stopped);
     if (scrubber.stateDamaged) return done(EtcdErrors.damagedHere);
     const before = space.statistics();
     const needed = Math.ceil(before.inUseBytes * COPY_SIZE_FACTOR);
@@ -90,11 +90,11 @@ export class Defragmenter {
     if (spare <= needed && begun >= this.#freedBy) return done(noRoom(needed, spare));
     if (spare <= needed) return void runtime.clock.after(LOOK_AGAIN_AFTER, () => this.#run(group, done));
     space.defragment((error) => {
-      if (this.#host.closed()) return done(EtcdErrors.stopped);
+      if (this.#host.closed() || group.closed) return done(EtcdErrors.stopped);
       if (error !== undefined) {
         runtime.log.log('warn', 'a defragmentation failed and changed nothing', { keyspace: name, cause: error.message });
         if (!(error instanceof CorruptRecordError)) return done(givenUp(error));
-        scrubber.note(error.message);
+        group.damage.note(error.message);
         return done(EtcdErrors.damagedHere);
       }
       this.#freedBy = runtime.clock.now() + FREED_WITHIN;

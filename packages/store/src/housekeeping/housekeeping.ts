@@ -1,11 +1,11 @@
 // The upkeep that an operator of etcd expects: automatic compaction, defragmentation and corruption checks. The options
-// concern only the keyspace `default`; `_system` is always compacted.
+// concern the keyspace `default`. `_system` and the shards are always compacted, the shards on the schedule of `default` if it has one.
 import { type ByteReader, type Millis, speaks } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group/group-set.js';
-import type { KeyspaceName, MemberOptions } from '../options.js';
+import type { MemberOptions } from '../options.js';
 import { AutoCompaction } from './auto-compaction.js';
 import { AutoDefragmentation } from './auto-defragmentation.js';
 import { CorruptionChecks, type CorruptionChecksHost } from './corruption-checks.js';
@@ -22,13 +22,18 @@ export type HousekeepingHost = DefragmenterHost &
  */
 export const SYSTEM_REVISIONS_KEPT = 1000;
 
+/** A client cannot compact all shards with one call, so they keep this much history unless the operator has chosen otherwise. */
+const SHARD_COMPACTION = { mode: 'periodic', retention: 3_600_000 } as const;
+const SHARDS_EVERY: Millis = 1000;
+
 export class Housekeeping {
   readonly #host: HousekeepingHost;
   readonly #compaction: AutoCompaction | undefined;
   readonly #systemCompaction: AutoCompaction;
   readonly #defragmenter: Defragmenter;
-  /** It is off if defragmenting fails health checks, because the operator must then choose the moment. */
-  readonly #shrinking: Readonly<Record<KeyspaceName, AutoDefragmentation>> | undefined;
+  readonly #shardCompactions = new WeakMap<Group, AutoCompaction>();
+  readonly #shrinking = new WeakMap<Group, AutoDefragmentation>();
+  #shardsAt: Millis = 0;
   readonly #exchange: HashExchange;
   readonly #checks: CorruptionChecks;
 
@@ -39,8 +44,6 @@ export class Housekeeping {
     const kept = { mode: 'revision', revisions: SYSTEM_REVISIONS_KEPT } as const;
     this.#systemCompaction = new AutoCompaction(kept, runtime.log, runtime.clock.now());
     this.#defragmenter = new Defragmenter(host);
-    const shrinking = (): AutoDefragmentation => new AutoDefragmentation(() => runtime.random.next());
-    if (options.notServingWhileDefragmenting !== true) this.#shrinking = { default: shrinking(), _system: shrinking() };
     this.#exchange = new HashExchange(host);
     this.#checks = new CorruptionChecks(host, this.#exchange);
   }
@@ -80,12 +83,29 @@ export class Housekeeping {
       this.#systemCompaction.tick(system, now);
       this.#shrinkIfDue(system, now);
     }
+    if (now >= this.#shardsAt) this.#tickShards(now);
     this.#checks.tick(group, now);
     this.#exchange.tick(now, speaks(this.#host.level(), 'hash-checks'));
   }
 
+  #tickShards(now: Millis): void {
+    const { runtime, options, groups } = this.#host;
+    this.#shardsAt = now + SHARDS_EVERY;
+    for (const group of groups.shards) {
+      const compaction =
+        this.#shardCompactions.get(group) ?? new AutoCompaction(options.autoCompaction ?? SHARD_COMPACTION, runtime.log, now);
+      this.#shardCompactions.set(group, compaction);
+      compaction.tick(group, now);
+      this.#shrinkIfDue(group, now);
+    }
+  }
+
+  /** It is off if defragmenting fails health checks, because the operator must then choose the moment. */
   #shrinkIfDue(group: Group, now: Millis): void {
-    if (this.defragmenting || this.#shrinking?.[group.name].isDue(group.space, now) !== true) return;
-    this.defragment(group, () => undefined);
+    const { runtime, options } = this.#host;
+    if (this.defragmenting || options.notServingWhileDefragmenting === true) return;
+    const shrinking = this.#shrinking.get(group) ?? new AutoDefragmentation(() => runtime.random.next());
+    this.#shrinking.set(group, shrinking);
+    if (shrinking.isDue(group.space, now)) this.defragment(group, () => undefined);
   }
 }

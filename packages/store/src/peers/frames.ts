@@ -35,6 +35,8 @@ export const PartKind = {
   /** A corruption check asks for the hash of a keyspace at one revision. */
   hashRequest: 15,
   hashAnswer: 16,
+  /** A piece of a client's call to a shard that its member does not hold. It belongs to no group. */
+  relay: 17,
 } as const;
 
 /** The history that a part belongs to. Parts of another branch are ignored. */

@@ -4,7 +4,7 @@
 // The state learns its branch and its jump when it is opened after the genesis. That happens in memory, and is repeated at each
 // start until the first flush has stored it.
 import type { AppliedPosition, KeySpace } from '@reknit/mvcc';
-import type { KeyspaceName } from '../options.js';
+import type { GroupName } from '../options.js';
 import { StartError } from '../start-error.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 
@@ -16,7 +16,7 @@ export const isJustLoaded = ({ branch }: AppliedPosition): boolean => branch ===
 export type RestoredDirectory = Pick<DataDirectory, 'path' | 'genesis' | 'restored'>;
 
 /** It changes only a state that was loaded and not flushed since. Throws StartError, and closes the state then. */
-export function adoptLoadedState(space: KeySpace, name: KeyspaceName, branch: string, directory: RestoredDirectory): void {
+export function adoptLoadedState(space: KeySpace, name: GroupName, branch: string, directory: RestoredDirectory): void {
   const { restored, genesis, path } = directory;
   const refuse = (cause: string): never => {
     space.close();

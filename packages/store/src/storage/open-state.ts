@@ -15,7 +15,7 @@ import type { Logger } from '@reknit/runtime';
 import type { WalGroupLog } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
 import { fits } from '../group/fit-log.js';
-import type { KeyspaceName, MemberOptions } from '../options.js';
+import type { GroupName, MemberOptions } from '../options.js';
 import { adoptLoadedState, type RestoredDirectory } from '../restore/restored-state.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import type { DataDirectory } from './data-directory.js';
@@ -25,25 +25,29 @@ export interface OpenStateOptions {
   /** The member's data directory. */
   readonly directory: Pick<DataDirectory, 'configuration'> & RestoredDirectory;
   readonly log: Logger;
-  readonly name: KeyspaceName;
+  readonly name: GroupName;
+  /** The name of the group's directory, if that is not the group's name. */
+  readonly storageName?: string;
   readonly branch: string;
   /** The keyspace's log, or undefined if there is none yet. */
   readonly entries: WalGroupLog | undefined;
 }
 
 /** Throws StartError, and the disk errors for which `isRefusal` holds. */
-export function openState({ options, directory, log, name, branch, entries }: OpenStateOptions): KeySpace {
-  const keySpaceOptions = { branch, level: () => levelOf(directory.configuration) };
+export function openState({ options, directory, log, name, storageName = name, branch, entries }: OpenStateOptions): KeySpace {
+  const isShard = storageName !== name;
+  // Snapshots carry stored records with their checksums, so all replicas of a shard need the same salt.
+  const keySpaceOptions = { branch, keyspace: isShard ? name : '', level: () => levelOf(directory.configuration) };
   if (name === 'default' && entries !== undefined) log.log('info', 'checking every page of the stored state');
   try {
-    const home = options.pagesHome(name, `${directory.path}/keyspaces/${name}`);
+    const home = options.pagesHome(storageName, `${directory.path}/keyspaces/${storageName}`);
     const space = openOrRenew(home, keySpaceOptions, entries, (error) => {
       log.log('error', 'the disk has changed the stored state: it is made anew from the log', {
         keyspace: name,
         cause: error.message,
       });
     });
-    adoptLoadedState(space, name, branch, directory);
+    if (!isShard) adoptLoadedState(space, name, branch, directory);
     return space;
   } catch (error) {
     if (!(error instanceof FormatError || isDamaged(error))) throw error;

@@ -53,6 +53,8 @@ export interface CallOptions {
   readonly peer?: string;
   /** The name in the client's certificate. */
   readonly commonName?: string;
+  /** Of another listener. */
+  readonly services?: Services;
 }
 
 /** With these the others no longer speak to it. */
@@ -69,7 +71,7 @@ export class TestMember {
   readonly lines: LogLine[] = [];
   ready = false;
   #options: MemberOptions;
-  #homes = new Map<KeyspaceName, MemoryPagesHome>();
+  #homes = new Map<string, MemoryPagesHome>();
   #life: { readonly runtime: Runtime; readonly member: StoreMember } | undefined;
   /** Of the process that runs, or is about to. */
   #runtime: Runtime | undefined;
@@ -85,7 +87,11 @@ export class TestMember {
       listenPeers: [`${this.name}:2380`],
       advertiseClientUrls: [`http://${this.name}:2379`],
       segmentBytes: 256 * 1024,
-      pagesHome: (keyspace) => this.#home(keyspace),
+      pagesHome: (keyspace, directory) => {
+        if (keyspace.startsWith('replica-')) this.#runtime?.disk.makeDirectory(directory);
+        return this.#home(keyspace);
+      },
+      forgetPages: (name) => void this.#homes.delete(name),
       ...options,
     };
   }
@@ -93,6 +99,11 @@ export class TestMember {
   get member(): StoreMember {
     if (this.#life === undefined) throw new Error(`${this.name} is down`);
     return this.#life.member;
+  }
+
+  /** The names of the stored states. */
+  get states(): readonly string[] {
+    return [...this.#homes.keys()];
   }
 
   get up(): boolean {
@@ -142,9 +153,7 @@ export class TestMember {
 
   call(path: string, request: Uint8Array, options: CallOptions = {}): Answer {
     const answer = new Answer();
-    const services = SERVICES.get(this.member) ?? servicesOf(this.member);
-    SERVICES.set(this.member, services);
-    const method = services.get(path);
+    const method = (options.services ?? SERVICES.get(this.member))?.get(path);
     if (method?.kind !== 'unary') throw new Error(`no unary method ${path}`);
     method.handle(request, contextOf(options), {
       ok: (first, more = []) => {
@@ -168,7 +177,7 @@ export class TestMember {
   }
 
   /** As a disk that rots: this text, in every stored record that holds it. */
-  changeStored(keyspace: KeyspaceName, text: string): void {
+  changeStored(keyspace: string, text: string): void {
     const view = this.#home(keyspace).openCurrent().view();
     for (const [, record] of view.range('records', {})) {
       const at = Buffer.from(record).indexOf(text);
@@ -178,7 +187,7 @@ export class TestMember {
   }
 
   /** As a disk that changes what the state says of itself: nobody can open it any more. */
-  spoilState(keyspace: KeyspaceName): void {
+  spoilState(keyspace: string): void {
     const view = this.#home(keyspace).openCurrent().view();
     for (const [, row] of view.range('meta', {})) row[3]! ^= 1;
     view.close();
@@ -205,6 +214,8 @@ export class TestMember {
         },
       );
       this.#life = { runtime, member };
+      // The services also take the calls that peers relay.
+      SERVICES.set(member, servicesOf(member));
       member.start((error) => error !== undefined && this.failures.push(error.message));
     } catch (error) {
       this.#fail(error);
@@ -217,7 +228,7 @@ export class TestMember {
     this.machine.kill();
   }
 
-  #home(keyspace: KeyspaceName): MemoryPagesHome {
+  #home(keyspace: string): MemoryPagesHome {
     const known = this.#homes.get(keyspace);
     if (known !== undefined) return known;
     const home = memoryPagesHome({ schedule: (run) => void this.#runtime?.clock.after(2, run) });

@@ -66,7 +66,7 @@ export function search(
     if (callbacks.wanted()) callbacks.failed(failure);
   };
   const slice = (): void => {
-    if (member.closed || !callbacks.wanted() || isMoot?.() === true) return fail(EtcdErrors.stopped);
+    if (member.closed || group.closed || !callbacks.wanted() || isMoot?.() === true) return fail(EtcdErrors.stopped);
     const outcome = (job ?? open()).step();
     if (outcome === undefined) return;
     assert(outcome.ok, 'the newest revision can be read');

@@ -196,7 +196,8 @@ export class Contender implements SessionWaiter {
 
   /** If this deletion fails too, the key goes when its lease expires. */
   #withdraw(own: QueuePosition): void {
-    if (!this.#member.closed && !this.#open.waiters.passOn(own, this.group)) deleteIfWrittenAt(this.group, own);
+    if (!this.#member.closed && !this.group.closed && !this.#open.waiters.passOn(own, this.group))
+      deleteIfWrittenAt(this.group, own);
   }
 }
 

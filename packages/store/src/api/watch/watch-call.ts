@@ -23,11 +23,11 @@ import { encodeAnswer } from './answers.js';
 import { ClientWatcher, type WatcherOwner } from './client-watcher.js';
 
 /** etcd uses this id for an answer that concerns no watcher, or all of them. */
-const NO_WATCHER = -1n;
+export const NO_WATCHER: bigint = -1n;
 const EMPTY_RANGE = 'mvcc: watcher range is empty';
-const DUPLICATE_ID = 'mvcc: duplicate watch ID provided on the WatchStream';
+export const DUPLICATE_ID: string = 'mvcc: duplicate watch ID provided on the WatchStream';
 /** This is the smallest possible key. */
-const FIRST_KEY = new Uint8Array(1);
+export const FIRST_KEY: Uint8Array = new Uint8Array(1);
 
 /** The service that opened a stream. It enforces the limits that all streams share. */
 export interface WatchCallOwner {
@@ -91,7 +91,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
     if (cause === 'damaged') {
       const { log } = this.#service.member.runtime;
       log.log('error', 'a stored record is damaged; who watches it is sent to another member', { keyspace: this.#group.name });
-      this.#service.member.scrubber.note(`keyspace ${this.#group.name}: a watch met a damaged record`);
+      this.#group.damage.note(`keyspace ${this.#group.name}: a watch met a damaged record`);
     }
     this.#fail(cause === 'closed' ? EtcdErrors.stopped : EtcdErrors.damagedHere);
   }
@@ -229,7 +229,7 @@ export class WatchCall implements RequestStream, StreamSink, WatcherOwner {
   }
 }
 
-function decodeOrNothing(bytes: Uint8Array): WatchRequest | undefined {
+export function decodeOrNothing(bytes: Uint8Array): WatchRequest | undefined {
   try {
     return decodeWatchRequest(bytes);
   } catch (error) {

@@ -1,0 +1,105 @@
+// The answers of reknit.v1.Keyspaces. The table says where a shard is, and one of its replicas reports the rest.
+import { utf8Encode } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
+import type { Method } from '@reknit/grpc';
+import type { KeyspaceRecord, ShardRecord } from '../../shards/table.js';
+import { type ApiMember, groupFor } from '../context.js';
+
+export interface KeyspaceSummary {
+  readonly name: string;
+  /** A keyspace that is deleted and created again gets another id. */
+  readonly id: number;
+  readonly shards: number;
+  readonly replicas: number;
+  /** The version of the function that maps keys to shards. */
+  readonly hash: number;
+}
+
+export interface KeyspaceList {
+  readonly keyspaces: readonly KeyspaceSummary[];
+  /** The names of the members that give their replicas away. */
+  readonly draining: readonly string[];
+  /** No move begins while this is set. */
+  readonly held: boolean;
+}
+
+/** Members are given by name. */
+export interface ShardDescription extends ShardReport {
+  readonly index: number;
+  readonly id: number;
+  readonly epoch: number;
+  readonly protocol: string;
+  readonly members: readonly string[];
+  /** Those of the members that are unreachable, or whose replica is damaged. */
+  readonly unavailable: readonly string[];
+  readonly move?: { readonly from?: string | undefined; readonly to?: string | undefined } | undefined;
+}
+
+/** These fields are absent if no replica has answered. */
+export interface ShardReport {
+  readonly leader?: string | undefined;
+  readonly keys?: number | undefined;
+  readonly bytes?: number;
+  readonly revision?: number;
+  /** Says why the shard does not answer, or refuses writes. */
+  readonly error?: string | undefined;
+}
+
+export interface KeyspaceDescription extends Omit<KeyspaceSummary, 'shards'> {
+  readonly shards: readonly ShardDescription[];
+}
+
+export interface PlannedMove {
+  readonly keyspace: string;
+  readonly shard: number;
+  readonly from?: string | undefined;
+  readonly to: string;
+}
+
+export const summaryOf = ({ name, id, shards, replicas, hash }: KeyspaceRecord): KeyspaceSummary => ({
+  name,
+  id,
+  shards: shards.length,
+  replicas,
+  hash,
+});
+
+export const nameOf = ({ cluster }: ApiMember, id: NodeId): string =>
+  cluster.members.find(({ nodeId }) => nodeId === id)?.name || id;
+
+export function describeShard(member: ApiMember, shard: ShardRecord, index: number, report: ShardReport): ShardDescription {
+  const { id, epoch, protocol, replicas, move } = shard;
+  const unavailable = replicas.filter((replica) => replica.damaged === true || !member.shards.answers(replica.member));
+  return {
+    ...{ index, id, epoch, protocol },
+    members: replicas.map((replica) => nameOf(member, replica.member)),
+    unavailable: unavailable.map((replica) => nameOf(member, replica.member)),
+    move: move && { from: move.from && nameOf(member, move.from), to: move.to && nameOf(member, move.to.member) },
+    ...report,
+  };
+}
+
+/** Members call this on each other, through the relay. */
+export const REPORT: string = '/reknit.v1.Shard/Report';
+
+export const reportMethod = (member: ApiMember): Method => ({
+  kind: 'unary',
+  handle: (_request, context, reply) => {
+    const group = groupFor(member, context, reply);
+    if (group === undefined) return;
+    const answer = (failure?: string): void => {
+      if (!context.open) return;
+      const { status, space, size, alarms } = group;
+      const raised = alarms.raised.map(({ kind }) => kind.toUpperCase()).join(', ');
+      const report: ShardReport = {
+        leader: status.leader && nameOf(member, status.leader),
+        keys: space.statistics().keys,
+        bytes: size.inUseBytes,
+        revision: space.revision,
+        error: failure ?? (raised === '' ? undefined : `alarm ${raised}`),
+      };
+      reply.ok(utf8Encode(JSON.stringify(report)));
+    };
+    group.read({ ready: () => answer(), failed: () => answer('no leader') }, member.options.electionTimeout);
+  },
+});

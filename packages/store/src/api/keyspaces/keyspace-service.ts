@@ -1,0 +1,204 @@
+// reknit.v1.Keyspaces manages sharded keyspaces, with JSON in unary calls. Two changes with the same `id` count as one.
+//
+//   Create    { name, shards?, replicas?, id? }   → KeyspaceSummary
+//   List      {}                                  → KeyspaceList
+//   Describe  { name }                            → KeyspaceDescription
+//   Delete    { name, id? }                       → {}
+//   Drain     { member, cancel?, dryRun? }        → { moves: PlannedMove[] }, once the drain is recorded
+//   Hold      { held }                            → {}
+import { EMPTY_BYTES, MalformedBytesError, type Millis, utf8Decode, utf8Encode } from '@reknit/base';
+import { type CallContext, type Failure, Status, type UnaryHandler } from '@reknit/grpc';
+import type { Configuration } from '../../configuration/record.js';
+import { EtcdErrors } from '../../errors.js';
+import type { Group } from '../../group/group.js';
+import { usableMembers, wantedRepairs } from '../../shards/rebalancer.js';
+import { type KeyspaceRecord, keyspaceNamed, SHARDS_MAX, shardsOf } from '../../shards/table.js';
+import { changeTable, noKeyspace, type TableChange, tableOf } from '../../shards/table-changes.js';
+import { systemFor } from '../cluster.js';
+import type { ApiMember } from '../context.js';
+import {
+  describeShard,
+  type KeyspaceList,
+  nameOf,
+  type PlannedMove,
+  REPORT,
+  type ShardReport,
+  summaryOf,
+} from './descriptions.js';
+import type { KeyspaceRouter } from './router.js';
+
+const NAME = /^[A-Za-z][A-Za-z0-9_-]{0,62}$/;
+const REPLICA_COUNTS: readonly unknown[] = [1, 3, 5];
+const REQUEST_ID_MAX = 64;
+/** A deletion is answered when the reachable members have closed their replicas, or after this long. */
+const CLOSING_WAIT: Millis = 3000;
+const LOOK_EVERY: Millis = 20;
+
+const GATE_CLOSED: Failure = {
+  code: Status.failedPrecondition,
+  message: 'reknit: sharded keyspaces are experimental; start the members with  --feature-gates Keyspaces=true',
+};
+
+interface Call {
+  readonly member: ApiMember;
+  readonly system: Group;
+  readonly context: CallContext;
+  readonly given: Readonly<Record<string, unknown>>;
+  ok(answer: object): void;
+  fail(failure: Failure): void;
+}
+
+export function keyspaceMethods(member: ApiMember, router: KeyspaceRouter): Record<string, UnaryHandler> {
+  const method =
+    (handle: (call: Call) => void): UnaryHandler =>
+    (bytes, context, reply) => {
+      const system = systemFor(member, context, reply);
+      if (system === undefined) return;
+      const given = parse(bytes);
+      if (given === undefined) return reply.fail(invalid('the request must be a JSON object'));
+      const ok = (answer: object): void => reply.ok(utf8Encode(JSON.stringify(answer)));
+      handle({ member, system, context, given, ok, fail: (failure) => reply.fail(failure) });
+    };
+  return {
+    Create: method(create),
+    List: method((call) => whenCurrent(call, (now) => call.ok(listOf(member, now)))),
+    Describe: method((call) => describe(call, router)),
+    Delete: method(remove),
+    Drain: method(drain),
+    Hold: method((call) => {
+      const { held } = call.given;
+      if (typeof held === 'boolean') change(call, { kind: 'hold', held }, () => call.ok({}));
+      else call.fail(invalid('held must be true or false'));
+    }),
+  };
+}
+
+function create(call: Call): void {
+  const { name, shards = 16, replicas = 3 } = call.given;
+  if (call.member.options.keyspaces !== true) return call.fail(GATE_CLOSED);
+  if (typeof name !== 'string' || !NAME.test(name))
+    return call.fail(invalid("a keyspace's name must begin with a letter, and have at most 63 letters, digits, - and _"));
+  if (typeof shards !== 'number' || !Number.isInteger(shards) || shards < 1 || shards > SHARDS_MAX)
+    return call.fail(invalid(`shards must be a whole number from 1 to ${SHARDS_MAX}`));
+  if (typeof replicas !== 'number' || !REPLICA_COUNTS.includes(replicas)) return call.fail(invalid('replicas must be 1, 3 or 5'));
+  change(call, { kind: 'create', name, shards, replicas }, (now) => {
+    const keyspace = keyspaceNamed(tableOf(now), name);
+    if (keyspace === undefined) call.fail(noKeyspace(tableOf(now), name));
+    else call.ok(summaryOf(keyspace));
+  });
+}
+
+function listOf(member: ApiMember, now: Configuration): KeyspaceList {
+  const { keyspaces, draining, held } = tableOf(now);
+  return { keyspaces: keyspaces.map(summaryOf), draining: draining.map((id) => nameOf(member, id)), held };
+}
+
+/** Returns the name of a sharded keyspace, or fails the call. */
+function shardedName(call: Call): string | undefined {
+  const { name } = call.given;
+  if (typeof name === 'string' && name !== 'default' && name !== '_system') return name;
+  return void call.fail(invalid('name must be that of a sharded keyspace; default and _system belong to the cluster'));
+}
+
+function describe(call: Call, router: KeyspaceRouter): void {
+  const name = shardedName(call);
+  if (name === undefined) return;
+  whenCurrent(call, (now) => {
+    const keyspace = keyspaceNamed(tableOf(now), name);
+    if (keyspace === undefined) call.fail(noKeyspace(tableOf(now), name));
+    else gatherReports(call, router, keyspace);
+  });
+}
+
+function gatherReports({ member, context, ok }: Call, router: KeyspaceRouter, keyspace: KeyspaceRecord): void {
+  const reports = new Map<number, ShardReport>();
+  const onReport = (id: number, report: ShardReport): void => {
+    if (reports.set(id, report).size < keyspace.shards.length) return;
+    const shards = keyspace.shards.map((shard, index) => describeShard(member, shard, index, reports.get(shard.id)!));
+    ok({ ...summaryOf(keyspace), shards });
+  };
+  for (const { id } of keyspace.shards) {
+    const request = { shard: id, path: REPORT, requiresLeader: true, peer: context.peer, request: EMPTY_BYTES };
+    const send = (response: Uint8Array): boolean => {
+      onReport(id, JSON.parse(utf8Decode(response)));
+      return true;
+    };
+    const end = (failure: Failure | undefined): void => onReport(id, { error: failure?.message.replace(/^\w+: /, '') });
+    router.callOf(request, { send, end }).begin();
+  }
+}
+
+function remove(call: Call): void {
+  const name = shardedName(call);
+  if (name === undefined) return;
+  const { shards, runtime } = call.member;
+  const answerWhenClosed = (left: Millis): void => {
+    const holders = shards.table.deleted.filter((each) => each.name === name).flatMap((each) => each.holders);
+    if (left <= 0 || call.member.closed || !holders.some((holder) => shards.answers(holder))) call.ok({});
+    else runtime.clock.after(LOOK_EVERY, () => answerWhenClosed(left - LOOK_EVERY));
+  };
+  change(call, { kind: 'delete', name }, () => answerWhenClosed(CLOSING_WAIT));
+}
+
+function drain(call: Call): void {
+  const { member, given } = call;
+  whenCurrent(call, (now) => {
+    const wanted = String(given.member);
+    const id = now.members.find(({ id, name }) => name === wanted || id === wanted.padStart(16, '0'))?.id;
+    const names = now.members.map(({ id, name }) => name || id).sort();
+    if (id === undefined)
+      return call.fail({ code: Status.notFound, message: `reknit: no member ${wanted}; there are ${names.join(', ')}` });
+    const meant = { kind: given.cancel === true ? 'undrain' : 'drain', member: id } as const;
+    const answer = (next: Configuration): void =>
+      call.ok({
+        moves: given.cancel === true ? [] : plannedMoves(member, next).filter(({ from }) => from === nameOf(member, id)),
+      });
+    if (given.dryRun !== true) return change(call, meant, answer);
+    const shards = changeTable(now, member.newRequestId(), meant, (node) => member.shards.answers(node));
+    if ('code' in shards) call.fail(shards);
+    else answer({ ...now, shards });
+  });
+}
+
+/** Returns the copies that are under way, and the repairs that would follow. */
+function plannedMoves(member: ApiMember, now: Configuration): readonly PlannedMove[] {
+  const [table, { view }] = [tableOf(now), member.shards];
+  const begun = [...shardsOf(table)].flatMap(({ keyspace, index, shard: { move } }) =>
+    move?.to === undefined || move.cancelled === true ? [] : [{ keyspace, index, from: move.from, to: move.to.member }],
+  );
+  return [...begun, ...wantedRepairs(table, usableMembers(now, view), view)].map(({ keyspace, index, from, to }) => ({
+    keyspace: keyspace.name,
+    shard: index,
+    from: from && nameOf(member, from),
+    to: nameOf(member, to),
+  }));
+}
+
+function whenCurrent({ member, system, fail }: Call, then: (now: Configuration) => void): void {
+  const ready = (): void => {
+    const now = member.reconfiguration.applied;
+    if (now === undefined) fail(EtcdErrors.noLeader);
+    else then(now);
+  };
+  system.read({ ready, failed: fail });
+}
+
+function change({ member, system, given, fail }: Call, table: TableChange, done: (now: Configuration) => void): void {
+  const { id = member.newRequestId() } = given;
+  if (typeof id !== 'string' || id === '' || id.length > REQUEST_ID_MAX)
+    return fail(invalid(`id must be a text of 1 to ${REQUEST_ID_MAX} characters`));
+  const request = { id, epoch: undefined, change: { kind: 'shards', table } } as const;
+  member.reconfiguration.request(request, system.requestTimeout, { done, failed: fail });
+}
+
+function parse(bytes: Uint8Array): Readonly<Record<string, unknown>> | undefined {
+  try {
+    const value: unknown = bytes.length === 0 ? {} : JSON.parse(utf8Decode(bytes));
+    return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : undefined;
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof MalformedBytesError) return undefined;
+    throw error;
+  }
+}
+
+const invalid = (text: string): Failure => ({ code: Status.invalidArgument, message: `reknit: ${text}` });

@@ -1,0 +1,134 @@
+// Finds a replica for one call: this member's own, or else another's through the relay. It asks the next one only while the call
+// has certainly had no effect, so a write is applied at most once.
+import type { Millis } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
+import { type Failure, type Method, Status } from '@reknit/grpc';
+import { EtcdErrors } from '../../errors.js';
+import { isServing } from '../../shards/replicas.js';
+import { allReplicas, type ShardRecord, shardWithId } from '../../shards/table.js';
+import type { ApiMember } from '../context.js';
+import { HeldStream } from '../held-stream.js';
+import type { ShardRequest, Sink, Source } from './exchange.js';
+import { LocalCall } from './local-call.js';
+import { OutgoingCall } from './relayed-call.js';
+
+/** After all replicas were asked in vain, the call waits this long for a newer table or link. */
+const RETRY_AFTER: Millis = 25;
+
+const DELETED: Failure = { code: Status.notFound, message: 'reknit: no keyspace of this name any more; it was deleted' };
+
+export class ShardCall implements Source, Sink {
+  readonly #member: ApiMember;
+  readonly #method: Method;
+  readonly #sink: Sink;
+  readonly #held: HeldStream | undefined;
+  #call: ShardRequest;
+  #ownsRequest = false;
+  #asked: NodeId[] = [];
+  #giveUpAt: Millis | undefined;
+  #source: Source | undefined;
+  #open = true;
+
+  /** @param call its request is copied if it is needed after `begin` */
+  constructor(member: ApiMember, method: Method, call: ShardRequest, sink: Sink) {
+    this.#member = member;
+    this.#method = method;
+    this.#call = call;
+    this.#sink = sink;
+    this.#held = method.kind === 'bidirectional' ? new HeldStream((failure) => this.abort(failure)) : undefined;
+  }
+
+  readonly begin = (): void => {
+    if (!this.#open) return;
+    const { shards, self, closed } = this.#member;
+    const shard = shardWithId(shards.table, this.#call.shard)?.shard;
+    if (closed || shard === undefined) return this.end(closed ? EtcdErrors.stopped : DELETED);
+    const replica = shards.replicas.of(shard.id);
+    const local = replica !== undefined && isServing(replica) ? replica : undefined;
+    // A replica that is about to go would end its calls with an unknown outcome.
+    const prefersLocal = local !== undefined && shard.move?.from !== self.nodeId;
+    const peer = prefersLocal ? undefined : this.#nextPeer(shard);
+    if (peer !== undefined) return this.#relayTo(peer);
+    if (local === undefined) return this.#wait();
+    const call = new LocalCall(local, this.#call, this);
+    this.#source = call;
+    call.begin(this.#method);
+    this.#held?.release(() => call);
+  };
+
+  onMessage(request: Uint8Array): void {
+    if (this.#open) this.#held?.onMessage(request);
+  }
+
+  onEnd(): void {
+    if (this.#open) this.#held?.onEnd();
+  }
+
+  drained(): void {
+    if (this.#open) this.#source?.drained();
+  }
+
+  cancel(): void {
+    if (!this.#open) return;
+    this.#open = false;
+    this.#source?.cancel();
+  }
+
+  abort(failure: Failure): void {
+    if (!this.#open) return;
+    this.cancel();
+    this.#sink.end(failure);
+  }
+
+  send(response: Uint8Array, more: readonly Uint8Array[] | undefined): boolean {
+    if (!this.#open) return false;
+    const room = this.#sink.send(response, more);
+    // A relayed answer comes before its status, and a link that is lost between them must not end the call again.
+    if (this.#method.kind === 'unary') this.#open = false;
+    return room;
+  }
+
+  end(failure: Failure | undefined): void {
+    if (!this.#open) return;
+    this.#open = false;
+    const isDeleted =
+      failure?.code === Status.unavailable && shardWithId(this.#member.shards.table, this.#call.shard) === undefined;
+    this.#sink.end(isDeleted ? DELETED : failure);
+  }
+
+  /** The preferred leader comes first, which saves a hop. A replica that is leaving or damaged comes last. */
+  #nextPeer(shard: ShardRecord): NodeId | undefined {
+    const { shards, self } = this.#member;
+    const peers = allReplicas(shard).filter(
+      ({ member }) => member !== self.nodeId && !this.#asked.includes(member) && shards.answers(member),
+    );
+    return (peers.find(({ member, damaged }) => member !== shard.move?.from && damaged !== true) ?? peers[0])?.member;
+  }
+
+  #relayTo(peer: NodeId): void {
+    this.#asked.push(peer);
+    this.#keepRequest();
+    const call: Source = new OutgoingCall(this.#member.shards.relay, peer, this.#method, this.#call, this, {
+      accepted: () => this.#held?.release(() => call),
+      retry: this.begin,
+    });
+    this.#source = call;
+  }
+
+  #wait(): void {
+    const { runtime, options } = this.#member;
+    const now = runtime.clock.now();
+    this.#giveUpAt ??= now + (this.#call.requiresLeader ? options.electionTimeout : 5000 + 2 * options.electionTimeout);
+    if (now >= this.#giveUpAt) return this.end(EtcdErrors.noLeader);
+    this.#asked = [];
+    this.#source = undefined;
+    this.#keepRequest();
+    runtime.clock.after(RETRY_AFTER, this.begin);
+  }
+
+  /** The request's bytes belong to the connection. */
+  #keepRequest(): void {
+    if (!this.#ownsRequest) this.#call = { ...this.#call, request: new Uint8Array(this.#call.request) };
+    this.#ownsRequest = true;
+  }
+}

@@ -1,0 +1,157 @@
+// A watch stream on a keyspace with several shards. Each watcher goes to the shard of its key or tag, through one inner stream for
+// each shard. The ids are given out here, so the answers pass unchanged. Their revisions are those of the watcher's shard.
+import {
+  createWatchRequest,
+  decodeWatchResponse,
+  encodeWatchRequest,
+  type ResponseHeader,
+  type WatchCreateRequest,
+} from '@reknit/etcd-api';
+import type { Failure } from '@reknit/grpc';
+import { EtcdErrors } from '../../errors.js';
+import type { KeyspaceRecord } from '../../shards/table.js';
+import { MALFORMED } from '../context.js';
+import { encodeAnswer } from '../watch/answers.js';
+import { DUPLICATE_ID, decodeOrNothing, FIRST_KEY, NO_WATCHER } from '../watch/watch-call.js';
+import { acrossShards, needsOneShard, shardOfKeys } from './addressing.js';
+import type { Sink, Source } from './exchange.js';
+
+/** An answer that creates or cancels a watcher has no events and is shorter than this, so longer ones need not be decoded. */
+const NOTICE_BYTES_MAX = 1024;
+/** Bounds the requests that wait, where each counts 100 bytes more than its length. */
+const WAITING_BYTES_MAX = 8 * 1024 * 1024;
+const WAITING_OVERHEAD_BYTES = 100;
+
+export interface SpreadWatchHost {
+  readonly keyspace: KeyspaceRecord;
+  /** The header of a refusal, which no shard has seen. */
+  readonly header: ResponseHeader;
+  /** Returns a watch stream on one shard that has not begun yet. */
+  streamOn(index: number, sink: Sink): Source & { begin(): void };
+}
+
+export class SpreadWatch implements Source {
+  readonly #host: SpreadWatchHost;
+  readonly #sink: Sink;
+  readonly #streams = new Map<number, Source>();
+  /** The shard of each watcher. */
+  readonly #watchers = new Map<bigint, number>();
+  /** Clients match `created` answers to their requests by order, so the requests behind an unanswered one wait. */
+  readonly #waiting: Uint8Array[] = [];
+  #waitingBytes = 0;
+  /** The watcher whose creation or cancellation is unanswered. */
+  #awaited: bigint | undefined;
+  #nextId = 0n;
+  #working = false;
+  #full = false;
+  #open = true;
+
+  constructor(host: SpreadWatchHost, sink: Sink) {
+    this.#host = host;
+    this.#sink = sink;
+  }
+
+  onMessage(request: Uint8Array): void {
+    if (!this.#open) return;
+    this.#waitingBytes += request.length + WAITING_OVERHEAD_BYTES;
+    if (this.#waitingBytes > WAITING_BYTES_MAX) return this.abort(EtcdErrors.tooManyRequests);
+    this.#waiting.push(new Uint8Array(request));
+    this.#work();
+  }
+
+  onEnd(): void {}
+
+  drained(): void {
+    this.#full = false;
+    for (const stream of this.#streams.values()) stream.drained();
+    this.#work();
+  }
+
+  cancel(): void {
+    this.#open = false;
+    for (const stream of this.#streams.values()) stream.cancel();
+  }
+
+  abort(failure: Failure | undefined): void {
+    if (!this.#open) return;
+    this.cancel();
+    this.#sink.end(failure);
+  }
+
+  #work(): void {
+    if (this.#working) return;
+    this.#working = true;
+    while (this.#open && !this.#full && this.#awaited === undefined && this.#waiting.length > 0) {
+      const bytes = this.#waiting.shift()!;
+      this.#waitingBytes -= bytes.length + WAITING_OVERHEAD_BYTES;
+      this.#handle(bytes);
+    }
+    this.#working = false;
+  }
+
+  #handle(bytes: Uint8Array): void {
+    const request = decodeOrNothing(bytes);
+    if (request === undefined) this.abort(MALFORMED);
+    else if (request.createRequest !== undefined) this.#create(request.createRequest);
+    else if (request.progressRequest !== undefined) this.abort(needsOneShard(this.#host.keyspace, 'a progress request'));
+    else if (request.cancelRequest !== undefined) {
+      const index = this.#watchers.get(request.cancelRequest.watchId);
+      if (index === undefined) return;
+      this.#awaited = request.cancelRequest.watchId;
+      this.#streamOn(index).onMessage(bytes);
+    }
+  }
+
+  #create(request: WatchCreateRequest): void {
+    const { keyspace } = this.#host;
+    const index = shardOfKeys(keyspace, { key: request.key.length === 0 ? FIRST_KEY : request.key, rangeEnd: request.rangeEnd });
+    if (index === undefined) return this.#refuse(acrossShards(keyspace).message);
+    // The fragments of two shards could interleave, which clients do not expect.
+    if (request.fragment) return this.#refuse(needsOneShard(keyspace, 'a watch with fragments').message);
+    if (request.watchId !== 0n && this.#watchers.has(request.watchId)) return this.#refuse(DUPLICATE_ID);
+    // Id 0 is given out once. The shard takes it for a request to choose, and its first choice is 0 too.
+    const watchId = request.watchId === 0n ? this.#freeId() : request.watchId;
+    this.#awaited = watchId;
+    this.#watchers.set(watchId, index);
+    this.#streamOn(index).onMessage(encodeWatchRequest(createWatchRequest({ createRequest: { ...request, watchId } })));
+  }
+
+  #freeId(): bigint {
+    while (this.#watchers.has(this.#nextId)) this.#nextId++;
+    return this.#nextId++;
+  }
+
+  #refuse(cancelReason: string): void {
+    const { header } = this.#host;
+    this.#pass(encodeAnswer({ header, watchId: NO_WATCHER, created: true, canceled: true, cancelReason }), undefined);
+  }
+
+  #streamOn(index: number): Source {
+    const known = this.#streams.get(index);
+    if (known !== undefined) return known;
+    const stream = this.#host.streamOn(index, {
+      send: (response, more) => this.#onAnswer(response, more),
+      end: (failure) => this.abort(failure),
+    });
+    this.#streams.set(index, stream);
+    stream.begin();
+    return stream;
+  }
+
+  #onAnswer(response: Uint8Array, more: readonly Uint8Array[] | undefined): boolean {
+    const room = this.#pass(response, more);
+    if (more !== undefined || response.length > NOTICE_BYTES_MAX) return room;
+    const { created, canceled, watchId } = decodeWatchResponse(response);
+    if (canceled) this.#watchers.delete(created ? (this.#awaited ?? watchId) : watchId);
+    if (created || (canceled && watchId === this.#awaited)) {
+      this.#awaited = undefined;
+      this.#work();
+    }
+    return room;
+  }
+
+  #pass(response: Uint8Array, more: readonly Uint8Array[] | undefined): boolean {
+    this.#full = !(this.#open && this.#sink.send(response, more));
+    return !this.#full;
+  }
+}

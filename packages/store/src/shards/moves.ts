@@ -1,0 +1,104 @@
+// Carries out what the table says about one shard, on a member that holds it. As in configuration/reconfiguration.ts, nobody sends
+// commands: each replica keeps comparing its epoch with the record, so a new leader continues and every step may be done twice.
+//
+// A move is: record, open, copy as a learner, one stop-sign, a read barrier in the new epoch, and the closing record.
+import type { Millis } from '@reknit/base';
+import type { ConfigurationEpoch, Epoch, NodeId } from '@reknit/consensus';
+import type { Group } from '../group/group.js';
+import { mostUpToDate, transferTarget } from '../group/leadership.js';
+import { type Move, membersOf, replicasAfter, type ShardRecord } from './table.js';
+
+/** A leader hands over to the preferred replica after this long, and tries again at the same interval. */
+const RETURN_AFTER: Millis = 15_000;
+
+export class ShardDriver {
+  readonly #self: NodeId;
+  readonly #group: Group;
+  #proving = false;
+  /** An epoch that has answered a read, which proves that a majority has begun it and decided an entry. */
+  #proven: ConfigurationEpoch | undefined;
+  #leadsSince: Millis | undefined;
+
+  constructor(self: NodeId, group: Group) {
+    this.#self = self;
+    this.#group = group;
+  }
+
+  /** @param successors returns the peers that may be given the leadership */
+  drive(shard: ShardRecord, now: Millis, successors: () => ReadonlySet<NodeId>): void {
+    const { epoch, role } = this.#group.status;
+    const isPreferred = shard.replicas[0]!.member === this.#self;
+    this.#leadsSince = role === 'leader' ? (this.#leadsSince ?? now) : undefined;
+    if (shard.move === undefined) {
+      if (!isPreferred) this.#returnLeadership(shard, now, successors);
+    } else if (epoch === shard.epoch) this.#move(shard, shard.move);
+    else if (epoch === shard.epoch + 1 && role === 'leader') this.#prove();
+  }
+
+  /** Returns the record that ends the shard's move, or the same record while its outcome is not proven. */
+  closed(shard: ShardRecord): ShardRecord {
+    const stage = this.#proven;
+    if (shard.move === undefined || stage?.epoch !== shard.epoch + 1) return shard;
+    const replicas = stage.plan === planOf(shard.move, 'done') ? replicasAfter(shard) : shard.replicas;
+    return { ...shard, epoch: stage.epoch, protocol: stage.protocol, replicas, move: undefined };
+  }
+
+  #move(shard: ShardRecord, move: Move): void {
+    const group = this.#group;
+    const target = move.to?.member;
+    // Until then an earlier replica on the target could answer in place of the new one.
+    if (target !== undefined && move.opened !== true) return;
+    if (group.status.role !== 'leader') return;
+    if (target !== undefined && !group.status.stage.learners.includes(target)) group.setLearners(shard.epoch, [target]);
+    const stage = this.#nextEpoch(shard, move);
+    group.prepare(stage);
+    if (move.cancelled === true || target === undefined || this.#hasCaughtUp(target, stage)) group.stop(stage);
+  }
+
+  /** The pre-flight asks only for a majority, which the old voters alone may give. */
+  #hasCaughtUp(target: NodeId, { plan }: ConfigurationEpoch): boolean {
+    const { preflight, progress } = this.#group.status;
+    const isReplicating = progress.some(({ id, state }) => id === target && state === 'replicate');
+    return isReplicating && preflight?.stage.plan === plan && !preflight.missing.some(({ id }) => id === target);
+  }
+
+  #nextEpoch(shard: ShardRecord, move: Move): ConfigurationEpoch {
+    const isCancelled = move.cancelled === true;
+    const voters = [...membersOf(isCancelled ? shard.replicas : replicasAfter(shard))].sort();
+    const others = this.#group.status.progress.filter(({ id }) => voters.includes(id));
+    return {
+      epoch: (shard.epoch + 1) as Epoch,
+      protocol: isCancelled ? shard.protocol : move.protocol,
+      voters,
+      learners: [],
+      plan: planOf(move, isCancelled ? 'cancelled' : 'done'),
+      preferred: voters.includes(this.#self) ? this.#self : mostUpToDate(others),
+    };
+  }
+
+  #prove(): void {
+    const group = this.#group;
+    const { stage } = group.status;
+    if (this.#proving || this.#proven?.epoch === stage.epoch) return;
+    this.#proving = true;
+    group.read({
+      ready: () => {
+        this.#proving = false;
+        this.#proven = stage;
+      },
+      failed: () => {
+        this.#proving = false;
+      },
+    });
+  }
+
+  #returnLeadership({ replicas }: ShardRecord, now: Millis, successors: () => ReadonlySet<NodeId>): void {
+    if (this.#leadsSince === undefined || now < this.#leadsSince + RETURN_AFTER) return;
+    this.#leadsSince = now;
+    const { member } = replicas[0]!;
+    if (successors().has(member) && transferTarget(this.#group.status, new Set([member])) !== undefined)
+      this.#group.transfer(member);
+  }
+}
+
+const planOf = ({ id }: Move, outcome: 'done' | 'cancelled'): string => `move ${id} ${outcome}`;

@@ -1,0 +1,275 @@
+// Opens and deletes this member's replicas, so that they match the shard table that it has stored. Nothing else creates or deletes
+// a replica. A replica whose state is damaged is set aside, and the member goes on serving its other shards.
+import type { Epoch, NodeId } from '@reknit/consensus';
+import type { Failure } from '@reknit/grpc';
+import { DiskError } from '@reknit/runtime';
+import type { GroupId } from '@reknit/wal';
+import { EtcdErrors } from '../errors.js';
+import type { Group } from '../group/group.js';
+import type { GroupHost, ShardOptions, SharedByGroups } from '../group/group-host.js';
+import type { GroupSet } from '../group/group-set.js';
+import { openGroup } from '../group/open-group.js';
+import type { DamageReports } from '../group/state-damage.js';
+import { StartError } from '../start-error.js';
+import { ShardBudget, type Spender } from './budget.js';
+import { ShardDriver } from './moves.js';
+import { removeReplicaFiles, storedReplicas } from './replica-files.js';
+import {
+  allReplicas,
+  FIRST_ID,
+  membersOf,
+  type PlacedShard,
+  type ReplicaRecord,
+  replicaName,
+  type ShardTable,
+  shardsOf,
+} from './table.js';
+
+/** Entries that lie before this many of the newest segments are copied forward. It is more than a group keeps for its followers. */
+const SEGMENTS_UNMOVED = 5;
+const RELOCATED_BYTES_MAX = 1024 * 1024;
+
+export interface ReplicasHost {
+  readonly shared: SharedByGroups;
+  readonly groups: GroupSet;
+  /** Tells a new group which peers are linked, and which are suspected. */
+  introducePeers(group: Group): void;
+  scheduleTurn(): void;
+  fail(error: StartError): void;
+}
+
+/** A client's call that a replica is serving. */
+export interface ServedCall {
+  /** The replica is about to close. */
+  abort(failure: Failure): void;
+}
+
+export interface Replica {
+  readonly group: Group;
+  readonly driver: ShardDriver;
+  readonly calls: Set<ServedCall>;
+}
+
+interface OpenReplica extends Replica {
+  readonly spender: Spender;
+  /** The applied index when the log was last checked for pinned entries. */
+  lastApplied: number;
+}
+
+/** Tells whether the replica votes, and so can answer clients. */
+export const isServing = ({ group: { status } }: Replica): boolean =>
+  status.role !== 'learner' && status.handOver.kind !== 'retired';
+
+export class Replicas {
+  readonly #host: ReplicasHost;
+  readonly #budget = new ShardBudget();
+  /** By the id of the shard. */
+  readonly #open = new Map<number, OpenReplica>();
+  /** The reason for each damaged replica, by its id. It stays open if it can still apply entries, and so goes on voting. */
+  readonly #damaged = new Map<number, string>();
+  #swept = false;
+  #closed = false;
+
+  constructor(host: ReplicasHost) {
+    this.#host = host;
+  }
+
+  of(shardId: number): Replica | undefined {
+    return this.#open.get(shardId);
+  }
+
+  /** Returns why a replica must be replaced, if it must. */
+  damageOf({ id }: ReplicaRecord): string | undefined {
+    return this.#damaged.get(id);
+  }
+
+  /**
+   * Must not be called during a turn. Returns false if a replica could not be opened for now.
+   * @param table must be durable here, or a restart could reopen a deleted replica with an empty log
+   */
+  follow(table: ShardTable, branch: string): boolean {
+    const { self, wal } = this.#host.shared;
+    const wanted = new Map<number, readonly [PlacedShard, ReplicaRecord]>();
+    for (const placed of shardsOf(table)) {
+      const replica = allReplicas(placed.shard).find(({ member }) => member === self);
+      if (replica !== undefined) wanted.set(replica.id, [placed, replica]);
+    }
+    for (const replica of this.#open.values()) if (!wanted.has(replica.group.id)) this.#close(replica);
+    // A table can only have dropped the ids that it has given out.
+    const isDropped = (id: number): boolean => id >= FIRST_ID && id < table.nextId && !wanted.has(id);
+    if (!this.#swept) this.#sweep((id) => isDropped(id) && !wal.groups.has(id as GroupId));
+    for (const { identity } of [...wal.groups.values()])
+      if (isDropped(identity.group) && identity.branch === branch) this.#delete(identity.group);
+    const missing = [...wanted.values()].filter(([{ shard }, { id }]) => !this.#open.has(shard.id) && !this.#damaged.has(id));
+    return missing.every(([placed, replica]) => this.#tryOpen(placed, replica, branch));
+  }
+
+  /** Call this about ten times a second. */
+  tick(): void {
+    this.#budget.tick();
+    for (const replica of this.#open.values()) if (!isServing(replica)) abortCalls(replica);
+  }
+
+  /** A shard without a majority cannot apply its last entries, which would keep every later segment of the shared log. */
+  relocatePinnedEntries(): void {
+    const { wal } = this.#host.shared;
+    const stuck = [...this.#damaged.keys()].filter((id) => !this.#isOpen(id)) as GroupId[];
+    for (const replica of this.#open.values()) {
+      const { id, log, space } = replica.group;
+      if (space.applied.index === replica.lastApplied && log.lastIndex > space.applied.index) stuck.push(id);
+      replica.lastApplied = space.applied.index;
+    }
+    for (const id of stuck) if (wal.groups.has(id)) wal.relocate(id, SEGMENTS_UNMOVED, RELOCATED_BYTES_MAX, () => undefined);
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const replica of this.#open.values()) this.#close(replica);
+  }
+
+  #isOpen(id: number): boolean {
+    return [...this.#open.values()].some(({ group }) => group.id === id);
+  }
+
+  #tryOpen(placed: PlacedShard, replica: ReplicaRecord, branch: string): boolean {
+    const { runtime, directory } = this.#host.shared;
+    try {
+      directory.opening(() => this.#openReplica(placed, replica, branch));
+      return true;
+    } catch (error) {
+      if (!(error instanceof StartError)) throw error;
+      if (error.code === 'data-directory-damaged') this.#setAside(placed, replica, error.message);
+      else if (error.code === 'data-directory-unusable')
+        runtime.log.log('error', 'a replica cannot be opened now', { keyspace: placed.name, cause: error.message });
+      // All groups share the log, so none of them can trust it.
+      else this.#host.fail(error);
+      return this.#damaged.has(replica.id);
+    }
+  }
+
+  #openReplica(placed: PlacedShard, replica: ReplicaRecord, branch: string): void {
+    const { shared, groups } = this.#host;
+    const { runtime, self } = shared;
+    let group: Group | undefined;
+    const wake = (): void => {
+      if (group !== undefined) groups.shards.wake(group);
+      this.#host.scheduleTurn();
+    };
+    const spender: Spender = { unflushedBytes: () => unflushedBytes(group), flushSoon: () => group?.flushSoon(), wake };
+    const host: GroupHost = {
+      ...shared,
+      // An entry of an earlier replica of this process must not answer a write of this one.
+      origin: Math.floor(runtime.random.next() * 2 ** 32),
+      damage: this.#damageReports(placed, replica),
+      budget: this.#budget.join(spender),
+      wake,
+      epochChanged: () => undefined,
+      configurationChanged: () => undefined,
+    };
+    const identity = { group: replica.id as GroupId, branch, epoch: 1 };
+    try {
+      group = openGroup(host, { name: placed.name, identity, configuration: undefined, shard: optionsOf(placed, replica, self) });
+    } finally {
+      if (group === undefined) this.#budget.leave(spender);
+    }
+    const driver = new ShardDriver(self, group);
+    this.#open.set(placed.shard.id, { group, driver, spender, calls: new Set(), lastApplied: -1 });
+    groups.shards.add(group);
+    // A replica's time begins with its first tick. Input before that could not set its timers.
+    group.tick(runtime.clock.now(), shared.ownTime());
+    // A replica that has never had a leader campaigns when it hears of a link. Only the preferred one should.
+    if (group.status.round > 0 || placed.shard.replicas[0]!.member === self) this.#host.introducePeers(group);
+    wake();
+  }
+
+  #damageReports(placed: PlacedShard, replica: ReplicaRecord): DamageReports {
+    const { damage, runtime } = this.#host.shared;
+    // An only replica has no copy elsewhere. A restart may still rebuild it from its log.
+    if (placed.keyspace.replicas === 1) return damage;
+    return {
+      note: (detail) => this.#setAside(placed, replica, detail),
+      replaced: () => undefined,
+      // The group must not be closed in the middle of the work that met the damage.
+      halt: (detail) =>
+        runtime.clock.soon(() => {
+          const open = this.#open.get(placed.shard.id);
+          if (open?.group.id !== replica.id) return;
+          this.#close(open);
+          this.#setAside(placed, replica, detail);
+        }),
+      needsWholeLog: false,
+      get inLog() {
+        return damage.inLog;
+      },
+    };
+  }
+
+  #setAside({ name }: PlacedShard, { id }: ReplicaRecord, cause: string): void {
+    if (this.#damaged.has(id)) return;
+    this.#damaged.set(id, cause);
+    this.#host.shared.runtime.log.log('error', 'a damaged replica is set aside until its shard has replaced it', {
+      keyspace: name,
+      cause,
+    });
+  }
+
+  #close(replica: OpenReplica): void {
+    this.#open.delete(replica.group.address);
+    this.#host.groups.shards.remove(replica.group);
+    this.#budget.leave(replica.spender);
+    abortCalls(replica);
+    replica.group.close();
+  }
+
+  /** The log goes first. If the state went first, a crash in between would look like damage. */
+  #delete(id: GroupId): void {
+    this.#damaged.delete(id);
+    this.#host.shared.wal.dropGroup(id, () => {
+      if (!this.#closed) this.#removeFiles(id);
+    });
+  }
+
+  /** Completes the deletions that a crash has interrupted. */
+  #sweep(isOrphan: (id: number) => boolean): void {
+    const { runtime, directory } = this.#host.shared;
+    this.#swept = true;
+    this.#unlessRefused(() => {
+      for (const id of storedReplicas(runtime.disk, directory.path)) if (isOrphan(id)) this.#removeFiles(id);
+    });
+  }
+
+  #removeFiles(id: number): void {
+    const { runtime, directory, options } = this.#host.shared;
+    this.#unlessRefused(() => {
+      removeReplicaFiles(runtime.disk, directory.path, id);
+      options.forgetPages?.(replicaName(id));
+      runtime.log.log('info', 'a replica was deleted', { replica: id });
+    });
+  }
+
+  #unlessRefused(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      const message = 'the files of a deleted replica stay until the next start';
+      this.#host.shared.runtime.log.log('warn', message, { cause: error.message });
+    }
+  }
+}
+
+/** A write that is under way may still be applied by the other replicas, so the failure must not invite a retry. */
+function abortCalls({ calls }: Replica): void {
+  for (const call of calls) call.abort(EtcdErrors.timeout);
+}
+
+const unflushedBytes = (group: Group | undefined): number =>
+  group === undefined || group.space.applied.index === group.space.flushed.index ? 0 : group.size.unflushedBytes;
+
+function optionsOf({ keyspace, shard }: PlacedShard, { addedIn }: ReplicaRecord, self: NodeId): ShardOptions {
+  const { founders: voters } = shard;
+  const first = { epoch: 1 as Epoch, protocol: keyspace.firstProtocol, voters, learners: [], plan: '', preferred: undefined };
+  const others = membersOf(shard.replicas).filter((member) => member !== self);
+  const added = addedIn === undefined ? undefined : { epoch: addedIn as Epoch, voters: [...others].sort() };
+  return { address: shard.id as GroupId, first, addedIn: added };
+}

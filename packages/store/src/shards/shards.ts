@@ -1,0 +1,197 @@
+// A member's part in the sharded keyspaces: it follows the table, drives the shards that it holds, reports what it has done, and
+// rebalances while it leads `_system`. In a cluster that has never had a keyspace it does nothing.
+import type { Millis } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
+import type { Membership } from '../cluster/membership.js';
+import type { Reconfiguration } from '../configuration/reconfiguration.js';
+import type { Configuration } from '../configuration/record.js';
+import type { Group } from '../group/group.js';
+import type { DiskSpace } from '../health/disk-space.js';
+import type { MonitoredGroup, PeerMonitor } from '../health/peer-monitor.js';
+import type { PeerLinks } from '../peers/peer-links.js';
+import { type RebalancerView, rebalance } from './rebalancer.js';
+import { Relay } from './relay/relay.js';
+import { Replicas, type ReplicasHost } from './replicas.js';
+import { EMPTY_TABLE, isSame, type ReplicaRecord, type ShardRecord, type ShardTable, shardsOf, withShards } from './table.js';
+import { tableOf } from './table-changes.js';
+
+const REBUILD_AFTER: Millis = 300_000;
+/** Replicas that could not be opened are tried again this often, and the log is checked for pinned entries. */
+const UPKEEP_EVERY: Millis = 1000;
+/** The rebalancer looks this often, and whenever the table has changed. */
+const REBALANCE_EVERY: Millis = 500;
+
+export interface ShardsHost extends Omit<ReplicasHost, 'introducePeers'> {
+  readonly membership: Pick<Membership, 'configuration' | 'cluster'>;
+  readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'propose'>;
+  readonly links: Pick<PeerLinks, 'isUp' | 'upPeers' | 'writer' | 'unsentTo'>;
+  readonly monitor: Pick<PeerMonitor, 'peersWith'>;
+  readonly diskSpace: Pick<DiskSpace, 'scarcity'>;
+  /** Advances the groups' time before they get input. */
+  advance(): void;
+}
+
+export class Shards implements MonitoredGroup {
+  readonly replicas: Replicas;
+  readonly relay: Relay;
+  readonly #host: ShardsHost;
+  readonly #suspected = new Set<NodeId>();
+  /** The own time since which each unreachable member has been so. */
+  readonly #silentSince = new Map<NodeId, Millis>();
+  /** The table that the open replicas match. */
+  #followed: ShardTable = EMPTY_TABLE;
+  #allOpen = true;
+  #proposing = false;
+  #upkeepAt: Millis = 0;
+  #rebalanceAt: Millis = 0;
+  #closed = false;
+
+  constructor(host: ShardsHost) {
+    const { shared, links } = host;
+    this.#host = host;
+    this.replicas = new Replicas({ ...host, introducePeers: (group) => this.#introducePeers(group) });
+    const silentMax = 5000 + 2 * shared.options.electionTimeout;
+    this.relay = new Relay({ runtime: shared.runtime, links, silentMax, ownTime: shared.ownTime, wake: host.scheduleTurn });
+  }
+
+  /** The newest table that this member has stored. */
+  get table(): ShardTable {
+    return tableOf(this.#host.shared.directory.configuration);
+  }
+
+  /** Tells whether a member is linked, and not suspected of hanging. */
+  answers(member: NodeId): boolean {
+    return member === this.#host.shared.self || (this.#host.links.isUp(member) && !this.#suspected.has(member));
+  }
+
+  get view(): RebalancerView {
+    const { shared, monitor, diskSpace } = this.#host;
+    const own = shared.ownTime();
+    const withRoom = monitor.peersWith('room', shared.runtime.clock.now());
+    return {
+      rebuildAfter: shared.options.rebuildReplicasAfter ?? REBUILD_AFTER,
+      silentFor: (member) => (this.answers(member) ? undefined : own - (this.#silentSince.get(member) ?? own)),
+      accepts: (member) => (member === shared.self ? diskSpace.scarcity === undefined : withRoom.has(member)),
+    };
+  }
+
+  /** A newer configuration is durable. That happens within a turn, in which no group may be closed. */
+  onConfigurationStored(): void {
+    if (this.table !== EMPTY_TABLE) this.#host.shared.runtime.clock.soon(() => this.follow());
+  }
+
+  follow(): void {
+    const { shared, groups } = this.#host;
+    const { table } = this;
+    const branch = shared.directory.genesis?.branch;
+    if (this.#closed || !groups.started || branch === undefined || table === EMPTY_TABLE) return;
+    this.#host.advance();
+    this.#allOpen = this.replicas.follow(table, branch);
+    this.#followed = table;
+    this.#rebalanceAt = 0;
+  }
+
+  /** Call this about ten times a second, outside a turn. */
+  tick(own: Millis): void {
+    this.relay.tick(own);
+    if (this.#followed === EMPTY_TABLE) return;
+    if (own >= this.#upkeepAt) this.#upkeep(own);
+    this.replicas.tick();
+    const successors = (): ReadonlySet<NodeId> =>
+      this.#followed.held ? new Set() : this.#host.monitor.peersWith('room', this.#host.shared.runtime.clock.now());
+    for (const { shard } of shardsOf(this.#followed)) this.replicas.of(shard.id)?.driver.drive(shard, own, successors);
+    this.#noteSilence(own);
+    this.#proposeChanges(own);
+  }
+
+  onPeerUp(peer: NodeId): void {
+    this.#suspected.delete(peer);
+  }
+
+  onPeerSuspected(peer: NodeId): void {
+    this.#suspected.add(peer);
+    this.relay.onPeerSuspected(peer);
+  }
+
+  onPeerTrusted(peer: NodeId): void {
+    this.#suspected.delete(peer);
+  }
+
+  handOver(): void {}
+
+  close(): void {
+    this.#closed = true;
+    this.replicas.close();
+    this.relay.close();
+  }
+
+  #upkeep(own: Millis): void {
+    this.#upkeepAt = own + UPKEEP_EVERY;
+    if (!this.#allOpen) this.follow();
+    if (this.#host.diskSpace.scarcity === undefined) this.replicas.relocatePinnedEntries();
+  }
+
+  #introducePeers(group: Group): void {
+    for (const peer of this.#host.links.upPeers) {
+      group.onPeerUp(peer);
+      if (this.#suspected.has(peer)) group.onPeerSuspected(peer);
+    }
+  }
+
+  #noteSilence(own: Millis): void {
+    for (const { nodeId } of this.#host.membership.cluster.members) {
+      if (this.answers(nodeId)) this.#silentSince.delete(nodeId);
+      else if (!this.#silentSince.has(nodeId)) this.#silentSince.set(nodeId, own);
+    }
+  }
+
+  /** One compare-and-set carries all that this member has to say. If it fails, a later tick computes it again. */
+  #proposeChanges(own: Millis): void {
+    const { reconfiguration, groups, shared } = this.#host;
+    const now = reconfiguration.applied;
+    const system = groups.named('_system');
+    const isCurrent = now?.version === shared.directory.configuration?.version && this.#followed === this.table;
+    if (this.#proposing || now === undefined || !isCurrent || system?.hasLeader !== true) return;
+    const rebalances = system.status.role === 'leader' && own >= this.#rebalanceAt;
+    if (rebalances) this.#rebalanceAt = own + REBALANCE_EVERY;
+    const reported = this.#withReports(this.#followed);
+    const shards = rebalances ? rebalance({ ...now, shards: reported }, this.view) : reported;
+    if (shards === this.#followed) return;
+    this.#proposing = true;
+    const next: Configuration = { ...now, version: now.version + 1, shards };
+    reconfiguration.propose(
+      () => next,
+      () => {
+        this.#proposing = false;
+      },
+    );
+  }
+
+  /** Adds what only this member knows: the replicas that it has opened, closed or found damaged, and the moves that are proven. */
+  #withReports(table: ShardTable): ShardTable {
+    const { self } = this.#host.shared;
+    const reported = withShards(table, (shard) => this.#reportOn(shard));
+    if (!table.deleted.some(({ holders }) => holders.includes(self))) return reported;
+    const deleted = table.deleted.map((each) => ({ ...each, holders: each.holders.filter((holder) => holder !== self) }));
+    return { ...reported, deleted: deleted.filter(({ holders }) => holders.length > 0) };
+  }
+
+  #reportOn(record: ShardRecord): ShardRecord {
+    const replica = this.replicas.of(record.id);
+    const shard = replica?.driver.closed(record) ?? record;
+    const { move } = shard;
+    if (move?.to?.member === this.#host.shared.self) {
+      const to = this.#withDamage(move.to);
+      if (to !== move.to) return { ...shard, move: { ...move, to } };
+      return move.opened !== true && replica?.group.id === to.id ? { ...shard, move: { ...move, opened: true } } : shard;
+    }
+    const replicas = shard.replicas.map((each) => this.#withDamage(each));
+    return isSame(replicas, shard.replicas) ? shard : { ...shard, replicas };
+  }
+
+  #withDamage(replica: ReplicaRecord): ReplicaRecord {
+    if (replica.member !== this.#host.shared.self) return replica;
+    const damaged = this.replicas.damageOf(replica) === undefined ? undefined : true;
+    return damaged === replica.damaged ? replica : { ...replica, damaged };
+  }
+}

@@ -1,0 +1,67 @@
+// Reads the shard table out of the cluster's record. Each function throws MalformedBytesError.
+import { fields, list, nodeOf, protocolOf, text, whole } from '../configuration/record-fields.js';
+import type { DeletedKeyspace, KeyspaceRecord, Move, ReplicaRecord, ShardRecord, ShardTable } from './table.js';
+
+export function readTable(value: unknown): ShardTable {
+  const { nextId, keyspaces, deleted, draining, held, requests } = fields(value);
+  return {
+    nextId: whole(nextId),
+    keyspaces: list(keyspaces, readKeyspace),
+    deleted: list(deleted, readDeleted),
+    draining: list(draining, nodeOf),
+    held: held === true,
+    requests: list(requests, text),
+  };
+}
+
+function readKeyspace(value: unknown): KeyspaceRecord {
+  const { name, id, hash, replicas, firstProtocol, balancedOver, shards } = fields(value);
+  return {
+    name: text(name),
+    id: whole(id),
+    hash: whole(hash),
+    replicas: whole(replicas),
+    firstProtocol: protocolOf(firstProtocol),
+    balancedOver: list(balancedOver, nodeOf),
+    shards: list(shards, readShard),
+  };
+}
+
+function readDeleted(value: unknown): DeletedKeyspace {
+  const { name, id, holders } = fields(value);
+  return { name: text(name), id: whole(id), holders: list(holders, nodeOf) };
+}
+
+function readShard(value: unknown): ShardRecord {
+  const { id, epoch, protocol, founders, replicas, move } = fields(value);
+  return {
+    id: whole(id),
+    epoch: whole(epoch),
+    protocol: protocolOf(protocol),
+    founders: list(founders, nodeOf),
+    replicas: list(replicas, readReplica),
+    move: optional(move, readMove),
+  };
+}
+
+function readReplica(value: unknown): ReplicaRecord {
+  const { member, id, addedIn, damaged } = fields(value);
+  return { member: nodeOf(member), id: whole(id), addedIn: optional(addedIn, whole), damaged: flag(damaged) };
+}
+
+function readMove(value: unknown): Move {
+  const { id, from, to, protocol, opened, cancelled } = fields(value);
+  return {
+    id: whole(id),
+    from: optional(from, nodeOf),
+    to: optional(to, readReplica),
+    protocol: protocolOf(protocol),
+    opened: flag(opened),
+    cancelled: flag(cancelled),
+  };
+}
+
+const optional = <T>(value: unknown, read: (value: unknown) => T): T | undefined =>
+  value === undefined ? undefined : read(value);
+
+const flag = (value: unknown): true | undefined => (value === true ? true : undefined);

@@ -1,0 +1,77 @@
+import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
+import { Status } from '@reknit/grpc';
+import { describe, expect, it } from 'vitest';
+import { keys } from '../support/auth-calls.js';
+import { ALL, bytes } from '../support/etcd-calls.js';
+import { KeepAliveClient } from '../support/keep-alive-client.js';
+import { OpenCall } from '../support/open-call.js';
+import { WatchClient } from '../support/watch-client.js';
+import { ShardedCluster } from './sharded-cluster.js';
+
+const metadata = { 'reknit-keyspace': 'orders' };
+const LARGE = new Uint8Array(700_000).fill(7);
+
+function relaying() {
+  const cluster = new ShardedCluster(5, { segmentBytes: 8 << 20, rebuildReplicasAfter: 300_000 }).create(1);
+  const at = cluster.outsider();
+  return { cluster, at, client: cluster.client(at), server: cluster.holders()[0]! };
+}
+
+const openCalls = (cluster: ShardedCluster): number => cluster.up.reduce((sum, { member }) => sum + member.shards.relay.calls, 0);
+
+describe('a member without a replica', () => {
+  it('relays messages that exceed the window, keep-alives and snapshots', () => {
+    const { cluster, at, client } = relaying();
+    const lease = client.grant({ TTL: 60 }).value!.ID;
+    for (const key of 'abcd') expect(client.put({ key: bytes(key), value: LARGE, lease }).failure).toBeUndefined();
+    const { kvs } = client.range({ key: ALL, rangeEnd: ALL }).value!;
+    expect(kvs.map(({ value }) => Buffer.compare(value, LARGE))).toEqual([0, 0, 0, 0]);
+    const keepAlive = new KeepAliveClient(at, { metadata });
+    keepAlive.renew(lease).halfClose();
+    const snapshot = new OpenCall(at, '/etcdserverpb.Maintenance/Snapshot', new Uint8Array(0), metadata);
+    cluster.until(() => keepAlive.ended && snapshot.ended, 'both streams end');
+    expect(keepAlive.answers).toEqual([{ id: lease, ttl: 60 }]);
+    expect(snapshot.answers.reduce((sum, { length }) => sum + length, 0)).toBeGreaterThan(4 * LARGE.length);
+    expect(openCalls(cluster)).toBe(0);
+  });
+
+  it('holds events back while the client does not read, and frees the stream when it goes away', () => {
+    const { cluster, at, client } = relaying();
+    const watch = new WatchClient(at, { metadata }).create(keys('a'));
+    cluster.until(() => watch.answers.length > 0, 'the watcher is created');
+    watch.reads = false;
+    for (let count = 0; count < 8; count++) client.put({ key: bytes('a'), value: LARGE });
+    const revisions = () => watch.answers.flatMap(({ events }) => events.map(({ kv }) => kv!.modRevision));
+    cluster.run(10_000);
+    expect(revisions().length).toBeLessThan(4);
+    watch.readAgain();
+    cluster.run(1000);
+    expect(revisions()).toEqual([2, 3, 4, 5, 6, 7, 8, 9]);
+    watch.goAway();
+    cluster.run(100);
+    expect(openCalls(cluster)).toBe(0);
+  });
+
+  it('does not repeat a write whose server is lost, but repeats a read', () => {
+    const { cluster, at, client, server } = relaying();
+    const watch = new WatchClient(at, { metadata }).create(keys('a'));
+    cluster.run(100);
+    const put = client.raw('KV/Put', encodePutRequest(createPutRequest(keys('a'))));
+    cluster.until(() => cluster.replica(server)!.space.revision === 2, 'the write is applied');
+    for (const { name } of cluster.members) if (name !== server.name) cluster.world.cut(server.name, name);
+    expect(put.settled).toBe(false);
+    expect(client.range(keys('a')).value?.kvs[0]?.version).toBe(1);
+    expect(cluster.settle(put).failure?.message).toMatch(/request timed out/);
+    expect(watch.failure?.code).toBe(Status.unavailable);
+    expect(client.range(keys('a')).value?.kvs[0]?.version).toBe(1);
+  });
+
+  it('gives up when no replica is reachable, and describes that', () => {
+    const cluster = new ShardedCluster(3).create(1, 1);
+    const [holder, at] = [cluster.holders()[0]!, cluster.outsider()];
+    holder.machine.kill();
+    cluster.run(1000);
+    expect(cluster.client(at).put(keys('a')).failure?.message).toBe('etcdserver: no leader');
+    expect(cluster.describe().shards[0]).toMatchObject({ error: 'no leader', unavailable: [holder.name] });
+  });
+});
