@@ -2,11 +2,11 @@
 
 import { type FoundCluster, findCluster, findIncident, queryAgent, readIncidents, sourceNote } from '@reknit/operations/cluster';
 import { dateTime, formatElapsed, plural } from '@reknit/operations/common';
-import { type Incident, isFinal, type SubjectStatus } from '@reknit/recovery';
+import { type Incident, isFinal, isPlannedChange, type SubjectStatus } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { describeIncident } from '../output/incident-details.js';
-import { summariseIncident } from '../output/incident-summary.js';
+import { causeOf, summariseIncident } from '../output/incident-summary.js';
 import { jsonDocument } from '../output/json.js';
 import type { Paint } from '../output/sanitize.js';
 import { titledTable } from '../output/table.js';
@@ -19,10 +19,13 @@ export async function incidents(options: QueryOptions & { readonly last?: number
   const { source, total, incidents: shown } = await readIncidents(cluster, { last: options.last ?? LAST_DEFAULT });
   if (options.json === true) jsonDocument({ format: 1, source, total, incidents: shown });
   const terminal = withSourceNote(terminalFor(options), sourceNote(source, cluster));
-  if (total === 0) terminal.line('  No incidents.');
-  else for (const line of table(terminal.paint, shown)) terminal.line(line);
-  if (shown.length < total)
-    terminal.line(`\n  The last ${shown.length} of ${plural(total, 'incident')}; more with --last ${total}`);
+  const faults = shown.filter((each) => !isPlannedChange(each));
+  const changes = shown.filter(isPlannedChange);
+  if (faults.length > 0) for (const line of table(terminal.paint, faults)) terminal.line(line);
+  else terminal.line(shown.length < total ? '  No incidents among the last entries.' : '  No incidents.');
+  if (changes.length > 0) for (const line of ['', ...changeTable(terminal.paint, changes)]) terminal.line(line);
+  const all = changes.length === 0 ? plural(total, 'incident') : `${total} incidents and changes`;
+  if (shown.length < total) terminal.line(`\n  The last ${shown.length} of ${all}; more with --last ${total}`);
   return EXIT.ok;
 }
 
@@ -31,11 +34,23 @@ function withSourceNote(terminal: Terminal, note: string | undefined): Terminal 
   return terminal;
 }
 
+function changeTable(paint: Paint, changes: readonly Incident[]): readonly string[] {
+  const rows = changes.map((change) => [
+    dateTime(change.moments.onset),
+    paint.bold(change.subject),
+    causeOf(change) ?? '–',
+    paintPhase(paint, change.phase.kind),
+    formatElapsed(change.times.mttr),
+    change.id,
+  ]);
+  return titledTable(paint, ['began', 'component', 'planned change', 'state', 'took', 'id'], rows);
+}
+
 function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
-  const rows = shown.map(({ moments, subject, diagnosis, phase, times, id }) => [
+  const rows = shown.map(({ moments, subject, phase, times, id }, at) => [
     dateTime(moments.onset),
     paint.bold(subject),
-    diagnosis?.verdict ?? '–',
+    causeOf(shown[at]!) ?? '–',
     paintPhase(paint, phase.kind),
     formatElapsed(times.mttd),
     formatElapsed(times.mtta),

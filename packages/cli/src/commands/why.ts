@@ -1,9 +1,10 @@
 // `reknit why [COMPONENT]`: what is wrong, and the decisions and incidents in their order.
 import { explain, findCluster } from '@reknit/operations/cluster';
 import { dateTime } from '@reknit/operations/common';
-import type { Decision, Incident, Why } from '@reknit/recovery';
+import { type Decision, type Incident, isPlannedChange, type Why } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
+import { causeOf } from '../output/incident-summary.js';
 import { jsonDocument } from '../output/json.js';
 import { renderTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
@@ -36,8 +37,8 @@ const decisionRow = ({ at, subject, text }: Decision): Row => ({
   text: subject === undefined ? text : text.replace(`${subject}: `, ''),
 });
 
-const incidentRow = ({ moments, subject, diagnosis, phase, id }: Incident): Row => ({
-  at: moments.onset,
-  subject,
-  text: `incident ${id}: ${diagnosis?.verdict ?? 'not yet diagnosed'}, ${phase.kind}`,
-});
+function incidentRow(incident: Incident): Row {
+  const { moments, subject, phase, id } = incident;
+  const text = `${isPlannedChange(incident) ? 'change' : 'incident'} ${id}: ${causeOf(incident) ?? 'not yet diagnosed'}, ${phase.kind}`;
+  return { at: moments.onset, subject, text };
+}

@@ -1,7 +1,7 @@
 // One incident in at most ten lines: what, since when, why, what was done, and the next command to type.
 
 import { dateTime, formatElapsed } from '@reknit/operations/common';
-import { type Incident, isFinal, lastWordsOf, nextCommand, type SubjectStatus } from '@reknit/recovery';
+import { type Incident, isFinal, isPlannedChange, lastWordsOf, nextCommand, type SubjectStatus } from '@reknit/recovery';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
 
@@ -18,7 +18,9 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
   };
   // An approval names the plan that is shown here, whatever the agent has by now.
   const next = (phase.kind === 'awaiting-approval' ? undefined : now?.next) ?? nextCommand(incident);
-  terminal.line(`  ${paint.bold(`Incident ${id}`)}  ${paint.dim('(all details: --evidence)')}`);
+  terminal.line(
+    `  ${paint.bold(`${isPlannedChange(incident) ? 'Change' : 'Incident'} ${id}`)}  ${paint.dim('(all details: --evidence)')}`,
+  );
   row('What', cut(what(incident)));
   row('Since', since(incident));
   row('Why', cut(why(incident)));
@@ -29,6 +31,10 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
   row('Now', cut(now?.summary));
   row('Next', next === undefined ? `nothing to do; for details:  reknit incident ${id} --evidence` : paint.bold(next));
 }
+
+/** The verdict, or else the order. It is undefined for a fault that has no diagnosis yet. */
+export const causeOf = ({ diagnosis, request }: Incident): string | undefined =>
+  diagnosis?.verdict ?? (request && `${request.action} by ${request.by}`);
 
 const cut = (text: string | undefined): string | undefined =>
   text !== undefined && text.length > TEXT_CHARACTERS_MAX ? `${text.slice(0, TEXT_CHARACTERS_MAX)}…` : text;

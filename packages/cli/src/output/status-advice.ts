@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { AgentStatus } from '@reknit/host/agent';
 import { DATA_DEFAULT, type FoundCluster, type Layout, lastRefusal, type MemberView } from '@reknit/operations/cluster';
 import { formatElapsed, plural } from '@reknit/operations/common';
-import { isClosed } from '@reknit/recovery';
+import { isClosed, isPlannedChange } from '@reknit/recovery';
 
 export interface Asked {
   readonly cluster: FoundCluster;
@@ -72,7 +72,8 @@ function ofAgent(
     return `A human is needed for ${[...new Set(givenUp.map(({ subject }) => subject))].join(', ')}: see  reknit incident ${first.id}`;
   const begins = [...new Set([...subjects.filter(({ state }) => BEGINS.has(state)).map(({ subject }) => subject), ...unled])];
   if (begins.length > 0) return `Still starting: ${begins.join(', ')}. Ask again in a moment.`;
-  const incidents = open.length === 0 ? 'no open incident' : plural(open.length, 'open incident');
+  const { length } = open.filter((each) => !isPlannedChange(each));
+  const incidents = length === 0 ? 'no open incident' : plural(length, 'open incident');
   const metrics = metricsUrl === undefined ? '' : ` Its metrics: ${metricsUrl}`;
   return `The agent (pid ${process.pid}) has watched for ${formatElapsed(now - since)}; ${incidents}.${metrics}`;
 }

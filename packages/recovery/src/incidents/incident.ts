@@ -205,6 +205,13 @@ export const isFinal = (incident: Incident): boolean => NEXT[incident.phase.kind
 export const isClosed = (incident: Incident): boolean =>
   isFinal(incident) || incident.phase.kind === 'escalated' || incident.phase.kind === 'rejected';
 
+/** It records an order, such as the restart by a rollout, and nothing has gone wrong with it. */
+export const isPlannedChange = ({ request, diagnosis, runs, history }: Incident): boolean =>
+  request !== undefined &&
+  diagnosis === undefined &&
+  runs.every(({ outcome }) => outcome !== 'failed') &&
+  history.every(({ phase }) => phase !== 'escalated');
+
 /** The subject of an incident about a condition is the condition's id, and its evidence begins with one of these words. */
 export const CONDITION_KINDS = { outage: 'outage', other: 'condition' } as const;
 
