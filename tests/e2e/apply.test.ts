@@ -104,8 +104,7 @@ describe.concurrent('a declaration', () => {
     await expect.poll(() => site.versions(3)).toEqual(['v2', 'v1', 'v1']);
     const [first] = await site.served(1);
 
-    site.write('another.yaml', JSON.stringify({ components: { web: site.web('v3') } }));
-    expect(await site.command('apply', '-f', 'another.yaml')).toMatchObject({
+    expect(await site.command('scale', 'web', '2')).toMatchObject({
       code: 1,
       errors: expect.stringMatching(/nothing was changed; revision 2 by .* is still under way/),
     });
@@ -284,6 +283,79 @@ describe.concurrent('a declaration', () => {
     rmSync(site.path('hold'));
     expect(await apply.ended()).toMatchObject({ code: 0 });
     expect(await site.versions()).toEqual(['v2', 'v2']);
+  });
+
+  test('whose job fails keeps the old version up, and the job runs again only when asked', async ({ site, expect }) => {
+    const migrate = { driver: 'process', oneShot: true, command: 'sh migrate.sh', config: 'migrate.sh' };
+    const components = (version: string) => ({
+      migrate,
+      web: site.web(version, { instances: 1, recover: { dependsOn: ['migrate'] } }),
+    });
+    site.write('migrate.sh', 'echo first >> ran');
+    site.declare(components('v1'));
+    await site.begin();
+    site.write('migrate.sh', 'echo second >> ran; test -e repaired');
+    expect(await site.apply(components('v2'))).toMatchObject({ code: 1, outcome: 'restored' });
+    const [old] = await site.served(1);
+    process.kill(old!.pid, 'SIGKILL');
+    await expect.poll(async () => [undefined, old!.pid].includes((await site.served(1))[0]?.pid)).toBe(false);
+    expect([await site.versions(1), readFileSync(site.path('ran'), 'utf8')]).toEqual([['v1'], 'first\nsecond\n']);
+
+    site.write('repaired');
+    expect(story((await site.apply(components('v2'))).steps)).toEqual(['start migrate-1 done', 'restart web-1 done']);
+    expect(readFileSync(site.path('ran'), 'utf8')).toBe('first\nsecond\nsecond\n');
+  });
+
+  test('that does not get healthy says what it waits for, and is cancelled, replaced or given up', async ({ site, expect }) => {
+    site.declare({ web: site.web('v1') });
+    await site.begin();
+    expect(await site.command('apply', '--cancel')).toMatchObject({
+      code: 1,
+      errors: expect.stringMatching(/no change is under way/),
+    });
+    site.write('hold-v2-web-1');
+    site.declare({ web: site.web('v2') });
+    const cancelled = site.start(...APPLY);
+    await cancelled.said(/waiting for its probes to pass, for up to 30 s: .*503/);
+    await cancelled.said(/to cancel: +reknit apply --cancel\n/);
+    expect(await site.change('apply', '--cancel')).toMatchObject({ code: 0, outcome: 'restored' });
+    expect(await cancelled.ended()).toMatchObject({ code: 1, output: expect.stringMatching(/was cancelled by .* is restored/) });
+    expect(await site.versions()).toEqual(['v1', 'v1']);
+
+    const replaced = site.start(...APPLY);
+    await expect.poll(() => site.versions()).toEqual(['v2', 'v1']);
+    site.write('hold-v3-web-1');
+    const { code, steps } = await site.apply({ web: site.web('v3', { rollout: { failAfter: '2s' } }) });
+    expect([code, steps[0]?.detail]).toEqual([1, expect.stringMatching(/failed for 2 s \(rollout.failAfter\)/)]);
+    expect(await replaced.ended()).toMatchObject({ code: 1, errors: expect.stringMatching(/was replaced/) });
+    expect(await site.versions()).toEqual(['v1', 'v1']);
+  });
+
+  test('is drained for a rolling restart, which is listed as a change and spares what cannot start', async ({ site, expect }) => {
+    const note = (word: string): readonly string[] => ['sh', '-c', `echo ${word} $PORT >> proxy`];
+    const probe = { command: ['sh', '-c', 'echo >> probed'] };
+    site.write('web-1.env');
+    site.write('web-2.env');
+    const web = site.web('v1', { envFile: `\${subject}.env` });
+    site.declare({ web });
+    await site.begin();
+    const before = await site.served();
+    const rollout = { drain: note('out'), undrain: note('in'), probe };
+    expect(await site.apply({ web: { ...web, rollout } })).toMatchObject({ changes: [{ kind: 'refreshed' }], steps: [] });
+
+    rmSync(site.path('web-2.env'));
+    expect(await site.command('restart', 'web-2')).toMatchObject({
+      code: 1,
+      errors: expect.stringMatching(/left running.*web-2.env/),
+    });
+    const { code, steps } = await site.change('restart', 'web');
+    expect([code, ...story(steps)]).toEqual([1, 'restart web-1 done', 'restart web-2 failed']);
+    const [first, second] = await site.served();
+    expect([first!.pid === before[0]!.pid, second]).toEqual([false, before[1]]);
+    expect(readFileSync(site.path('proxy'), 'utf8')).toBe(`out ${site.port}\nin ${site.port}\n`);
+    expect(readFileSync(site.path('probed'), 'utf8')).not.toBe('');
+    expect((await site.command('incidents')).output).toMatch(/No incidents.*planned change.*web-1 +restart by /s);
+    expect((await site.command('why', 'web-1')).output).toMatch(/change web-1-\S+: restart by \S+, resolved/);
   });
 
   test('is changed behind nginx with default settings, and no request fails', async ({ site, expect }) => {

@@ -245,15 +245,15 @@ function addQueries(program: ReknitCommand): void {
 function addRestart(program: ReknitCommand): void {
   program
     .command('restart')
-    .summary('end a node in order, start it, verify it')
+    .summary('restart and verify a member, an instance or a component')
     .description(
-      'Asks the agent to end a node in order, start it again and verify it, and follows that. Also what starts a node that the agent has given up. Refused while it would cost the majority. Exit code 0: verified; 1: not, or refused; 3: no agent answers.',
+      'Stops a member or an instance gracefully, starts it again and verifies it. It also starts one that the agent has given up. The instances of a component are restarted one by one, as by "reknit apply". Refused if it would cost the majority, or if the program could not be started again. Exit code 0: verified; 1: not, or refused; 3: no agent answers.',
     )
-    .argument('<target>', 'for example n2')
-    .option('--force', 'though it costs the majority')
+    .argument('<target>', 'for example n2, web-1 or web')
+    .option('--force', 'even if it costs the majority, or the start is bound to fail')
     .option('--no-wait', 'end as soon as the restart has begun')
     .queries('restart')
-    .examples('restart n2', 'restart n2 --no-wait --json')
+    .examples('restart n2', 'restart web', 'restart n2 --no-wait --json')
     .runs(async (target, options) => (await import('./commands/order.js')).order('restart', target, options));
 }
 

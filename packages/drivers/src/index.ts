@@ -39,4 +39,5 @@ export { ProcessDriver, type ProcessDriverOptions } from './process/process-driv
 export type { Group, MarkedProcess, ProcessGroups } from './process/process-group.js';
 export { ownerOfProcess, type ProcessPlatform } from './process/process-platform.js';
 export { findRunningInstances, type RunningInstance } from './process/running-instances.js';
+export { findMissingProgram } from './process/start-obstacle.js';
 export { ownerTag } from './process/tree-processes.js';

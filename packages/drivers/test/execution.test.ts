@@ -4,13 +4,40 @@ import { chmodSync, existsSync, readFileSync, statSync, symlinkSync } from 'node
 import { userInfo } from 'node:os';
 import { describeExit, type ProcessEnd } from '@reknit/recovery';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { limitWarnings } from '../src/index.js';
+import { limitWarnings, type ProcessComponent } from '../src/index.js';
 import { resolveAccount } from '../src/process/accounts.js';
 import { enableController, hadOomKill, writeLimit } from '../src/process/cgroup-limits.js';
 import { cgroupOf } from '../src/process/cgroups.js';
 import { DriverBench, SUBJECT, shell } from './support/driver-bench.js';
 
 const IS_ROOT = process.geteuid?.() === 0;
+
+describe('what keeps an instance from starting is known in advance', () => {
+  it.each<[string, (bench: DriverBench) => Partial<ProcessComponent>, RegExp | undefined]>([
+    ['nothing', () => ({}), undefined],
+    ['a missing directory', (bench) => ({ cwd: bench.path('away') }), /working directory .* is not there/],
+    ['a missing env file', (bench) => ({ envFiles: [bench.path('away')] }), /envFile .* is not there/],
+    ['a missing user', () => ({ user: 'no-such-user' }), /no user "no-such-user"/],
+    ['a missing program', () => ({ command: ['./away'] }), /there is no program/],
+    ['a PATH from an env file', (bench) => ({ envFiles: [bench.path('path')] }), /no program "sleep" in PATH/],
+    ['a file that is not executable', () => ({ command: ['./path'] }), /is not executable/],
+    ['a missing interpreter', () => ({ command: ['./script'] }), /interpreter "\/bin\/sh\\r" of .* is not there/],
+    ['a program that a hook may build', () => ({ command: ['./away'], hooks: { 'before-start': shell('true') } }), undefined],
+    [
+      'a program that its user may not execute',
+      () => ({ command: ['./script'], user: 'nobody' }),
+      IS_ROOT ? /uid \d+ may not execute/ : /only root may switch/,
+    ],
+  ])('%s', (_name, declare, expected) => {
+    const bench = new DriverBench();
+    bench.write('path', 'PATH=/nowhere');
+    bench.write('script', '#!/bin/sh\r\n');
+    chmodSync(bench.path('script'), 0o700);
+    const driver = bench.driver(declare(bench));
+    expect(driver.whyNotStartable(SUBJECT)).toEqual(expected && expect.stringMatching(expected));
+    if (expected !== undefined) expect(() => bench.start(driver)).toThrow();
+  });
+});
 
 describe('an env file', () => {
   it('is read at each start, and its values are never shown', async () => {

@@ -4,6 +4,7 @@ import type { CompleteDriver, Driver, DriverAbilities } from './driver.js';
 const DEFAULTS: DriverAbilities = {
   findLaunched: () => undefined,
   observed: () => undefined,
+  whyNotStartable: () => undefined,
   whyNotReady: () => undefined,
   exitMark: () => undefined,
   lastWords: () => undefined,

@@ -78,6 +78,8 @@ export interface FindsProcesses {
 
 /** Explains what a subject does, or why it ended. */
 export interface Inspects {
+  /** Returns why its next start is certain to fail. A process that still answers is not stopped for a restart then. */
+  whyNotStartable(subject: string): string | undefined;
   /** Returns why `identify` last found its current process not ready, without secrets. */
   whyNotReady(subject: string): string | undefined;
   /** Returns the mark that the last boot left if it exited by itself. */

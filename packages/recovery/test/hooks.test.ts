@@ -100,6 +100,47 @@ describe('a check that fails', () => {
   });
 });
 
+describe('a process that could not be started again', () => {
+  const unstartable = () => declared({}, { whyNotStartable: () => 'its env file is not there' });
+
+  it('is not stopped for an ordered restart, unless that is forced', async () => {
+    const { world, engine } = await unstartable();
+    await expect(engine.restart('n2', ADA)).rejects.toThrow(/left running.*its env file is not there/);
+    expect([world.living('n2') !== undefined, engine.incidents()]).toEqual([true, []]);
+    await engine.restart('n2', { ...ADA, force: true });
+    await world.clock.until(() => startsOf(world) === 2);
+  });
+
+  it('is not stopped for being ill: a human is paged', async () => {
+    const { world, engine, ill } = await unstartable();
+    ill.add('n2');
+    await world.clock.advance(60_000);
+    expect(engine.incidents()).toMatchObject([{ phase: { kind: 'escalated', reason: expect.stringContaining('env file') } }]);
+    expect(startsOf(world)).toBe(1);
+  });
+
+  it('is ended all the same if it is silent', async () => {
+    const all = await unstartable();
+    all.world.living('n2')!.silent = true;
+    await resolved(all);
+    expect(startsOf(all.world)).toBe(2);
+  });
+});
+
+it.each<[string, Partial<Policy>, string[]]>([
+  ['the ladder of its fault class', {}, []],
+  ['a declared ladder', { ladder: [['restart'], ['relocate'], ['page']] }, ['n2 relocate']],
+])('whether an action that is not offered by default is taken by %s', async (_name, policy, effects) => {
+  const {
+    world,
+    ill,
+    skills: done,
+  } = await declared({ notByDefault: ['relocate'], ...policy }, { actions: ['relocate'] }, 'relocate');
+  ill.add('n2');
+  await world.clock.advance(120_000);
+  expect(done.effects).toEqual(effects);
+});
+
 describe('a rung that runs a command', () => {
   it('names which one, and hands it the incident', async () => {
     const all = await declared({ ladder: [['run'], ['run', 'restart'], ['page']] });
@@ -189,4 +230,58 @@ it('a one-shot job is retried until it succeeds, and its dependants start only t
   await world.clock.until(() => agent.stateOf('n3') === 'living', 5000);
   expect(agent.stateOf('n2')).toBe('finished');
   expect(agent.engine.incidents()).toMatchObject([{ subject: 'n2', phase: { kind: 'resolved' } }]);
+});
+
+describe('a one-shot job that has finished, and is run again', () => {
+  const policies: Record<string, Partial<Policy>> = { n2: { oneShot: true }, n3: { dependsOn: ['n2'] } };
+
+  async function runAgain(order: { readonly holdsDependants?: boolean } = {}) {
+    const policy = (subject: string) => ({ group: subject, voters: undefined, ...policies[subject] });
+    const world = new World({ recordsElsewhere: true, skills: skills({ actions: [], checks: ['identity', 'soak'], policy }) });
+    const agent = world.startAgent();
+    await world.clock.advance(1000);
+    exit(world, 0);
+    await world.clock.until(() => agent.stateOf('n3') === 'living', 5000);
+    await agent.engine.restart('n2', { ...ADA, ...order });
+    await world.clock.advance(1000);
+    return { world, agent };
+  }
+
+  it('keeps no dependant down while it runs', async () => {
+    const { world } = await runAgain();
+    world.kill('n3');
+    await world.clock.until(() => startsOf(world, 'n3') === 2, 5000);
+  });
+
+  it('is not retried if it fails, and keeps no dependant down, also under the next agents', async () => {
+    let { world, agent } = await runAgain();
+    exit(world, 1);
+    for (let kills = 1; kills <= 3; kills++) {
+      await world.clock.advance(200_000);
+      world.kill('n3');
+      await world.clock.until(() => startsOf(world, 'n3') === 1 + kills, 5000);
+      expect([startsOf(world), agent.stateOf('n2')]).toEqual([2, 'halted']);
+      agent.kill();
+      agent = world.startAgent();
+    }
+  });
+
+  it('is waited for and retried like a first run, if the order says so', async () => {
+    const { world } = await runAgain({ holdsDependants: true });
+    exit(world, 1);
+    world.kill('n3');
+    await world.clock.advance(10_000);
+    expect([startsOf(world), startsOf(world, 'n3')]).toEqual([3, 1]);
+  });
+
+  it('is waited for again after everything was stopped', async () => {
+    const { world, agent } = await runAgain();
+    exit(world, 1);
+    void agent.engine.stopAll('Ada');
+    await world.clock.advance(5000);
+    agent.kill();
+    world.startAgent();
+    await world.clock.advance(10_000);
+    expect([startsOf(world), startsOf(world, 'n3')]).toEqual([3, 1]);
+  });
 });

@@ -1,5 +1,15 @@
-// `reknit apply` and `reknit scale`: they show the difference of a declaration, and the progress of its rollout.
-import { applyFile, type ChangeOptions, type ChangeResult, scaleComponent } from '@reknit/operations/apply';
+// `reknit apply`, `scale` and the `restart` of a component: they show the difference of a declaration, and the progress of its rollout.
+import { resolve } from 'node:path';
+import { isUnderWay, type Rollout } from '@reknit/host/agent';
+import {
+  applyFile,
+  type ChangeOptions,
+  type ChangeResult,
+  cancelRollout,
+  restartComponent,
+  scaleComponent,
+} from '@reknit/operations/apply';
+import { OperationError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
@@ -8,32 +18,58 @@ import { terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
 export interface ChangeFlags extends Pick<ChangeOptions, 'data' | 'dryRun'> {
-  readonly json?: boolean;
+  readonly json?: boolean | undefined;
 }
 
-export const apply = ({ file, ...flags }: ChangeFlags & { readonly file: string }): Promise<number> =>
-  show(flags, (options) => applyFile(file, options));
+export function apply({
+  file,
+  cancel,
+  ...flags
+}: ChangeFlags & { readonly file?: string; readonly cancel?: boolean }): Promise<number> {
+  if (cancel === true) return show(flags, (options) => cancelRollout(file, options), isCancelled);
+  if (file === undefined) throw new OperationError('no file is named', 'use  reknit apply -f reknit.yaml', 'invalid');
+  return show(flags, (options) => applyFile(file, options));
+}
+
+export const restart = (dataDir: string, name: string, flags: ChangeFlags & { readonly wait?: boolean }): Promise<number> =>
+  show(
+    flags,
+    (options) => restartComponent(dataDir, name, options),
+    (rollout) => isApplied(rollout) || isUnderWay(rollout),
+  );
 
 export const scale = (name: string, instances: number, flags: ChangeFlags): Promise<number> =>
   show(flags, (options) => scaleComponent(name, instances, options));
 
-async function show(flags: ChangeFlags, change: (options: ChangeOptions) => Promise<ChangeResult>): Promise<number> {
+const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
+
+const isCancelled = ({ phase, steps = [] }: Rollout): boolean =>
+  phase === 'restored' || (phase === 'failed' && steps.every(({ outcome }) => outcome !== 'failed'));
+
+async function show(
+  flags: ChangeFlags,
+  change: (options: ChangeOptions) => Promise<ChangeResult>,
+  isSuccess = isApplied,
+): Promise<number> {
   const terminal = terminalFor(flags);
+  let cancelCommand: string | undefined;
   const { dataDir, revision, changes, rollout } = await change({
     ...flags,
     by: userName(),
     onPlanned(plan, warnings) {
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} runs as declared.`);
+      cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${plan.dataDir}`}`;
       showChanges(terminal, plan.changes);
       for (const warning of warnings) note(terminal, warning);
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');
     },
-    onProgress: progressPrinter(terminal),
+    onProgress: progressPrinter(terminal, () => cancelCommand),
     onAgentLost: () => note(terminal, 'the agent has ended; waiting for the next one, which goes on with the change'),
   });
   if (rollout !== undefined) showOutcome(terminal, rollout);
   const outcome = rollout?.phase ?? (changes.length === 0 ? 'unchanged' : 'dry-run');
-  if (flags.json === true) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps: rollout?.steps ?? [] });
-  return rollout === undefined || outcome === 'applied' ? EXIT.ok : EXIT.failed;
+  const { steps = [], cancelledBy } = rollout ?? {};
+  if (flags.json === true) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy });
+  return rollout === undefined || isSuccess(rollout) ? EXIT.ok : EXIT.failed;
 }

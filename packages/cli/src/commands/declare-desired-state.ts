@@ -1,5 +1,6 @@
 // Declares `reknit apply`, `scale`, `reload` and `down`. Their code is loaded when they run.
 
+import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
 import { whole } from '../flag-values.js';
 
@@ -9,8 +10,8 @@ const NEAREST_DATA = 'the data directory (default: REKNIT_DATA, else ./.reknit, 
 
 const CHANGE_EXIT_CODES = `
 Exit codes:
-  0  applied and verified, nothing to do, or a dry run
-  1  an instance has failed, or the change was refused
+  0  applied and verified, nothing to do, a dry run, or --cancel has succeeded
+  1  an instance has failed, or the change was refused, cancelled or replaced
   2  the command line or the file is wrong, or the change cannot be made in place
   3  no agent answers`;
 
@@ -26,9 +27,10 @@ function addApply(program: ReknitCommand): void {
     .command('apply')
     .summary('apply a changed reknit.yaml to what runs, instance by instance')
     .description(
-      'Shows how a file differs from what runs, and applies it in place. A changed component is restarted instance by instance, each verified before the next. If one fails, the previous declaration is restored. The agent does the work: Ctrl-C only ends the watching.',
+      'Shows how a file differs from what runs, and applies it in place. A changed component is restarted instance by instance, each verified before the next. If one fails, the previous declaration is restored. A change that is still under way is replaced. The agent does the work: Ctrl-C only ends the watching, and --cancel ends the change.',
     )
-    .requiredOption('-f, --file <file>', 'the reknit.yaml')
+    .option('-f, --file <file>', 'the reknit.yaml')
+    .addOption(new Option('--cancel', 'cancel the change that is under way, and roll it back').conflicts('dryRun'))
     .option('--dry-run', 'show the difference, and change nothing')
     .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
     .json('apply')
@@ -38,6 +40,7 @@ function addApply(program: ReknitCommand): void {
 Examples:
   $ reknit apply -f reknit.yaml --dry-run
   $ reknit apply -f reknit.yaml
+  $ reknit apply --cancel
   $ reknit apply -f deploy/reknit.yaml --data /srv/shop --json
 ${CHANGE_EXIT_CODES}`,
     )

@@ -1,5 +1,6 @@
 // `reknit restart`, `reload`, `repair` and `recreate`: they print the incident of an order, and what came of it.
 
+import { directoryOfComponent } from '@reknit/operations/apply';
 import type { OrderKind } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { giveOrder, type OrderOptions } from '@reknit/operations/orders';
@@ -10,12 +11,17 @@ import { printEvent } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { type Terminal, terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
+import { restart } from './apply.js';
 
 export type OrderFlags = QueryOptions & Pick<OrderOptions, 'force' | 'wait'>;
 
 const DONE = { repair: 'has its data anew from its peers', replace: 'is replaced', reload: 'is reloaded' } as const;
 
 export async function order(kind: OrderKind, target: string, flags: OrderFlags): Promise<number> {
+  const dataDir = kind === 'restart' ? directoryOfComponent(target, flags.endpoints) : undefined;
+  if (dataDir !== undefined && flags.force === true)
+    throw new OperationError('--force works on one instance at a time', `use  reknit restart ${target}-1 --force`, 'invalid');
+  if (dataDir !== undefined) return await restart(dataDir, target, flags);
   const terminal = terminalFor(flags);
   const options = { ...flags, by: userName(), onEvent: (event: EngineEvent) => printEvent(terminal, event) };
   const { incident, ok, unfulfilled } = await giveOrder(kind, target, options);

@@ -12,6 +12,7 @@ import {
 } from '@reknit/operations/cluster';
 import { formatBytes, formatCount, OperationError } from '@reknit/operations/common';
 import { planSentence } from '@reknit/operations/reconfigure';
+import { isPlannedChange } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines } from '../output/backup-status.js';
@@ -143,9 +144,11 @@ function show(terminal: Terminal, report: ClusterStatus): void {
 function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   const { paint } = terminal;
   for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject)) terminal.line(line);
-  for (const { id, subject, phase } of agent?.open ?? [])
-    terminal.line(`  ${paint.yellow('open')}  ${subject}  ${phase.kind}  ${id}`);
-  const change = rolloutSentence(agent?.declaration?.rollout, agent?.declaration?.restraint);
+  for (const each of agent?.open ?? [])
+    terminal.line(
+      `  ${paint.yellow(isPlannedChange(each) ? 'change' : 'open')}  ${each.subject}  ${each.phase.kind}  ${each.id}`,
+    );
+  const change = rolloutSentence(agent?.declaration);
   if (change !== undefined) terminal.line(`  ${paint.yellow('change')}  ${change}`);
   for (const pause of agent?.pauses ?? []) terminal.line(`  ${paint.yellow('paused')}  ${pauseSentence(pause, Date.now())}`);
   for (const mark of agent?.modes ?? []) terminal.line(`  ${paint.yellow('mode')}  ${modeSentence(mark)}`);

@@ -1,5 +1,5 @@
 // Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
-import { type Change, currentStep, isUnderWay, type Rollout, type Step } from '@reknit/host/agent';
+import { type Change, currentStep, isUnderWay, type Rollout, type RolloutReport, type Step } from '@reknit/host/agent';
 import { tell } from './events.js';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -39,31 +39,58 @@ const WORDS: Readonly<Record<Step['action'], { readonly begun: string; readonly 
   remove: { begun: 'stopping', done: 'removed' },
 };
 
-/** @returns a callback for each state of the rollout, which prints every step once as it begins and once as it ends */
-export function progressPrinter(terminal: Terminal): (rollout: Rollout, restraint: string | undefined) => void {
+type Progress = Pick<RolloutReport, 'restraint' | 'waitingFor'>;
+
+/** A shorter wait is not worth a line. */
+const WAIT_SHOWN_AFTER_MS = 1500;
+
+/**
+ * @param cancelCommand is shown once, with the first wait
+ * @returns a callback for each state of the rollout, which prints every step as it begins and as it ends, and what it waits for
+ */
+export function progressPrinter(
+  terminal: Terminal,
+  cancelCommand: () => string | undefined,
+): (rollout: Rollout, progress: Progress) => void {
   const { paint } = terminal;
-  const told = { begun: 0, ended: 0, restraint: undefined as string | undefined };
+  const told = { begun: 0, ended: 0, wait: undefined as string | undefined, cancel: false };
+  let timer: NodeJS.Timeout | undefined;
   const say = ({ subject, isRestoring }: Step, colour: (text: string) => string, text: string): void =>
     tell(terminal, { at: Date.now(), label: isRestoring === true ? 'restore' : 'apply', colour, subject, text });
-  return (rollout, restraint) => {
+  const sayWait = (step: Step, wait: string): void => {
+    const command = told.cancel || step.isRestoring === true ? undefined : cancelCommand();
+    say(step, paint.yellow, command === undefined ? wait : `${wait}; to cancel:  ${command}`);
+    told.wait = wait;
+    told.cancel = true;
+  };
+  return (rollout, progress) => {
+    clearTimeout(timer);
     const ended = (rollout.steps ?? []).filter(({ outcome }) => outcome !== undefined);
     for (const step of ended.slice(told.ended)) say(step, step.outcome === 'failed' ? paint.red : paint.green, outcomeOf(step));
     told.ended = ended.length;
     const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
     if (step === undefined) return;
-    if (told.begun <= ended.length) say(step, paint.blue, WORDS[step.action].begun);
-    if (restraint !== undefined && restraint !== told.restraint) say(step, paint.yellow, `waiting: ${restraint}`);
+    if (told.begun <= ended.length) {
+      say(step, paint.blue, WORDS[step.action].begun);
+      told.wait = undefined;
+    }
     told.begun = ended.length + 1;
-    told.restraint = restraint;
+    const wait = waitOf(progress);
+    if (wait === undefined || wait === told.wait) return;
+    timer = setTimeout(() => sayWait(step, wait), progress.restraint === undefined ? WAIT_SHOWN_AFTER_MS : 0).unref();
   };
 }
+
+const waitOf = ({ restraint, waitingFor }: Progress): string | undefined =>
+  restraint === undefined ? waitingFor && `waiting for ${waitingFor}` : `waiting: ${restraint}`;
 
 function outcomeOf({ action, outcome, detail }: Step): string {
   const word = outcome === 'done' ? WORDS[action].done : `${outcome}`;
   return detail === undefined ? word : `${word}: ${detail}`;
 }
 
-export function showOutcome({ line, paint }: Terminal, { revision, phase, steps = [], changes }: Rollout): void {
+export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
+  const { revision, phase, steps = [], changes } = rollout;
   const failures = steps.filter(({ outcome }) => outcome === 'failed');
   if (steps.length > 0) line();
   for (const { subject, lastWords = [] } of failures.filter((step) => step.lastWords?.length)) {
@@ -71,30 +98,41 @@ export function showOutcome({ line, paint }: Terminal, { revision, phase, steps 
     for (const words of lastWords) line(`    ${words}`);
     line();
   }
-  if (phase === 'applied') return line(`  ${paint.green('✔')} Revision ${revision} is applied.`);
-  const subject = failures.at(-1)?.subject;
-  const next = `The other instances are left as they are. See  reknit why ${subject} , and apply a corrected file.`;
-  const outcome = {
-    restored: 'has failed. The previous declaration is restored and verified.',
-    interrupted: 'was interrupted, because everything was stopped.',
-    failed: `has failed${failures.length > 1 ? ', and so has restoring the previous declaration' : ''}. ${next}`,
-    applying: 'is being applied.',
-    restoring: 'has failed. The previous declaration is being restored.',
-  }[phase];
-  line(`  ${paint.red('✗')} Revision ${revision} ${outcome}`);
+  const mark = phase === 'applied' ? `${paint.green('✔')} ` : phase === 'applying' ? '' : `${paint.red('✗')} `;
+  const isRestart = steps.some(({ replaces }) => replaces !== undefined);
+  line(`  ${mark}${isRestart ? `The restart of ${changes[0]?.component}` : `Revision ${revision}`} ${endOf(rollout, isRestart)}`);
+  const last = failures.at(-1);
+  if (phase === 'failed' && last?.isDrained === true)
+    line(`    ${last.subject} is still drained: once it is repaired, run  reknit restart ${last.subject.replace(/-\d+$/, '')}`);
   const files = changes.flatMap(({ causes }) => causes.filter((cause) => cause.startsWith('/')));
   if (failures.length > 0 && files.length > 0) line(`    Reknit does not restore files: check ${files.join(', ')}.`);
 }
 
+function endOf({ phase, steps = [], cancelledBy }: Rollout, isRestart: boolean): string {
+  const last = steps.findLast(({ outcome }) => outcome === 'failed');
+  const ended = cancelledBy === undefined ? 'has failed' : `was cancelled by ${cancelledBy}`;
+  const alsoBack = last?.isRestoring === true ? ', and restoring the previous declaration has failed' : '';
+  const next = last === undefined ? '' : ` See  reknit why ${last.subject}${isRestart ? '' : ' , and apply a corrected file.'}`;
+  return {
+    applied: isRestart ? 'is complete.' : 'is applied.',
+    restored: `${ended}. The previous declaration is restored and verified.`,
+    interrupted: 'was interrupted, because everything was stopped.',
+    failed: `${ended}${alsoBack}. The other instances are left as they are.${next}`,
+    applying: 'is under way: follow it with  reknit status',
+    restoring: `${ended}. The previous declaration is being restored.`,
+  }[phase];
+}
+
 /** Returns one line for `status`, or undefined unless a change is under way or was left half done. */
-export function rolloutSentence(rollout: Rollout | undefined, restraint: string | undefined): string | undefined {
+export function rolloutSentence({ rollout, ...progress }: Partial<RolloutReport> = {}): string | undefined {
   if (rollout === undefined) return undefined;
   const { revision, by, phase, steps = [] } = rollout;
   const failed = steps.findLast(({ outcome }) => outcome === 'failed');
+  if (phase === 'failed' && failed === undefined) return `revision ${revision} by ${by} was cancelled by ${rollout.cancelledBy}`;
   if (phase === 'failed') return `revision ${revision} by ${by} has failed at ${failed?.subject}: ${failed?.detail}`;
   const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
   if (step === undefined) return undefined;
-  const doing = restraint === undefined ? WORDS[step.action].begun : `waiting: ${restraint}`;
+  const doing = waitOf(progress) ?? WORDS[step.action].begun;
   const what = phase === 'applying' ? 'is being applied' : 'is being undone';
   return `revision ${revision} by ${by} ${what}, step ${steps.indexOf(step) + 1} of ${steps.length}: ${step.subject}, ${doing}`;
 }

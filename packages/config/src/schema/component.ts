@@ -7,6 +7,7 @@ import { account, limits, log } from './execution.js';
 import { componentHosts, whenCutOff } from './fleet.js';
 import { ports } from './ports.js';
 import { INSTANCES_MAX, recover } from './recover.js';
+import { rollout } from './rollout.js';
 import { absolute, duration, flag, oneOf, template, text, whole } from './scalars.js';
 import { convert, defined, field, inOrder, map, type Output, omitEmpty, oneOrMany, unlessEmpty } from './schema.js';
 import { reload, stop } from './signals.js';
@@ -96,6 +97,7 @@ const fields = map(
     ),
     recover: field(recover, 'What may be done about a failure.', { default: {} }),
     verify: field(verify, 'What must hold after a repair.', { default: [] }),
+    rollout: field(rollout, 'How `reknit apply` and a rolling restart treat its instances.'),
   },
   ({ oneShot, restart }, given) => {
     if (oneShot && restart === 'always')

@@ -9,15 +9,17 @@ import { parseBytes, parseShare } from './units.js';
 /** More entries are probably a mistake, and each one costs a periodic probe. */
 const ENTRIES_MAX = 32;
 
-function entries<Value>(expected: string, kinds: Readonly<Record<string, Schema<Value>>>): Schema<readonly Value[]> {
+const entries = <Value>(expected: string, kinds: Readonly<Record<string, Schema<Value>>>): Schema<readonly Value[]> =>
+  list(expected, notEmpty(entry(expected, kinds), 'an entry'), { max: ENTRIES_MAX });
+
+function entry<Value>(expected: string, kinds: Readonly<Record<string, Schema<Value>>>): Schema<Value> {
   const names = Object.keys(kinds);
-  const entry = anyMap(expected, v.union(Object.values(kinds).map(({ shape }) => shape)), (given, scope) => {
+  return anyMap(expected, v.union(Object.values(kinds).map(({ shape }) => shape)), (given, scope) => {
     const [kind, second] = names.filter((each) => given.has(each));
     if (kind === undefined) return given.fail(`says not what it looks at: expected one of ${names.join(', ')}`);
     if (second !== undefined) return given.failAt(second, `stands beside ${kind}: expected one of them; make two entries of it`);
     return given.get(kind).isPresent ? kinds[kind]!.read(given, scope) : given.failAt(kind, 'is empty: expected what to look at');
   });
-  return list(expected, notEmpty(entry, 'an entry'), { max: ENTRIES_MAX });
 }
 
 const forEachProbe = <Value>(schemaOf: (probe: Group<ProbeSpec>, kind: string) => Schema<Value>): Record<string, Schema<Value>> =>
@@ -127,11 +129,15 @@ export const detect = entries<DetectSpec>(`a list such as [{ http: "http://127.0
 
 type Verification = VerifySpec['probes'][number] | { readonly soakMs: number };
 
+const SINGLE_PROBES = forEachProbe<VerifySpec['probes'][number]>((fields) =>
+  convert(map('a map', { probe: inline(fields), timeout: timeout(1) }), ({ probe, ...rest }) => probe && { probe, ...rest }),
+);
+
+export const singleProbe = entry('a probe such as { http: "http://127.0.0.1:80/health" }', SINGLE_PROBES);
+
 export const verify = convert(
   entries<Verification>(`a list such as [{ http: "http://127.0.0.1:${PORT}/ready" }, { soak: 10s }]`, {
-    ...forEachProbe((fields) =>
-      convert(map('a map', { probe: inline(fields), timeout: timeout(1) }), ({ probe, ...rest }) => probe && { probe, ...rest }),
-    ),
+    ...SINGLE_PROBES,
     soak: map('a map', {
       soak: field(duration({ minMs: 0 }), 'No detector may fail for this long.', { as: 'soakMs', required: true }),
     }),

@@ -77,6 +77,7 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   ],
   reload: whole('reload', 'refresh'),
   runs: whole('runs', 'refresh', 'recover.ladder'),
+  rollout: whole('rollout', 'refresh'),
   observe: whole('observe', 'restart'),
   rollBack: whole('rollBack', 'refresh'),
 };

@@ -1,16 +1,17 @@
 // Runs an instance's hooks, the `run` rungs of its ladder and its reload. It selects the command, prepares its input and
 // reports the outcome to the engine.
 import { existsSync } from 'node:fs';
-import type { Action, ActOutcome, Hook, HookOutcome, Incident, Order } from '@reknit/recovery';
+import type { Action, ActOutcome, Hook, HookOutcome, Incident, Instruments, Order } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { type CommandRequest, CommandRunner, type CommandRunnerOptions } from './command-runner.js';
-import type { DeclaredCommand } from './component.js';
+import type { DeclaredCommand, ProcessRollout } from './component.js';
 import { instantiate, type ProcessInstance } from './instantiate.js';
 import { prepareLaunch } from './launch.js';
 import { type ManagedInstance, nextDeclaration } from './managed-instance.js';
 import type { Secrets } from './secrets.js';
+import { verifyDeclared } from './verify.js';
 
-type Purpose = Hook | 'run' | 'reload';
+type Purpose = Hook | 'run' | 'reload' | 'drain' | 'undrain';
 
 /** The input of a command that runs outside an incident. */
 const NO_INCIDENT = 'null';
@@ -20,6 +21,7 @@ const UNSEEN = 'was begun by an agent that has ended since, and is not run again
 
 export interface InstanceCommandsOptions extends CommandRunnerOptions {
   readonly secrets: Secrets;
+  readonly instruments: Pick<Instruments, 'ask'>;
   /** Returns undefined while the instance does not run. */
   readonly processOf: (subject: string) => ProcessIdentity | undefined;
 }
@@ -71,6 +73,22 @@ export class InstanceCommands {
     // Only the main process is signalled, because the same signal may mean something else to its workers.
     if (!this.#runtime.processes.signal(process, reload.signal)) return failure(`${subject} ended before it could reload`);
     return { kind: 'done', detail: `sent ${reload.signal} to pid ${process.pid}` };
+  }
+
+  /** The variables, the directory and the environment are those of the process that runs, so a drain names the port that it has now. */
+  async forRollout(
+    { component, place }: ManagedInstance,
+    part: 'drain' | 'undrain' | 'probe',
+    rollout: ProcessRollout,
+  ): Promise<HookOutcome> {
+    const [runs, probes] = part === 'probe' ? [[], [rollout.probe!]] : [[rollout[part]!], []];
+    const instance = instantiate({ ...component, runs, verify: { probes } }, place);
+    if (part === 'probe') {
+      const { kind, detail } = await verifyDeclared(instance.verify, this.#options.instruments, Number.POSITIVE_INFINITY);
+      return { ok: kind === 'good', detail };
+    }
+    const request = this.#request(instance, part, instance.runs![0]!);
+    return named(request, await this.#runner.run(request));
   }
 
   end(): void {

@@ -82,6 +82,11 @@ export class InstanceRegistry {
     return [...declared, ...surplus];
   }
 
+  /** Returns how this instance would be started if the component were declared. It changes nothing. */
+  planned(subject: string, component: ProcessComponent): Declaration {
+    return declarationAt(component, this.#placesOf(component).of(subject));
+  }
+
   /** The digests of its `config` files as they are now, by path. */
   filesOf({ config }: Pick<ProcessComponent, 'config'>): Readonly<Record<string, string>> {
     const { digestOf, modifiedAt } = this.#options.platform;

@@ -31,6 +31,8 @@ export interface ManagedInstance {
   outputFrom: TailPosition | undefined;
   /** Why the current incarnation was last found not ready. */
   notReady?: string | undefined;
+  /** It was last found not ready although it accepts HTTP requests. */
+  isAnsweringBadly?: boolean;
   /** The sockets that listened on its port before the current incarnation began. */
   earlierListeners?: readonly string[];
   /** The last incarnation exited with code 0 and left processes behind, as a program does that turns itself into a daemon. */

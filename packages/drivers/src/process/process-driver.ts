@@ -34,15 +34,16 @@ import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { DiskError, type ProcessIdentity, type ProcessState, type Runtime, type SpawnOptions } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { digestOf } from './change-history.js';
-import type { ProcessComponent } from './component.js';
+import type { ProcessComponent, ProcessRollout } from './component.js';
 import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
-import { Heartbeat, heartbeatProbe, probedPort, toleratedSilence, withoutProbe } from './heartbeat.js';
+import { Heartbeat, heartbeatProbe, toleratedSilence, withoutProbe } from './heartbeat.js';
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { InstanceRegistry } from './instance-registry.js';
+import { isAnsweredByAnother, listenersOf, serversOf } from './instance-sockets.js';
 import { lastLines, tellingLine } from './last-output.js';
-import { fileLimitWarning, launchObstacle, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
+import { fileLimitWarning, prepareLaunch, spawnAs, withFileLimit } from './launch.js';
 import { Logs } from './logs.js';
 import { type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
 import { OWNER_VARIABLE, SETTINGS_VARIABLE } from './owner-variables.js';
@@ -114,7 +115,7 @@ export class ProcessDriver implements Driver {
     const instances = () => [...bySubject.values()].map(({ instance }) => instance);
     const pidOf = (subject: string): number | undefined => this.#incarnations.current(subject)?.process.pid;
     const processOf = (subject: string): ProcessIdentity | undefined => this.#incarnations.current(subject)?.process;
-    this.#commands = new InstanceCommands({ runtime, groups, directory, secrets: this.#secrets, processOf });
+    this.#commands = new InstanceCommands({ runtime, groups, directory, secrets: this.#secrets, processOf, instruments });
     this.#logs = new Logs({ runtime, rotate, directory, instances, pidOf });
     for (const [subject, { changes }] of bySubject) this.#observe(subject, changes.component);
   }
@@ -197,9 +198,10 @@ export class ProcessDriver implements Driver {
     const way = digestOf(managed.component);
     const files = this.#registry.filesOf(managed.component);
     const marks = { [LAUNCH_VARIABLE]: token, [OWNER_VARIABLE]: this.#incarnations.ownerOf(subject), [SETTINGS_VARIABLE]: way };
-    managed.earlierListeners = this.#listenersOf(managed);
+    managed.earlierListeners = listenersOf(this.#platform, managed);
     managed.hasDaemonised = false;
     managed.notReady = undefined;
+    managed.isAnsweringBadly = false;
     const env = { ...options.env, ...marks };
     const spawn = (marker: Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
       spawnAs(this.#runtime.processes, { ...options, command, args, env, logFile, ...marker }, ({ code, signal }) => {
@@ -250,7 +252,8 @@ export class ProcessDriver implements Driver {
       // An adopted process does not wait for its driver to load, because that would count as a failure.
       const isEarly = skipped === 'loading' && managed.earlierListeners !== undefined;
       if (outcome !== 'good' || isEarly) managed.notReady = `${heartbeat.probe.name}: ${detail}`;
-      else managed.notReady = this.#isAnsweredByAnother(subject) ? 'another process answers on its port' : undefined;
+      else managed.notReady = isAnsweredByAnother(this.#platform, managed) ? 'another process answers on its port' : undefined;
+      managed.isAnsweringBadly = heartbeat.probe.kind === 'http' && (outcome === 'bad' || outcome === 'silent');
       if (managed.notReady !== undefined) return undefined;
     }
     if (!this.#servers.has(incarnation.process.pid))
@@ -263,6 +266,16 @@ export class ProcessDriver implements Driver {
   whyNotReady(subject: string): string | undefined {
     const { notReady, instance } = this.#managed(subject);
     return notReady === undefined ? undefined : this.#secrets.redactorOf(instance)(notReady);
+  }
+
+  isAnsweringBadly(subject: string): boolean {
+    return this.#managed(subject).isAnsweringBadly === true;
+  }
+
+  /** @param component by default, the declaration that its next start will run */
+  whyNotStartable(subject: string, component?: ProcessComponent): string | undefined {
+    const next = component === undefined ? nextDeclaration(this.#managed(subject)) : this.#registry.planned(subject, component);
+    return next.component.observe === undefined ? this.#platform.startObstacle?.(next.instance) : undefined;
   }
 
   probe(subject: string, _timeoutMs: Millis): Promise<Probe> {
@@ -335,13 +348,15 @@ export class ProcessDriver implements Driver {
     return this.#commands.hook(this.#managed(subject), hook, incident);
   }
 
+  async runForRollout(subject: string, part: 'drain' | 'undrain' | 'probe', rollout: ProcessRollout): Promise<HookOutcome> {
+    return this.#redacted(subject, await this.#commands.forRollout(this.#managed(subject), part, rollout));
+  }
+
   async roomFor(subject: string): Promise<string | undefined> {
     if (this.#incarnations.current(subject) !== undefined) return undefined;
-    const { instance } = nextDeclaration(this.#managed(subject));
-    const { cwd, port } = instance;
-    const obstacle = launchObstacle(instance);
+    const { port } = nextDeclaration(this.#managed(subject)).instance;
+    const obstacle = this.whyNotStartable(subject);
     if (obstacle !== undefined) return obstacle;
-    if (!this.#runtime.disk.exists(cwd)) return `its working directory ${cwd} is not there`;
     return port === undefined || (await this.#acts.isFree(port)) ? undefined : `port ${port} is taken`;
   }
 
@@ -360,7 +375,9 @@ export class ProcessDriver implements Driver {
     const { changes, component, place, instance, isSurplus } = this.#managed(subject);
     const { hosts = [], ...declared } = (isSurplus ? component : changes.component).policy;
     const hooks = this.#commands.hooks(this.#managed(subject));
-    const policy = { ...declared, silenceMs: toleratedSilence(instance.detect), ...(hooks.length === 0 ? {} : { hooks }) };
+    // Its clients and its proxy know only its present port.
+    const own = { silenceMs: toleratedSilence(instance.detect), notByDefault: ['relocate'] } as const;
+    const policy = { ...declared, ...own, ...(hooks.length === 0 ? {} : { hooks }) };
     // The instances are spread over the component's hosts in turn.
     const first = (place.instance - 1) % Math.max(1, hosts.length);
     return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };
@@ -394,24 +411,8 @@ export class ProcessDriver implements Driver {
     return { exit: isOom ? { ...exit, oomKilled: true } : exit, source: 'kernel exit notice' };
   }
 
-  #listenersOf({ instance: { port } }: ManagedInstance): readonly string[] {
-    return port === undefined ? [] : (this.#platform.listenersOn?.(port) ?? []);
-  }
-
-  /** The result is empty if the started process listens itself, since its own state is then sufficient. */
   #serversOf(subject: string, leader: ProcessIdentity): readonly ProcessIdentity[] {
-    const { instance } = this.#managed(subject);
-    const port = probedPort(instance.detect) ?? instance.port;
-    const sockets = port === undefined ? [] : (this.#platform.listenersOn?.(port) ?? []);
-    const listens = ({ pid }: ProcessIdentity): boolean => this.#platform.holdsSocket?.(pid, sockets) === true;
-    return sockets.length === 0 || listens(leader) ? [] : (this.#host.trees?.processesOf(subject, leader).filter(listens) ?? []);
-  }
-
-  /** If every socket on its port existed before it started, an answer says nothing about this incarnation. */
-  #isAnsweredByAnother(subject: string): boolean {
-    const managed = this.#managed(subject);
-    const { earlierListeners = [] } = managed;
-    return earlierListeners.length > 0 && this.#listenersOf(managed).every((socket) => earlierListeners.includes(socket));
+    return serversOf(this.#platform, this.#managed(subject), leader, () => this.#host.trees?.processesOf(subject, leader) ?? []);
   }
 
   /** Redacts the detail, which may quote declared commands and URLs with their passwords. */

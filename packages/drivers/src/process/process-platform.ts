@@ -5,12 +5,14 @@ import { readFileSync, statSync } from 'node:fs';
 import type { Effort, Seen, TailPosition } from '@reknit/recovery';
 import type { Processes } from '@reknit/runtime';
 import { lookAt, readEffort } from '../node/proc-inspect.js';
+import type { ProcessInstance } from './instantiate.js';
 import { holdsSocket, listenersOn } from './listeners.js';
 import { OWNER_VARIABLE } from './owner-variables.js';
 import { attempt } from './proc-table.js';
 import { createProcessGroups, type ProcessGroups, variableOf } from './process-group.js';
 import { ProcessTrees, type TreesRuntime } from './process-trees.js';
 import { type Rotation, type RotationOptions, rotate } from './rotate.js';
+import { startObstacle } from './start-obstacle.js';
 
 export interface ProcessPlatform {
   readonly groups: ProcessGroups;
@@ -20,6 +22,8 @@ export interface ProcessPlatform {
   listenersOn?(port: number): readonly string[];
   /** Tells whether the process has one of these sockets open. Without it, only the state of the started process counts. */
   holdsSocket?(pid: number, sockets: readonly string[]): boolean;
+  /** Returns why the instance could not be started now. Without it, that shows only at the start. */
+  startObstacle?(instance: ProcessInstance): string | undefined;
   /** Returns the time of the file's last write in wall-clock milliseconds, or 0 if there is no file. */
   modifiedAt(path: string): number;
   /** Returns a digest of the file's content. If there is none, the time of its last write is used instead. */
@@ -41,6 +45,7 @@ export const createProcessPlatform = (processes: Processes): ProcessPlatform => 
   trees: (runtime, directory) => new ProcessTrees(runtime, directory),
   listenersOn,
   holdsSocket,
+  startObstacle,
   modifiedAt: (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0,
   digestOf: (path) =>
     attempt(() => {

@@ -60,6 +60,10 @@ export interface AgentConnection {
   apply(request: ApplyRequest): Promise<ApplyAnswer>;
   /** @param after resolves as soon as the report's sequence differs from this one; 0 resolves at once */
   rollout(after: number): Promise<RolloutReport>;
+  /** Returns the rollout that was cancelled. Follow it to see the way back. */
+  cancelRollout(by: string): Promise<ApplyAnswer>;
+  /** Begins a rolling restart. */
+  restartComponent(component: string, by: string): Promise<ApplyAnswer>;
   /** Returns a sentence for each variable or file that the agent cannot use. @throws AgentError 'outdated' */
   checkPages(pages: readonly PageSpec[]): Promise<readonly string[]>;
   /** Sends a test page through these channels, or else through the declared ones. @throws AgentError 'outdated' */
@@ -201,6 +205,14 @@ class Connection implements AgentConnection, SessionHandlers {
 
   rollout(after: number): Promise<RolloutReport> {
     return this.#namingOldAgent(this.#call({ kind: 'rollout', after }));
+  }
+
+  cancelRollout(by: string): Promise<ApplyAnswer> {
+    return this.#namingOldAgent(this.#call({ kind: 'cancel-rollout', by }));
+  }
+
+  restartComponent(component: string, by: string): Promise<ApplyAnswer> {
+    return this.#namingOldAgent(this.#call({ kind: 'restart-component', component, by }));
   }
 
   async checkPages(pages: readonly PageSpec[]): Promise<readonly string[]> {

@@ -51,6 +51,9 @@ export type Command =
   /** The subject reads its configuration again and is verified. */
   | { readonly kind: 'reload'; readonly subject: string; readonly by: string }
   | ({ readonly kind: 'apply' } & ApplyRequest)
+  | { readonly kind: 'cancel-rollout'; readonly by: string }
+  /** Restarts its instances one by one, as a rollout. */
+  | { readonly kind: 'restart-component'; readonly component: string; readonly by: string }
   /** The answer comes as soon as the report's sequence differs from `after`. */
   | { readonly kind: 'rollout'; readonly after: number }
   /** Reads the variables and files that these entries name, and sends nothing. */
@@ -103,6 +106,8 @@ export interface Results {
   readonly resume: { readonly pauses: readonly Pause[] };
   readonly reload: { readonly incident: Incident };
   readonly apply: ApplyAnswer;
+  readonly 'cancel-rollout': ApplyAnswer;
+  readonly 'restart-component': ApplyAnswer;
   readonly rollout: RolloutReport;
   readonly 'check-pages': { readonly problems: readonly string[] };
   readonly 'test-pages': PagesTest;
@@ -196,6 +201,8 @@ const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>
     dryRun: isFlag,
     basedOn: isOptionalNumber,
   },
+  'cancel-rollout': { by: isText },
+  'restart-component': { component: isText, by: isText },
   reload: { subject: isText, by: isText },
   rollout: { after: isNumber },
   'check-pages': { pages: Array.isArray },

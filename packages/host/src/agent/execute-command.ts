@@ -69,8 +69,12 @@ export async function executeCommand(
     case 'apply': {
       const declaration = parseDeclaration(command.declaration);
       specification.requireWritable();
-      return rollouts.apply({ ...command, declaration });
+      return await rollouts.apply({ ...command, declaration });
     }
+    case 'cancel-rollout':
+      return await rollouts.cancel(command.by);
+    case 'restart-component':
+      return await rollouts.restart(command.component, command.by);
     case 'rollout':
       return await specification.reportAfter(command.after);
     case 'check-pages':

@@ -129,6 +129,15 @@ describe('declared components under an agent', () => {
     squatter.close();
   });
 
+  it('stay on their port unless their ladder declares the move', async () => {
+    const squatter = http.createServer((_, response) => response.end()).listen(ports[0], '127.0.0.1');
+    await once(squatter, 'listening');
+    const { engine } = await begin(declared(HEALTH));
+    await expect.poll(() => engine.incidents()[0]?.plan?.steps.map(({ action }) => action)).toContain('page');
+    expect(engine.incidents()[0]?.plan?.steps.map(({ action }) => action)).not.toContain('relocate');
+    squatter.close();
+  });
+
   it('move to another port when an operator has them replaced', async () => {
     const agent = await start(declared(HEALTH));
     await agent.engine.mend('web-1', { action: 'replace', by: 'Ada', force: false });

@@ -4,15 +4,17 @@ import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import type { ApplyAnswer, ApplyRequest, Declaration, Rollout } from '@reknit/host/agent';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
+import { configuredSubjects, readAgentConfig } from './agent-config.js';
 import { checkBackupFiles } from './check-backup.js';
 import { requireUsablePages } from './check-pages.js';
 import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
 import { requireExecutables } from './executables.js';
+import { findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, isFixed } from './fleet-host.js';
 import { inUse, isListenedOn } from './ports.js';
 import { queryAgent } from './query-agent.js';
-import { followRollout, type RolloutCallbacks, sendDeclaration } from './rollout-client.js';
+import { followRollout, type RolloutCallbacks, requestRollout, sendDeclaration } from './rollout-client.js';
 import { readSettingsFile } from './settings.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
@@ -76,6 +78,33 @@ export async function scaleComponent(name: string, instances: number, options: C
     { declaration: { components: scaled, pages, backup }, scope: 'instances', basedOn: revision },
     options,
   );
+}
+
+/** Cancels the rollout that is under way, and follows the way back. @param file serves only to find the data directory */
+export async function cancelRollout(file: string | undefined, options: ChangeOptions): Promise<ChangeResult> {
+  const read = file === undefined ? undefined : await readSettingsFile(file, 'nothing was changed');
+  const { dataDir } = deploymentIn(namedDirectory(options.data) ?? read?.data ?? nearestDirectory(undefined));
+  const { revision, changes, rollout } = await requestRollout(dataDir, (agent) => agent.cancelRollout(options.by));
+  return { dataDir, revision, changes, rollout: rollout && (await followRollout(dataDir, rollout, options)) };
+}
+
+/** Returns the data directory if the name is that of a component there, and not that of an instance or a member. */
+export function directoryOfComponent(name: string, endpoints: string | undefined): string | undefined {
+  const { dataDir } = findCluster(endpoints);
+  if (dataDir === undefined || configuredSubjects(dataDir)?.includes(name) === true) return undefined;
+  return readAgentConfig(dataDir)?.components?.some((each) => each.name === name) === true ? dataDir : undefined;
+}
+
+/** Restarts the instances of a component one by one. Without `wait` it returns as soon as that has begun. */
+export async function restartComponent(
+  dataDir: string,
+  name: string,
+  options: ChangeOptions & { readonly wait?: boolean },
+): Promise<ChangeResult> {
+  const { revision, changes, rollout } = await requestRollout(dataDir, (agent) => agent.restartComponent(name, options.by));
+  options.onPlanned({ dataDir, revision, changes }, []);
+  const isFollowed = rollout !== undefined && options.wait !== false;
+  return { dataDir, revision, changes, rollout: isFollowed ? await followRollout(dataDir, rollout, options) : rollout };
 }
 
 function requireScalable({ name, ports, observe }: ProcessComponent, instances: number): void {

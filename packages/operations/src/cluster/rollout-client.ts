@@ -15,7 +15,7 @@ import { readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
 
 export interface RolloutCallbacks {
-  readonly onProgress: (rollout: Rollout, restraint: string | undefined) => void;
+  readonly onProgress: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor'>) => void;
   readonly onAgentLost: () => void;
 }
 
@@ -23,13 +23,19 @@ export interface RolloutCallbacks {
 const AGENT_BACK_WITHIN_MS = 30_000;
 const RECONNECT_PAUSE_MS = { first: 50, max: 1000 };
 
+export const sendDeclaration = (dataDir: string, request: ApplyRequest): Promise<ApplyAnswer> =>
+  requestRollout(dataDir, (agent) => agent.apply(request));
+
 /** @throws OperationError if no agent runs, or if it refuses */
-export async function sendDeclaration(dataDir: string, request: ApplyRequest): Promise<ApplyAnswer> {
+export async function requestRollout(
+  dataDir: string,
+  ask: (agent: AgentConnection) => Promise<ApplyAnswer>,
+): Promise<ApplyAnswer> {
   const agent = await findAgent(dataDir);
   if (agent === undefined)
     throw new OperationError(`no agent runs in ${dataDir}`, `start one with  reknit up -f FILE --data ${dataDir}`, 'unreachable');
   try {
-    return await agent.apply(request);
+    return await ask(agent);
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
     if (error.code === 'outdated') throw outdatedAgent(error);
@@ -54,7 +60,7 @@ export async function followRollout(dataDir: string, begun: Rollout, watcher: Ro
     if (ended !== undefined) return ended;
     const recorded = readAgentConfig(dataDir)?.rollout;
     if (recorded?.revision === begun.revision && !isUnderWay(recorded)) {
-      watcher.onProgress(recorded, undefined);
+      watcher.onProgress(recorded, {});
       return recorded;
     }
     watcher.onAgentLost();
@@ -70,10 +76,10 @@ async function followWith(
 ): Promise<Rollout | undefined> {
   try {
     for (let after = 0; ; ) {
-      const { sequence, rollout, restraint }: RolloutReport = await agent.rollout(after);
+      const { sequence, rollout, restraint, waitingFor }: RolloutReport = await agent.rollout(after);
       if (rollout?.revision !== begun.revision)
         throw new OperationError(`revision ${begun.revision} was replaced by another one`, 'see what runs with  reknit status');
-      onProgress(rollout, restraint);
+      onProgress(rollout, { restraint, waitingFor });
       if (!isUnderWay(rollout)) return rollout;
       after = sequence;
     }

@@ -9,7 +9,7 @@ import { investigate } from '../diagnose/investigate.js';
 import { type Boot, sameProcess } from '../incidents/incident.js';
 import { encodeIncident } from '../incidents/merge.js';
 import { onWallClock } from '../incidents/wall-time.js';
-import type { ActOutcome, Order } from '../recover/actions.js';
+import { type ActOutcome, isLeftOutByDefault, type Order } from '../recover/actions.js';
 import type { Answer, Check } from '../verify/check.js';
 import { checksFor, type VerificationOutcome, verify } from '../verify/verification.js';
 import { contextFactsOf } from './context-facts.js';
@@ -183,7 +183,8 @@ async function actOnce({ host, supervisor }: Task, command: Of<'act'>): Promise<
       // does not matter.
       if (moved.kind === 'done' && places.elsewhere(subject) === undefined)
         return await driver.settle(subject, { ...order, expiresAt: runtime.clock.wall() + ORDER_MS });
-      if (moved.kind !== 'not-here' || !driver.actions(subject).has(action)) return moved;
+      const isUnwanted = command.incident.request?.action !== 'replace' && isLeftOutByDefault(host.policy(subject), action);
+      if (moved.kind !== 'not-here' || isUnwanted || !driver.actions(subject).has(action)) return moved;
     }
     return await driver.act(subject, action, order);
   } catch (error) {

@@ -41,9 +41,11 @@ export function runningDependants(host: HostContext, subject: string): readonly 
 function dependenciesWhere(host: HostContext, subject: string, fails: (instance: string) => boolean): readonly string[] {
   const isElsewhere = (name: string): boolean =>
     host.places.elsewhere(name) !== undefined || (host.role(name).servesStore && host.otherMembers.length > 0);
+  // What runs now has had its job. A later run, whether it is under way or has failed, must not keep that down.
+  const isDone = (name: string): boolean => host.policy(name).oneShot === true && host.recall(name).hasFinished;
   return host.policy(subject).dependsOn.filter((need) => {
     const instances = host.driver.subjects.filter((name) => name === need || host.policy(name).group === need);
-    return instances.length > 0 && instances.every((name) => !isElsewhere(name) && fails(name));
+    return instances.length > 0 && instances.every((name) => !isElsewhere(name) && !isDone(name) && fails(name));
   });
 }
 

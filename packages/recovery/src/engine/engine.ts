@@ -197,10 +197,9 @@ export class Engine {
   /**
    * Stops the subject gracefully, starts it and verifies it. Resolves with the incident as it begins, or rejects with
    * RequestRefused.
-   * @param request.force restart even if that costs the majority
    */
-  restart(subject: string, { by, force }: { readonly by: string; readonly force: boolean }): Promise<Incident> {
-    return this.#repair(subject, { kind: 'restart', by, force });
+  restart(subject: string, { by, force, holdsDependants }: Omit<RepairOrder, 'kind'>): Promise<Incident> {
+    return this.#repair(subject, { kind: 'restart', by, force, ...(holdsDependants && { holdsDependants }) });
   }
 
   /** A reload, repair or replacement, verified like a restart. Rejects with RequestRefused, as `restart` does. */

@@ -72,7 +72,8 @@ export class LiveView implements SubjectView {
     return this.#host.store !== NO_STORE;
   }
 
-  hostView(state: State, { mark, budget, halt }: SubjectMemory): HostView {
+  hostView(state: State, memory: SubjectMemory): HostView {
+    const { mark, budget, halt, hasFinished, exits } = memory;
     const host = this.#host;
     const subject = this.#subject;
     const { policy, settings, now } = this;
@@ -95,6 +96,8 @@ export class LiveView implements SubjectView {
       underRepair: underRepair(host),
       brakes: { kin, quorum, past: pastRepairs(host, subject), settings: settings.brakes },
       restarts: { budget, backOff },
+      // An exit whose code nobody has seen says nothing against the job.
+      isRepeatedJob: policy.oneShot === true && hasFinished && (exits.length === 0 || exits.at(-1)?.exit !== undefined),
       halt: state.kind === 'halted' ? halt : undefined,
       retryAt: 'until' in state ? state.until : undefined,
     };
@@ -140,6 +143,10 @@ export class LiveView implements SubjectView {
 
   lastLines(): readonly string[] {
     return this.#host.driver.lastLines(this.#subject);
+  }
+
+  whyNotStartable(): string | undefined {
+    return this.#host.driver.whyNotStartable(this.#subject);
   }
 
   whyNotReady(): string | undefined {

@@ -38,11 +38,11 @@ export class Shutdown {
     const { journal } = host;
     this.#areSignalled = afterGroupStop && stoppingFor !== undefined;
     for (const subject of host.supervisors.keys()) {
-      const { process, halt } = host.recall(subject);
+      const { process, hasFinished } = host.recall(subject);
       if (process !== undefined && host.driver.state(process) === 'gone')
         journal.note({ kind: 'gone', at: host.stamp(), subject, process, planned: true });
       // A program may have answered the signal with exit code 0 before the last agent got it too.
-      if (halt?.isFinished === true) journal.note({ kind: 'halt', subject, halt: null });
+      if (hasFinished) journal.note({ kind: 'halt', subject, halt: null, hasFinished: false });
       if (stoppingFor !== undefined) journal.note({ kind: 'mark', at: host.stamp(), subject, mark: this.#mark(stoppingFor) });
     }
   }

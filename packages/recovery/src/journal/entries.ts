@@ -91,7 +91,8 @@ export type JournalEntry =
   /** A page that must be delivered at least once. `paged` follows once it was. */
   | { readonly kind: 'page'; readonly page: Page }
   | { readonly kind: 'paged'; readonly key: string }
-  | { readonly kind: 'halt'; readonly subject: string; readonly halt: Halt | null }
+  /** Without `hasFinished`, a halt with `isFinished` sets it, and any other leaves it unchanged. */
+  | { readonly kind: 'halt'; readonly subject: string; readonly halt: Halt | null; readonly hasFinished?: boolean }
   /** Whether a movable subject runs on this host, according to the last answer of a quorum. */
   | { readonly kind: 'placed'; readonly subject: string; readonly isHere: boolean }
   /** In a condensed journal this replaces the lines that recorded the exits. */
@@ -171,6 +172,8 @@ export interface SubjectMemory {
   /** The recent exits, newest last. */
   readonly exits: readonly PastExit[];
   readonly halt: Halt | undefined;
+  /** It has exited with code 0 since everything was last stopped, whatever became of later runs. */
+  readonly hasFinished: boolean;
   /** This is undefined if the subject cannot move, or if its host is not known yet. */
   readonly isHere: boolean | undefined;
   /** A start whose outcome is not known until `process` or `boot` says so. */
@@ -215,6 +218,7 @@ const BLANK: SubjectMemory = {
   slowestStartMs: 0,
   exits: [],
   halt: undefined,
+  hasFinished: false,
   isHere: undefined,
   intent: undefined,
   process: undefined,
@@ -293,7 +297,7 @@ export function condense(memory: Memory): JournalEntry[] {
 }
 
 function condenseSubject(subject: string, known: SubjectMemory): JournalEntry[] {
-  const { mark, budget, slowestStartMs, exits, halt, isHere, intent, process, boot } = known;
+  const { mark, budget, slowestStartMs, exits, halt, hasFinished, isHere, intent, process, boot } = known;
   const entries: JournalEntry[] = [{ kind: 'budget', subject, budget, ...(slowestStartMs > 0 ? { slowestStartMs } : {}) }];
   if (isHere !== undefined) entries.push({ kind: 'placed', subject, isHere });
   if (exits.length > 0) entries.push({ kind: 'exits', subject, exits });
@@ -303,7 +307,8 @@ function condenseSubject(subject: string, known: SubjectMemory): JournalEntry[] 
     entries.push({ kind: 'gone', at: 0, subject, process: boot.process, planned: true });
   if (boot === undefined && process !== undefined) entries.push({ kind: 'launched', at: 0, subject, token: '', process });
   // The halt comes after the entries that would void it.
-  if (halt !== undefined) entries.push({ kind: 'halt', subject, halt });
+  if (hasFinished !== (halt?.isFinished === true)) entries.push({ kind: 'halt', subject, halt: halt ?? null, hasFinished });
+  else if (halt !== undefined) entries.push({ kind: 'halt', subject, halt });
   if (intent !== undefined) entries.push({ kind: 'intent', at: intent.at, subject, token: intent.token, attempt: 0 });
   return entries;
 }
@@ -312,11 +317,20 @@ function condenseSubject(subject: string, known: SubjectMemory): JournalEntry[] 
 export function withEntry(known: SubjectMemory, entry: SubjectEntry): SubjectMemory {
   switch (entry.kind) {
     case 'mark':
-      return { ...known, mark: entry.mark ?? undefined, halt: undefined };
+      return {
+        ...known,
+        mark: entry.mark ?? undefined,
+        halt: undefined,
+        hasFinished: known.hasFinished && !entry.mark?.endsWithAgent,
+      };
     case 'budget':
       return { ...known, budget: entry.budget, slowestStartMs: entry.slowestStartMs ?? known.slowestStartMs };
     case 'halt':
-      return { ...known, halt: entry.halt ?? undefined };
+      return {
+        ...known,
+        halt: entry.halt ?? undefined,
+        hasFinished: entry.hasFinished ?? entry.halt?.isFinished ?? known.hasFinished,
+      };
     case 'placed':
       return { ...known, isHere: entry.isHere };
     case 'exits':

@@ -80,6 +80,8 @@ export interface Policy {
   readonly mode: Exclude<Mode, object>;
   /** This replaces the ladder of the verdict's fault class. */
   readonly ladder?: Ladder;
+  /** Its driver offers these actions to a declared ladder and to an operator, but not to the ladder of a fault class. */
+  readonly notByDefault?: readonly Action[];
   /** The number of repairs within a time after which a human is paged. */
   readonly budget?: { readonly repairs: number; readonly withinMs: Millis };
   /** The time after a repair before another one of the same severity. */
@@ -117,6 +119,9 @@ export interface Policy {
   /** Names its declaration. It moves only to a host that states the same digest, or none. */
   readonly digest?: string;
 }
+
+export const isLeftOutByDefault = ({ ladder, notByDefault }: Policy, action: Action): boolean =>
+  ladder === undefined && notByDefault?.includes(action) === true;
 
 /** One action asked of a driver. The same order may come twice: after an unknown outcome, or a death of the agent. */
 export interface Order {

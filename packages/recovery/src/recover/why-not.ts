@@ -63,6 +63,8 @@ export interface HostView {
   readonly underRepair?: readonly { readonly subject: string; readonly fault: FaultName }[];
   readonly brakes?: Pick<BrakeQuestion, 'kin' | 'past' | 'quorum'> & { readonly settings: BrakeSettings };
   readonly restarts?: { readonly budget: RestartBudget; readonly backOff: BackOffOptions };
+  /** It is a job that has finished before. It runs again only when somebody asks for that, and only once. */
+  readonly isRepeatedJob?: boolean;
   /** It is down, and a human was paged. */
   readonly halt?: Halt | undefined;
   /** The time at which its back-off ends. */
@@ -345,6 +347,8 @@ function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Re
   const repairs = reasonIf('repair-budget', spentBudget({ policy, at, past: view.brakes?.past ?? [] }), next);
   if (action === 'restart' && policy.restart === 'never')
     return [...repairs, { kind: 'restart-budget', text: 'it is declared with restart: never', next }];
+  if ((action === 'restart' || action === 'relocate' || action === 'roll-back') && view.isRepeatedJob === true)
+    return [...repairs, { kind: 'repair-budget', text: 'a job that has finished before is not retried', next }];
   if (action !== 'restart' || restarts === undefined || !isSpent(restarts.budget, at, restarts.backOff)) return repairs;
   const text = `the budget of ${restarts.backOff.restartsMax} restarts without a healthy soak is spent`;
   return [...repairs, { kind: 'restart-budget', text, next }];

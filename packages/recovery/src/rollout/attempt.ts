@@ -3,27 +3,27 @@
 import { type Millis, unreachable } from '@reknit/base';
 import type { SubjectStatus } from '../engine/status.js';
 import type { Incident } from '../incidents/incident.js';
+import type { Policy } from '../recover/actions.js';
 import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
-import { HELD_FOR_MS, reconcile, type StepView } from './reconcile.js';
-import type { Rollout, RolloutRecord, Step } from './record.js';
+import { describeWait, HELD_FOR_MS, reconcile, type StepView } from './reconcile.js';
+import { isRemoval, processName, type Step } from './record.js';
 import { restraintOn } from './restraint.js';
+import { Traffic, type TrafficContext } from './traffic.js';
 
 const LOOK_EVERY_MS = { instance: 50, restraint: 500 };
-const PROBE_PAUSE_MS = { first: 250, max: 8000 };
+const PROBE_PAUSE_MS = { first: 250, max: 1000 };
 /** The engine's own limits for a start, a stop and a verification end a step first. This is for whatever they do not cover. */
 const STEP_LIMIT_MS = { service: 10 * 60_000, job: 60 * 60_000 };
-
 /**
- * By default nginx avoids an upstream for 10 s after a failed request, and it counts in whole seconds. If the next instance
- * stopped within that time, nginx would have none left.
+ * A program that answers with an error may be warming up, but its proxy sends it requests meanwhile. On the way back there is no
+ * better version to turn to, so it gets longer.
  */
-const PROXY_SOAK_MS: Millis = 12_000;
+const FAIL_AFTER_MS = { applying: 30_000, restoring: 120_000 };
 
 export type Next = { readonly command: Command; readonly restraint?: string | undefined } | { readonly finished: Step };
 
-export interface AttemptContext extends RolloutRecord {
-  readonly rollout: Rollout;
+export interface AttemptContext extends TrafficContext {
   /**
    * The time at which each process was first seen ready, by boot id. All steps share it, so that instances that start
    * together soak together.
@@ -34,8 +34,11 @@ export interface AttemptContext extends RolloutRecord {
 const wait = (forMs: Millis): Next => ({ command: { kind: 'wait', for: 'instance', forMs } });
 
 export class Attempt {
+  /** What the step waits for, in words. */
+  waitingFor: string | undefined;
   readonly #step: Step;
   readonly #context: AttemptContext;
+  readonly #traffic: Traffic;
   /** An escalation from before the step says nothing about the new declaration. */
   readonly #oldEscalation: string | undefined;
   #since: Millis;
@@ -44,11 +47,18 @@ export class Attempt {
   /** This is undefined until this agent has ordered the restart or the reload. Its incident is as it stood then. */
   #order: { readonly incident?: Incident } | undefined;
   #failure: (Pick<Step, 'lastWords'> & { readonly detail: string }) | undefined;
+  /** A problem that does not fail the step. */
+  #remark: string | undefined;
+  #hasPassedCheck = false;
   #probes: StepView['probes'] = { kind: 'unasked' };
+  /** The last round of probes. Only one that began after the soak ends the step. */
+  #round: { readonly at: Millis; readonly isAfterSoak: boolean } | undefined;
+  #failingSince: Millis | undefined;
 
   constructor(step: Step, context: AttemptContext, view: RolloutView) {
     this.#step = step;
     this.#context = context;
+    this.#traffic = new Traffic(step, context, view);
     this.#since = view.now;
     this.#oldEscalation = this.#statusIn(view)?.escalated;
   }
@@ -58,7 +68,9 @@ export class Attempt {
     const { by } = this.#context.rollout;
     this.#seen = this.#statusIn(view);
     if (this.#seen === undefined) return { finished: { ...this.#step, outcome: 'done' } };
-    const decision = reconcile(this.#step, this.#stepView(view, this.#seen));
+    const facts = this.#stepView(view, this.#seen);
+    const decision = reconcile(this.#step, facts);
+    this.waitingFor = describeWait(this.#step, facts);
     switch (decision.kind) {
       case 'wait': {
         const { restraint } = decision;
@@ -66,18 +78,16 @@ export class Attempt {
         return { command: { kind: 'wait', for: cause, forMs: LOOK_EVERY_MS[cause] }, restraint };
       }
       case 'remove':
-        return { command: { kind: 'remove', subject, by } };
+        return this.#prepareStop(view, this.#seen) ?? { command: { kind: 'remove', subject, by } };
       case 'restart':
-        return { command: { kind: 'restart', subject, by, ifRefused: decision.ifRefused } };
+        return this.#prepareStop(view, this.#seen) ?? this.#restart(decision.ifRefused);
       case 'reload':
         return { command: { kind: 'reload', subject, by, ifRefused: 'fail' } };
       case 'ask-probes':
+        this.#round = { at: view.now, isAfterSoak: facts.hasSoaked && !facts.hasOpenIncident };
         return { command: { kind: 'probe', subject } };
-      case 'finish': {
-        const { outcome, detail } = decision;
-        if (outcome === 'failed') this.#fail(view, detail ?? '');
-        return { finished: { ...this.#step, outcome, ...(detail === undefined ? {} : { detail }), ...this.#failure } };
-      }
+      case 'finish':
+        return this.#finish(view, decision.outcome, decision.detail ?? this.#remark);
       default:
         return unreachable(decision);
     }
@@ -91,25 +101,28 @@ export class Attempt {
         if (answer.for === 'restraint') this.#since = view.now;
         return this.look(view);
       case 'remove': {
-        const stuck = answer.result === 'still-there' ? { detail: 'its process was killed, but is still there' } : {};
-        return { finished: { ...this.#step, outcome: 'done', ...stuck } };
+        const stuck = answer.result === 'still-there' ? 'its process was killed, but is still there' : undefined;
+        return this.#finish(view, 'done', stuck ?? this.#remark);
       }
       case 'restart':
       case 'reload':
         return this.#ordered(view, answer);
       case 'check':
         // The stop ends by itself, so the instance starts again even if this agent dies now.
-        if (answer.result === undefined) return { command: { kind: 'stop', subject, by, forMs: HELD_FOR_MS / 2 } };
-        this.#fail(view, `its check fails: ${answer.result.failure}`, []);
+        if (answer.result === undefined && answer.for === 'stop')
+          return { command: { kind: 'stop', subject, by, forMs: HELD_FOR_MS / 2 } };
+        this.#hasPassedCheck = answer.result === undefined;
+        if (answer.result !== undefined) this.#fail(view, `its check fails: ${answer.result.failure}`, []);
         return this.look(view);
       case 'stop':
-        return { command: { kind: 'restart', subject, by, ifRefused: 'go-on' } };
-      case 'probe': {
-        const before = this.#probes.kind === 'bad' ? this.#probes.times : 0;
-        const detail = answer.result?.failure;
-        this.#probes = detail === undefined ? { kind: 'good' } : { kind: 'bad', times: before + 1, detail };
-        return detail === undefined ? this.look(view) : wait(Math.min(PROBE_PAUSE_MS.first * 2 ** before, PROBE_PAUSE_MS.max));
-      }
+        return this.#restart('go-on');
+      case 'drain':
+      case 'undrain':
+        return this.#ran(view, answer);
+      case 'probe':
+        return this.#probed(view, answer.result?.failure);
+      case 'probe-proxy':
+        return this.#probedProxy(view, answer.result?.failure);
       default:
         return unreachable(answer);
     }
@@ -121,6 +134,7 @@ export class Attempt {
     if (exit.kind === 'not-started') return void this.#fail(view, `it cannot be started: ${exit.cause}`, []);
     const drift = this.#driftIn(view);
     if (drift === undefined || drift.outdatedFields.length > 0 || this.#hasOldFiles(drift)) return;
+    if (this.#isReplaced(this.#statusIn(view))) return;
     const { restart = 'always', oneShot = false } = view.instances().policy(subject);
     if ((oneShot || restart !== 'always') && (exit.exit === undefined || exit.exit.code === 0)) return;
     const { code, signal } = exit.exit ?? {};
@@ -128,6 +142,37 @@ export class Attempt {
       view,
       code !== undefined ? `it exited with code ${code}` : signal === undefined ? 'it exited' : `it was ended by ${signal}`,
     );
+  }
+
+  /** Returns what has to happen before the instance may be stopped, or undefined once nothing is left. */
+  #prepareStop(view: RolloutView, { subject, state, incident, process }: SubjectStatus): Next | undefined {
+    const isRestart = !isRemoval(this.#step);
+    const obstacle = isRestart ? view.instances().whyNotStartable(subject) : undefined;
+    if (obstacle !== undefined) {
+      this.#fail(view, `it cannot be started: ${obstacle}`, []);
+      return this.look(view);
+    }
+    const sibling = state === 'living' && incident === undefined ? this.#traffic.awaitedSibling(view.now) : undefined;
+    if (sibling !== undefined) {
+      this.waitingFor = `the pause after ${sibling}, so that the proxy uses it again`;
+      return wait(LOOK_EVERY_MS.instance);
+    }
+    const baseline = this.#traffic.baseline();
+    if (baseline !== undefined) return { command: baseline };
+    const drain = process === undefined ? undefined : this.#traffic.drain();
+    if (drain === undefined) return undefined;
+    // The engine runs the check too, but by then the instance would be drained for nothing.
+    if (isRestart && !this.#hasPassedCheck) return { command: { kind: 'check', subject, for: 'drain' } };
+    this.waitingFor = 'its drain command';
+    return { command: drain };
+  }
+
+  /** `reknit up` has no way back, so the dependants of its job must not start before that has finished again. */
+  #restart(ifRefused: 'fail' | 'stop-first' | 'go-on'): Next {
+    const { subject, replaces } = this.#step;
+    const { by, onFailure } = this.#context.rollout;
+    const holdsDependants = onFailure === 'stop' && replaces === undefined;
+    return { command: { kind: 'restart', subject, by, ifRefused, holdsDependants } };
   }
 
   #ordered(view: RolloutView, { result, ifRefused, subject }: Answered<'restart' | 'reload'>): Next {
@@ -138,10 +183,59 @@ export class Attempt {
     const now = this.#statusIn(view);
     // The instance has moved on while the order was considered, so the step looks at it again.
     if (now?.state !== this.#seen?.state || now?.incident !== this.#seen?.incident) return wait(LOOK_EVERY_MS.restraint);
-    if (ifRefused === 'stop-first') return { command: { kind: 'check', subject } };
+    if (ifRefused === 'stop-first') return { command: { kind: 'check', subject, for: 'stop' } };
     // The process was left alone, so its log says nothing about the refusal.
     this.#fail(view, result.failure, []);
     return this.look(view);
+  }
+
+  /** A broken command must block neither the way back nor a removal, which cannot be undone. */
+  #ran(view: RolloutView, { kind, result }: Answered<'drain' | 'undrain'>): Next {
+    const bootId = this.#seen?.bootId;
+    this.#traffic.ran(kind);
+    // The soak begins when it gets requests.
+    if (kind === 'undrain' && bootId !== undefined) this.#context.readyAt.set(bootId, view.now);
+    if (result === undefined) return this.look(view);
+    const detail = `its ${kind} command failed: ${result.failure}`;
+    if (this.#step.isRestoring === true || isRemoval(this.#step)) this.#remark ??= detail;
+    else this.#fail(view, detail, []);
+    return this.look(view);
+  }
+
+  #probed(view: RolloutView, detail: string | undefined): Next {
+    if (detail !== undefined) {
+      const before = this.#probes.kind === 'bad' ? this.#probes.times : 0;
+      this.#probes = { kind: 'bad', times: before + 1, detail };
+      this.#failingSince ??= view.now;
+      return wait(Math.min(PROBE_PAUSE_MS.first * 2 ** before, PROBE_PAUSE_MS.max));
+    }
+    const command = this.#traffic.undrain() ?? this.#traffic.probe();
+    this.#failingSince = undefined;
+    this.#probes = { kind: command === undefined ? 'good' : 'unasked' };
+    if (command?.kind === 'undrain') this.waitingFor = 'its undrain command';
+    return command === undefined ? this.look(view) : { command };
+  }
+
+  #probedProxy(view: RolloutView, detail: string | undefined): Next {
+    if (this.#round === undefined) this.#traffic.probedBefore(detail === undefined);
+    else if (this.#traffic.probedAfter(detail === undefined)) this.#fail(view, `rollout.probe fails: ${detail}`);
+    else if (detail === undefined) this.#probes = { kind: 'good' };
+    else return wait(PROBE_PAUSE_MS.max);
+    return this.look(view);
+  }
+
+  #finish(view: RolloutView, outcome: NonNullable<Step['outcome']>, detail: string | undefined): Next {
+    const { readyAt, backAt } = this.#context;
+    const { action, subject } = this.#step;
+    if (outcome === 'failed') this.#fail(view, detail ?? '');
+    // The old process was drained and then left alone.
+    const isSpared = this.#traffic.isDrained && this.#order === undefined && !isRemoval(this.#step);
+    const undrain = isSpared ? this.#traffic.undrain() : undefined;
+    if (undrain !== undefined) return { command: undrain };
+    if (outcome === 'done' && (action === 'start' || action === 'restart'))
+      backAt.set(subject, readyAt.get(this.#seen?.bootId ?? '') ?? view.now);
+    const drained = outcome === 'failed' && this.#traffic.isDrained ? { isDrained: true as const } : {};
+    return { finished: { ...this.#step, outcome, ...(detail === undefined ? {} : { detail }), ...this.#failure, ...drained } };
   }
 
   #fail(view: RolloutView, detail: string, lastWords?: readonly string[]): void {
@@ -154,6 +248,10 @@ export class Attempt {
     return (
       outdatedFiles.length + outdatedEnvFiles.length > 0 && isRestoring !== true && (action === 'restart' || action === 'reload')
     );
+  }
+
+  #isReplaced(own: SubjectStatus | undefined): boolean {
+    return own?.process !== undefined && processName(own.process) === this.#step.replaces;
   }
 
   #statusIn(view: RolloutView): SubjectStatus | undefined {
@@ -180,8 +278,13 @@ export class Attempt {
     const policy = view.instances().policy(subject);
     const isOrdered = this.#order !== undefined;
     // A program may rewrite its own files when it starts: once it is ordered, they count no more.
-    const isOutdated = drift !== undefined && (drift.outdatedFields.length > 0 || (!isOrdered && this.#hasOldFiles(drift)));
+    const differs = drift !== undefined && (drift.outdatedFields.length > 0 || (!isOrdered && this.#hasOldFiles(drift)));
+    const isOutdated = differs || this.#isReplaced(own);
     if (drift !== undefined && (isOrdered || !isOutdated)) this.#noteEngineFailure(view, own, drift);
+    if (state !== 'living') this.#noteStartingProbes(view, own, isOutdated);
+    const servesSince = readyAt.get(bootId) ?? now;
+    const soakMs = Math.max(policy.soakMs ?? view.soakMs, this.#traffic.soakMsMin);
+    const failAfterMs = this.#failAfterMs(policy);
     return {
       state,
       reason,
@@ -191,24 +294,35 @@ export class Attempt {
       isOutdated,
       isOrdered,
       failure: this.#failure?.detail,
-      hasSoaked: now - (readyAt.get(bootId) ?? now) >= (policy.soakMs ?? this.#defaultSoakMs(view, drift)),
-      probes: this.#probes,
+      soakMs,
+      hasSoaked: now - servesSince >= soakMs,
+      ...this.#probeFacts(now, servesSince),
+      failAfterMs,
       ageMs: now - this.#since,
-      limitMs: STEP_LIMIT_MS[policy.oneShot === true ? 'job' : 'service'] + (policy.startWithinMs ?? 0) + (policy.soakMs ?? 0),
+      limitMs: STEP_LIMIT_MS[policy.oneShot === true ? 'job' : 'service'] + failAfterMs + soakMs,
     };
   }
 
-  /** An instance with a port that was out must be back in its proxy before another one of its component stops. */
-  #defaultSoakMs({ soakMs, rules }: RolloutView, drift: InstanceDrift | undefined): Millis {
-    const { declaration, previous, rollout } = this.#context;
-    if (drift?.port === undefined || !['start', 'restart'].includes(this.#step.action)) return soakMs;
-    const siblings = [...declaration.components, ...(previous?.components ?? [])]
-      .filter(({ name }) => name === drift.component)
-      .flatMap((each) => rules.subjectsOf(each))
-      .filter((subject) => subject !== drift.subject);
-    const stopsSibling = ({ action, subject, outcome }: Step): boolean =>
-      outcome === undefined && (action === 'restart' || action === 'remove') && siblings.includes(subject);
-    return rollout.steps?.some(stopsSibling) === true ? Math.max(soakMs, PROXY_SOAK_MS) : soakMs;
+  #probeFacts(now: Millis, servesSince: Millis): Pick<StepView, 'probes' | 'isProbeDue' | 'failingMs'> {
+    const isStale = this.#probes.kind === 'good' && this.#round?.isAfterSoak !== true && this.#step.action !== 'probe';
+    const isTime = now - Math.max(servesSince, this.#round?.at ?? servesSince) >= PROBE_PAUSE_MS.max;
+    return {
+      probes: isStale ? { kind: 'unasked' } : this.#probes,
+      isProbeDue: isTime || this.#probes.kind === 'bad' || this.#traffic.undrain() !== undefined,
+      failingMs: this.#failingSince === undefined ? undefined : now - this.#failingSince,
+    };
+  }
+
+  /** Unless `failAfter` is declared, a program that does not answer yet has until its start limit: it harms no request. */
+  #noteStartingProbes({ now, instances }: RolloutView, { subject, state }: SubjectStatus, isOutdated: boolean): void {
+    const isNew = state === 'starting' && !isOutdated;
+    const fails = isNew && (this.#traffic.settings.failAfterMs !== undefined || instances().isAnsweringBadly(subject));
+    this.#failingSince = fails ? (this.#failingSince ?? now) : undefined;
+  }
+
+  #failAfterMs({ startWithinMs }: Policy): Millis {
+    const declared = this.#traffic.settings.failAfterMs ?? Math.max(startWithinMs ?? 0, FAIL_AFTER_MS.applying);
+    return this.#step.isRestoring === true ? Math.max(declared, startWithinMs ?? 0, FAIL_AFTER_MS.restoring) : declared;
   }
 
   #noteEngineFailure(view: RolloutView, { incident, escalated, reason }: SubjectStatus, drift: InstanceDrift): void {

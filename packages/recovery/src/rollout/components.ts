@@ -12,6 +12,21 @@ export interface Component {
   readonly policy: Policy;
   /** This is present if it can read changed files without a restart. */
   readonly reload?: unknown;
+  readonly rollout?: RolloutSettings | undefined;
+}
+
+/** Only the driver knows the form of the commands and of the probe. */
+export interface RolloutSettings {
+  /** How long a new process may fail its probes before its step fails. */
+  readonly failAfterMs?: Millis | undefined;
+  /** The least time from the return of one instance to the stop of the next. */
+  readonly pauseMs?: Millis | undefined;
+  /** Takes an instance out of its proxy. */
+  readonly drain?: unknown;
+  /** Puts an instance into its proxy. */
+  readonly undrain?: unknown;
+  /** Asks the service through its proxy. */
+  readonly probe?: unknown;
 }
 
 /** A rollout only compares `pages` and `backup`. */
@@ -62,6 +77,10 @@ export interface InstanceFacts {
   drift(components: readonly Component[]): readonly InstanceDrift[];
   policy(subject: string): Policy;
   lastLines(subject: string): readonly string[];
+  /** @param component by default, the declaration that its next start will run */
+  whyNotStartable(subject: string, component?: Component): string | undefined;
+  /** Its process is not ready, but it accepts requests, and answers them with an error or not at all. */
+  isAnsweringBadly(subject: string): boolean;
 }
 
 /** A rollout starts and stops nothing through the driver: it asks the engine. */
@@ -74,4 +93,6 @@ export interface RolloutDriver extends InstanceFacts {
   whyNotReady(subject: string): string | undefined;
   verify(subject: string, timeoutMs: Millis): Promise<Answer>;
   hook(subject: string, hook: 'check', incident: undefined): Promise<HookOutcome>;
+  /** Runs one of the commands of these settings for the instance, or asks their probe once. */
+  runForRollout(subject: string, part: 'drain' | 'undrain' | 'probe', settings: RolloutSettings): Promise<HookOutcome>;
 }

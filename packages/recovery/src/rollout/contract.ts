@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import type { ProcessEnd, StopOutcome } from '../driver.js';
 import type { EngineStatus } from '../engine/status.js';
 import type { Incident } from '../incidents/incident.js';
-import type { ComponentRules, Declaration, InstanceFacts } from './components.js';
+import type { ComponentRules, Declaration, InstanceFacts, RolloutSettings } from './components.js';
 import type { Change, Rollout, RolloutRecord } from './record.js';
 
 export interface ApplyRequest<Declared extends Declaration = Declaration> {
@@ -36,6 +36,10 @@ export type Input =
   /** The agent has started, and its engine has looked for every subject. */
   | { readonly kind: 'resume' }
   | { readonly kind: 'apply'; readonly request: ApplyRequest }
+  /** Restarts the instances of a component one by one. */
+  | { readonly kind: 'restart'; readonly component: string; readonly by: string }
+  /** Ends the rollout that is under way, and restores the previous declaration if there is one. */
+  | { readonly kind: 'cancel'; readonly by: string }
   | { readonly kind: 'exit'; readonly subject: string; readonly exit: Exit }
   | { readonly kind: 'answer'; readonly id: number; readonly result: Results[keyof Results] }
   /** The command, or the decision that followed its answer, has thrown. */
@@ -68,8 +72,14 @@ export type Command =
       readonly subject: string;
       readonly by: string;
       readonly ifRefused: 'fail' | 'stop-first' | 'go-on';
+      /** The dependants of a job wait for this run, as they do for its first. */
+      readonly holdsDependants?: boolean;
     }
-  | { readonly kind: 'check' | 'probe'; readonly subject: string };
+  | { readonly kind: 'check'; readonly subject: string; readonly for: 'drain' | 'stop' }
+  | { readonly kind: 'probe'; readonly subject: string }
+  | { readonly kind: 'drain' | 'undrain'; readonly subject: string; readonly settings: RolloutSettings }
+  /** It passes if that many requests in a row do. */
+  | { readonly kind: 'probe-proxy'; readonly subject: string; readonly settings: RolloutSettings; readonly times: number };
 
 type Failed = { readonly failure: string };
 
@@ -83,6 +93,17 @@ export interface Results {
   readonly reload: Results['restart'];
   readonly check: Failed | undefined;
   readonly probe: Failed | undefined;
+  readonly drain: Failed | undefined;
+  readonly undrain: Failed | undefined;
+  readonly 'probe-proxy': Failed | undefined;
+}
+
+/** What the current step is doing. It is not durable. */
+export interface Progress {
+  /** Why the rollout stands still: a pause, or the kill switch. */
+  readonly restraint?: string | undefined;
+  /** What the step waits for otherwise. It completes the words "waiting for". */
+  readonly waitingFor?: string | undefined;
 }
 
 /** A command with its result. */
@@ -93,7 +114,7 @@ export type Answered<Kind extends Command['kind'] = Command['kind']> = {
 export type Effect =
   /** Writes the record durably. On a full disk the rollout goes on: a broken program must not stay because of that. */
   | { readonly kind: 'journal'; readonly record: RolloutRecord }
-  | { readonly kind: 'publish'; readonly record: RolloutRecord; readonly restraint: string | undefined }
+  | { readonly kind: 'publish'; readonly record: RolloutRecord; readonly progress: Progress }
   | { readonly kind: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly text: string; readonly subject?: string }
   | { readonly kind: 'respond'; readonly response: Response }
   | { readonly kind: 'command'; readonly id: number; readonly command: Command };

@@ -1,10 +1,11 @@
 // Feeds the rollout machine and carries out its effects through the engine, the driver and the journal. It decides nothing.
 import { assert, type Millis, unreachable } from '@reknit/base';
 import { type Runtime, sleep } from '@reknit/runtime';
+import type { HookOutcome } from '../driver.js';
 import { type Engine, RequestRefused } from '../engine/engine.js';
 import type { EngineStatus } from '../engine/status.js';
 import type { ComponentRules, Declaration, RolloutDriver } from './components.js';
-import type { ApplyAnswer, ApplyRequest, Command, Effect, Exit, Input, Response, Results } from './contract.js';
+import type { ApplyAnswer, ApplyRequest, Command, Effect, Exit, Input, Progress, Response, Results } from './contract.js';
 import { RolloutMachine } from './machine.js';
 import type { RolloutRecord } from './record.js';
 
@@ -15,8 +16,8 @@ export interface RolloutJournal {
   readonly record: RolloutRecord;
   /** Replaces the record atomically and durably. @throws if it cannot, and then nothing has changed */
   write(record: RolloutRecord): void;
-  /** Tells whoever follows the rollout. @param restraint why it waits: a pause, or the kill switch */
-  publish(record: RolloutRecord, restraint: string | undefined): void;
+  /** Tells whoever follows the rollout. */
+  publish(record: RolloutRecord, progress: Progress): void;
 }
 
 export interface RolloutOptions {
@@ -40,9 +41,13 @@ const PROBE_TIMEOUT_MS: Millis = 5000;
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
+const failureOf = ({ ok, detail }: HookOutcome): Results['check'] => (ok ? undefined : { failure: detail });
+
 export class RolloutExecutor {
   readonly #options: RolloutOptions;
   readonly #machine: RolloutMachine;
+  /** The requests that wait until the rollout can be interrupted. */
+  readonly #waiting: (() => void)[] = [];
   #response: Response | undefined;
 
   constructor(options: RolloutOptions) {
@@ -55,9 +60,24 @@ export class RolloutExecutor {
     this.#send({ kind: 'resume' });
   }
 
-  /** Answers as soon as the declaration is durable. @throws RequestRefused, and then nothing has changed */
-  apply(request: ApplyRequest): ApplyAnswer {
-    this.#send({ kind: 'apply', request });
+  /** Answers as soon as the declaration is durable. Rejects with RequestRefused, and then nothing has changed. */
+  apply(request: ApplyRequest): Promise<ApplyAnswer> {
+    return this.#request({ kind: 'apply', request });
+  }
+
+  /** Begins a rolling restart, and answers like `apply`. */
+  restart(component: string, by: string): Promise<ApplyAnswer> {
+    return this.#request({ kind: 'restart', component, by });
+  }
+
+  /** Answers with the rollout that was cancelled, or that is being undone already. Rejects with RequestRefused. */
+  cancel(by: string): Promise<ApplyAnswer> {
+    return this.#request({ kind: 'cancel', by });
+  }
+
+  async #request(input: Input): Promise<ApplyAnswer> {
+    while (this.#machine.isChanging) await new Promise<void>((resolve) => void this.#waiting.push(resolve));
+    this.#send(input);
     const response = this.#response;
     this.#response = undefined;
     assert(response !== undefined, 'a request is answered at once');
@@ -87,6 +107,7 @@ export class RolloutExecutor {
       this.#carryOut(effect);
       onEffect?.(effect);
     }
+    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
   #carryOut(effect: Effect): void {
@@ -102,7 +123,7 @@ export class RolloutExecutor {
         return;
       }
       case 'publish':
-        return journal.publish(effect.record, effect.restraint);
+        return journal.publish(effect.record, effect.progress);
       case 'log':
         return runtime.log.log(effect.level, effect.text, effect.subject === undefined ? undefined : { subject: effect.subject });
       case 'respond':
@@ -152,10 +173,17 @@ export class RolloutExecutor {
         return void (await engine.plannedStop(command.subject, command.forMs, command.by));
       case 'restart':
       case 'reload':
-        return await this.#order(command.kind, command.subject, command.by);
-      case 'check': {
-        const { ok, detail } = await driver.hook(command.subject, 'check', undefined);
-        return ok ? undefined : { failure: detail };
+        return await this.#order(command);
+      case 'check':
+        return failureOf(await driver.hook(command.subject, 'check', undefined));
+      case 'drain':
+      case 'undrain':
+        return failureOf(await driver.runForRollout(command.subject, command.kind, command.settings));
+      case 'probe-proxy': {
+        let failure: Results['probe-proxy'];
+        for (let asked = 0; asked < command.times && failure === undefined; asked++)
+          failure = failureOf(await driver.runForRollout(command.subject, 'probe', command.settings));
+        return failure;
       }
       case 'probe': {
         const isReady = (await driver.identify(command.subject, PROBE_TIMEOUT_MS)) !== undefined;
@@ -168,9 +196,10 @@ export class RolloutExecutor {
     }
   }
 
-  async #order(action: 'restart' | 'reload', subject: string, by: string): Promise<Results['restart']> {
+  async #order(command: Extract<Command, { readonly kind: 'restart' | 'reload' }>): Promise<Results['restart']> {
     const { engine } = this.#options;
-    const request = { by, force: false };
+    const { kind: action, subject, by, holdsDependants = false } = command;
+    const request = { by, force: false, holdsDependants };
     try {
       return {
         incident: await (action === 'reload' ? engine.mend(subject, { ...request, action }) : engine.restart(subject, request)),

@@ -1,5 +1,5 @@
 export type { ChangedField, Component, ComponentRules, Declaration, InstanceDrift, RolloutDriver } from './components.js';
-export type { ApplyAnswer, ApplyRequest, Effect, Input } from './contract.js';
+export type { ApplyAnswer, ApplyRequest, Effect, Input, Progress } from './contract.js';
 export { difference } from './difference.js';
 export { RolloutExecutor, type RolloutJournal, type RolloutOptions } from './executor.js';
 export { reportingExits } from './exits.js';

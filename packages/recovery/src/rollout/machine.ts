@@ -9,12 +9,13 @@
 //     step before the next one starts.
 //  4. The record holds intents and outcomes, not progress. The next agent can go on from any prefix of the effects: it attempts the
 //     first step without an outcome, and compares that instance with the declaration before it orders anything.
+//  5. A rollout is cancelled or replaced only between commands that change something. Until then `isChanging` is true.
 import { type Millis, unreachable } from '@reknit/base';
 import { Attempt, type Next } from './attempt.js';
-import type { Answered, ApplyRequest, Command, Effect, Input, RolloutView } from './contract.js';
+import type { Answered, ApplyRequest, Command, Effect, Input, Progress, Response, RolloutView } from './contract.js';
 import { isSame } from './difference.js';
 import { componentsInEffect } from './in-effect.js';
-import { admit, plan, planRestore } from './plan.js';
+import { admit, admitRestart, plan, planRestore, type Standing, stillUnderWay } from './plan.js';
 import {
   currentStep,
   isRemoval,
@@ -26,7 +27,11 @@ import {
   withOutcome,
 } from './record.js';
 
+/** Their answers can be dropped without harm. */
+const QUESTIONS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['wait', 'probe', 'probe-proxy', 'check']);
+
 export class RolloutMachine {
+  readonly #backAt: Map<string, Millis> = new Map();
   readonly #readyAt: Map<string, Millis> = new Map();
   #record: RolloutRecord;
   #attempt: Attempt | undefined;
@@ -34,11 +39,15 @@ export class RolloutMachine {
   #lastId = 0;
   /** The components that the driver was last told, as JSON, with their revision. */
   #declared: string | undefined;
-  #restraint: string | undefined;
+  #progress: Progress = {};
   #hasEnded = false;
 
   constructor(record: RolloutRecord) {
     this.#record = record;
+  }
+
+  get isChanging(): boolean {
+    return this.#awaited !== undefined && !QUESTIONS.has(this.#awaited.command.kind);
   }
 
   step(input: Input, view: RolloutView): readonly Effect[] {
@@ -49,6 +58,10 @@ export class RolloutMachine {
         return active === undefined ? [] : this.#resume(view, active);
       case 'apply':
         return this.#apply(view, input.request);
+      case 'restart':
+        return this.#restart(view, input.component, input.by);
+      case 'cancel':
+        return this.#cancel(view, active, input.by);
       case 'exit':
         this.#attempt?.exited(view, input.subject, input.exit);
         return [];
@@ -81,10 +94,52 @@ export class RolloutMachine {
 
   #apply(view: RolloutView, request: ApplyRequest): readonly Effect[] {
     const record = this.#record;
-    const response = admit(view, { record, hasEnded: this.#hasEnded }, request);
+    const response = admit(view, this.#standing, request);
     if ('refusal' in response || response.rollout === undefined || response.revision <= record.revision)
       return [{ kind: 'respond', response }];
-    return [this.#send({ kind: 'commit', record: revised(record, request.declaration, response.rollout), answer: response })];
+    const next = revised(record, request.declaration, response.rollout);
+    // The declaration of a rollout that is replaced was never verified, so it is nothing to go back to.
+    const isReplacing = record.rollout?.phase === 'applying' && record.rollout.onFailure === 'restore';
+    return [
+      this.#send({ kind: 'commit', record: isReplacing ? { ...next, previous: record.previous } : next, answer: response }),
+    ];
+  }
+
+  #restart(view: RolloutView, component: string, by: string): readonly Effect[] {
+    const answer = admitRestart(view, this.#standing, component, by);
+    if ('refusal' in answer) return [{ kind: 'respond', response: answer }];
+    return [
+      this.#send({ kind: 'commit', record: { ...this.#record, revision: answer.revision, rollout: answer.rollout }, answer }),
+    ];
+  }
+
+  /** Without a way back, the current step is brought to its end, so that its instance is not left half started or drained. */
+  #cancel(view: RolloutView, active: Rollout | undefined, by: string): readonly Effect[] {
+    const respond = (response: Response): Effect => ({ kind: 'respond', response });
+    if (active === undefined || this.#hasEnded) return [respond({ refusal: 'no change is under way' })];
+    const answer = (rollout: Rollout): Effect =>
+      respond({ changes: rollout.changes, newPorts: [], revision: rollout.revision, rollout });
+    if (active.phase === 'restoring' || active.cancelledBy !== undefined) return [answer(active)];
+    const step = currentStep(active);
+    if (step === undefined || this.#standing.isBusy) return [respond(stillUnderWay(active))];
+    const { steps = [] } = active;
+    const cancelled = { ...active, cancelledBy: by, steps: steps.slice(0, steps.indexOf(step) + 1) };
+    if (this.#wayBack(view) === undefined) return [...this.#journal(cancelled), answer(cancelled)];
+    this.#record = { ...this.#record, rollout: cancelled };
+    return [answer(cancelled), ...this.#finishStep(view, { ...step, outcome: 'failed', detail: `cancelled by ${by}` })];
+  }
+
+  /** While room is made, neither declaration runs as a whole. */
+  get #standing(): Standing {
+    const { rollout } = this.#record;
+    const isMakingRoom = rollout !== undefined && isUnderWay(rollout) && currentStep(rollout)?.action === 'make-room';
+    return { record: this.#record, hasEnded: this.#hasEnded, isBusy: this.isChanging || isMakingRoom };
+  }
+
+  #wayBack(view: RolloutView): RolloutRecord['previous'] {
+    const { previous, declaration, rollout } = this.#record;
+    const canRestore = rollout?.phase === 'applying' && rollout.onFailure === 'restore' && previous !== undefined;
+    return canRestore && !isSame(view.rules, previous, declaration) ? previous : undefined;
   }
 
   #answered(view: RolloutView, answer: Answered): readonly Effect[] {
@@ -92,8 +147,11 @@ export class RolloutMachine {
     if (answer.kind !== 'commit') return this.#follow(view, this.#attempt!.answered(view, answer));
     if (answer.result !== undefined) {
       const refusal = `the declaration cannot be written (${answer.result.failure}); make room in the data directory`;
-      return [{ kind: 'respond', response: { refusal } }];
+      // The commit has taken the place of the question that the current step was waiting for.
+      const goOn = this.#attempt === undefined ? [] : [this.#send({ kind: 'wait', for: 'instance', forMs: 0 })];
+      return [{ kind: 'respond', response: { refusal } }, ...goOn];
     }
+    this.#dropAttempt();
     this.#record = answer.record;
     this.#readyAt.clear();
     return [this.#publish(), { kind: 'respond', response: answer.answer }, ...this.#startStep(view)];
@@ -117,29 +175,30 @@ export class RolloutMachine {
   #attemptStep(view: RolloutView): readonly Effect[] {
     const rollout = this.#rollout;
     const step = currentStep(rollout);
-    if (step === undefined) return this.#finish(rollout, rollout.phase === 'applying' ? 'applied' : 'restored');
-    this.#attempt = new Attempt(step, { ...this.#record, rollout, readyAt: this.#readyAt }, view);
+    const end = rollout.phase === 'restoring' ? 'restored' : rollout.cancelledBy === undefined ? 'applied' : 'failed';
+    if (step === undefined) return this.#finish(rollout, end);
+    this.#attempt = new Attempt(step, { ...this.#record, rollout, readyAt: this.#readyAt, backAt: this.#backAt }, view);
     return this.#follow(view, this.#attempt.look(view));
   }
 
   #follow(view: RolloutView, next: Next): readonly Effect[] {
-    const restraint = 'command' in next ? next.restraint : undefined;
-    const isNews = restraint !== this.#restraint;
-    this.#restraint = restraint;
     if ('finished' in next) return this.#finishStep(view, next.finished);
+    const progress = { restraint: next.restraint, waitingFor: this.#attempt?.waitingFor };
+    const isNews = progress.restraint !== this.#progress.restraint || progress.waitingFor !== this.#progress.waitingFor;
+    this.#progress = progress;
     return [...(isNews ? [this.#publish()] : []), this.#send(next.command)];
   }
 
   #finishStep(view: RolloutView, step: Step): readonly Effect[] {
     const { action, subject, outcome, detail } = step;
-    const { previous, declaration } = this.#record;
+    const { declaration } = this.#record;
     const rollout = withOutcome(this.#rollout, step);
     const text = `revision ${rollout.revision}: ${action} of ${subject} ${outcome}${detail === undefined ? '' : `: ${detail}`}`;
     const log: Effect = { kind: 'log', level: outcome === 'failed' ? 'warn' : 'info', text, subject };
     this.#dropAttempt();
     if (outcome !== 'failed') return [log, ...this.#journal(rollout), ...this.#startStep(view)];
-    const canRestore = rollout.phase === 'applying' && rollout.onFailure === 'restore' && previous !== undefined;
-    if (!canRestore || isSame(view.rules, previous, declaration)) return [log, ...this.#finish(rollout, 'failed')];
+    const previous = this.#wayBack(view);
+    if (previous === undefined) return [log, ...this.#finish(rollout, 'failed')];
     const past = (rollout.steps ?? []).filter((each) => each.outcome !== undefined);
     const steps = [...past, ...planRestore(view, declaration, previous, step)];
     const restoring: Rollout = { ...rollout, phase: 'restoring', steps };
@@ -169,7 +228,7 @@ export class RolloutMachine {
   }
 
   #publish(): Effect {
-    return { kind: 'publish', record: this.#record, restraint: this.#restraint };
+    return { kind: 'publish', record: this.#record, progress: this.#progress };
   }
 
   #send(command: Command): Effect {
@@ -180,6 +239,7 @@ export class RolloutMachine {
   #dropAttempt(): void {
     this.#attempt = undefined;
     this.#awaited = undefined;
+    this.#progress = {};
   }
 
   /** Only a record with a rollout has steps to carry out. */

@@ -10,9 +10,15 @@ export interface Situation {
   readonly drift: readonly InstanceDrift[];
   /** Subjects that do not serve. They go first, so that those that do serve are not put at risk. */
   readonly unwell: ReadonlySet<string>;
+  /** The instance at which an earlier plan was given up. It may have been out a moment ago, so it goes before those that serve. */
+  readonly interrupted?: string | undefined;
+  /** Instances that are verified even if nothing about them changes. */
+  readonly unverified?: ReadonlySet<string>;
 }
 
-export function planSteps(rules: ComponentRules, { before, after, changes, drift, unwell }: Situation): readonly Step[] {
+export function planSteps(rules: ComponentRules, situation: Situation): readonly Step[] {
+  const { before, after, changes, drift, unwell, interrupted, unverified } = situation;
+  const urgency = (subject: string): number => 2 * Number(unwell.has(subject)) + Number(subject === interrupted);
   const wantedPorts = new Set(drift.flatMap(({ nextPort }) => nextPort ?? []));
   const oldOrder = dependenciesFirst(before).flatMap((each) => rules.subjectsOf(each));
   const removals = drift
@@ -21,16 +27,16 @@ export function planSteps(rules: ComponentRules, { before, after, changes, drift
     .map(
       ({ subject, port }): Step => ({ action: port !== undefined && wantedPorts.has(port) ? 'make-room' : 'remove', subject }),
     );
-  const added = drift.filter(({ presence }) => presence === 'added');
   const updates = dependenciesFirst(after).flatMap(({ name }) => {
     const own = changes.filter(({ component }) => component === name);
     const touched = (kind: Change['kind']): readonly string[] =>
-      own
-        .flatMap((change) => (change.kind === kind ? change.subjects : []))
-        .toSorted((a, b) => Number(unwell.has(b)) - Number(unwell.has(a)));
+      own.flatMap((change) => (change.kind === kind ? change.subjects : [])).toSorted((a, b) => urgency(b) - urgency(a));
     const hasNewProbes = own.some(({ causes }) => causes.includes('detect') || causes.includes('verify'));
     const probed = hasNewProbes ? touched('refreshed').filter((subject) => !unwell.has(subject)) : [];
-    const started = added.filter(({ component }) => component === name).map(({ subject }) => subject);
+    const hasStep = new Set([...probed, ...touched('restarted'), ...touched('reloaded')]);
+    const isStarted = ({ subject, presence }: InstanceDrift): boolean =>
+      presence === 'added' || (presence === 'kept' && unverified?.has(subject) === true && !hasStep.has(subject));
+    const started = drift.filter((each) => each.component === name && isStarted(each)).map(({ subject }) => subject);
     return [
       ...stepsOf('probe', probed),
       ...stepsOf('start', started),

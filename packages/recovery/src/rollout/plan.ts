@@ -1,9 +1,10 @@
 // Plans the way to a declaration and the way back, and decides whether a request to apply one is accepted.
+import type { SubjectStatus } from '../engine/status.js';
 import type { Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
 import { difference, isSame } from './difference.js';
 import { findPortConflict, planSteps } from './plan-steps.js';
-import { type Change, isUnderWay, type Rollout, type RolloutRecord, type Step } from './record.js';
+import { type Change, currentStep, isUnderWay, processName, type Rollout, type RolloutRecord, type Step } from './record.js';
 import { restraintOn } from './restraint.js';
 
 interface Plan {
@@ -12,12 +13,16 @@ interface Plan {
   readonly drift: readonly InstanceDrift[];
 }
 
-/** @param scope `declaration` leaves out what `config` files and env files contain */
+/**
+ * @param scope `declaration` leaves out what `config` files and env files contain
+ * @param leftOver the open steps of a rollout that this plan replaces
+ */
 export function plan(
   view: RolloutView,
   before: Declaration,
   after: Declaration,
   scope: ApplyRequest['scope'] | 'declaration',
+  leftOver: readonly Step[] = [],
 ): Plan {
   const { subjects } = view.status();
   const isUnchanged = isSame(view.rules, before, after);
@@ -31,7 +36,12 @@ export function plan(
     .map((each) => (isLeftAlone(each) || scope === 'declaration' ? { ...each, outdatedFiles: [], outdatedEnvFiles: [] } : each));
   const changes = difference(view.rules, before, after, drift);
   const unwell = subjects.filter(({ state, incident }) => state !== 'living' || incident !== undefined);
-  const situation = { before: before.components, after: after.components, changes, drift };
+  const unverified = new Set([
+    ...leftOver.filter(({ action }, at) => at === 0 || action === 'start' || action === 'probe').map(({ subject }) => subject),
+    ...(scope === 'everything' ? unfinishedJobs(view, after, changes) : []),
+  ]);
+  const interrupted = leftOver[0]?.subject;
+  const situation = { before: before.components, after: after.components, changes, drift, interrupted, unverified };
   return {
     changes,
     drift,
@@ -39,44 +49,114 @@ export function plan(
   };
 }
 
-/** Returns the steps that lead back to `previous` after `failed`. */
-export function planRestore(view: RolloutView, declaration: Declaration, previous: Declaration, failed: Step): readonly Step[] {
-  const { steps, drift } = plan(view, declaration, previous, 'declaration');
-  // It may be down without ever having taken up the new declaration.
-  const isLeftOut =
-    !steps.some(({ subject }) => subject === failed.subject) && drift.some(({ subject }) => subject === failed.subject);
-  const back: readonly Step[] = isLeftOut ? [...steps, { action: 'start', subject: failed.subject }] : steps;
-  return back.map((step) => ({ ...step, isRestoring: true }));
+/** Returns the jobs that the changed components need, and whose last run has failed or is not over. */
+function unfinishedJobs(view: RolloutView, { components }: Declaration, changes: readonly Change[]): readonly string[] {
+  const changed = changes.filter(({ kind }) => kind === 'added' || kind === 'restarted' || kind === 'reloaded');
+  // Iterating over a set also visits what is added meanwhile, which finds the indirect dependencies.
+  const needed = new Set(changed.map(({ component }) => component));
+  for (const name of needed)
+    for (const need of components.find((each) => each.name === name)?.policy.dependsOn ?? []) needed.add(need);
+  const jobs = components.filter(({ name, policy }) => needed.has(name) && policy.oneShot === true);
+  const unfinished = view.status().subjects.filter(({ state }) => state !== 'finished' && state !== 'elsewhere');
+  return jobs.flatMap((job) => view.rules.subjectsOf(job)).filter((job) => unfinished.some(({ subject }) => subject === job));
 }
 
-/** The request starts a rollout if the answer names a later revision than the record. */
+/** Returns the steps that lead back to `previous` after `failed`. */
+export function planRestore(view: RolloutView, declaration: Declaration, previous: Declaration, failed: Step): readonly Step[] {
+  // The instance may be down or drained without ever having taken up the new declaration, so it gets a step in any case.
+  const { steps } = plan(view, declaration, previous, 'declaration', [failed]);
+  // A new instance that has failed is removed first, because the engine keeps starting it until then.
+  const isUrgent = ({ action, subject }: Step): boolean => action === 'remove' && subject === failed.subject;
+  const roomMade = steps.filter(({ action }) => action === 'make-room');
+  const back = new Set([...roomMade, ...steps.filter(isUrgent), ...steps]);
+  return [...back].map((step) => ({ ...step, isRestoring: true }));
+}
+
+export interface Standing {
+  readonly record: RolloutRecord;
+  readonly hasEnded: boolean;
+  /** The rollout that is under way cannot be interrupted at this moment. */
+  readonly isBusy: boolean;
+}
+
+const BEING_STOPPED = 'everything is being stopped; start it again with  reknit up -f FILE';
+
+export const stillUnderWay = ({ revision, by }: Rollout): Response => ({
+  refusal: `revision ${revision} by ${by} is still under way; try again when  reknit status  shows it no more`,
+});
+
+/** The request starts a rollout, in place of one that is under way, if the answer names a later revision than the record. */
 export function admit(
   view: RolloutView,
-  { record, hasEnded }: { readonly record: RolloutRecord; readonly hasEnded: boolean },
+  { record, hasEnded, isBusy }: Standing,
   { declaration, by, scope, dryRun, basedOn }: ApplyRequest,
 ): Response {
   const { revision, rollout: latest } = record;
-  const { changes, steps, drift } = plan(view, record.declaration, declaration, scope);
-  if (latest !== undefined && isUnderWay(latest) && !dryRun) {
+  const active = isUnderWay(latest) ? latest : undefined;
+  const leftOver = active?.steps?.filter(({ outcome }) => outcome === undefined);
+  const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, leftOver);
+  if (active !== undefined && !dryRun) {
+    const isNew = !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active, drift);
     // A caller that asks for the change that is already under way may follow it.
-    if (latest.phase === 'applying' && isSame(view.rules, record.declaration, declaration))
-      return { changes: latest.changes, newPorts: [], revision: latest.revision, rollout: latest };
-    return {
-      refusal: `revision ${latest.revision} by ${latest.by} is still under way; try again when  reknit status  shows it no more`,
-    };
+    if (!isNew && active.phase === 'applying')
+      return { changes: active.changes, newPorts: [], revision: active.revision, rollout: active };
+    if (!isNew || scope === 'instances' || isBusy) return stillUnderWay(active);
   }
   const conflict = findPortConflict(drift);
   if (conflict !== undefined)
     return { refusal: `${conflict}, which cannot be done in place; choose unused ports, or use  reknit down  and  reknit up` };
   const answer = { changes, newPorts: newPortsIn(drift), revision };
   if (dryRun || changes.length === 0) return answer;
-  if (hasEnded) return { refusal: 'everything is being stopped; start it again with  reknit up -f FILE' };
+  if (hasEnded) return { refusal: BEING_STOPPED };
   if (basedOn !== undefined && basedOn !== revision) return { refusal: 'another change came first; run the command again' };
   const touched = changes.flatMap(({ subjects }) => subjects);
   const restraint = restraintOn(view.status(), touched);
   if (restraint !== undefined) return { refusal: restraint };
+  const obstacle = steps.some(({ action }) => action === 'make-room') ? whyNoSuccessor(view, declaration, drift) : undefined;
+  if (obstacle !== undefined) return { refusal: obstacle };
   const rollout: Rollout = { revision: revision + 1, by, phase: 'applying', onFailure: 'restore', changes, steps };
   return { ...answer, revision: rollout.revision, rollout };
+}
+
+/** Plans a restart of each instance of a component. The declaration stays, so there is nothing to restore. */
+export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, name: string, by: string): Response {
+  if (hasEnded) return { refusal: BEING_STOPPED };
+  if (record.rollout !== undefined && isUnderWay(record.rollout)) return stillUnderWay(record.rollout);
+  const component = record.declaration.components.find((each) => each.name === name);
+  if (component === undefined) return { refusal: `there is no component "${name}"` };
+  const subjects = view.rules.subjectsOf(component);
+  const restraint = restraintOn(view.status(), subjects);
+  if (restraint !== undefined) return { refusal: restraint };
+  const serves = ({ state, incident }: SubjectStatus): number => Number(state === 'living' && incident === undefined);
+  const steps = view
+    .status()
+    .subjects.filter(({ subject }) => subjects.includes(subject))
+    .toSorted((a, b) => serves(a) - serves(b))
+    .map(({ subject, process }): Step => ({ action: 'restart', subject, replaces: process ? processName(process) : '' }));
+  const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [] }];
+  const revision = record.revision + 1;
+  return { changes, newPorts: [], revision, rollout: { revision, by, phase: 'applying', onFailure: 'stop', changes, steps } };
+}
+
+/** Whether files have changed again since this rollout has started an instance with them. */
+function hasNewerFiles(view: RolloutView, rollout: Rollout, drift: readonly InstanceDrift[]): boolean {
+  const current = view.status().subjects.find(({ subject }) => subject === currentStep(rollout)?.subject);
+  const hasStarted = (subject: string): boolean =>
+    subject === current?.subject
+      ? current.state === 'starting' || (current.state === 'living' && current.incident !== undefined)
+      : rollout.steps?.some((step) => step.subject === subject && step.outcome === 'done') === true;
+  return drift.some((each) => each.outdatedFiles.length + each.outdatedEnvFiles.length > 0 && hasStarted(each.subject));
+}
+
+/** Instances are stopped to make room before their successors are declared, so these are checked in advance. */
+function whyNoSuccessor(view: RolloutView, { components }: Declaration, drift: readonly InstanceDrift[]): string | undefined {
+  for (const { subject, component: name, port, nextPort } of drift) {
+    const component = components.find((each) => each.name === name);
+    if (component === undefined || nextPort === undefined || nextPort === port) continue;
+    const obstacle = view.instances().whyNotStartable(subject, component);
+    if (obstacle !== undefined) return `${subject} cannot be started: ${obstacle}`;
+  }
+  return undefined;
 }
 
 const newPortsIn = (drift: readonly InstanceDrift[]): ApplyAnswer['newPorts'] =>

@@ -21,12 +21,18 @@ export interface StepView {
   readonly isOrdered: boolean;
   /** The failure of the new declaration since the step began, if any. */
   readonly failure?: string | undefined;
+  readonly soakMs: Millis;
   /** Its present process has lived through the soak. */
   readonly hasSoaked: boolean;
   /** The result of its probes, which the rollout runs itself. */
   readonly probes:
     | { readonly kind: 'unasked' | 'good' }
     | { readonly kind: 'bad'; readonly times: number; readonly detail: string };
+  /** The probes are asked during the soak too, so that a failure does not wait for its end. */
+  readonly isProbeDue: boolean;
+  /** How long the new process has failed its probes without a break, if it fails them now. */
+  readonly failingMs?: Millis | undefined;
+  readonly failAfterMs: Millis;
   /** The time since the step began or the last restraint ended. */
   readonly ageMs: Millis;
   readonly limitMs: Millis;
@@ -41,30 +47,31 @@ export type Decision =
 
 /** The engine starts an instance within seconds once its dependencies are up. After this time something else holds it back. */
 export const HELD_FOR_MS: Millis = 10_000;
-/**
- * With the back-off, these counts give a few seconds to a process that served a moment ago, and two minutes to one that
- * may still be warming up.
- */
-const BAD_ANSWERS_MAX = { serving: 4, started: 20 };
+/** With the back-off, this gives new probes about two seconds. The process served a moment ago, so it is not warming up. */
+const BAD_ANSWERS_MAX = 4;
 
 const WAIT: Decision = { kind: 'wait' };
 const RESTART: Decision = { kind: 'restart', ifRefused: 'fail' };
 const failed = (detail: string): Decision => ({ kind: 'finish', outcome: 'failed', detail });
 const skipped = (detail: string): Decision => ({ kind: 'finish', outcome: 'skipped', detail });
+const seconds = (ms: Millis): string => `${Math.round(ms / 100) / 10} s`;
 
 export function reconcile(step: Step, view: StepView): Decision {
   if (view.restraint !== undefined) return { kind: 'wait', restraint: view.restraint };
   if (isRemoval(step)) return { kind: 'remove' };
+  // Running the earlier version of a job, a migration for example, would not undo what the new one has done.
+  if (view.isJob && step.isRestoring === true) return skipped('a job is not run again on the way back');
   if (view.failure !== undefined) return failed(view.failure);
   if (view.state === 'elsewhere') return skipped('it is not on this host');
   const decision = (view.isOrdered ? undefined : order(step, view)) ?? verify(step, view);
   if (decision.kind === 'finish' || view.ageMs <= view.limitMs) return decision;
-  return failed(`it was not verified within ${Math.round(view.limitMs / 1000)} s (${view.reason ?? view.state})`);
+  return failed(`it was not verified within ${seconds(view.limitMs)} (${view.reason ?? view.state})`);
 }
 
 /** Returns undefined if there is nothing to order. */
 function order(step: Step, view: StepView): Decision | undefined {
   const { state, reason, isOutdated, hasOpenIncident, ageMs } = view;
+  if (state === 'parked' && step.replaces !== undefined) return RESTART;
   if (state === 'held' || state === 'parked')
     return ageMs < HELD_FOR_MS ? WAIT : skipped(`it is held back (${reason ?? state}), and takes the change when it starts`);
   if (state === 'finished') return orderFinished(step);
@@ -75,20 +82,39 @@ function order(step: Step, view: StepView): Decision | undefined {
   return state === 'living' || state === 'starting' ? { kind: 'restart', ifRefused: 'stop-first' } : WAIT;
 }
 
-/** Running the earlier version of a job, a migration for example, would not undo what the new one has done. */
 function orderFinished({ action, isRestoring }: Step): Decision | undefined {
   if (action === 'start') return undefined;
   return action === 'restart' && isRestoring !== true ? RESTART : skipped('it has finished');
 }
 
-function verify({ action }: Step, { state, isJob, isOutdated, hasOpenIncident, hasSoaked, probes }: StepView): Decision {
+function verify({ action }: Step, view: StepView): Decision {
+  const { state, isJob, isOutdated, hasOpenIncident, hasSoaked, probes, failingMs, failAfterMs } = view;
   if (isOutdated) return WAIT;
   if (state === 'finished' && !hasOpenIncident) return { kind: 'finish', outcome: 'done' };
-  if (state !== 'living' || isJob) return WAIT;
-  if (probes.kind === 'bad' && probes.times >= BAD_ANSWERS_MAX[action === 'probe' ? 'serving' : 'started'])
+  if (isJob) return WAIT;
+  if (failingMs !== undefined && failingMs >= failAfterMs)
+    return failed(`its probes have failed for ${seconds(failAfterMs)} (rollout.failAfter): ${whyFailing(view)}`);
+  if (state !== 'living') return WAIT;
+  if (action === 'probe' && probes.kind === 'bad' && probes.times >= BAD_ANSWERS_MAX)
     return failed(`its probes fail: ${probes.detail}`);
   // Wrong probes must be found out before the engine restarts healthy instances because of them.
   if (action === 'probe' && probes.kind !== 'good') return { kind: 'ask-probes' };
-  if (hasOpenIncident || !hasSoaked) return WAIT;
+  if (hasOpenIncident || !hasSoaked) return view.isProbeDue ? { kind: 'ask-probes' } : WAIT;
   return probes.kind === 'good' ? { kind: 'finish', outcome: 'done' } : { kind: 'ask-probes' };
+}
+
+const whyFailing = ({ state, probes, reason }: StepView): string =>
+  state === 'living' && probes.kind === 'bad' ? probes.detail : (reason ?? 'no answer yet');
+
+/** Completes the words "waiting for". The text changes only when the cause does. */
+export function describeWait(step: Step, view: StepView): string | undefined {
+  const { state, reason, isOrdered, isOutdated } = view;
+  if (view.restraint !== undefined) return undefined;
+  if (isRemoval(step) || state === 'stopping') return 'its process to exit';
+  if (state === 'held' || state === 'parked') return `its start, which is held back: ${reason}`;
+  if (isOutdated && !isOrdered) return undefined;
+  if (view.isJob) return 'the job to finish';
+  if (view.failingMs !== undefined) return `its probes to pass, for up to ${seconds(view.failAfterMs)}: ${whyFailing(view)}`;
+  if (state !== 'living') return `it to be ready${reason === undefined ? '' : `: ${reason}`}`;
+  return view.hasSoaked ? 'its verification' : `it to stay healthy for ${seconds(view.soakMs)}`;
 }

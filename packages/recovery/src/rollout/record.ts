@@ -1,5 +1,6 @@
 // The record of one change of the declaration, as plain data. It is kept in the agent's configuration, so that the next agent goes on
 // with it, and it is what `reknit apply --json` prints: it holds names of fields and files, never their values.
+import type { ProcessIdentity } from '@reknit/runtime';
 import type { Declaration } from './components.js';
 
 /** All that is durable. It is written as a whole, so its parts change together or not at all. */
@@ -27,6 +28,8 @@ export interface Step {
   /** `make-room` is a removal before the new declaration takes effect, because the port is needed. `probe` tries changed probes. */
   readonly action: 'make-room' | 'start' | 'restart' | 'reload' | 'probe' | 'remove';
   readonly subject: string;
+  /** In a restart that changes nothing, this names the process that must end. It is empty if there was none. */
+  readonly replaces?: string;
   /** It leads back to the previous declaration. */
   readonly isRestoring?: true;
   /** This is absent while the step is under way or still to come. */
@@ -35,6 +38,8 @@ export interface Step {
   readonly detail?: string;
   /** The program's last output, without secrets, if the step failed. */
   readonly lastWords?: readonly string[];
+  /** The step failed while the instance was drained. */
+  readonly isDrained?: true;
 }
 
 export type RolloutPhase =
@@ -56,6 +61,7 @@ export interface Rollout {
   /** The reaction to a failed step. `reknit up` runs the file that it is given, so it never goes back to another. */
   readonly onFailure: 'restore' | 'stop';
   readonly changes: readonly Change[];
+  readonly cancelledBy?: string;
   /** The steps in order. They are absent if `reknit up` has asked for the rollout and the agent has not planned it yet. */
   readonly steps?: readonly Step[];
 }
@@ -64,6 +70,8 @@ export const isUnderWay = (rollout: Rollout | undefined): boolean =>
   rollout?.phase === 'applying' || rollout?.phase === 'restoring';
 
 export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.find(({ outcome }) => outcome === undefined);
+
+export const processName = ({ pid, startTime }: ProcessIdentity): string => `${pid}.${startTime}`;
 
 export const isRemoval = ({ action }: Step): boolean => action === 'remove' || action === 'make-room';
 

@@ -8,7 +8,10 @@ const VERIFIED: StepView = {
   isJob: false,
   isOutdated: false,
   isOrdered: false,
+  soakMs: 3000,
   hasSoaked: true,
+  isProbeDue: false,
+  failAfterMs: 30_000,
   probes: { kind: 'good' },
   ageMs: 0,
   limitMs: 60_000,
@@ -38,7 +41,10 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
   ['new probes get a few tries', 'probe', bad(3), ASK],
   ['new probes that keep failing fail the step', 'probe', bad(4), FAILED],
   ['a new instance gets more tries', 'start', bad(4), ASK],
-  ['the tries of a new instance end', 'start', bad(20), FAILED],
+  ['the tries of a new instance end', 'start', { ...bad(20), failingMs: 30_000 }, FAILED],
+  ['an instance that never gets ready has as long', 'restart', { state: 'starting', failingMs: 30_000 }, FAILED],
+  ['an instance may be warming up until then', 'restart', { state: 'starting', failingMs: 29_999 }, WAIT],
+  ['probes are asked during the soak', 'restart', { hasSoaked: false, isProbeDue: true }, ASK],
   ['a changed job runs again', 'restart', { isJob: true, state: 'finished' }, RESTART],
   ['a job is not done while it runs', 'start', { isJob: true }, WAIT],
   ['a job is done when it has finished', 'start', { isJob: true, state: 'finished' }, DONE],
@@ -53,7 +59,7 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
   expect(reconcile({ action, subject: 'web-1' }, { ...VERIFIED, ...view })).toMatchObject(decision!);
 });
 
-it('a job that has finished is not run again on the way back', () => {
-  const view: StepView = { ...VERIFIED, isJob: true, state: 'finished', isOutdated: true };
+it.each(['finished', 'halted', 'starting'] as const)('a job that is %s is not run again on the way back', (state) => {
+  const view: StepView = { ...VERIFIED, isJob: true, state, isOutdated: true };
   expect(reconcile({ action: 'restart', subject: 'job-1', isRestoring: true }, view)).toMatchObject(SKIPPED!);
 });

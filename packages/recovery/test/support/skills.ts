@@ -15,6 +15,7 @@ export interface Skills {
   /** What each new life finds of the one before. */
   readonly inherited?: (subject: string) => readonly Signal[];
   readonly foresee?: (subject: string, action: Action) => Foresight;
+  readonly whyNotStartable?: (subject: string) => string | undefined;
   /** Whether the hook succeeds. It takes a millisecond. */
   readonly hook?: (subject: string, hook: Hook) => boolean;
   readonly orders: { readonly subject: string; readonly action: Action; readonly order: Order }[];
@@ -56,6 +57,7 @@ export function skilled(given: Skills, { effect, answer }: Hands): Partial<Drive
       given.done.add(key);
       return answer(() => ({ kind: 'done', detail: 'settled' }));
     },
+    whyNotStartable: (subject) => given.whyNotStartable?.(subject),
     inherited: (subject) => given.inherited?.(subject) ?? [],
     foresee: (subject, action) => answer(() => given.foresee?.(subject, action)),
     hook: (subject, hook) => {

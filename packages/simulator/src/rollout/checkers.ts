@@ -9,6 +9,8 @@ type Versions = ReadonlyMap<string, string>;
 export interface RolloutHistory {
   readonly before: readonly ProcessComponent[];
   readonly after: readonly ProcessComponent[];
+  /** An operator cancels the rollout after this time, or replaces it by one to these components. */
+  readonly meanwhile?: { readonly afterMs: number; readonly request: 'cancel' | readonly ProcessComponent[] } | undefined;
   /** The processes that were started after the request. */
   readonly started: readonly Launched[];
   /** What served after each event. */
@@ -34,15 +36,17 @@ const CHECKERS: Readonly<Record<string, (history: RolloutHistory) => boolean>> =
   },
   // The engine may try a broken version again before the rollout has noticed its exit. A job runs at least once.
   'nothing is restarted needlessly or twice': ({ before, after, started: all }) => {
-    const started = all.filter(({ finishedAt }) => finishedAt === undefined);
     const [old, next] = [versionsOf(before), versionsOf(after)];
+    const started = all.filter(({ subject }) => old.has(subject) || next.has(subject));
     const sound = started.filter(({ subject, version }) => !isBroken(subject, version));
     const isRepeated = new Set(sound.map(({ subject, version }) => `${subject} ${version}`)).size < sound.length;
     return !isRepeated && started.every(({ subject }) => old.get(subject) !== next.get(subject));
   },
-  'a failure, and nothing else, leads back to the previous declaration': ({ before, after, writes, moments }) => {
-    const fails = [...versionsOf(after)].some(([subject, version]) => isBroken(subject, version));
-    const goal = versionsOf(fails ? before : after);
+  'a failure, and nothing else, leads back to the previous declaration': ({ before, after, meanwhile, writes, moments }) => {
+    const last = typeof meanwhile?.request === 'object' ? meanwhile.request : after;
+    const isBad = (each: ProcessComponent): boolean => subjectsOf(each).some((subject) => isBroken(subject, each.command[2]!));
+    const fails = meanwhile?.request === 'cancel' || last.some(isBad);
+    const goal = versionsOf(fails ? before : last);
     return writes.at(-1)?.record.rollout?.phase === (fails ? 'restored' : 'applied') && areEqual(moments.at(-1)!, goal);
   },
   'done is recorded only when it is true': ({ writes }) =>
@@ -63,6 +67,12 @@ const CHECKERS: Readonly<Record<string, (history: RolloutHistory) => boolean>> =
         startsOf(job).some(({ finishedAt }) => finishedAt !== undefined && finishedAt <= by);
       return jobs.every((job) => startsOf(component).every(({ at }) => hasFinished(job, at)));
     }),
+  // The next agent cannot know how a run has ended that its predecessor began, so it runs the job once more.
+  'a job that fails is not repeated, and no older one runs in its place': ({ after, started }) =>
+    after
+      .filter(({ policy, command }) => policy.oneShot === true && command[2] === 'broken')
+      .map((job) => started.filter(({ subject }) => subjectsOf(job).includes(subject)))
+      .every((runs) => runs.length <= 2 && runs.every(({ version }) => version === 'broken')),
   'it ends': ({ writes }) => writes.length > 0 && !isUnderWay(writes.at(-1)?.record.rollout),
 };
 

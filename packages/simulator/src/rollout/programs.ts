@@ -1,15 +1,32 @@
 // The programs of a simulated rollout, and the production driver for them. They outlive the agent that started them.
 import type { Millis } from '@reknit/base';
 import { LOG_DEFAULTS, type ProcessComponent, ProcessDriver } from '@reknit/drivers';
-import type { Instruments } from '@reknit/recovery';
+import type { Instruments, ProbeSpec } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import type { Machine, World } from '@reknit/runtime/simulated';
 
 const READY_AFTER_MS = 60;
 const JOB_MS = 300;
 
-/** The version `broken` exits before it is ready, and `broken:SUBJECT` does so for that instance only. */
-export const isBroken = (subject: string, version: string): boolean => ['broken', `broken:${subject}`].includes(version);
+/**
+ * The version `broken` exits before it is ready, `unwell` answers with errors, and `missing` cannot be started. With `:SUBJECT`
+ * appended, that holds for this instance only.
+ */
+const FAULTS = ['broken', 'unwell', 'missing'] as const;
+
+const faultOf = (subject: string, version: string): string | undefined =>
+  FAULTS.find((fault) => [fault, `${fault}:${subject}`].includes(version));
+
+export const isBroken = (subject: string, version: string): boolean => faultOf(subject, version) !== undefined;
+
+const HEALTH: ProbeSpec = {
+  kind: 'http',
+  name: 'health',
+  url: `http://\${subject}`,
+  method: 'GET',
+  headers: {},
+  expectStatus: [],
+};
 
 export const program = (name: string, version: string, instances: number): ProcessComponent => ({
   driver: 'process',
@@ -22,9 +39,7 @@ export const program = (name: string, version: string, instances: number): Proce
   stop: { signal: 'SIGTERM' },
   log: LOG_DEFAULTS,
   config: [],
-  detect: [
-    { kind: 'probe', probe: { kind: 'tcp', name: 'port', address: `\${subject}` }, everyMs: 200, timeoutMs: 400, failures: 3 },
-  ],
+  detect: [{ kind: 'probe', probe: HEALTH, everyMs: 200, timeoutMs: 400, failures: 3 }],
   verify: { probes: [] },
   policy: { mode: 'active', dependsOn: [], maxConcurrent: 1, group: name, soakMs: 200 },
 });
@@ -56,6 +71,7 @@ export class Programs {
     world.program('program', ({ clock, processes: { self } }, [, , kind]) => {
       clock.after(kind === 'job' ? JOB_MS : READY_AFTER_MS, () => {
         const own = this.launched.find(({ process }) => process.pid === self.pid)!;
+        if (faultOf(own.subject, own.version) === 'unwell') return;
         if (isBroken(own.subject, own.version)) machine.find(self)?.end({ code: 7, signal: undefined }, 'ended');
         else if (kind === 'job') {
           own.finishedAt = world.now;
@@ -93,7 +109,9 @@ export class Programs {
       ask: (probe) =>
         new Promise((resolve) => {
           runtime.clock.after(1, () => {
-            const outcome = probe.kind === 'tcp' && this.serving.has(probe.address) ? 'good' : 'refused';
+            const own = this.living.find(({ subject }) => probe.kind === 'http' && probe.url === `http://${subject}`);
+            const isUnwell = own !== undefined && faultOf(own.subject, own.version) === 'unwell';
+            const outcome = own?.isReady === true ? 'good' : isUnwell ? 'bad' : 'refused';
             resolve({ outcome, detail: outcome });
           });
         }),
@@ -114,6 +132,7 @@ export class Programs {
           marked: (name) => new Map(this.living.map(({ env, process: { pid } }) => [env[name] ?? '', [{ pid, group: pid }]])),
           variableOf: (pid, name) => this.living.find(({ process }) => process.pid === pid)?.env[name],
         },
+        startObstacle: ({ subject, args }) => (faultOf(subject, args[1] ?? '') === 'missing' ? 'there is no program' : undefined),
         modifiedAt: () => 0,
         endOf: () => undefined,
         rotate: () => undefined,

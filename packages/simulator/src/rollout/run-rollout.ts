@@ -1,8 +1,9 @@
 // Runs one rollout with the production machine, engine and driver in virtual time. The agent can be killed after any effect.
 import { assert, type Millis } from '@reknit/base';
 import { changedFields, type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import { Engine, Journal, NO_STORE } from '@reknit/recovery';
+import { Engine, Journal, NO_STORE, RequestRefused } from '@reknit/recovery';
 import {
+  type ApplyRequest,
   componentsInEffect,
   isUnderWay,
   leavingSubjects,
@@ -15,7 +16,7 @@ import { createWorld } from '@reknit/runtime/simulated';
 import { brokenPromises, type RolloutHistory } from './checkers.js';
 import { Programs } from './programs.js';
 
-export interface RolloutRun extends Pick<RolloutHistory, 'before' | 'after'> {
+export interface RolloutRun extends Pick<RolloutHistory, 'before' | 'after' | 'meanwhile'> {
   /** The agent is killed after its effect with this number, counted from 1. The next agent starts after `downMs`. */
   readonly kill?: { readonly afterEffect: number; readonly downMs: Millis };
   /** Changes what each agent's executor is given, to watch it or to break it. */
@@ -28,12 +29,27 @@ const WARM_UP_MS: Millis = 3000;
 const LIMIT_MS: Millis = 60_000;
 /** The run goes on for this long after the rollout, so that a late restart is seen. */
 const AFTERMATH_MS: Millis = 1000;
+/** A request is taken up within this time. */
+const LOOK_MS: Millis = 100;
 const PROMISE_TURNS = 32;
 /** This is thrown through the executor, so that the remaining effects of a step do not happen. */
 const KILLED = new Error('the agent is killed');
 
-export async function runRollout(run: RolloutRun): Promise<{ readonly effects: number; readonly violations: readonly string[] }> {
-  const { before, after, kill, adapt = (options) => options } = run;
+export interface RolloutResult extends Pick<RolloutHistory, 'started'> {
+  readonly effects: number;
+  readonly violations: readonly string[];
+  readonly record: RolloutRecord;
+}
+
+const applying = (components: readonly ProcessComponent[]): ApplyRequest => ({
+  declaration: { components, pages: [] },
+  by: 'ada',
+  scope: 'everything',
+  dryRun: false,
+});
+
+export async function runRollout(run: RolloutRun): Promise<RolloutResult> {
+  const { before, after, meanwhile, kill, adapt = (options) => options } = run;
   const world = createWorld({ seed: 1 });
   const machine = world.machine('host');
   const programs = new Programs(world, machine);
@@ -42,6 +58,20 @@ export async function runRollout(run: RolloutRun): Promise<{ readonly effects: n
   const stored = (): RolloutRecord => writes.at(-1)?.record ?? { declaration: { components: before, pages: [] }, revision: 1 };
   let effects = 0;
   let isDying = false;
+  /** The executor of the agent that takes requests, and whether the operator has a request to make. */
+  const operator: { executor?: RolloutExecutor | undefined; isWaiting: boolean } = { isWaiting: false };
+
+  /** A request that an agent did not answer is made again to the next. */
+  const interfere = (): void => {
+    const { executor, isWaiting } = operator;
+    if (executor === undefined || !isWaiting || meanwhile === undefined) return;
+    operator.isWaiting = false;
+    const { request } = meanwhile;
+    void (request === 'cancel' ? executor.cancel('bob') : executor.apply(applying(request))).catch((error) => {
+      if (error !== KILLED && !(error instanceof RequestRefused)) throw error;
+      operator.isWaiting = executor !== operator.executor;
+    });
+  };
 
   const startAgent = (): RolloutExecutor => {
     const runtime = machine.boot();
@@ -70,12 +100,16 @@ export async function runRollout(run: RolloutRun): Promise<{ readonly effects: n
         onEffect: () => {
           if (++effects !== kill?.afterEffect) return;
           isDying = true;
+          operator.executor = undefined;
           executor.end();
           throw KILLED;
         },
       }),
     );
-    void engine.start().then(() => executor.resume());
+    void engine.start().then(() => {
+      operator.executor = executor;
+      executor.resume();
+    });
     return executor;
   };
 
@@ -83,6 +117,7 @@ export async function runRollout(run: RolloutRun): Promise<{ readonly effects: n
     for (const end = world.now + forMs; world.now < end && !isOver(); world.step()) {
       for (let turn = 0; turn < PROMISE_TURNS; turn++) await undefined;
       moments.push(programs.serving);
+      interfere();
       if (!isDying) continue;
       isDying = false;
       machine.kill();
@@ -99,12 +134,20 @@ export async function runRollout(run: RolloutRun): Promise<{ readonly effects: n
   );
   const earlier = programs.launched.length;
   moments.length = 0;
-  try {
-    first.apply({ declaration: { components: after, pages: [] }, by: 'ada', scope: 'everything', dryRun: false });
-  } catch (error) {
+  await first.apply(applying(after)).catch((error) => {
     if (error !== KILLED) throw error;
-  }
+  });
+  world.after(meanwhile?.afterMs ?? 0, () => {
+    operator.isWaiting = true;
+  });
+  if (meanwhile !== undefined) await advance(meanwhile.afterMs + LOOK_MS);
   await advance(LIMIT_MS, () => !isUnderWay(stored().rollout));
   await advance(AFTERMATH_MS + (kill?.downMs ?? 0));
-  return { effects, violations: brokenPromises({ before, after, moments, writes, started: programs.launched.slice(earlier) }) };
+  const started = programs.launched.slice(earlier);
+  return {
+    effects,
+    started,
+    record: stored(),
+    violations: brokenPromises({ before, after, meanwhile, moments, writes, started }),
+  };
 }

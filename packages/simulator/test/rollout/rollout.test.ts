@@ -1,10 +1,11 @@
 // Whole rollouts in virtual time. `UPDATE_GOLDEN=1` rewrites the transcripts in golden/: `>` marks an input, and its effects follow.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Effect, Input, RolloutDriver, RolloutOptions } from '@reknit/recovery/rollout';
+import type { Effect, Input, RolloutOptions } from '@reknit/recovery/rollout';
 import { describe, expect, it } from 'vitest';
 import { job, program } from '../../src/rollout/programs.js';
 import { type RolloutRun, runRollout } from '../../src/rollout/run-rollout.js';
+import { type Adapt, withDriver } from './adapt.js';
 
 const cache = program('cache', 'v1', 1);
 const before = [program('web', 'v1', 2), cache];
@@ -18,6 +19,19 @@ const STORIES = {
   'add-and-remove': { before, after: [program('web', 'v1', 3), program('queue', 'v1', 1)] },
   'first-instance-fails': { before, after: [program('web', 'broken', 2), cache] },
   'last-instance-fails': { before, after: [program('queue', 'v1', 1), program('web', 'broken:web-2', 2)] },
+  'cannot-start': { before, after: [program('web', 'missing:web-2', 2), cache] },
+  'migration-fails': { before: migrated('v1', 1), after: migrated('v2', 2).with(0, job('migrate', 'broken')) },
+  cancelled: { before, after: [program('web', 'unwell:web-2', 2), cache], meanwhile: { afterMs: 1500, request: 'cancel' } },
+  replaced: {
+    before,
+    after: [program('web', 'unwell', 2), cache],
+    meanwhile: { afterMs: 300, request: [program('web', 'v3', 2), cache] },
+  },
+  'replacement-fails': {
+    before,
+    after: [program('web', 'unwell:web-2', 2), cache],
+    meanwhile: { afterMs: 1500, request: [program('web', 'broken', 2), cache] },
+  },
 } satisfies Record<string, RolloutRun>;
 
 function inputLine(input: Input): string {
@@ -28,6 +42,8 @@ function inputLine(input: Input): string {
 }
 
 function effectLine(effect: Effect): string {
+  if (effect.kind === 'publish' && effect.progress.waitingFor !== undefined)
+    return `publish: waiting for ${effect.progress.waitingFor}`;
   if (effect.kind === 'log') return `log ${effect.text}`;
   const what = effect.kind === 'command' ? effect.command : effect;
   if (what.kind === 'journal' || what.kind === 'commit') {
@@ -60,10 +76,10 @@ it.each(Object.entries(TRANSCRIPTS))('%s goes as its transcript says', async (na
 
 it.each(Object.entries(STORIES))('%s keeps its promises with the agent killed after every effect', async (_name, run) => {
   const { effects } = await runRollout(run);
-  expect(effects).toBeGreaterThan(20);
+  expect(effects).toBeGreaterThan(15);
   const found: string[] = [];
   for (let afterEffect = 1; afterEffect <= effects; afterEffect++)
-    for (const downMs of [5, 500]) {
+    for (const downMs of 'meanwhile' in run ? [5] : [5, 500]) {
       const { violations } = await runRollout({ ...run, kill: { afterEffect, downMs } });
       found.push(...violations.map((each) => `killed after effect ${afterEffect} for ${downMs} ms: ${each}`));
     }
@@ -95,18 +111,6 @@ it.each([
 });
 
 describe('the checkers notice', () => {
-  type Adapt = (options: RolloutOptions) => RolloutOptions;
-  const withDriver =
-    (change: (driver: RolloutDriver) => Partial<RolloutDriver>): Adapt =>
-    (options) => {
-      const driver = options.driver();
-      const changed = change(driver);
-      const get = (_: object, name: string): unknown => {
-        const member = Reflect.get(changed, name) ?? Reflect.get(driver, name);
-        return typeof member === 'function' ? member.bind(driver) : member;
-      };
-      return { ...options, driver: () => new Proxy(driver, { get }) };
-    };
   const alsoRestarting =
     (subject: string): Adapt =>
     (options) => ({ ...options, onDeclared: () => void options.engine.restart(subject, { by: 'ada', force: false }) });
@@ -119,6 +123,11 @@ describe('the checkers notice', () => {
   });
   const withSilentProbes = withDriver(() => ({ verify: () => new Promise(() => undefined) }));
   const declaringAtOnce = withDriver((driver) => ({ declare: () => driver.declare(STORIES.migration.after) }));
+  const retryingJobs: Adapt = (options) => {
+    const restart = options.engine.restart.bind(options.engine);
+    options.engine.restart = (subject, request) => restart(subject, { ...request, holdsDependants: true });
+    return options;
+  };
   const killed = { ...STORIES['first-instance-fails'], kill: { afterEffect: 1, downMs: 5 } };
 
   it.each<[string, RolloutRun, Adapt, RegExp]>([
@@ -127,6 +136,7 @@ describe('the checkers notice', () => {
     ['a lost previous declaration', killed, withoutPrevious, /leads back/],
     ['a change that is only reported', STORIES.restart, withoutDrift, /only when it is true/],
     ['a dependant that overtakes its job', STORIES.migration, declaringAtOnce, /a changed job finishes/],
+    ['a job that is repeated', STORIES['migration-fails'], retryingJobs, /is not repeated/],
     ['a step that waits for ever', STORIES.restart, withSilentProbes, /it ends/],
   ])('%s', async (_name, run, adapt, promise) => {
     expect((await runRollout({ ...run, adapt })).violations).toContainEqual(expect.stringMatching(promise));

@@ -1,26 +1,24 @@
 // Stores the record of the rollouts in the agent's configuration file, and tells whoever follows a rollout of each change.
-import type { Rollout, RolloutJournal, RolloutRecord } from '@reknit/recovery/rollout';
+import type { Progress, Rollout, RolloutJournal, RolloutRecord } from '@reknit/recovery/rollout';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import { updateConfigFile } from './config-file.js';
 import type { Declaration } from './rollout.js';
 
-export interface RolloutReport {
+export interface RolloutReport extends Progress {
   /** It rises with each change of this report and starts again with each agent process. */
   readonly sequence: number;
   /** The revision of the declaration that is in force. */
   readonly revision: number;
   /** The latest rollout. */
   readonly rollout?: Rollout;
-  /** Why the rollout waits: a pause, or the kill switch. */
-  readonly restraint?: string;
 }
 
 export class Specification implements RolloutJournal {
   readonly path: string | undefined;
   record: RolloutRecord<Declaration>;
   readonly #followers: Set<() => void> = new Set();
-  #restraint: string | undefined;
+  #progress: Progress = {};
   #sequence = 1;
 
   /** @param path undefined if the agent may not change its configuration */
@@ -35,8 +33,7 @@ export class Specification implements RolloutJournal {
 
   get report(): RolloutReport {
     const { revision, rollout } = this.record;
-    const restraint = this.#restraint;
-    return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...(restraint === undefined ? {} : { restraint }) };
+    return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...this.#progress };
   }
 
   /** Resolves as soon as the report has another sequence than this one. */
@@ -66,9 +63,9 @@ export class Specification implements RolloutJournal {
       });
   }
 
-  publish(record: RolloutRecord<Declaration>, restraint: string | undefined): void {
+  publish(record: RolloutRecord<Declaration>, progress: Progress): void {
     this.record = record;
-    this.#restraint = restraint;
+    this.#progress = progress;
     this.#sequence++;
     for (const follower of this.#followers) follower();
     this.#followers.clear();

@@ -133,8 +133,10 @@ export type OperatorOrder =
 export interface RepairOrder {
   readonly kind: NonNullable<Incident['request']>['action'];
   readonly by: string;
-  /** It is carried out even if it costs the majority. */
+  /** It is carried out even if it costs the majority, or if the next start is bound to fail. */
   readonly force: boolean;
+  /** A job runs as if for the first time: its dependants wait for it, and it is retried until it succeeds. */
+  readonly holdsDependants?: boolean | undefined;
 }
 
 export interface Approval {
@@ -299,6 +301,7 @@ export interface SubjectView {
   exitedAt(process: ProcessIdentity): number | undefined;
   lastWords(): string | undefined;
   lastLines(): readonly string[];
+  whyNotStartable(): string | undefined;
   whyNotReady(): string | undefined;
   inherited(): readonly Signal[];
   /** Returns undefined if all checks apply. */

@@ -7,7 +7,7 @@ import { classOf, ladderOf } from '../../faults/catalogue.js';
 import type { Verdict } from '../../faults/fault-names.js';
 import { repeatedExitCount } from '../../faults/shared/repeated-exits.js';
 import type { Incident, Plan } from '../../incidents/incident.js';
-import type { Action, Ladder } from '../../recover/actions.js';
+import { type Action, isLeftOutByDefault, type Ladder } from '../../recover/actions.js';
 import { afterFutile, afterSuccess, firstMove, lastRun, type Move, underWay } from '../../recover/ladder.js';
 import { planFor } from '../../recover/plan.js';
 import { reasonOf } from '../../recover/why-not.js';
@@ -27,9 +27,11 @@ const PLANS_MAX = 6;
 
 export function planAgainst(step: Step, verdict: Verdict): Plan {
   const { subject, policy, view } = step;
-  const can = (action: Action): boolean =>
-    OWN.has(action) || view.driverCan(action) || (action === 'relocate' && view.canMove(step.open?.id, 'controller'));
-  return planFor({ subject, policy, ladder: ladderAgainst(step, verdict), cannot: (action) => !can(action) });
+  const isEngines = (action: Action): boolean =>
+    OWN.has(action) || (action === 'relocate' && view.canMove(step.open?.id, 'controller'));
+  const isWanted = (action: Action): boolean => isEngines(action) || !isLeftOutByDefault(policy, action);
+  const ladder = ladderAgainst(step, verdict).filter((rung) => rung.every(isWanted));
+  return planFor({ subject, policy, ladder, cannot: (action) => !isEngines(action) && !view.driverCan(action) });
 }
 
 function ladderAgainst(step: Step, verdict: Verdict): Ladder {

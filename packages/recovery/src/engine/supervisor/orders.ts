@@ -1,5 +1,5 @@
 // An operator's restart, reload, repair or replace. It is recorded and verified like the engine's own repairs, and refused where it
-// would cost the majority, where the declared `check` fails, or where the engine is at work already.
+// would cost the majority, where the declared `check` fails, where it could not be started again, or where the engine is at work already.
 import type { HookOutcome } from '../../driver.js';
 import type { Action } from '../../recover/actions.js';
 import { FULL_BUDGET } from '../../recover/back-off.js';
@@ -47,6 +47,8 @@ export function admit(step: Step, { request, order }: Pending<RepairOrder>, majo
   const reason = whyRefused(step, order, majorityRisk);
   if (reason !== undefined) return step.respond(request, { kind: 'refused', reason });
   const action = actionFor(step, order);
+  if (order.holdsDependants === true && step.memory.hasFinished)
+    step.journal({ kind: 'halt', subject: step.subject, halt: step.memory.halt ?? null, hasFinished: false });
   if (action === 'restart') restart(step, order.by);
   else if (action !== undefined) mend(step, order, action);
   step.respond(request, { kind: 'accepted', incident: step.incident });
@@ -75,6 +77,8 @@ function whyRefused(step: Step, order: RepairOrder, majorityRisk: string | undef
   // The text about the majority names the command itself.
   if (majority !== undefined) return describeReasons([majority, ...reasonsBut(reasons, 'majority')]);
   if (reasons.length > 0) return `${refusalOf(step, order)}: ${describeReasons(reasons)}`;
+  const obstacle = order.force || action === undefined ? undefined : repair.whyNoSuccessor(step, action);
+  if (obstacle !== undefined) return `${refusalOf(step, order)}: ${obstacle}`;
   if (order.kind === 'restart') return whyNotRestartedNow(step);
   return action === undefined ? `${refusalOf(step, order)}: ${CANNOT[order.kind]}` : whyNotMendedNow(step, order);
 }

@@ -124,6 +124,9 @@ export function beginUnlessHeld(
   const reasons = gate.ask(step, wanted);
   if (reasons.length > 0) return holdBack(step, wanted, reasons);
   if (step.awaits(isBeforeStep)) return;
+  // A process that is silent serves nobody, and once it is gone, starts are retried until the obstacle is gone too.
+  const obstacle = step.asker === 'engine' && !course.isSilent(step) ? whyNoSuccessor(step, move.action) : undefined;
+  if (obstacle !== undefined) return fail(step, move, obstacle);
   if (check === 'unchecked' && needsCheck(step, move.action)) {
     const command = { kind: 'hook', hook: 'check', for: 'step', move, diagnosis, incident: step.incident } as const;
     return step.send(command, ['state', 'phase', 'plan']);
@@ -132,6 +135,13 @@ export function beginUnlessHeld(
   // Both sides of a partition would carry out such a step, so a quorum has to answer first. Until then the step counts as waiting.
   if (processOf(step.state) === undefined) step.enter({ kind: 'acting' });
   step.send({ kind: 'epoch', move }, ['state', 'phase', 'plan']);
+}
+
+/** Returns why this action would end a process that could not be started again here. A roll-back changes what is started. */
+export function whyNoSuccessor({ state, view }: Step, action: Action): string | undefined {
+  const startsHere = action === 'stop' || action === 'restart' || (action === 'relocate' && !view.isMovable());
+  const obstacle = startsHere && processOf(state) !== undefined ? view.whyNotStartable() : undefined;
+  return obstacle && `it is left running, because it could not be started again: ${obstacle}`;
 }
 
 /** An order was checked when it was admitted. */

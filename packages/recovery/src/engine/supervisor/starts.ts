@@ -112,7 +112,8 @@ function mayEndUnready({ memory, open, handedOver, self, view, policy }: Step): 
 function awaitReady(step: Step, { process, by, mayEnd }: Pick<Starting, 'process' | 'by' | 'mayEnd'>): void {
   step.enter({ kind: 'starting', process, by, since: step.now, mayEnd });
   // A start that no other may follow is left running, because it may still become ready.
-  if (mayEnd && whyNoRetry(step) !== undefined) step.update({ kind: 'starting', process, by, since: step.now, mayEnd: false });
+  if (mayEnd && !isJobThatHasFinished(step) && whyNoRetry(step) !== undefined)
+    step.update({ kind: 'starting', process, by, since: step.now, mayEnd: false });
   step.send({ kind: 'identify', for: 'ready' }, ['state']);
 }
 
@@ -305,10 +306,12 @@ export function mayRetry(step: Step): boolean {
   return whyNoRetry(step) === undefined;
 }
 
+const isJobThatHasFinished = ({ policy, memory }: Step): boolean => policy.oneShot === true && memory.hasFinished;
+
 /** Returns undefined if the subject's policy allows another automatic start. */
 function whyNoRetry(step: Step): string | undefined {
   const { ladder, budget, restart } = step.policy;
   if (ladder !== undefined && !ladder.flat().includes('restart')) return 'its ladder has no restart';
-  if (budget === undefined && restart !== 'never') return undefined;
+  if (budget === undefined && restart !== 'never' && !isJobThatHasFinished(step)) return undefined;
   return reasonOf(step.whyNot('restart', {}, 'engine'), 'repair-budget', 'restart-budget')?.text;
 }

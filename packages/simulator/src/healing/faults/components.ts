@@ -21,12 +21,13 @@ export const DEPENDENCY_DOWN: HealingFault = {
   strike: ({ sampleServices }) => sampleServices?.processOf(DATABASE_SUBJECT)?.stop(),
 };
 
-/** The program exits at each start until it is moved to another port. */
+/** The program exits at each start until it is moved to another port, which only a declared ladder does. */
 export const PORT_TAKEN: HealingFault = {
   kind: 'port-taken',
   subject: FRONT_SUBJECT,
   right: 'crash-loop',
   response: 'heal',
+  declare: ({ sampleServices }) => sampleServices?.declareMoves(),
   strike: (scene) => {
     scene.sampleServices?.takePort();
     COMPONENT_CRASH.strike(scene);

@@ -64,6 +64,14 @@ export class SampleServices {
     return this.#components;
   }
 
+  /** Lets the front end move to a spare port. */
+  declareMoves(): void {
+    const ladder = [['restart'], ['relocate'], ['page']] as const;
+    this.#components = this.#components.map((component) =>
+      component.name === FRONT.name ? { ...component, policy: { ...component.policy, ladder } } : component,
+    );
+  }
+
   /** Changes the front end's declaration so that it cannot start. */
   declareBadly(): void {
     this.#components = this.#components.map((component) =>

@@ -1,0 +1,82 @@
+// Finds out, without starting anything, why an instance could not be started on this machine now. It reports only what is certain,
+// because nothing that runs is stopped while it reports something.
+import { accessSync, closeSync, constants, openSync, readSync, type Stats, statSync } from 'node:fs';
+import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import type { SpawnOptions } from '@reknit/runtime';
+import type { ProcessInstance } from './instantiate.js';
+import { prepareLaunch } from './launch.js';
+import { attempt } from './proc-table.js';
+
+export interface MissingProgram {
+  readonly cause: string;
+  readonly cure: string;
+}
+
+type Program = Pick<ProcessInstance, 'command' | 'cwd' | 'env'> & Pick<SpawnOptions, 'ids'>;
+
+/** The kernel reads this much of a script to find its interpreter. */
+const SHEBANG_BYTES_MAX = 256;
+
+/** Checks the working directory, the user, the env files and the program. */
+export function startObstacle(instance: ProcessInstance): string | undefined {
+  const { cwd, command, hooks } = instance;
+  if (statOf(cwd)?.isDirectory() !== true) return `its working directory ${cwd} is not there`;
+  // The hook may be what writes the env files, or builds the program.
+  const isPrepared = hooks?.['before-start'] !== undefined;
+  try {
+    const { options } = prepareLaunch(instance, isPrepared ? 'if present' : 'required');
+    const missing = isPrepared ? undefined : findMissingProgram({ command, ...options });
+    return missing && `${missing.cause}; ${missing.cure}`;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** Looks for the program as the kernel will. */
+export function findMissingProgram({ command, cwd, env, ids }: Program): MissingProgram | undefined {
+  const path = env.PATH ?? process.env.PATH;
+  const isPath = command.includes('/');
+  // Without a PATH, the system searches a default one.
+  if (path === undefined && !isPath) return undefined;
+  const names = isPath ? [command] : (path ?? '').split(delimiter).map((place) => join(place, command));
+  const problems = names.filter((name) => statOf(resolve(cwd, name))?.isFile()).map((name) => whyNotRunnable(name, cwd, ids));
+  if (problems.length > 0) return problems.includes(undefined) ? undefined : problems[0];
+  return {
+    cause: isPath ? `there is no program ${resolve(cwd, command)}` : `there is no program "${command}" in PATH`,
+    cure: /\s/.test(command) ? 'name program and arguments as words of their own' : 'see how it is written, or name its path',
+  };
+}
+
+function whyNotRunnable(name: string, cwd: string, ids: SpawnOptions['ids']): MissingProgram | undefined {
+  const file = resolve(cwd, name);
+  if (attempt(() => accessSync(file, constants.X_OK) ?? true) !== true)
+    return { cause: `${file} is not executable`, cure: `let it be with  chmod +x ${file}  or name what runs it` };
+  // The working directory is entered before the user changes, so only an absolute name needs the directories above it.
+  const closed = (isAbsolute(name) ? withAncestors(file) : [file]).find((each) => isClosedTo(ids?.uid ?? 0, statOf(each)));
+  if (closed !== undefined)
+    return { cause: `uid ${ids?.uid} may not execute ${file}`, cure: `change the owner or the permissions of ${closed}` };
+  const interpreter = attempt(() => interpreterOf(file));
+  if (interpreter === undefined || statOf(resolve(cwd, interpreter)) !== undefined) return undefined;
+  return {
+    cause: `the interpreter ${JSON.stringify(interpreter)} of ${file} is not there`,
+    cure: 'install it, or correct the first line',
+  };
+}
+
+/** A bit for the group may stand for an access control list, so only a file without one is certain to be closed. */
+const isClosedTo = (uid: number, stats: Stats | undefined): boolean =>
+  uid !== 0 && stats !== undefined && (stats.mode & (stats.uid === uid ? 0o100 : 0o011)) === 0;
+
+const withAncestors = (path: string): readonly string[] => (path === '/' ? [] : [path, ...withAncestors(dirname(path))]);
+
+function interpreterOf(file: string): string | undefined {
+  const head = Buffer.alloc(SHEBANG_BYTES_MAX);
+  const descriptor = openSync(file, 'r');
+  try {
+    return /^#![ \t]*([^ \t\n]+)[ \t\n]/.exec(head.toString('utf8', 0, readSync(descriptor, head)))?.[1];
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+const statOf = (path: string): Stats | undefined => attempt(() => statSync(path));
