@@ -1,5 +1,5 @@
 // Members of etcd or of Reknit on loopback. Both get the same flags.
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,11 +25,16 @@ export async function planMember(name: string): Promise<Member> {
 export class Servers {
   readonly members: readonly Member[];
   readonly #command: readonly string[];
+  /** etcd 3.6 gave its experimental flags plain names, and 3.7 knows only those. */
+  readonly #flagPrefix: string;
   readonly directory = mkdtempSync(join(tmpdir(), 'reknit-conformance-'));
   readonly #processes = new Map<Member, ChildProcess>();
 
   constructor(command: readonly string[], members: readonly Member[]) {
     this.#command = command;
+    const isOldEtcd =
+      command[0] === 'etcd' && /Version: 3\.[45]\./.test(execFileSync('etcd', ['--version'], { encoding: 'utf8' }));
+    this.#flagPrefix = isOldEtcd ? 'experimental-' : '';
     this.members = members;
   }
 
@@ -51,7 +56,7 @@ export class Servers {
       'initial-cluster': [...new Set([...this.members, member])].map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(','),
       'initial-cluster-state': isNew ? 'existing' : 'new',
       'bcrypt-cost': 4,
-      'experimental-watch-progress-notify-interval': '300ms',
+      [`${this.#flagPrefix}watch-progress-notify-interval`]: '300ms',
       ...more,
     };
     const [program, ...words] = [...this.#command, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];

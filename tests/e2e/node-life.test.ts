@@ -95,6 +95,8 @@ test("the metrics have etcd's names, and count what has happened", async () => {
   await call(follower, 'kv/range', { key: bytes('a') });
   await call(follower, 'kv/put', {});
   await call(follower, 'kv/compaction', { revision: 5, physical: true });
+  await call(follower, 'auth/role/add', { name: 'readers' });
+  await call(follower, 'maintenance/defragment');
 
   const text = await scrape(follower);
   expect(ETCD_METRICS.filter((name) => !text.includes(`# TYPE ${name} `))).toEqual([]);
@@ -109,6 +111,9 @@ test("the metrics have etcd's names, and count what has happened", async () => {
     etcd_debugging_mvcc_compact_revision: 5,
     etcd_debugging_mvcc_db_compaction_keys_total: 1,
     etcd_server_proposals_pending: 0,
+    etcd_debugging_auth_revision: Number((await call(follower, 'auth/status')).authRevision),
+    etcd_disk_backend_defrag_duration_seconds_count: 1,
+    [`etcd_network_known_peers{Local="${hex(follower)}",Remote="${hex(leader)}"}`]: 1,
     [`etcd_server_id{server_id="${hex(follower)}"}`]: 1,
     [`etcd_network_active_peers{Local="${hex(follower)}",Remote="${hex(leader)}"}`]: 1,
     [`grpc_server_started_total{${ofPut}}`]: 4,

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { moveCluster } from '../src/index.js';
 import { headOf, isEndOfLease, revisionsAfter } from '../src/move/history.js';
+import { leaseOfDeleted } from '../src/move/operations.js';
 import { Bench } from './support/bench.js';
 
 test('the source is refused as the target even if it does not tell its status', async () => {
@@ -33,4 +34,16 @@ test("a client's deletion is not taken for the end of the lease of its first key
   const verdicts: boolean[] = [];
   for await (const revision of revisionsAfter(clusters, 'source', before)) verdicts.push(await isEndOfLease(clusters, revision));
   expect(verdicts).toEqual([false, true]);
+});
+
+test('the lease of deleted keys is found at a target that leaves leases out of a read of keys alone, as etcd 3.7 does', async () => {
+  const { client } = await Bench.start();
+  const lease = (await client.leases.grant({ ttl: 600 })).ID;
+  await client.kv.put({ key: 'leased', value: '', lease });
+  const range = async (request) => {
+    const answer = await client.kv.range(request);
+    return request.keysOnly ? { ...answer, kvs: answer.kvs.map((kv) => ({ ...kv, lease: 0n })) } : answer;
+  };
+  const deletion = { type: 'delete', kv: { key: Buffer.from('leased') } };
+  expect(await leaseOfDeleted({ ...client, kv: { ...client.kv, range } }, [deletion])).toBe(lease);
 });

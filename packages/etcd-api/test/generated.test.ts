@@ -13,12 +13,12 @@ test('the committed code is what the .proto files generate', () => {
   for (const [name, text] of files) expect(readFileSync(folder(`src/generated/${name}`), 'utf8')).toBe(text);
 });
 
-test('the table names the 48 calls of the etcd v3 API', () => {
-  expect(methods).toHaveLength(48);
+test('the table names the 49 calls of the etcd v3 API', () => {
+  expect(methods).toHaveLength(49);
   const perService = new Map<string, number>();
   for (const { service } of methods) perService.set(service, (perService.get(service) ?? 0) + 1);
   expect(Object.fromEntries(perService)).toEqual({
-    'etcdserverpb.KV': 5,
+    'etcdserverpb.KV': 6,
     'etcdserverpb.Watch': 1,
     'etcdserverpb.Lease': 5,
     'etcdserverpb.Cluster': 5,
@@ -29,8 +29,12 @@ test('the table names the 48 calls of the etcd v3 API', () => {
   });
 });
 
-test('only watches and keep-alives are bidirectional, only snapshot and observe are server streams', () => {
+test('only watches and keep-alives are bidirectional, only range streams, snapshot and observe are server streams', () => {
   const of = (kind: string): string[] => methods.filter((method) => method.kind === kind).map((method) => method.path);
   expect(of('bidirectional')).toEqual(['/etcdserverpb.Watch/Watch', '/etcdserverpb.Lease/LeaseKeepAlive']);
-  expect(of('server-stream').sort()).toEqual(['/etcdserverpb.Maintenance/Snapshot', '/v3electionpb.Election/Observe']);
+  expect(of('server-stream').sort()).toEqual([
+    '/etcdserverpb.KV/RangeStream',
+    '/etcdserverpb.Maintenance/Snapshot',
+    '/v3electionpb.Election/Observe',
+  ]);
 });

@@ -21,8 +21,9 @@ const KEY = utf8Encode('foo');
 const kv = (key: string): api.KeyValue => api.createKeyValue({ key: utf8Encode(key), modRevision: 2 });
 const range = (fields: Partial<api.RangeResponse>): Uint8Array => api.encodeRangeResponse(api.createRangeResponse(fields));
 
-test('every method has a path, and takes an empty request', () => {
-  expect(new Set(Array.from(METHODS.values(), ({ path }) => path))).toEqual(new Set(api.methods.map(({ path }) => path)));
+test('every method but RangeStream has a path, as in etcd, and takes an empty request', () => {
+  const routed = api.methods.filter(({ method }) => method !== 'RangeStream');
+  expect(new Set(Array.from(METHODS.values(), ({ path }) => path))).toEqual(new Set(routed.map(({ path }) => path)));
   for (const method of METHODS.values()) {
     expect(method.parseRequest(utf8Encode('{}'))).toHaveLength(0);
     expect(method.parseRequest(utf8Encode(' \n'))).toHaveLength(0);

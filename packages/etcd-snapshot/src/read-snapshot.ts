@@ -2,7 +2,7 @@ import { MalformedBytesError, printable, toBinaryString, toHex, utf8Decode } fro
 import { decodeAlarmMember, decodeRole, decodeUser } from '@reknit/etcd-api';
 import { BoltReader, type Bucket } from './bbolt/reader.js';
 import { damaged, SnapshotFileError, USE_ANOTHER } from './errors.js';
-import { decodeLease, decodeRevision, decodeVersion, HASH_BYTES, readBigEndian, STORAGE_VERSION } from './records.js';
+import { decodeLease, decodeRevision, decodeVersion, HASH_BYTES, readBigEndian, STORAGE_VERSION_MAX } from './records.js';
 import { NO_AUTH, type ReadableFile, type SnapshotAuth, type SnapshotFile, type Version } from './types.js';
 
 /** etcd's tools recognise the hash by the size of the file, because a database is a multiple of this. */
@@ -102,11 +102,11 @@ function checkedStorageVersion(bytes: Uint8Array | undefined): string | undefine
   if (bytes === undefined) return undefined;
   const version = printable(utf8Decode(bytes.subarray(0, 32)));
   if (!/^\d+\.\d+\.\d+/.test(version)) throw damaged(`its storage version is "${version}"`);
-  if (minorVersionRank(version) <= minorVersionRank(STORAGE_VERSION)) return version;
+  if (minorVersionRank(version) <= minorVersionRank(STORAGE_VERSION_MAX)) return version;
   throw new SnapshotFileError(
     'newer',
-    `the snapshot has etcd's storage version ${version}, and this version of Reknit reads up to ${STORAGE_VERSION}`,
-    'use a newer Reknit, or restore it with etcdutl, run  etcdutl migrate --target-version 3.6 , and restore its member/snap/db with --skip-hash-check',
+    `the snapshot has etcd's storage version ${version}, and this version of Reknit reads up to ${STORAGE_VERSION_MAX}`,
+    'use a newer Reknit, or restore it with etcdutl, run  etcdutl migrate --target-version 3.7 , and restore its member/snap/db with --skip-hash-check',
   );
 }
 

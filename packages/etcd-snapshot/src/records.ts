@@ -16,6 +16,8 @@ import type { TreeWriter } from './bbolt/tree-writer.js';
 import type { SnapshotLease, Version } from './types.js';
 
 export const STORAGE_VERSION = '3.6.0';
+/** etcd 3.7 has the same records. It restores a snapshot that is marked 3.6.0, so that mark serves both versions. */
+export const STORAGE_VERSION_MAX = '3.7.0';
 export const HASH_BYTES = 32;
 
 const REVISION_BYTES = 17;

@@ -38,9 +38,10 @@ test('other files are named as such', () => {
   expect(errorOf(joined(writeBolt([{ name: 'other', fill: () => [] }])))?.message).toContain('another program');
 });
 
-test('a newer storage version is refused', () => {
-  const newer = changed((bytes) => bytes.set(utf8Encode('3.7.0'), Buffer.from(good).indexOf('3.6.0')));
-  expect(errorOf(newer)).toMatchObject({ code: 'newer', cure: expect.stringContaining('etcdutl migrate') });
+test('the storage version of etcd 3.7 is accepted, and a newer one is refused', () => {
+  const marked = (version: string) => changed((bytes) => bytes.set(utf8Encode(version), Buffer.from(good).indexOf('3.6.0')));
+  expect(verified(marked('3.7.0').subarray(0, -32), true)).toMatchObject({ keys: 60, storageVersion: '3.7.0' });
+  expect(errorOf(marked('3.8.0'))).toMatchObject({ code: 'newer', cure: expect.stringContaining('etcdutl migrate') });
 });
 
 test('a truncated file says how much is missing, and one that lacks only its hash can be restored', () => {

@@ -46,6 +46,8 @@ export interface MemberMeters {
   snapshotSent?(took: Millis): void;
   /** Reports how long it took to fetch and install a peer's state. */
   snapshotInstalled?(took: Millis): void;
+  /** Reports how long a defragmentation took. */
+  defragmented?(took: Millis): void;
   /** Reports how long a pulse took to a peer and back. */
   peerRoundTrip?(peer: string, took: Millis): void;
 }

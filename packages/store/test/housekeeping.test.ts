@@ -183,5 +183,5 @@ it('Status, Hash and Downgrade answer truthfully', () => {
     expect(downgrade(action, '3.5').failure).toEqual({ code, message: 'etcdserver: invalid downgrade target version' });
     expect(downgrade(action, 'x').failure).toEqual({ code, message: 'etcdserver: wrong downgrade target version format' });
   }
-  expect(decodeDowngradeResponse(downgrade(DowngradeAction.CANCEL, '').response!).version).toBe('3.6');
+  expect(decodeDowngradeResponse(downgrade(DowngradeAction.CANCEL, '').response!).version).toBe('3.7');
 });

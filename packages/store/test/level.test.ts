@@ -21,7 +21,7 @@ it('A new cluster of one version uses all that it has at once, and says its vers
   for (const member of cluster.members) member.start();
   expect(versionAt(cluster.members[0]!)).toMatchObject({ etcdcluster: 'not_decided' });
   cluster.until(() => cluster.members.every(({ ready }) => ready) && everywhere(cluster), 'the level is in use');
-  expect(versionAt(cluster.leader())).toMatchObject({ etcdcluster: '3.6.0', reknit: { level: LEVEL, knows: LEVEL } });
+  expect(versionAt(cluster.leader())).toMatchObject({ etcdcluster: '3.7.0', reknit: { level: LEVEL, knows: LEVEL } });
 });
 
 it('A rolling upgrade ends before anything new is used, and may be taken back until then', () => {

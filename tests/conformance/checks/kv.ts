@@ -12,6 +12,7 @@ async function fill(t: Probe): Promise<number> {
 
 export function kvChecks(checks: Checks): void {
   rangeChecks(checks);
+  rangeStreamChecks(checks);
   writeChecks(checks);
   const { check, since } = checks;
 
@@ -35,6 +36,36 @@ export function kvChecks(checks: Checks): void {
   }
   for (const method of ['Range', 'Put', 'DeleteRange']) {
     check(`${method} needs a key`, (t) => refused(t.call(method), invalid('key is not provided')));
+  }
+}
+
+function rangeStreamChecks({ since }: Checks): void {
+  const { check } = since('3.7');
+  check('RangeStream gives what Range gives, with the header and the count at its end', async (t) => {
+    for (let at = 10; at < 40; at++) await t.put(`k${at}`, 'x'.repeat(20 * KIB));
+    for (const options of [{}, { limit: 25 }, { count_only: true }, { keys_only: true }, { sort_order: 'ASCEND' }]) {
+      const request = { ...t.all, ...options };
+      const stream = t.stream('RangeStream').send(request).halfClose();
+      const parts = [];
+      while (parts.at(-1)?.header?.revision === undefined) parts.push((await stream.next()).range_response);
+      await expect(stream.next()).rejects.toThrow(/^OK/);
+      expect({ ...parts.at(-1), kvs: parts.flatMap(({ kvs }) => kvs) }).toEqual(await t.call('Range', request));
+    }
+  });
+  for (const [options, what] of [
+    [{ sort_order: 'DESCEND' }, 'custom sort orders'],
+    [{ min_mod_revision: 1 }, 'revision filters'],
+  ] as const) {
+    check(`RangeStream refuses ${what}`, (t) =>
+      refused(
+        t
+          .stream('RangeStream')
+          .send({ ...t.all, ...options })
+          .halfClose()
+          .next(),
+        `UNIMPLEMENTED RangeStream does not support ${what}`,
+      ),
+    );
   }
 }
 

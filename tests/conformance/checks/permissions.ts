@@ -136,6 +136,11 @@ export function permissionChecks({ wholeCluster: { check, since } }: Checks): vo
       Alarm: { action: 'DEACTIVATE', memberID: FAR, alarm: 'NOSPACE' },
     }),
   );
+  since('3.7').check('anyone may ask whether authentication is on', async (t) => {
+    await limitedUser(t);
+    for (const metadata of [{}, { token: 'wrong.1' }])
+      expect(await t.call('AuthStatus', {}, metadata)).toMatchObject({ enabled: true });
+  });
   since('3.6.14').check('the status, the members, the alarms and new leases need any user', async (t) => {
     const user = await limitedUser(t);
     const ID = Date.now();

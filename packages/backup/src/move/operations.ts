@@ -69,7 +69,8 @@ class KeyScan {
 /** Returns the lease at the target whose revocation deletes exactly these keys. */
 export async function leaseOfDeleted(target: Client, events: readonly WatchEvent[]): Promise<bigint | undefined> {
   if (events.some(({ type }) => type === 'put')) return undefined;
-  const { kvs } = await ask('target', () => target.kv.range({ key: events[0]!.kv.key, keysOnly: true }));
+  // Since etcd 3.7, a read of keys alone does not tell their leases.
+  const { kvs } = await ask('target', () => target.kv.range({ key: events[0]!.kv.key }));
   const lease = kvs[0]?.lease ?? 0n;
   if (lease === 0n) return undefined;
   const attached = new Set((await ask('target', () => target.leases.timeToLive(lease, { keys: true }))).keys.map(toBinaryString));

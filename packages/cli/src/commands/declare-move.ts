@@ -54,7 +54,7 @@ function addImport(program: ReknitCommand): void {
   const command = withMoveFlags(program.command('import'))
     .summary('move a running etcd to Reknit')
     .description(
-      'Moves a running etcd 3.4 to 3.6, or another Reknit, into a new cluster: keys, revisions, leases, users and alarms.',
+      'Moves a running etcd 3.4 to 3.7, or another Reknit, into a new cluster: keys, revisions, leases, users and alarms.',
     );
   withAccess(command.optionsGroup('The source:').option('--from <list>', 'its members, URL,…'), 'from-');
   command
@@ -85,7 +85,7 @@ function addImport(program: ReknitCommand): void {
 function addExport(program: ReknitCommand): void {
   const command = withMoveFlags(program.command('export'))
     .summary('move a running cluster to etcd')
-    .description('Moves a running cluster into a new etcd 3.4 to 3.6: keys, revisions, leases, users and alarms.');
+    .description('Moves a running cluster into a new etcd 3.4 to 3.7: keys, revisions, leases, users and alarms.');
   withAccess(command.optionsGroup("The source (etcdctl's variables count too):").option('--endpoints <list>', ENDPOINTS), '');
   withAccess(
     command.optionsGroup('The target:').option('--to <list>', 'its members, URL,…; they are started later, from the snapshot'),

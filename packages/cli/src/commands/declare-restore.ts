@@ -9,7 +9,7 @@ export function addRestore(program: ReknitCommand): void {
     .command('restore')
     .summary('begin a new cluster from a snapshot or a backup')
     .description(
-      'Prepares a new cluster from the file of "etcdctl snapshot save", made by Reknit or by etcd 3.4 to 3.6. Afterwards "reknit up" runs it. With --data-dir it prepares one member for "reknit node": restore the same file for each member. Revisions jump past all that were ever issued and the gap counts as compacted, so that every client reads its data anew. Nothing may be running in the directory.',
+      'Prepares a new cluster from the file of "etcdctl snapshot save", made by Reknit or by etcd 3.4 to 3.7. Afterwards "reknit up" runs it. With --data-dir it prepares one member for "reknit node": restore the same file for each member. Revisions jump past all that were ever issued and the gap counts as compacted, so that every client reads its data anew. Nothing may be running in the directory.',
     )
     .argument('[file]', 'the snapshot; for a backup see --from')
     .option('--force', 'move existing data into a folder before-restore-TIME, instead of refusing')

@@ -57,6 +57,9 @@ export const MESSAGE_FIELDS: Readonly<Record<string, readonly FieldDescriptor[]>
     { number: 3, name: 'more', type: 'bool' },
     { number: 4, name: 'count', type: 'int64' },
   ],
+  RangeStreamResponse: [
+    { number: 1, name: 'range_response', type: 'message', of: 'RangeResponse' },
+  ],
   PutRequest: [
     { number: 1, name: 'key', type: 'bytes' },
     { number: 2, name: 'value', type: 'bytes' },

@@ -241,6 +241,50 @@ export function writeRangeResponse(writer: WireWriter, message: RangeResponse): 
   }
 }
 
+export interface RangeStreamResponse {
+  readonly rangeResponse: RangeResponse | undefined;
+}
+
+export function createRangeStreamResponse(partial: Partial<RangeStreamResponse> = {}): RangeStreamResponse {
+  return {
+    rangeResponse: partial.rangeResponse,
+  };
+}
+
+export const decodeRangeStreamResponse = (bytes: Uint8Array): RangeStreamResponse => readRangeStreamResponse(new WireReader(bytes));
+
+export function encodeRangeStreamResponse(message: RangeStreamResponse): Uint8Array {
+  writeRangeStreamResponse(sharedWriter.begin(), message);
+  return sharedWriter.finish();
+}
+
+export function readRangeStreamResponse(reader: WireReader): RangeStreamResponse {
+  let rangeResponse: RangeResponse | undefined;
+  while (reader.at < reader.end) {
+    const tag = reader.u32();
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter();
+        rangeResponse = readRangeResponse(reader);
+        reader.leave(outer);
+        break;
+      }
+      default:
+        reader.skip(tag);
+    }
+  }
+  reader.finish();
+  return { rangeResponse };
+}
+
+export function writeRangeStreamResponse(writer: WireWriter, message: RangeStreamResponse): void {
+  if (message.rangeResponse !== undefined) {
+    const mark = writer.length;
+    writeRangeResponse(writer, message.rangeResponse);
+    writer.message(10, mark);
+  }
+}
+
 export interface PutRequest {
   readonly key: Uint8Array;
   readonly value: Uint8Array;

@@ -21,6 +21,14 @@ export const methods: readonly MethodDescription[] = [
   },
   {
     service: 'etcdserverpb.KV',
+    method: 'RangeStream',
+    path: '/etcdserverpb.KV/RangeStream',
+    kind: 'server-stream',
+    requestType: 'RangeRequest',
+    responseType: 'RangeStreamResponse',
+  },
+  {
+    service: 'etcdserverpb.KV',
     method: 'Put',
     path: '/etcdserverpb.KV/Put',
     kind: 'unary',

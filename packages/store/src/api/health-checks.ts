@@ -10,7 +10,7 @@ import type { ApiMember } from './context.js';
 /** Probes of load balancers and orchestrators give up after a second or two, so a later answer is useless. */
 const READ_WITHIN: Millis = 1000;
 
-type CheckedMember = Pick<ApiMember, 'closed' | 'isLearner' | 'group'> & {
+type CheckedMember = Pick<ApiMember, 'closed' | 'isLearner' | 'group' | 'self'> & {
   readonly scrubber: { readonly stateDamaged: boolean };
 };
 
@@ -101,6 +101,8 @@ function healthRoute(member: CheckedMember, observe: HealthObserver): HealthRout
     if (alarm !== undefined) return done(`ALARM ${alarm}`);
     if (query.split('&').includes('serializable=true')) return done(undefined);
     if (!group.hasLeader) return done('RAFT NO LEADER');
+    // A member that was added as a voter refuses writes until it has caught up and votes.
+    if (member.isLearner && member.self.role !== 'learner') return done('JOINING');
     linearizableRead(member, (reason) => done(reason === undefined ? undefined : `RANGE ERROR:${reason}`));
   };
 }

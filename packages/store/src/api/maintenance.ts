@@ -25,8 +25,10 @@ import { type ApiMember, clientTerm, decoded, groupFor, headerOf } from './conte
 import { EncodedJob, serving, servingInSlices } from './serving.js';
 
 /** The version of etcd whose API is spoken; clients compare it to decide what they may use. */
-export const ETCD_API_VERSION = '3.6.14';
-export const ETCD_CLUSTER_VERSION = '3.6.0';
+export const ETCD_API_VERSION = '3.7.4';
+export const ETCD_CLUSTER_VERSION = '3.7.0';
+
+const PAGE_BYTES = 4096;
 
 export function maintenanceMethods(member: ApiMember): Record<string, UnaryHandler> {
   return {
@@ -87,7 +89,8 @@ function status(member: ApiMember, group: Group): Parameters<typeof encodeStatus
     raftTerm: clientTerm(group),
     raftAppliedIndex: group.space.applied.index,
     errors: [...(leader === undefined ? ['etcdserver: no leader'] : []), ...group.alarms.raised.map(describeAlarm)],
-    dbSizeInUse: inUseBytes,
+    // The gateway omits a zero, and scripts divide by this size.
+    dbSizeInUse: Math.max(inUseBytes, Math.min(sizeBytes, PAGE_BYTES)),
     isLearner: member.isLearner,
     storageVersion: ETCD_CLUSTER_VERSION,
     dbSizeQuota: member.diskSpace.quotaBytes,

@@ -16,6 +16,7 @@ import { keepAliveHandler } from './lease/keep-alive.js';
 import { leaseMethods } from './lease/lease-service.js';
 import { lockMethods } from './lock.js';
 import { maintenanceMethods } from './maintenance.js';
+import { rangeStreamHandler } from './range-stream.js';
 import { snapshotHandler } from './snapshot.js';
 import { watchHandler } from './watch/watch-service.js';
 
@@ -53,6 +54,7 @@ export function servicesOf(member: ApiMember & { readonly isReady: boolean }): S
     }
   };
   add('etcdserverpb.KV', kvMethods(member));
+  services.set('/etcdserverpb.KV/RangeStream', { kind: 'server-stream', handle: rangeStreamHandler(member) });
   services.set('/etcdserverpb.Watch/Watch', { kind: 'bidirectional', handle: watchHandler(member) });
   add('etcdserverpb.Lease', leaseMethods(member));
   services.set('/etcdserverpb.Lease/LeaseKeepAlive', { kind: 'bidirectional', handle: keepAliveHandler(member) });

@@ -7,7 +7,7 @@ import { EtcdErrors, mvccFailure } from '../errors.js';
 import type { ApiMember } from './context.js';
 
 /** @param abandon frees what `serve` would have used up */
-export function serving(member: ApiMember, reply: UnaryReply, serve: () => void, abandon?: () => void): void {
+export function serving(member: ApiMember, reply: Pick<UnaryReply, 'fail'>, serve: () => void, abandon?: () => void): void {
   if (member.closed) {
     abandon?.();
     return reply.fail(EtcdErrors.stopped);

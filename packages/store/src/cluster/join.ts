@@ -24,6 +24,9 @@ const ANSWER_WITHIN: Millis = 8000;
 /** The pause between two rounds through all addresses. */
 const RETRY_AFTER: Millis = 500;
 
+const OTHER_SECRET =
+  'cannot join, because that member has another cluster secret: start this one with the same --secret-file as the others, or, if they have none, with their --initial-cluster-token';
+
 /** A member must join first if its cluster state is `existing` and its directory is neither used nor restored. */
 export const mustJoin = (runtime: Runtime, options: MemberOptions): boolean =>
   options.initialClusterState === 'existing' &&
@@ -52,6 +55,12 @@ export function joinCluster(runtime: Runtime, options: MemberOptions, done: (err
     asking?.close();
     done(error);
   };
+  // This does not end the start, because any program could listen at that address.
+  const warned = new Set<string>();
+  const warnOfSecret = (address: string): void => {
+    if (!warned.has(address)) runtime.log.log('warn', OTHER_SECRET, { address });
+    warned.add(address);
+  };
   const ask = (at: number, incarnation: string): void => {
     if (!open) return;
     const address = addresses[at % addresses.length]!;
@@ -63,7 +72,8 @@ export function joinCluster(runtime: Runtime, options: MemberOptions, done: (err
     const applicant = { name: options.name, peerUrls: [...own.peerUrls].sort(), incarnation };
     asking = askToJoin(runtime, options.secret, address, applicant, (answer) => {
       if (!open) return;
-      if (answer.kind === 'lost') next(answer.why);
+      if (answer.kind === 'other-secret') warnOfSecret(address);
+      if ('why' in answer) next(answer.why);
       else if (answer.kind === 'refused' && answer.reason === 'not-ready') next(answer.detail);
       else if (answer.kind === 'refused') finish(refused(answer.detail));
       else finish(write(runtime, options.dataDirectory, answer.admission));
@@ -84,7 +94,7 @@ export function joinCluster(runtime: Runtime, options: MemberOptions, done: (err
 
 type Answer =
   | Extract<HandshakeFrame, { readonly kind: 'admitted' | 'refused' }>
-  | { readonly kind: 'lost'; readonly why: string };
+  | { readonly kind: 'lost' | 'other-secret'; readonly why: string };
 
 /** @param answered called once */
 function askToJoin(
@@ -111,7 +121,7 @@ function askToJoin(
     if (frame?.kind === 'challenge' && !proved) {
       const { introduction, proof } = frame;
       if (!isProvenBy(proof, secret, 'acceptor', hello, introduction))
-        return finish({ kind: 'lost', why: 'it does not prove that it knows the cluster secret' });
+        return finish({ kind: 'other-secret', why: 'it does not prove that it knows the cluster secret' });
       proved = true;
       session.frameBytesMax = MAX_FRAME_BYTES;
       return session.send([encodeHandshake({ kind: 'proof', proof: prove(secret, 'dialer', hello, introduction) })]);

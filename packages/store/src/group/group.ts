@@ -430,6 +430,10 @@ export class Group implements Timed {
     return this.#machine.maintenance.size;
   }
 
+  get fetchesSnapshot(): boolean {
+    return this.#machine.installer.isFetching;
+  }
+
   /** The number of writes whose outcome is open. */
   get waitingWrites(): number {
     return this.#writes.waiting;

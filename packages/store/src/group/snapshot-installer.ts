@@ -60,6 +60,10 @@ export class SnapshotInstaller {
     });
   }
 
+  get isFetching(): boolean {
+    return this.#offer !== undefined;
+  }
+
   begin(offer: SnapshotOffer): void {
     const { runtime } = this.#host;
     this.#offer = offer;

@@ -7,6 +7,7 @@ import { EtcdErrors } from '../errors.js';
 import type { Group } from '../group/group.js';
 import type { DiskSpace } from '../health/disk-space.js';
 import type { Scrubber } from '../health/scrubber.js';
+import type { MemberOptions } from '../options.js';
 
 /** Copied pages may be packed a little worse than the original ones. */
 const COPY_SIZE_FACTOR = 1.1;
@@ -18,6 +19,7 @@ const LOOK_AGAIN_AFTER: Millis = 250;
 
 export interface DefragmenterHost {
   readonly runtime: Runtime;
+  readonly options: Pick<MemberOptions, 'meters'>;
   readonly diskSpace: Pick<DiskSpace, 'spareBytes'>;
   readonly scrubber: Pick<Scrubber, 'stateDamaged' | 'note'>;
   closed(): boolean;
@@ -98,6 +100,7 @@ export class Defragmenter {
         return done(EtcdErrors.damagedHere);
       }
       this.#freedBy = runtime.clock.now() + FREED_WITHIN;
+      this.#host.options.meters?.defragmented?.(runtime.clock.now() - begun);
       const sizes = { bytesBefore: before.sizeBytes, bytesAfter: space.statistics().sizeBytes };
       runtime.log.log('info', 'the state was defragmented', {
         keyspace: name,

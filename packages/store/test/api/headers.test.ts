@@ -78,7 +78,7 @@ describe('Status', () => {
     const leader = cluster.leader().member.self.id;
     for (const member of cluster.members) {
       const status = callsOf(cluster, member).status().value!;
-      expect(status).toMatchObject({ leader, errors: [], isLearner: false, version: '3.6.14', storageVersion: '3.6.0' });
+      expect(status).toMatchObject({ leader, errors: [], isLearner: false, version: '3.7.4', storageVersion: '3.7.0' });
       expect(status.dbSize).toBeGreaterThanOrEqual(status.dbSizeInUse);
       expect(status.raftAppliedIndex).toBeLessThanOrEqual(status.raftIndex);
     }

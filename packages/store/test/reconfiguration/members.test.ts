@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { healthRoutes } from '../../src/api/health-checks.js';
 import { nodeIdOf } from '../../src/cluster/identity.js';
 import { change, settled } from '../support/changes.js';
 import { bytes, callsOf } from '../support/etcd-calls.js';
@@ -44,6 +45,33 @@ describe('a new member', () => {
     cluster.until(() => voters(n4).includes(nodeIdOf(idOf(n4))) && voters(n4, '_system').length === 4, 'it votes everywhere');
     cluster.until(() => !n4.member.isLearner, 'it knows');
     expect(own.put({ key: bytes('k1') }).failure).toBeUndefined();
+  });
+
+  it('added as a voter is healthy only once it accepts writes', () => {
+    const cluster = new TestCluster(3).started();
+    callsOf(cluster, cluster.leader()).memberAdd([url('n4')]);
+    const n4 = cluster.newcomer('n4').start();
+    const seen = new Set<string>();
+    cluster.until(() => {
+      if (n4.up)
+        healthRoutes(n4.member, () => undefined).get('/health')!('', ({ status }) =>
+          seen.add(`${status} ${n4.member.isLearner}`),
+        );
+      return seen.has('200 false');
+    }, 'it is healthy');
+    expect(seen).toContain('503 true');
+    expect(seen).not.toContain('200 true');
+  });
+
+  it('with another secret says at once which flags it may lack', () => {
+    const cluster = new TestCluster(1).started();
+    callsOf(cluster, cluster.leader()).memberAdd([url('n2')]);
+    const n2 = cluster.newcomer('n2').start({ secret: bytes('derived from the default token') });
+    const warnings = () => n2.lines.filter(({ level }) => level === 'warn').map(({ message }) => message);
+    cluster.run(100);
+    expect(warnings()).toEqual([expect.stringMatching(/--secret-file.*--initial-cluster-token/)]);
+    cluster.run(5000);
+    expect(warnings()).toHaveLength(1);
   });
 
   it('added as a voter is in no quorum until it is up: two of three still decide (stop-signs, rule 14)', () => {

@@ -30,6 +30,8 @@ const GATES: Readonly<Record<string, string>> = {
 const IGNORED_GATES: ReadonlyMap<string, string> = new Map([
   ['LeaseCheckpoint', 'a new leader restarts the time of each lease'],
   ['LeaseCheckpointPersist', 'a new leader restarts the time of each lease'],
+  ['FastLeaseKeepAlive', 'a renewal never waits for entries to be applied'],
+  ['PriorityRequest', 'writes are not limited by the number of unapplied entries'],
   ['SetMemberLocalAddr', 'the kernel chooses the local address of connections to peers'],
   ['TxnModeWriteWithSharedBuffer', 'the storage engine is LMDB'],
   ['AllBeta', 'no beta feature applies to Reknit'],
@@ -124,7 +126,7 @@ function readGates(flags: Flags, warnings: FlagWarning[]): ReadonlySet<string> {
     const value = parseBoolean(text);
     const reason = IGNORED_GATES.get(gate);
     if (value === undefined || !(Object.hasOwn(GATES, gate) || gate === 'AllAlpha' || reason !== undefined)) {
-      const cure = `use NAME=true or NAME=false with ${Object.keys(GATES).join(', ')} or another gate of etcd 3.6`;
+      const cure = `use NAME=true or NAME=false with ${Object.keys(GATES).join(', ')} or another gate of etcd 3.7`;
       throw new FlagError(`invalid value ${JSON.stringify(item)} for ${origin}: ${cure}`);
     }
     if (reason !== undefined && value) warnings.push(ignoredSetting(`${gate} in ${origin}`, reason));

@@ -12,6 +12,12 @@ const GROUP_GAUGES: readonly GroupMetric[] = [
   ['etcd_server_proposals_committed_total', 'The highest decided index.', (group) => group.status.commit],
   ['etcd_server_proposals_applied_total', 'The highest applied index.', (group) => group.space.applied.index],
   ['etcd_server_proposals_pending', 'Writes that wait for their outcome.', (group) => group.waitingWrites],
+  [
+    'etcd_server_snapshot_apply_in_progress_total',
+    'Whether a snapshot is being fetched.',
+    (group) => Number(group.fetchesSnapshot),
+  ],
+  ['etcd_debugging_auth_revision', 'The revision of users and roles.', (group) => group.auth.access.record.revision],
   ['etcd_mvcc_db_total_size_in_bytes', 'The size of the state on disk.', (group) => group.size.sizeBytes],
   ['etcd_mvcc_db_total_size_in_use_in_bytes', 'The part of it that holds data.', (group) => group.size.inUseBytes],
   ['etcd_debugging_mvcc_keys_total', 'Live keys.', (group) => group.space.statistics().keys ?? 0],
@@ -91,6 +97,12 @@ function collectPeers({ gauge, counter }: Collectors, member: StoreMember): void
   const active = (): Sample[] =>
     member.peerTraffic.map(({ peer, up }) => [{ Local: idLabel(member.self.nodeId), Remote: idLabel(peer) }, Number(up)]);
   gauge('etcd_network_active_peers', 'Whether the link to a peer is up.', active, ['Local', 'Remote']);
+  const known = (): Sample[] =>
+    [member.self.nodeId, ...member.peerTraffic.map(({ peer }) => peer)].map((id) => [
+      { Local: idLabel(member.self.nodeId), Remote: idLabel(id) },
+      1,
+    ]);
+  gauge('etcd_network_known_peers', 'The members that this one knows, itself included.', known, ['Local', 'Remote']);
 }
 
 /** These count what does not exist here. Monitoring agents report an error if they are missing. */

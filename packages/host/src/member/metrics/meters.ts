@@ -8,6 +8,7 @@ import { histogram, type Meter } from './histogram.js';
 
 const DISK_BUCKETS = exponentialBuckets(0.001, 2, 14);
 const SNAPSHOT_BUCKETS = exponentialBuckets(0.01, 2, 17);
+const DEFRAGMENTATION_BUCKETS = exponentialBuckets(0.1, 2, 13);
 const ROUND_TRIP_BUCKETS = exponentialBuckets(0.0001, 2, 16);
 const LOOP_BUCKETS = exponentialBuckets(0.001, 2, 13);
 /** This is the default of etcd's --warning-apply-duration. */
@@ -46,6 +47,7 @@ export function createMeters(registry: Registry, missesHeartbeat: (late: Millis)
       "Fetching and saving a peer's state.",
       DISK_BUCKETS,
     ),
+    defragmented: meter('etcd_disk_backend_defrag_duration_seconds', 'Defragmenting the state.', DEFRAGMENTATION_BUCKETS),
     peerRoundTrip: (peer, took) => {
       if (!roundTrips.has(peer)) roundTrips.set(peer, roundTrip({ To: idLabel(peer) }));
       roundTrips.get(peer)?.(took);

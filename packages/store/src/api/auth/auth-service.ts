@@ -103,9 +103,10 @@ export function authMethods(member: ApiMember): Record<string, UnaryHandler> {
         else reply.fail(token);
       }),
     ),
-    AuthStatus: query(decodeAuthStatusRequest, ({ enabled, record }, header) =>
-      encodeAuthStatusResponse({ header, enabled, authRevision: record.revision }),
-    ),
+    AuthStatus: afterBarrier(member, decodeAuthStatusRequest, ({ group, reply }) => {
+      const { enabled, record } = group.auth.access;
+      reply.ok(encodeAuthStatusResponse({ header: headerOf(member, group), enabled, authRevision: record.revision }));
+    }),
     AuthEnable: change('enable', decodeAuthEnableRequest, ({ group }, done) => {
       if (group.auth.access.enabled) done(EMPTY_BYTES);
       else enableVeto(member, (refusal) => done(refusal ?? EMPTY_BYTES));

@@ -13,7 +13,7 @@ import { type AccessCheck, denial, tokenOf } from './identify.js';
 type Rule = 'handler' | 'user' | 'root' | 'alarm';
 
 const RULES: Readonly<Record<string, readonly [Rule, ...string[]]>> = {
-  'etcdserverpb.KV': ['handler', 'Range', 'Put', 'DeleteRange', 'Txn'],
+  'etcdserverpb.KV': ['handler', 'Range', 'RangeStream', 'Put', 'DeleteRange', 'Txn'],
   'etcdserverpb.Watch': ['handler', 'Watch'],
   'etcdserverpb.Lease': ['handler', 'LeaseGrant', 'LeaseRevoke', 'LeaseKeepAlive', 'LeaseTimeToLive', 'LeaseLeases'],
   'v3lockpb.Lock': ['handler', 'Lock', 'Unlock'],
