@@ -83,10 +83,13 @@ export class HostContext {
     this.peerViews = new PeerViews(clock);
     this.divergence = new Divergence(this.stamp);
     this.otherMembers = (options.otherEndpoints ?? []).map((endpoint) => ({ subject: endpoint, endpoint, foreign: true }));
-    this.service = new ServiceWatch(clock, this.store, [
+    const endpoints = [
       ...this.#ownMembers().map((subject) => driver.endpoint(subject)),
       ...this.otherMembers.map(({ endpoint }) => endpoint),
-    ]);
+    ];
+    this.service = new ServiceWatch(clock, this.store, endpoints, () =>
+      this.#ownMembers().some((member) => this.signals(member).some((signal) => signal.kind === 'store' && signal.refusesWrites)),
+    );
     this.repairLock = new RepairLock({
       clock,
       store: this.store,

@@ -32,10 +32,13 @@ export class ServiceWatch {
   readonly #clock: Clock;
   readonly #store: StoreClient;
   readonly #endpoints: readonly Endpoint[];
+  readonly #refusesWrites: () => boolean;
   readonly #waiters: Set<Waiter> = new Set();
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, store: StoreClient, endpoints: readonly string[]) {
+  /** @param refusesWrites whether an alarm stops the clients' writes, which the write in `_system` does not show */
+  constructor(clock: Clock, store: StoreClient, endpoints: readonly string[], refusesWrites: () => boolean = () => false) {
+    this.#refusesWrites = refusesWrites;
     this.#clock = clock;
     this.#store = store;
     this.#endpoints = endpoints.map((address) => ({ address, inFlight: 0 }));
@@ -59,7 +62,8 @@ export class ServiceWatch {
   #round(): void {
     this.#timer = undefined;
     if (this.#waiters.size === 0) return;
-    for (const endpoint of this.#endpoints) if (endpoint.inFlight < IN_FLIGHT_MAX) void this.#probe(endpoint);
+    if (!this.#refusesWrites())
+      for (const endpoint of this.#endpoints) if (endpoint.inFlight < IN_FLIGHT_MAX) void this.#probe(endpoint);
     const youngest = Math.max(...[...this.#waiters].map((waiter) => waiter.since));
     const every = this.#clock.now() - youngest < FAST_FOR_MS ? FAST_EVERY_MS : SLOW_EVERY_MS;
     this.#timer = this.#clock.after(every, () => this.#round());
