@@ -154,6 +154,7 @@ describe.concurrent('a custom driver', () => {
     for (const [at, breakIt] of breakages.entries()) {
       breakIt();
       await vi.waitUntil(() => count('the driver failed') > at, PATIENCE);
+      expect(await site.command('status')).toMatchObject({ code: 1, output: expect.stringContaining('the driver failed') });
       site.write('driver.mjs', example('driver.mjs'));
       await vi.waitUntil(() => count('driver probe works again') > at, PATIENCE);
     }

@@ -82,6 +82,8 @@ export interface Inspects {
   whyNotStartable(subject: string): string | undefined;
   /** Returns why `identify` last found its current process not ready, without secrets. */
   whyNotReady(subject: string): string | undefined;
+  /** Returns why its probe proves nothing at present, although it has not failed. */
+  whyUnchecked(subject: string): string | undefined;
   /** Returns the mark that the last boot left if it exited by itself. */
   exitMark(subject: string): ExitMark | undefined;
   /** Returns the most informative of its last log lines, shortened. */

@@ -2,7 +2,7 @@
 
 import { statfs } from 'node:fs/promises';
 import { createRedactor } from '@reknit/base';
-import type { Instruments, Room } from '@reknit/recovery';
+import type { Instruments, ProbeSpec, Room } from '@reknit/recovery';
 import type { Logger } from '@reknit/runtime';
 import { createLogReader } from '../expressions/expression-host.js';
 import { askProbe } from './ask-probe.js';
@@ -12,22 +12,25 @@ import { scrape } from './scrape.js';
 /** @param log is told when the code of a kind starts and stops failing */
 export function createInstruments(log?: Logger): Instruments {
   const rooms = new DiskRoom();
-  return { ask: reportingSkips(log), scrape, tail: createLogTail, readLog: createLogReader, room: (path) => rooms.of(path) };
+  return { ...reportingSkips(log), scrape, tail: createLogTail, readLog: createLogReader, room: (path) => rooms.of(path) };
 }
 
-function reportingSkips(log: Logger | undefined): Instruments['ask'] {
-  const failing = new Set<string>();
-  return async (probe, timeoutMs) => {
-    const answer = await askProbe(probe, timeoutMs);
-    if (probe.kind !== 'driver' || answer.skipped === 'loading') return answer;
-    const subject = probe.target?.subject;
-    const what = `${subject}: ${probe.name}`;
-    if (answer.skipped === undefined && failing.delete(what)) log?.log('info', `${what} works again`, { subject });
-    if (answer.skipped === undefined || failing.has(what)) return answer;
-    failing.add(what);
-    const redact = createRedactor(Object.values(probe.target?.env ?? {}));
-    log?.log('warn', `${what}: ${redact(answer.detail)}; correct ${probe.target?.driver}`, { subject });
-    return answer;
+function reportingSkips(log: Logger | undefined): Pick<Instruments, 'ask' | 'whySkipped'> {
+  const failures = new Map<string, string>();
+  const nameOf = (probe: ProbeSpec): string => `${probe.kind === 'driver' ? probe.target?.subject : ''}: ${probe.name}`;
+  return {
+    whySkipped: (probe) => failures.get(nameOf(probe)),
+    async ask(probe, timeoutMs) {
+      const answer = await askProbe(probe, timeoutMs);
+      if (probe.kind !== 'driver' || answer.skipped === 'loading') return answer;
+      const { subject, env = {}, driver } = probe.target ?? {};
+      const name = nameOf(probe);
+      if (answer.skipped === undefined && failures.delete(name)) log?.log('info', `${name} works again`, { subject });
+      if (answer.skipped === undefined || failures.has(name)) return answer;
+      failures.set(name, `${createRedactor(Object.values(env))(answer.detail)}; correct ${driver}`);
+      log?.log('warn', `${name}: ${failures.get(name)}`, { subject });
+      return answer;
+    },
   };
 }
 

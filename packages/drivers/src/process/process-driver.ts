@@ -278,6 +278,11 @@ export class ProcessDriver implements Driver {
     return next.component.observe === undefined ? this.#platform.startObstacle?.(next.instance) : undefined;
   }
 
+  whyUnchecked(subject: string): string | undefined {
+    const heartbeat = heartbeatProbe(this.#managed(subject).instance.detect);
+    return heartbeat && this.#instruments.whySkipped?.(heartbeat.probe);
+  }
+
   probe(subject: string, _timeoutMs: Millis): Promise<Probe> {
     const incarnation = this.#incarnations.last(subject);
     const state = incarnation === undefined ? 'gone' : this.#stateJustRead(incarnation.process);

@@ -66,6 +66,8 @@ export interface LogReader {
 export interface Instruments {
   /** Answers within the timeout, give or take the grain of a timer. */
   ask(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer>;
+  /** Returns why the last answer of this probe was skipped, if its code has failed. */
+  whySkipped?(probe: ProbeSpec): string | undefined;
   scrape(url: string, timeoutMs: Millis, tls?: TlsSpec): Promise<Page>;
   /** @param from 'end': only what is written from now on. A file that appears later is read from its beginning. */
   tail(path: string, from: TailPosition | 'end'): LogTail;

@@ -50,7 +50,10 @@ export function whyOf(known: Known, subject?: string): Why {
   const decisions = memory.decisions.filter((decision) => concerns(decision.subject)).slice(-SHOWN_MAX);
   const incidents = [...memory.incidents.values()].filter((incident) => concerns(incident.subject)).slice(-SHOWN_MAX);
   const lastNews = Math.max(since, decisions.at(-1)?.at ?? 0, incidents.at(-1)?.phase.at ?? 0);
-  const now = situation({ ...known, conditions }, concerns, at - lastNews);
+  const again = `; next:  reknit why${subject === undefined ? '' : ` ${subject}`}`;
+  const now = situation({ ...known, conditions }, concerns, at - lastNews).map((sentence) =>
+    sentence.endsWith(again) ? sentence.slice(0, -again.length) : sentence,
+  );
   return {
     at: at + (known.skewMs ?? 0),
     ...(subject === undefined ? {} : { subject }),

@@ -266,6 +266,32 @@ it('a store that refuses writes is paged within 20 s, and once, even if nothing 
   expect(await within(60_000)).toEqual([expect.stringMatching(/^resolved: /)]);
 });
 
+it('an incident does not count clients as served while the store refuses their writes', async () => {
+  let isFull = false;
+  const alarm = { kind: 'store', alarm: 'nospace', detail: 'it stands', refusesWrites: true } as const;
+  const signals = (subject: string) => (isFull && subject === 'n2' ? [{ ...alarm, at: world.clock.wall() }] : []);
+  const { world, engine, within } = await pagedHost({ hasHealth: true, skills: skills({ actions: [], signals }) });
+  engine.setMode({ mode: 'observe', by: 'ada' });
+  isFull = true;
+  world.kill('n1');
+  await within(20_000);
+  expect(engine.why('n1').incidents.map(({ times }) => times.mttm)).toEqual([undefined]);
+  isFull = false;
+  await within(5000);
+  expect(engine.why('n1').incidents[0].times.mttm).toBeGreaterThanOrEqual(20_000);
+});
+
+it('the answer to why does not advise to ask why again', async () => {
+  const { engine, within } = await pagedHost({
+    hasHealth: true,
+    skills: skills({ actions: [], whyUnchecked: (subject) => (subject === 'n2' ? 'not checked' : undefined) }),
+  });
+  await within(5000);
+  expect(engine.why().now.join()).toContain('reknit why n2');
+  expect(engine.why('n2').now.join()).toMatch(/n2 is degraded: not checked/);
+  expect(engine.why('n2').now.join()).not.toContain('reknit why n2');
+});
+
 it('the backup is not announced as healthy when one problem gives way to another', async () => {
   const backup = { runsHere: true, hasRunner: true, atRiskMs: 1000, confirmedAgoMs: 0, problem: undefined };
   const { engine, within } = await pagedHost({ health: () => ({ backup: () => backup }) });

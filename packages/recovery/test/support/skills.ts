@@ -12,6 +12,7 @@ export interface Skills {
   readonly policy?: (subject: string) => Partial<Omit<Policy, 'voters'>> & { readonly voters?: true | undefined };
   readonly checks?: readonly Check[];
   readonly signals?: (subject: string) => readonly Signal[];
+  readonly whyUnchecked?: (subject: string) => string | undefined;
   /** What each new life finds of the one before. */
   readonly inherited?: (subject: string) => readonly Signal[];
   readonly foresee?: (subject: string, action: Action) => Foresight;
@@ -48,6 +49,7 @@ export function skilled(given: Skills, { effect, answer }: Hands): Partial<Drive
   return {
     actions: () => new Set(given.actions),
     policy: (subject) => policyOf(given.policy?.(subject)),
+    whyUnchecked: (subject) => given.whyUnchecked?.(subject),
     signals: (subject) => given.signals?.(subject) ?? [],
     ...(given.checks === undefined ? {} : { checks: () => new Set(given.checks) }),
     settle: (subject, order) => {

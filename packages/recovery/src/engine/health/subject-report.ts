@@ -78,6 +78,8 @@ function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living)
   const isRetry = record !== undefined && record.attempt > 1 && record.phase.kind === 'verifying';
   if (isRetry && view.checks()?.has('probe') === false)
     return { activity: 'failing', problem: advised(sources, describeIncident(record)), needs };
+  const unchecked = host.driver.whyUnchecked(subject);
+  if (unchecked !== undefined) return { activity: 'impaired', problem: advised(sources, unchecked) };
   const [complaint] = badAmong(signals);
   if (complaint === undefined && record === undefined && !isUnwell) return { activity: 'serving' };
   const text = complaint === undefined ? record && describeIncident(record) : describeSignal(complaint);
