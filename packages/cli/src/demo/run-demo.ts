@@ -55,7 +55,11 @@ export async function runDemo(options: DemoOptions = {}, parts: DemoParts = {}):
   const dataDir = resolve(options.data ?? DATA_DEFAULT);
   const stop = untilStopped(() => livesOn(dataDir));
   const demo = await Demo.begin(dataDir, options, { terminal, stop, json, createClient: parts.createClient });
-  return await runSteps(demo, options, stop).finally(() => settle(demo, stop));
+  try {
+    return await runSteps(demo, options, stop);
+  } finally {
+    await settle(demo, stop);
+  }
 }
 
 /** @returns the exit code */

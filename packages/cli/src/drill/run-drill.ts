@@ -54,7 +54,12 @@ export async function runDrill(subject: DrillSubject, options: DrillOptions = {}
   terminal.line();
   const drilled = await DrillCluster.open(dataDir, protocol, { ...stop.callbacks, onNote: (text) => note(show, text) });
   claim(dataDir, drilled.processes);
-  const performed = await perform(drilled, plan, show, stop).finally(() => settle(drilled, stop, show));
+  let performed: Performed;
+  try {
+    performed = await perform(drilled, plan, show, stop);
+  } finally {
+    await settle(drilled, stop, show);
+  }
   const scratch = options.data === undefined ? dataDir : undefined;
   const full = tally(performed.results, { seed, wanted, cutShort: performed.cutShort });
   const isSpent = full.passed || performed.cutShort === INTERRUPTED;
