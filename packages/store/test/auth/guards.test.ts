@@ -18,12 +18,12 @@ beforeEach(() => {
 
 const put = (key: string, lease = 0n) => createRequestOp({ requestPut: createPutRequest({ key: bytes(key), lease }) });
 
-it('serves no method but log-in and health to a caller without a name', () => {
+it('serves no method but log-in, the status of authentication and health to a caller without a name', () => {
   const { cluster, nobody } = users;
   // Field 1 is a key or a name in most requests. Where it is a number, the empty request is tried instead.
   const requests = [new Uint8Array([0x0a, 1, 0x61]), new Uint8Array(0)];
   const unrefused = [...servicesOf(nobody.member.member)]
-    .filter(([path, { kind }]) => kind !== 'bidirectional' && !/Authenticate|grpc\.health/.test(path))
+    .filter(([path, { kind }]) => kind !== 'bidirectional' && !/Authenticate|AuthStatus|grpc\.health/.test(path))
     .filter(([path]) => {
       const calls = requests.map((request) => new OpenCall(nobody.member, path, request));
       cluster.until(() => calls.every(({ settled }) => settled), path);
