@@ -1,6 +1,6 @@
 // Lets the processor's CRC-32C instruction compute the checksums of log, state and peer frames. Without it they are most of what a
 // large value costs.
-import { useNativeCrc32c, utf8Encode } from '@reknit/base';
+import { messageOf, useNativeCrc32c, utf8Encode } from '@reknit/base';
 
 /** The checksum of the digits 1 to 9, by which the variants of CRC are told apart. */
 const CHECK_VALUE = 0xe3069283;
@@ -13,6 +13,6 @@ export async function loadNativeChecksum(): Promise<string | undefined> {
     useNativeCrc32c(crc32c);
     return undefined;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
 }

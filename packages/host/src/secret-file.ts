@@ -1,7 +1,7 @@
 // The cluster's secret in a file, which `reknit secret rotate` changes under running processes. During a rotation a second valid secret
 // lies beside it: first the new one in FILE.next, then the old one in FILE.previous.
 import { readFileSync, statSync } from 'node:fs';
-import type { RotatingSecret } from '@reknit/base';
+import { attempt, type RotatingSecret } from '@reknit/base';
 
 export const SECRET_BYTES_MIN = 16;
 /** No process uses what it has read for longer than this. A rotation waits as long between its steps. */
@@ -40,20 +40,13 @@ export function followSecretFile(file: string, initial: Uint8Array): RotatingSec
 
 /** Returns a warning if the file's mode lets other users read it. */
 export function exposedSecretWarning(file: string): string | undefined {
-  try {
-    if ((statSync(file).mode & 0o044) === 0) return undefined;
-    return `other users can read the secret in ${file}, and whoever reads it owns the cluster; run  chmod 600 ${file}`;
-  } catch {
-    // Whoever needs the secret reports that it is missing.
-    return undefined;
-  }
+  // Whoever needs the secret reports that it is missing.
+  const mode = attempt(() => statSync(file).mode) ?? 0;
+  if ((mode & 0o044) === 0) return undefined;
+  return `other users can read the secret in ${file}, and whoever reads it owns the cluster; run  chmod 600 ${file}`;
 }
 
 function secretIn(file: string): Uint8Array | undefined {
-  try {
-    const secret = readFileSync(file);
-    return secret.length < SECRET_BYTES_MIN ? undefined : secret;
-  } catch {
-    return undefined;
-  }
+  const secret = attempt(() => readFileSync(file));
+  return secret === undefined || secret.length < SECRET_BYTES_MIN ? undefined : secret;
 }

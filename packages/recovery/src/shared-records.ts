@@ -1,7 +1,7 @@
 // Guards the records that agents share. Nothing that an older agent could not read goes into `_system` until the
 // cluster's level has risen (levels.ts of `@reknit/base`). The key's prefix gives the kind of a record, and its field
 // `format` the format.
-import { assert, FORMATS, type Format, mayWrite } from '@reknit/base';
+import { assert, FORMATS, type Format, mayWrite, parseJson } from '@reknit/base';
 import { NO_STORE } from './no-store.js';
 import type { Keyspace, StoreClient } from './store-client.js';
 
@@ -41,10 +41,6 @@ export function sharedRecords(store: StoreClient, level: () => number): StoreCli
 const KINDS = Object.keys(FORMATS).filter((name): name is Format => name.startsWith('reknit/'));
 
 function formatOf(value: string): number {
-  try {
-    const { format }: { readonly format?: unknown } = Object(JSON.parse(value));
-    return typeof format === 'number' ? format : 1;
-  } catch {
-    return 1;
-  }
+  const { format }: { readonly format?: unknown } = Object(parseJson(value));
+  return typeof format === 'number' ? format : 1;
 }

@@ -1,6 +1,6 @@
 // Implements the engine's `StoreClient` over the etcd API. It works against any etcd. Only the keyspaces are specific to
 // Reknit, and a plain etcd serves both from its single one.
-import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
+import { FIRST_RELEASED_LEVEL, messageOf, utf8Decode } from '@reknit/base';
 import {
   type Client,
   type ClientOptions,
@@ -168,7 +168,7 @@ function mapped<Result>(call: Promise<Result>): Promise<Result> {
 }
 
 function toStoreError(error: unknown): StoreError {
-  if (!(error instanceof EtcdError)) return new StoreError('other', error instanceof Error ? error.message : String(error));
+  if (!(error instanceof EtcdError)) return new StoreError('other', messageOf(error));
   if (error.code === Code.outOfRange) return new StoreError('out-of-range', error.message, { cause: error });
   if (error.outcome === 'unknown') return new StoreError('unknown-outcome', error.message, { cause: error });
   return new StoreError(error.code === Code.unavailable ? 'unavailable' : 'other', error.message, { cause: error });

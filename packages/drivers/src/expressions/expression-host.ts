@@ -4,7 +4,7 @@
 // A thread that dies or stays silent for too long costs only its current task. The others go to the next thread.
 import { statSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
-import type { Millis } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
 import type { LogMatches, LogQuestion, LogReader, TailPosition } from '@reknit/recovery';
 import type { Timer } from '@reknit/runtime';
 import { answerTimeout } from '../answer-timeout.js';
@@ -116,10 +116,6 @@ export function createLogReader(question: LogQuestion): LogReader {
 const BEGINNING: TailPosition = { file: -1, offset: 0 };
 
 function endOf(path: string): TailPosition {
-  try {
-    const { ino, size } = statSync(path);
-    return { file: ino, offset: size };
-  } catch {
-    return BEGINNING;
-  }
+  const stats = attempt(() => statSync(path));
+  return stats === undefined ? BEGINNING : { file: stats.ino, offset: stats.size };
 }

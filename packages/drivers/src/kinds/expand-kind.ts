@@ -1,10 +1,10 @@
 // Turns a component of any kind into the fields of a process, so that the reader of reknit.yaml needs only one schema.
-import { type Millis, ownValue } from '@reknit/base';
+import { type Millis, messageOf, ownValue } from '@reknit/base';
 import type { DetectSpec, ProbeSpec, ProbeTiming } from '@reknit/recovery';
 import type { ProcessComponent } from '../process/component.js';
 import { KINDS } from './built-in.js';
 import { describeModule, resolveModule } from './module-process.js';
-import { type DescribeRequest, type Description, describeKind, messageOf, type Refusal } from './run-kind.js';
+import { type DescribeRequest, type Description, describeKind, type Refusal } from './run-kind.js';
 
 export interface Expansion extends Pick<Description, 'ok' | 'ownFields' | 'defaults' | 'actions'> {
   /** Adds the kind's settings, probe and verification to the component that was read from `defaults` and the other fields. */

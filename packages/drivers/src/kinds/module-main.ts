@@ -1,11 +1,13 @@
 // The program that runs the module of a custom kind, so that the module cannot block or crash the command or the agent.
 // With an IPC channel it answers calls. Without one it reads one `DescribeRequest` and answers on file descriptor 3.
+
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
+import { messageOf } from '@reknit/base';
 import type { ComponentKind } from './kind.js';
 import type { ModuleCall, ModuleMessage } from './module-process.js';
 import { requireKind } from './require-kind.js';
-import { callKind, describeKind, messageOf } from './run-kind.js';
+import { callKind, describeKind } from './run-kind.js';
 
 const path = process.argv[2]!;
 

@@ -1,5 +1,5 @@
 // Runs the code of a kind. Arguments and results are JSON, so that a module's kind can run in a process of its own.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import type { DriverTarget, ProbeAnswer } from '@reknit/recovery';
 import { answerTimeout } from '../answer-timeout.js';
 import { type ComponentKind, KIND_ACTIONS, type KindAction, type KindContext, type ProcessFields } from './kind.js';
@@ -105,5 +105,3 @@ export const skipped = (why: string): ProbeAnswer => ({
 });
 
 export const oneLine = (text: string): string => String(text).split('\n', 1)[0]!.slice(0, DETAIL_CHARACTERS_MAX);
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -3,7 +3,7 @@
 //
 // A rebuilt member is a new member. Its data directory is set aside and kept, the old member leaves the configuration,
 // and the process that starts with the empty directory joins as a learner with a new identity.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import type { Client, ConfiguredMember } from '@reknit/client';
 import type { Action, ActOutcome, Foresight, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
@@ -80,7 +80,7 @@ export class NodeActions {
           return { kind: 'nowhere', detail: `a member of the store cannot ${action}` };
       }
     } catch (error) {
-      const detail = error instanceof Error ? error.message : String(error);
+      const detail = messageOf(error);
       return { kind: detail.includes('a reconfiguration is under way') ? 'busy' : 'retry', detail };
     }
   }

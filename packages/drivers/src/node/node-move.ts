@@ -4,7 +4,7 @@
 //
 // Nothing here waits for it to catch up. The store finishes the change itself, whichever process dies, and the
 // verification checks the result.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import type { ActOutcome, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
@@ -45,7 +45,7 @@ export async function replaceLostMember(
       if (!members.some((member) => member.peerUrls.includes(peerUrl)))
         await client.configuration.change({ ...change, peerUrls: [peerUrl] }, { id, epoch, timeoutMs: ANNOUNCE_TIMEOUT_MS });
     } catch (error) {
-      return { kind: 'retry', detail: error instanceof Error ? error.message : String(error) };
+      return { kind: 'retry', detail: messageOf(error) };
     } finally {
       client.close();
     }

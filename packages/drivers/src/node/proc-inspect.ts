@@ -3,8 +3,11 @@
 //
 // Only the main thread counts. The garbage collector and the thread pool may be busy while the event loop is stuck, and
 // idle while it works.
-import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
+
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
+import { attempt } from '@reknit/base';
 import type { Effort, Seen } from '@reknit/recovery';
+import { listDirectory } from '../process/proc-table.js';
 
 /** `schedstat` holds the nanoseconds on a processor, the nanoseconds in the run queue and the time slices; see proc(5). */
 export function readEffort(pid: number): Omit<Effort, 'at'> | undefined {
@@ -57,7 +60,7 @@ export function lookAt(pid: number): readonly Seen[] {
 }
 
 function threads(pid: number): string {
-  return list(`/proc/${pid}/task`)
+  return listDirectory(`/proc/${pid}/task`)
     .slice(0, THREADS_MAX)
     .map((tid) => {
       const stat = read(`/proc/${pid}/task/${tid}/stat`) ?? '';
@@ -67,18 +70,4 @@ function threads(pid: number): string {
     .join(', ');
 }
 
-function list(path: string): readonly string[] {
-  try {
-    return readdirSync(path);
-  } catch {
-    return [];
-  }
-}
-
-function read(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
-    return undefined;
-  }
-}
+const read = (path: string): string | undefined => attempt(() => readFileSync(path, 'latin1'));

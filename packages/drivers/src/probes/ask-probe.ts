@@ -1,6 +1,6 @@
 // Runs any declared probe once. It always answers within the timeout, give or take a timer's resolution, and leaves
 // nothing behind.
-import { type Millis, unreachable } from '@reknit/base';
+import { type Millis, messageOf, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { askKind } from '../kinds/ask-kind.js';
 import { askCommand } from './ask-command.js';
@@ -13,7 +13,7 @@ export async function askProbe(probe: ProbeSpec, timeoutMs: Millis): Promise<Pro
     return await ask(probe, timeoutMs);
   } catch (error) {
     // An invalid address or URL counts as one where nobody listens.
-    return { outcome: 'refused', detail: error instanceof Error ? error.message : String(error) };
+    return { outcome: 'refused', detail: messageOf(error) };
   }
 }
 

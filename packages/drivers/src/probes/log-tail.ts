@@ -4,7 +4,9 @@
 // It does not catch up with a faster writer: each read takes at most the newest megabyte and reports what it skipped.
 // Reads are synchronous, because logs lie on local disks. A truncation goes unnoticed if the file has grown beyond the
 // old position before the next read.
-import { closeSync, constants, fstatSync, openSync, readSync, type Stats, statSync } from 'node:fs';
+
+import { closeSync, constants, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { attempt } from '@reknit/base';
 import type { LogTail, TailChunk, TailPosition } from '@reknit/recovery';
 
 /** This is about ten thousand lines, which are judged in a few milliseconds. */
@@ -67,7 +69,7 @@ class FileTail implements LogTail {
    * until it is told to reopen.
    */
   #wasReplaced({ file }: Open): boolean {
-    const now = look(this.#path);
+    const now = attempt(() => statSync(this.#path));
     return now?.isFile() === true && now.ino !== file && now.size > 0;
   }
 }
@@ -85,14 +87,6 @@ const positionOf = ({ file, offset, partial }: Open): TailPosition => ({ file, o
 function placeIn(file: number, size: number, from: TailPosition | 'end'): number {
   if (from === 'end') return size;
   return from.file === file && from.offset <= size ? from.offset : 0;
-}
-
-function look(path: string): Stats | undefined {
-  try {
-    return statSync(path);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Opens only regular files, because reading a pipe would take its lines away from others. */

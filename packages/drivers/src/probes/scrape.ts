@@ -1,5 +1,5 @@
 // Fetches a page of metrics as Prometheus would.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import type { Page, TlsSpec } from '@reknit/recovery';
 import { httpAsk } from './http-request.js';
 import { tlsOptions } from './tls.js';
@@ -22,6 +22,6 @@ export async function scrape(url: string, timeoutMs: Millis, tls?: TlsSpec): Pro
     if (answer.cut) return { kind: 'none', detail: `${url} shows more than ${PAGE_BYTES_MAX} bytes` };
     return { kind: 'page', text: answer.body };
   } catch (error) {
-    return { kind: 'none', detail: `${url}: ${error instanceof Error ? error.message : String(error)}` };
+    return { kind: 'none', detail: `${url}: ${messageOf(error)}` };
   }
 }

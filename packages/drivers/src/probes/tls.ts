@@ -1,7 +1,9 @@
 // The TLS options of a probe, and what a failed handshake means.
+
 import { readFileSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
 import type { SecureContext } from 'node:tls';
+import { messageOf } from '@reknit/base';
 import type { TlsSpec } from '@reknit/recovery';
 
 export type TlsOptions = Pick<RequestOptions, 'rejectUnauthorized' | 'ca' | 'allowPartialTrustChain' | 'servername'> & {
@@ -35,7 +37,7 @@ function readAuthorities(path: string): string {
   } catch (cause) {
     const known = lastRead.get(path);
     if (known !== undefined) return known;
-    throw new Error(`tls.ca ${path} cannot be used: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    throw new Error(`tls.ca ${path} cannot be used: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -1,10 +1,12 @@
 // Sets memory and CPU limits through the files of a cgroup. It uses version 2, or version 1 if a controller is bound to
 // that.
+
 import { accessSync, constants, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '@reknit/base';
 import { AGENT_LEAF, CONTROLLERS, type Controller, homeCgroup } from './cgroups.js';
 import type { Limits } from './component.js';
-import { attempt, readText } from './proc-table.js';
+import { readText } from './proc-table.js';
 
 export type CgroupVersion = 1 | 2;
 

@@ -3,9 +3,11 @@
 //
 // The agent enters the cgroup itself while it starts the program. Node.js cannot start a child in another
 // cgroup, and a child that is moved afterwards may have forked already.
+
 import { mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { attempt, entryOf, listDirectory, readText } from './proc-table.js';
+import { attempt } from '@reknit/base';
+import { entryOf, listDirectory, readText } from './proc-table.js';
 
 /** The agent moves here once controllers are enabled, because a version 2 cgroup has either processes or controlled children. */
 export const AGENT_LEAF = 'reknit-agent';

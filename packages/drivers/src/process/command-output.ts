@@ -1,12 +1,13 @@
 // The output of one command: a file that is emptied whenever it grows too large, and the last lines that it held.
 //
 // It is no pipe, because a command that writes to a pipe dies of SIGPIPE once its agent is killed.
+
 import { closeSync, openSync, statSync, truncateSync } from 'node:fs';
 import { devNull } from 'node:os';
+import { attempt } from '@reknit/base';
 import type { Disk } from '@reknit/runtime';
 import { readEnd } from '../node/exit-files.js';
 import { LAST_BYTES_MAX, linesOf } from './last-output.js';
-import { attempt } from './proc-table.js';
 
 const BYTES_MAX = 1024 * 1024;
 

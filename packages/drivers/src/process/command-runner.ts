@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { formatDuration, type Millis } from '@reknit/base';
+import { attempt, formatDuration, type Millis, messageOf } from '@reknit/base';
 import type { HookOutcome } from '@reknit/recovery';
 import { type ProcessExit, type Runtime, sleep } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
@@ -17,7 +17,6 @@ import { KILL_GRACE_MS } from './end-process.js';
 import { tellingLines } from './last-output.js';
 import { type Launch, spawnAs } from './launch.js';
 import { COMMAND_VARIABLE } from './owner-variables.js';
-import { attempt } from './proc-table.js';
 import type { Group, ProcessGroups } from './process-group.js';
 
 /** How often the time limit and the size of the output are looked at. */
@@ -163,5 +162,3 @@ const sinceBoot = (): Millis => uptime() * 1000;
 const groupOf = ({ process, token }: RunningCommand): Group => ({ leader: process, mark: `${COMMAND_VARIABLE}=${token}` });
 
 const describe = ({ code, signal }: ProcessExit): string => (signal === undefined ? `exit code ${code}` : `ended by ${signal}`);
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -2,11 +2,11 @@
 //
 // The limits are written only after that, while the program is held by SIGSTOP. Written before, they would hold for the
 // agent too, and the kernel might kill it for lack of memory.
+import { attempt } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { type CgroupVersion, controllersOf, enableController, findController, notEnforced, writeLimit } from './cgroup-limits.js';
 import { type Controller, type EnteredCgroup, enterCgroup, homeCgroup, removeCgroup } from './cgroups.js';
 import type { Limits } from './component.js';
-import { attempt } from './proc-table.js';
 
 export class InstanceCgroups {
   /** The cgroup of version 2, if one could be created. */

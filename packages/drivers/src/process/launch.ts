@@ -1,12 +1,14 @@
 // Resolves the directory, user and environment for an instance and its commands, as they are on this machine right now.
+
 import { existsSync } from 'node:fs';
+import { attempt } from '@reknit/base';
 import type { ProcessExit, Processes, ProcessIdentity, SpawnOptions } from '@reknit/runtime';
 import { resolveAccount } from './accounts.js';
 import { controllersOf, findController, notEnforced } from './cgroup-limits.js';
 import type { Limits } from './component.js';
 import { readEnvFile, type Variables } from './env-file.js';
 import type { ProcessInstance } from './instantiate.js';
-import { attempt, readText } from './proc-table.js';
+import { readText } from './proc-table.js';
 
 export interface Launch {
   readonly options: Required<Pick<SpawnOptions, 'cwd' | 'env'>> & Pick<SpawnOptions, 'ids'>;

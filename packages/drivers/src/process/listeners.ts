@@ -1,6 +1,8 @@
 // The listening TCP sockets of a port, by inode. A socket that is older than a program cannot be that program's.
+
 import { closeSync, openSync, readSync } from 'node:fs';
-import { attempt, listDirectory, readLink } from './proc-table.js';
+import { attempt } from '@reknit/base';
+import { listDirectory, readLink } from './proc-table.js';
 
 const LISTEN = '0A';
 

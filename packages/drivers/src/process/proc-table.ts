@@ -1,5 +1,7 @@
 // Reads /proc. A process that has ended meanwhile, or that this user may not inspect, yields empty results.
+
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { attempt } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
 
 export interface ProcessEntry extends ProcessIdentity {
@@ -32,12 +34,3 @@ export const listDirectory = (path: string): readonly string[] => attempt(() => 
 export const readText = (path: string): string => attempt(() => readFileSync(path, 'utf8')) ?? '';
 
 export const readLink = (path: string): string => attempt(() => readlinkSync(path)) ?? '';
-
-/** Returns undefined if the system call fails. */
-export function attempt<Result>(call: () => Result): Result | undefined {
-  try {
-    return call();
-  } catch {
-    return undefined;
-  }
-}

@@ -1,14 +1,15 @@
 // The process driver needs more of the machine than `Runtime` offers: process groups and their marks, /proc, and files
 // that others write. The simulator implements this interface too, so the rest of the driver runs there unchanged.
+
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
+import { attempt } from '@reknit/base';
 import type { Effort, Seen, TailPosition } from '@reknit/recovery';
 import type { Processes } from '@reknit/runtime';
 import { lookAt, readEffort } from '../node/proc-inspect.js';
 import type { ProcessInstance } from './instantiate.js';
 import { holdsSocket, listenersOn } from './listeners.js';
 import { OWNER_VARIABLE } from './owner-variables.js';
-import { attempt } from './proc-table.js';
 import { createProcessGroups, type ProcessGroups, variableOf } from './process-group.js';
 import { ProcessTrees, type TreesRuntime } from './process-trees.js';
 import { type Rotation, type RotationOptions, rotate } from './rotate.js';

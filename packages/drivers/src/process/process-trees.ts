@@ -4,7 +4,7 @@
 // In an orderly stop a process is not signalled while its parent lives. PostgreSQL, for one, stops its own children in a
 // particular order, and the same signal means something else to them.
 import { basename, join } from 'node:path';
-import type { Millis } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
 import { type ProcessIdentity, type Runtime, type SpawnOptions, sleep, type Timer } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
 import { hadOomKill } from './cgroup-limits.js';
@@ -12,7 +12,7 @@ import { cgroupOf, removeAbandonedCgroups, removeCgroup } from './cgroups.js';
 import type { Limits, StopSignal } from './component.js';
 import { InstanceCgroups } from './instance-cgroups.js';
 import { ownerMark } from './owner-variables.js';
-import { attempt, entryOf, isLiving, listPids, type ProcessEntry } from './proc-table.js';
+import { entryOf, isLiving, listPids, type ProcessEntry } from './proc-table.js';
 import { findTreeProcesses, ownerTag, type Tree, treeName, withDescendants } from './tree-processes.js';
 import { readTrees, writeTree } from './tree-records.js';
 

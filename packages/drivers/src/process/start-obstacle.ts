@@ -1,11 +1,12 @@
 // Finds out, without starting anything, why an instance could not be started on this machine now. It reports only what is certain,
 // because nothing that runs is stopped while it reports something.
+
 import { accessSync, closeSync, constants, openSync, readSync, type Stats, statSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import { attempt } from '@reknit/base';
 import type { SpawnOptions } from '@reknit/runtime';
 import type { ProcessInstance } from './instantiate.js';
 import { prepareLaunch } from './launch.js';
-import { attempt } from './proc-table.js';
 
 export interface MissingProgram {
   readonly cause: string;

@@ -1,10 +1,12 @@
 // The process tree of each instance as a file, so that the next agent finds programs that have overwritten their environment.
 //
 // A record from before a reboot, or in a copy of the directory, is ignored. Its pids belong to somebody else.
+
 import { join } from 'node:path';
+import { attempt } from '@reknit/base';
 import type { Disk, ProcessIdentity } from '@reknit/runtime';
 import { ownerMark } from './owner-variables.js';
-import { attempt, listDirectory, machineBoot } from './proc-table.js';
+import { listDirectory, machineBoot } from './proc-table.js';
 import { keep, readStateFile } from './state-file.js';
 import { ownerTag, type Tree } from './tree-processes.js';
 

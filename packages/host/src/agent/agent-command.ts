@@ -1,6 +1,6 @@
 // The process of `reknit agent --config FILE`.
 import { fstatSync, readFileSync, writeSync } from 'node:fs';
-import { printable, printableJson } from '@reknit/base';
+import { messageOf, printable, printableJson } from '@reknit/base';
 import type { Logger } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { takeSystemd } from '../systemd.js';
@@ -54,9 +54,7 @@ function readConfig(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (cause) {
-    throw new AgentError('bad-config', `cannot read ${path}: ${cause instanceof Error ? cause.message : String(cause)}`, {
-      cause,
-    });
+    throw new AgentError('bad-config', `cannot read ${path}: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -3,6 +3,7 @@
 //
 // The sections that come from reknit.yaml were checked when it was read. Fields that are not named here are passed on, so a new
 // field needs no change in this file.
+import { messageOf } from '@reknit/base';
 import {
   BACKUP_DEFAULTS,
   type BackupSettings,
@@ -283,8 +284,7 @@ function parseJson(json: string): unknown {
   try {
     return JSON.parse(json);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new AgentError('bad-config', `the configuration is not JSON: ${reason}`, { cause });
+    throw new AgentError('bad-config', `the configuration is not JSON: ${messageOf(cause)}`, { cause });
   }
 }
 

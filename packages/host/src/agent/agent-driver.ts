@@ -2,7 +2,7 @@
 // them.
 
 import { hostname } from 'node:os';
-import type { ClusterSecret } from '@reknit/base';
+import { type ClusterSecret, messageOf } from '@reknit/base';
 import {
   combineDrivers,
   createInstruments,
@@ -117,7 +117,7 @@ async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Pro
   try {
     await gossip?.start();
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     const why = reason.includes('EADDRNOTAVAIL')
       ? 'this machine does not have that address; correct it under  fleet.hosts  on every host'
       : reason;

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { lstatSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { attempt, messageOf } from '@reknit/base';
 import type { KillSwitchReader } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { SECRET_BYTES_MIN } from '../secret-file.js';
@@ -48,25 +49,16 @@ export function writeAgentFile(dataDir: string, file: AgentFile): void {
   replaceSmallFile(path, `${JSON.stringify(file)}\n`, ' ');
 }
 
-export function readAgentFile(dataDir: string): AgentFile | undefined {
-  try {
-    // Only `writeAgentFile` writes this file, and it does so atomically.
-    return JSON.parse(readFileSync(join(agentDirectory(dataDir), 'agent.json'), 'utf8')) as AgentFile;
-  } catch {
-    return undefined;
-  }
-}
+/** The content is not checked, because only `writeAgentFile` writes this file, and it does so atomically. */
+export const readAgentFile = (dataDir: string): AgentFile | undefined =>
+  attempt(() => JSON.parse(readFileSync(join(agentDirectory(dataDir), 'agent.json'), 'utf8')));
 
 export function readSecret(secretFile: string): Uint8Array {
   let secret: Uint8Array;
   try {
     secret = readFileSync(secretFile);
   } catch (cause) {
-    throw new AgentError(
-      'bad-config',
-      `cannot read the secret file ${secretFile}: ${cause instanceof Error ? cause.message : String(cause)}`,
-      { cause },
-    );
+    throw new AgentError('bad-config', `cannot read the secret file ${secretFile}: ${messageOf(cause)}`, { cause });
   }
   if (secret.length < SECRET_BYTES_MIN) {
     throw new AgentError(

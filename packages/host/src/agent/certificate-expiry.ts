@@ -1,7 +1,7 @@
 // Reports a certificate 30, 7 and 1 days before it ends, and when it has ended. A file in the agent's directory records what
 // was reported, so that a restart of the agent does not page anybody again.
 import { readFileSync } from 'node:fs';
-import type { Millis } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
 import type { Notice } from '@reknit/recovery';
 import type { Clock, Timer } from '@reknit/runtime';
 import { TlsError, writeOwnFile } from '@reknit/runtime/node';
@@ -20,7 +20,7 @@ export interface ExpiryOptions {
 }
 
 export function watchExpiry({ clock, files, stateFile, report }: ExpiryOptions): Timer {
-  let reported = readReported(stateFile);
+  let reported = attempt(() => readFileSync(stateFile, 'utf8').split('\n')) ?? [];
   let timer: Timer;
   const check = (): void => {
     timer = clock.after(CHECK_EVERY, check);
@@ -63,13 +63,5 @@ function certificatesIn(file: string): readonly CertificateSummary[] {
   } catch (error) {
     if (error instanceof TlsError) return [];
     throw error;
-  }
-}
-
-function readReported(stateFile: string): readonly string[] {
-  try {
-    return readFileSync(stateFile, 'utf8').split('\n');
-  } catch {
-    return [];
   }
 }

@@ -1,7 +1,7 @@
 // The agent's control socket. Only clients that prove the cluster's secret are served. A subscriber that does not read is
 // dropped, so that its events do not pile up in memory.
 
-import { acceptedSecrets, type ClusterSecret, unreachable } from '@reknit/base';
+import { acceptedSecrets, type ClusterSecret, messageOf, unreachable } from '@reknit/base';
 import {
   type Clock,
   type Listener,
@@ -136,7 +136,7 @@ class ControlSession implements SessionHandlers {
     if (command.kind === 'subscribe') return this.#subscribe(id, command.after);
     this.#options.execute(command).then(
       (result) => this.#send({ id, result }),
-      (error: unknown) => this.#send({ id, error: error instanceof Error ? error.message : String(error) }),
+      (error: unknown) => this.#send({ id, error: messageOf(error) }),
     );
   }
 

@@ -1,5 +1,6 @@
 // Signs and verifies JSON Web Tokens with one fixed algorithm. It uses node:crypto, because a token is checked synchronously on the
 // path of a request, and the JWT libraries are asynchronous or lack EdDSA.
+
 import {
   constants,
   createHmac,
@@ -11,6 +12,7 @@ import {
   timingSafeEqual,
   verify,
 } from 'node:crypto';
+import { attempt, parseJson } from '@reknit/base';
 import type { JwtClaims, JwtSigner } from '@reknit/store';
 
 /** A longer token is refused unread. */
@@ -58,13 +60,7 @@ function claimsOf({ username, revision, exp }: Record<string, unknown>): JwtClai
 
 const encodePart = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
 
-function decodePart(part: string): Record<string, unknown> {
-  try {
-    return Object(JSON.parse(Buffer.from(part, 'base64url').toString()));
-  } catch {
-    return {};
-  }
-}
+const decodePart = (part: string): Record<string, unknown> => Object(parseJson(Buffer.from(part, 'base64url').toString()));
 
 function withSecret({ method, privateKey }: JwtKeys): Algorithm {
   if (privateKey === undefined || privateKey.length === 0) throw new Error(`${method} needs priv-key=FILE with a secret in it`);
@@ -102,14 +98,8 @@ function withKeyPair({ method, ...pem }: JwtKeys): Algorithm {
     : { dsaEncoding: 'ieee-p1363' };
   return {
     sign: (data) => privateKey && sign(hash, data, { key: privateKey, ...options }),
-    verify: (data, signature) => {
-      try {
-        return verify(hash, data, { key: publicKey, ...options }, signature);
-      } catch {
-        // Some versions of Node throw for a signature of the wrong length.
-        return false;
-      }
-    },
+    // Some versions of Node throw for a signature of the wrong length.
+    verify: (data, signature) => attempt(() => verify(hash, data, { key: publicKey, ...options }, signature)) ?? false,
   };
 }
 

@@ -1,5 +1,6 @@
 // Collects what helps to diagnose a cluster remotely: from the store, the agent, their files, each member and the machine. Each
 // source is optional.
+
 import { type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
@@ -20,6 +21,7 @@ import { readIncidents } from '../cluster/incident-source.js';
 import { type Layout, nodeDirectory, readLayout, secretPath } from '../cluster/layout.js';
 import { readMembers } from '../cluster/members.js';
 import { orElse } from '../common/files.js';
+import { reasonOf } from '../common/operation-error.js';
 import { Collection } from './collection.js';
 import { machineFacts, processFacts, versions } from './machine.js';
 import { envFileValues, secretValues, spellingsOf, withoutSecrets } from './redact.js';
@@ -111,7 +113,7 @@ async function agentOf(collection: Collection, dataDir: string | undefined): Pro
     if (agent === undefined) collection.missing.push({ path: 'agent/status.json', why: 'no agent answers here' });
     return agent;
   } catch (error) {
-    collection.missing.push({ path: 'agent/status.json', why: error instanceof Error ? error.message : String(error) });
+    collection.missing.push({ path: 'agent/status.json', why: reasonOf(error) });
     return undefined;
   }
 }

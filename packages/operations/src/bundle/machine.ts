@@ -24,17 +24,13 @@ export function machineFacts(dataDir: string | undefined): object {
     memory: { totalBytes: os.totalmem(), freeBytes: os.freemem() },
     pressure: Object.fromEntries(['cpu', 'io', 'memory'].map((what) => [what, read(`/proc/pressure/${what}`)])),
     cgroup: { cpu: read('/sys/fs/cgroup/cpu.max'), memory: read('/sys/fs/cgroup/memory.max') },
-    disk: dataDir === undefined ? null : diskOf(dataDir),
+    disk: dataDir === undefined ? null : orElse(() => diskOf(dataDir), null),
   };
 }
 
-function diskOf(dataDir: string): object | null {
-  try {
-    const { bsize, blocks, bavail, files, ffree, type } = statfsSync(dataDir);
-    return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, inodes: files, freeInodes: ffree, type };
-  } catch {
-    return null;
-  }
+function diskOf(dataDir: string): object {
+  const { bsize, blocks, bavail, files, ffree, type } = statfsSync(dataDir);
+  return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, inodes: files, freeInodes: ffree, type };
 }
 
 /** The command line and the environment are left out, because both may hold secrets. */

@@ -4,7 +4,7 @@
 // The holder has a key in `_system` under a lease, and keeps a report for the other agents in it. The key is written only when the
 // report changes, because each write adds to the history of an external etcd, which Reknit never compacts. The holder ends its term
 // before the store does.
-import type { Millis } from '@reknit/base';
+import { type Millis, parseJson } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
 import { Lease, repeatRounds } from '../lease.js';
 import type { CallOptions, KeyValue, StoreClient } from '../store-client.js';
@@ -122,10 +122,6 @@ export class DutyLease<Report> {
 
 /** Returns undefined for the record of a later version, which still counts as taken. */
 function parseHolder<Report>(text: string): DutyHolder<Report> | undefined {
-  try {
-    const { format, agentId, report } = JSON.parse(text);
-    return format === 1 && typeof agentId === 'string' && typeof report === 'object' ? { agentId, report } : undefined;
-  } catch {
-    return undefined;
-  }
+  const { format, agentId, report } = Object(parseJson(text));
+  return format === 1 && typeof agentId === 'string' && typeof report === 'object' ? { agentId, report } : undefined;
 }

@@ -5,7 +5,7 @@
 //
 // The controller ends its own term before the store does (see `Lease`), so two agents never both believe that they are the
 // controller.
-import { type Millis, newestLevel } from '@reknit/base';
+import { type Millis, newestLevel, parseJson } from '@reknit/base';
 import type { Clock, Timer } from '@reknit/runtime';
 import { Lease, repeatRounds } from '../lease.js';
 import { NO_STORE } from '../no-store.js';
@@ -223,13 +223,7 @@ export class ControllerElection {
 }
 
 function parseRecord(text: string): ControllerRecord | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value !== 'object' || value === null) return undefined;
-    const { agentId, observer, session } = value as Record<string, unknown>;
-    const isWhole = typeof agentId === 'string' && typeof observer === 'string' && typeof session === 'string';
-    return isWhole ? { agentId, observer, session } : undefined;
-  } catch {
-    return undefined;
-  }
+  const { agentId, observer, session }: Record<string, unknown> = Object(parseJson(text));
+  const isWhole = typeof agentId === 'string' && typeof observer === 'string' && typeof session === 'string';
+  return isWhole ? { agentId, observer, session } : undefined;
 }

@@ -1,7 +1,7 @@
 // The commands that take time, one function each. They talk to the driver and the store, and return a result; what it means is the
 // supervisor's business. A driver that throws gives a result too.
 
-import { type Millis, unreachable } from '@reknit/base';
+import { type Millis, messageOf, unreachable } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import { CONTROLLER_KEY } from '../controller/keys.js';
 import type { Diagnosis } from '../diagnose/diagnose.js';
@@ -13,7 +13,6 @@ import { type ActOutcome, isLeftOutByDefault, type Order } from '../recover/acti
 import type { Answer, Check } from '../verify/check.js';
 import { checksFor, type VerificationOutcome, verify } from '../verify/verification.js';
 import { contextFactsOf } from './context-facts.js';
-import { messageOf } from './format.js';
 import type { HostContext } from './host-context.js';
 import { findMajorityRisk } from './majority-risk.js';
 import type { Command, Found, Results } from './supervisor/contract.js';

@@ -1,11 +1,10 @@
 // Feeds inputs to the supervisors and carries out their effects, in order. It decides nothing. It syncs the journal before each
 // change, watches the process that a state names, and cancels the commands that a supervisor no longer awaits.
-import { assert, unreachable } from '@reknit/base';
+import { assert, messageOf, unreachable } from '@reknit/base';
 import type { ProcessIdentity, Timer } from '@reknit/runtime';
 import type { ProcessEnd } from '../driver.js';
 import { sameProcess } from '../incidents/incident.js';
 import { carryOut, type Task } from './commands.js';
-import { messageOf } from './format.js';
 import { HealthMonitor } from './health-monitor.js';
 import type { HostContext } from './host-context.js';
 import { LiveView } from './host-view.js';

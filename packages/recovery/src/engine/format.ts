@@ -18,5 +18,3 @@ export const formatSeconds = (ms: number): string => `${Math.max(0, Math.round(m
 
 export const withLastWords = (text: string, lastWords: string | undefined): string =>
   lastWords === undefined ? text : `${text}; its last words: ${lastWords}`;
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

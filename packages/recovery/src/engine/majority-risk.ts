@@ -1,7 +1,7 @@
 // Finds out whether the other voters of a group can spare a living one: by what is known here, and by asking them. It takes the
 // group's repair lock first, so that two agents never count on the same majority.
 
-import { messageOf } from './format.js';
+import { messageOf } from '@reknit/base';
 import type { HostContext } from './host-context.js';
 
 /** Returns undefined if they can spare it. */

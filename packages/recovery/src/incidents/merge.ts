@@ -1,6 +1,6 @@
 // Merges two copies of one incident, the journal's and the store's. The more advanced one wins as a whole, so merging is
 // commutative and idempotent, and a late copy never takes a record back.
-import { assert } from '@reknit/base';
+import { assert, parseJson } from '@reknit/base';
 import { INCIDENT_FORMAT, type Incident, isFinal, isPhaseKind } from './incident.js';
 
 /**
@@ -19,12 +19,8 @@ export const encodeIncident = (incident: Incident): string => JSON.stringify(inc
 
 /** Returns undefined unless the text is an incident of this format. It may come from a later version or from another program. */
 export function decodeIncident(text: string): Incident | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isIncident(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parseJson(text);
+  return isIncident(value) ? value : undefined;
 }
 
 const isPhase = (value: unknown): boolean =>

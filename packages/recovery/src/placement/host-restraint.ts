@@ -3,6 +3,7 @@
 //
 // It does not matter which agent is the controller. A restraint on everything concerns moves from and to its own host.
 // One that names an instance keeps that instance in place, on whichever host it was set.
+import { parseJson } from '@reknit/base';
 import { EVERYTHING } from '../journal/entries.js';
 import { DEFAULT_POLICY } from '../recover/brakes.js';
 import type { SwitchReading } from '../recover/kill-switch.js';
@@ -35,13 +36,8 @@ export function restraintsAmong(records: ReadonlyMap<string, { readonly value: s
 }
 
 function decode(text: string): HostRestraint | undefined {
-  try {
-    const record: Partial<HostRestraint> = Object(JSON.parse(text));
-    const { host, scope } = record;
-    return typeof host === 'string' && typeof scope === 'string' ? { ...record, host, scope } : undefined;
-  } catch {
-    return undefined;
-  }
+  const record: HostRestraint = Object(parseJson(text));
+  return typeof record.host === 'string' && typeof record.scope === 'string' ? record : undefined;
 }
 
 interface Question {

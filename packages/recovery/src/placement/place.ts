@@ -7,7 +7,7 @@
 //
 // A host that is cut off is not asked. Its hold (a lease) runs out in the store only after its agent or its fencing
 // watchdog has ended the instance.
-import type { Millis } from '@reknit/base';
+import { type Millis, parseJson } from '@reknit/base';
 
 export const PLACE_FORMAT = 1;
 /** Placement records and hosts share this prefix, so that one listing shows what has changed. */
@@ -93,16 +93,12 @@ export const encodePlace = (place: Place): string => JSON.stringify(place);
 
 /** Returns undefined unless the text is a record of this format. */
 export function decodePlace(text: string): Place | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value !== 'object' || value === null) return undefined;
-    const { format, subject, hosts, where } = value as Partial<Record<keyof Place, unknown>>;
-    const isOne = format === PLACE_FORMAT && typeof subject === 'string' && Array.isArray(hosts) && typeof where === 'object';
-    // Only agents write this format, and they write it as a whole.
-    return isOne ? (value as Place) : undefined;
-  } catch {
-    return undefined;
-  }
+  // Only agents write this format, and they write it as a whole.
+  const place: Place = Object(parseJson(text));
+  const { format, subject, hosts, where } = place;
+  return format === PLACE_FORMAT && typeof subject === 'string' && Array.isArray(hosts) && typeof where === 'object'
+    ? place
+    : undefined;
 }
 
 export interface HostRecord {
@@ -115,12 +111,6 @@ export interface HostRecord {
 }
 
 export function decodeHost(text: string): HostRecord | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value !== 'object' || value === null) return undefined;
-    const { agentId, observer } = value as Partial<Record<keyof HostRecord, unknown>>;
-    return typeof agentId === 'string' && typeof observer === 'string' ? (value as HostRecord) : undefined;
-  } catch {
-    return undefined;
-  }
+  const record: HostRecord = Object(parseJson(text));
+  return typeof record.agentId === 'string' && typeof record.observer === 'string' ? record : undefined;
 }

@@ -1,6 +1,6 @@
 // Keeps the store's copy of this host's restraints equal to the journal's. It writes only what differs, so it costs nothing while
 // nothing changes.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import type { StoreClient } from '../store-client.js';
 import { type HostRestraint, RESTRAINTS_PREFIX, restraintKey } from './host-restraint.js';
 import { type Records, readRecords } from './read-records.js';
@@ -38,10 +38,7 @@ export class RestraintPublisher {
   publish(): Promise<void> {
     this.#pending++;
     this.#last = this.#last.then(async () => {
-      this.failure = await this.#write().then(
-        () => undefined,
-        (error: unknown) => (error instanceof Error ? error.message : String(error)),
-      );
+      this.failure = await this.#write().then(() => undefined, messageOf);
       this.#pending--;
     });
     return this.#last;

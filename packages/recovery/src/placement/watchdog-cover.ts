@@ -1,6 +1,6 @@
 // Tracks which singletons the fencing watchdog covers. If the watchdog cannot be updated, it keeps its last list and deadline. A
 // singleton on that list runs until then, and no other one starts, because nothing would end it if the agent died.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 
 export class WatchdogCover {
@@ -22,8 +22,7 @@ export class WatchdogCover {
       this.#covered = { subjects, endsAt };
       for (const subject of subjects) this.#failures.delete(subject);
     } catch (error) {
-      const cause = error instanceof Error ? error.message : String(error);
-      const text = `the fencing watchdog cannot be updated (${cause}); free some space in the agent's directory, or repair its disk`;
+      const text = `the fencing watchdog cannot be updated (${messageOf(error)}); free some space in the agent's directory, or repair its disk`;
       for (const subject of subjects) {
         if (!this.#failures.has(subject)) this.#tell(subject, `${subject}: ${text}`);
         this.#failures.set(subject, text);

@@ -3,7 +3,7 @@
 //
 // The lock is a key in the store under a lease. It ends with the incident that it was taken for, or a while after its
 // agent. Its holder checks the other voters only after it has got the lock.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
 import { Lease } from '../lease.js';
 import type { CallOptions, StoreClient } from '../store-client.js';
@@ -114,7 +114,7 @@ export class RepairLock {
       if (!committed) return (await store.get('_system', key, this.#call()))?.value ?? 'another one was in hand until now';
       return undefined;
     } catch (error) {
-      return `no quorum says whether another one is in hand (${error instanceof Error ? error.message : String(error)})`;
+      return `no quorum says whether another one is in hand (${messageOf(error)})`;
     }
   }
 

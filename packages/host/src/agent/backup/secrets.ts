@@ -1,6 +1,6 @@
 // Finds the secrets of a backup, so that they can be removed from messages and bundles.
 import { readFileSync, statSync } from 'node:fs';
-import { parseCredentials } from '@reknit/base';
+import { attempt, parseCredentials } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
 
 const SECRET_NAME = /^AWS_.*(?:KEY|TOKEN)/;
@@ -12,9 +12,6 @@ export const backupCredentials = ({ envFile }: BackupSettings, environment: Node
 
 /** The backup cannot have used a file that is unreadable. Opening a named pipe would block. */
 function entriesOf(path: string | undefined): readonly (readonly [string, string])[] {
-  try {
-    return path !== undefined && statSync(path).isFile() ? Object.entries(parseCredentials(readFileSync(path))) : [];
-  } catch {
-    return [];
-  }
+  if (path === undefined) return [];
+  return attempt(() => (statSync(path).isFile() ? Object.entries(parseCredentials(readFileSync(path))) : [])) ?? [];
 }

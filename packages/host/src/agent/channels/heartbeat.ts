@@ -1,5 +1,5 @@
 // Calls a URL regularly, so that the service behind it can page when no agent calls any more.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import type { Runtime, Timer } from '@reknit/runtime';
 
 export interface HeartbeatOptions {
@@ -21,7 +21,7 @@ export function startHeartbeat({ runtime: { clock, log }, name, everyMs, call }:
   let isCancelled = false;
   let failures = 0;
   const beat = async (): Promise<void> => {
-    const failure = await call().catch((error: unknown) => (error instanceof Error ? error.message : String(error)));
+    const failure = await call().catch(messageOf);
     if (isCancelled) return;
     if (failure !== undefined && failures === 0) log.log('warn', `${name} has failed and is tried again: ${failure}`);
     if (failure === undefined && failures > 0) log.log('info', `${name} is accepted again`);

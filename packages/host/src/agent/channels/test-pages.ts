@@ -1,7 +1,9 @@
 // Sends a test page through each channel and calls each heartbeat once, with the code that sends real pages. Nothing is
 // journalled or retried.
+
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { messageOf } from '@reknit/base';
 import { isHeartbeat, type PageSpec } from '@reknit/config';
 import { callHeartbeat, channelOf, kindOf, nameOf } from '../pages.js';
 
@@ -32,7 +34,7 @@ export function testPages(specs: readonly PageSpec[], by: string): Promise<reado
         await (isHeartbeat(spec) ? callHeartbeat(spec) : channelOf(spec).send(page));
         return { ...channel, accepted: true };
       } catch (error) {
-        return { ...channel, accepted: false, reason: error instanceof Error ? error.message : String(error) };
+        return { ...channel, accepted: false, reason: messageOf(error) };
       }
     }),
   );

@@ -3,6 +3,7 @@
 //
 // A loopback address of another machine is not probed, because here it would lead to a different process.
 
+import { attempt } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
 import { Detectors, type Instruments, type ProbeSpec } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
@@ -78,14 +79,6 @@ function specOf(probe: OutsideProbe): ProbeSpec {
 
 function addressOf(probe: OutsideProbe): string {
   if (probe.kind === 'tcp') return probe.address;
-  const { host, port } = parseUrl(probe.url);
+  const { host = '', port = '' } = attempt(() => new URL(probe.url)) ?? {};
   return port === '' ? `${host}:80` : host;
-}
-
-function parseUrl(url: string): { readonly host: string; readonly port: string } {
-  try {
-    return new URL(url);
-  } catch {
-    return { host: '', port: '' };
-  }
 }

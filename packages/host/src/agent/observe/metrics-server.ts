@@ -1,8 +1,10 @@
 // Serves the agent's `/metrics` on a port of its own. Healing matters more than metrics, so if the port is taken
 // the agent uses another one.
+
 import http from 'node:http';
 import http2 from 'node:http2';
 import net, { type AddressInfo } from 'node:net';
+import { messageOf } from '@reknit/base';
 import type { Tls } from '@reknit/runtime/node';
 import type { MetricsText } from './agent-metrics.js';
 
@@ -82,6 +84,6 @@ async function answer(
     const { contentType, text } = await render();
     response.writeHead(200, { 'content-type': contentType }).end(method === 'HEAD' ? '' : text);
   } catch (error) {
-    response.writeHead(500, { 'content-type': 'text/plain' }).end(`${error instanceof Error ? error.message : String(error)}\n`);
+    response.writeHead(500, { 'content-type': 'text/plain' }).end(`${messageOf(error)}\n`);
   }
 }

@@ -1,9 +1,8 @@
 // Finds out whether the store serves, as a client would: by a linearizable read through any member, and by one through each member of
 // this host. It writes nothing.
-import type { Millis } from '@reknit/base';
+import { type Millis, messageOf } from '@reknit/base';
 import type { StoreReport } from '../../health/evidence.js';
 import { NO_STORE } from '../../no-store.js';
-import { messageOf } from '../format.js';
 import type { HostContext } from '../host-context.js';
 
 const READ_EVERY_MS: Millis = 2000;

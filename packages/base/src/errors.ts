@@ -1,0 +1,13 @@
+/** For calls whose failure only means that there is no result, such as reading a file that may be gone. */
+export function attempt<Result>(call: () => Result): Result | undefined {
+  try {
+    return call();
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns undefined if the text is not JSON. */
+export const parseJson = (text: string): unknown => attempt(() => JSON.parse(text));
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
