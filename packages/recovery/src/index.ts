@@ -64,7 +64,7 @@ export type {
   StoreSignal,
   VoteSignal,
 } from './detect/signal.js';
-export { badAmong, describeSignal, isBadSignal, signalKey } from './detect/signal.js';
+export { badAmong, describeSignal, isBadSignal, STORE_ALARMS, signalKey } from './detect/signal.js';
 export type {
   Comparison,
   DetectSpec,

@@ -1,8 +1,11 @@
 // Reads what a node leaves on disk when it exits: the exit journal and the last line of its log.
+
 import { ownValue, utf8Decode } from '@reknit/base';
 import type { ExitMark, StoreAlarm } from '@reknit/recovery';
 import { type Disk, DiskError } from '@reknit/runtime';
+import * as v from 'valibot';
 import type { NodeAlarm } from './node-vitals.js';
+import { parseAs } from './parse-as.js';
 
 const EXIT_FILE_BYTES_MAX = 4096;
 const LOG_TAIL_BYTES = 4096;
@@ -10,15 +13,13 @@ const LAST_WORDS_MAX = 240;
 /** A member's refusal to start ends with its cure, which may be a command with two paths. */
 const REFUSAL_MAX = 500;
 
+const EXIT_MARK = v.object({ bootId: v.string(), pid: v.number(), at: v.number(), reason: v.string() });
+/** The log line by which a member says that it cannot start. */
+const REFUSAL = v.object({ level: v.literal('error'), code: v.string(), msg: v.string() });
+
 export function readExitMark(disk: Disk, dataDirectory: string): ExitMark | undefined {
   const text = readEnd(disk, `${dataDirectory}/exit.json`, EXIT_FILE_BYTES_MAX);
-  if (text === undefined) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return isExitMark(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  return parseAs(EXIT_MARK, text ?? '');
 }
 
 /** The tombstone of a member that was removed from its cluster. */
@@ -67,16 +68,7 @@ const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
   'insecure-address': 'config',
 };
 
-/** The line by which a member says that it cannot start. */
-function parseRefusal(line: string): { readonly code: string; readonly msg: string } | undefined {
-  if (!line.startsWith('{')) return undefined;
-  try {
-    const { level, code, msg } = JSON.parse(line) as Readonly<Record<string, unknown>>;
-    return level === 'error' && typeof code === 'string' && typeof msg === 'string' ? { code, msg } : undefined;
-  } catch {
-    return undefined;
-  }
-}
+const parseRefusal = (line: string) => (line.startsWith('{') ? parseAs(REFUSAL, line) : undefined);
 
 function readLastLine(disk: Disk, logFile: string): string | undefined {
   const last = readEnd(disk, logFile, LOG_TAIL_BYTES)?.trimEnd().split('\n').at(-1);
@@ -98,10 +90,4 @@ export function readEnd(disk: Disk, path: string, bytesMax: number): string | un
     if (error instanceof DiskError) return undefined;
     throw error;
   }
-}
-
-function isExitMark(value: unknown): value is ExitMark {
-  if (typeof value !== 'object' || value === null) return false;
-  const { bootId, pid, at, reason } = value as Record<string, unknown>;
-  return typeof bootId === 'string' && typeof pid === 'number' && typeof at === 'number' && typeof reason === 'string';
 }

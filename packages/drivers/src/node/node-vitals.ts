@@ -1,6 +1,8 @@
 // Parses a member's answer to `/reknit/vitals`. Members of other versions may report less, and missing fields are
 // unknown.
-import type { StoreAlarm, Vitals } from '@reknit/recovery';
+import { parseJson } from '@reknit/base';
+import { STORE_ALARMS, type StoreAlarm, type Vitals } from '@reknit/recovery';
+import * as v from 'valibot';
 
 export interface NodeVitals {
   readonly vitals: Vitals;
@@ -25,57 +27,50 @@ export interface NodeAlarm {
   readonly refusesWrites?: true;
 }
 
-/** Returns undefined if the answer does not come from a member. */
-export function parseVitals(body: string): NodeVitals | undefined {
-  const said = parseObject(body);
-  if (said === undefined) return undefined;
-  const { loopDelayMs, logSyncMs, suspectedPeers, logSyncP99Ms, logPendingMs, wall, store, voters, tornAtStart } = said;
-  if (typeof loopDelayMs !== 'number' || typeof logSyncMs !== 'number' || !Array.isArray(suspectedPeers)) return undefined;
-  return {
-    vitals: { loopDelayMs, logSyncMs, suspectedPeers: suspectedPeers.map(String) },
-    logSyncP99Ms: numberIn(logSyncP99Ms),
-    logPendingMs: numberIn(logPendingMs) ?? 0,
-    wall: numberIn(wall),
-    alarms: Array.isArray(store) ? store.flatMap(alarmIn) : [],
-    tornAtStart: typeof tornAtStart === 'string' ? tornAtStart : undefined,
-    voters: votersIn(voters),
-  };
-}
-
-const numberIn = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined);
-
-function votersIn(said: unknown): NodeVitals['voters'] {
-  const { all, reached } = Object(said) as Readonly<Record<string, unknown>>;
-  return typeof all === 'number' && typeof reached === 'number' ? { all, reached } : undefined;
-}
+/** A field of another type counts as absent. */
+const lenient = <Schema extends v.GenericSchema>(schema: Schema) => v.fallback(v.optional(schema), undefined);
 
 /** Alarm names are checked, so that an unknown alarm of a newer member is ignored instead of mistaken for another. */
-const ALARMS: Readonly<Record<StoreAlarm, true>> = {
-  nospace: true,
-  corrupt: true,
-  rot: true,
-  torn: true,
-  'lost-write': true,
-  clock: true,
-  'wrong-directory': true,
-  diverged: true,
-  config: true,
-};
-const isAlarm = (name: unknown): name is StoreAlarm => typeof name === 'string' && Object.hasOwn(ALARMS, name);
+const ALARM = v.object({
+  alarm: v.picklist(STORE_ALARMS),
+  member: lenient(v.string()),
+  detail: lenient(v.unknown()),
+  refusesWrites: lenient(v.literal(true)),
+});
 
-function alarmIn(entry: unknown): readonly NodeAlarm[] {
-  if (typeof entry !== 'object' || entry === null) return [];
-  const { alarm, member, detail, refusesWrites } = entry as Readonly<Record<string, unknown>>;
-  if (!isAlarm(alarm)) return [];
-  const effect = refusesWrites === true ? ({ refusesWrites } as const) : {};
-  return [{ alarm, member: typeof member === 'string' ? member : undefined, detail: String(detail), ...effect }];
-}
+const VITALS = v.object({
+  loopDelayMs: v.number(),
+  logSyncMs: v.number(),
+  suspectedPeers: v.array(v.unknown()),
+  ...v.entriesFromList(['logSyncP99Ms', 'logPendingMs', 'wall'], lenient(v.number())),
+  store: lenient(v.array(lenient(ALARM))),
+  tornAtStart: lenient(v.string()),
+  voters: lenient(v.object({ all: v.number(), reached: v.number() })),
+});
 
-function parseObject(body: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(body);
-    return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : undefined;
-  } catch {
-    return undefined;
-  }
+/** Returns undefined if the answer does not come from a member. */
+export function parseVitals(body: string): NodeVitals | undefined {
+  const { success, output } = v.safeParse(VITALS, parseJson(body));
+  if (!success) return undefined;
+  const {
+    loopDelayMs,
+    logSyncMs,
+    suspectedPeers,
+    logSyncP99Ms,
+    logPendingMs = 0,
+    wall,
+    store = [],
+    voters,
+    tornAtStart,
+  } = output;
+  const vitals = { loopDelayMs, logSyncMs, suspectedPeers: suspectedPeers.map(String) };
+  const alarms = store
+    .filter((entry) => entry !== undefined)
+    .map(({ alarm, member, detail, refusesWrites }) => ({
+      alarm,
+      member,
+      detail: String(detail),
+      ...(refusesWrites && { refusesWrites }),
+    }));
+  return { vitals, logSyncP99Ms, logPendingMs, wall, alarms, tornAtStart, voters };
 }

@@ -4,12 +4,15 @@
 //
 // The member accepts the order and exits, and carries it out at its next start. A repeated order therefore finds either
 // the member's note on its disk or a cluster of one.
+
 import type { Millis } from '@reknit/base';
 import type { ActOutcome, Foresight, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
+import * as v from 'valibot';
 import type { MemberAddress } from './clients.js';
 import { readEnd } from './exit-files.js';
 import type { NodePlatform } from './node-platform.js';
+import { parseAs } from './parse-as.js';
 
 /** The part of a member's report that the driver reads. */
 export interface Holdings {
@@ -41,6 +44,9 @@ const PATH = '/reknit/unsafe-recovery';
 const TIMEOUT_MS: Millis = 2000;
 const BODY_BYTES_MAX = 256 * 1024;
 const NOTE_BYTES_MAX = 64 * 1024;
+
+const NAMES = v.entriesFromList(['name', 'id', 'branch', 'fingerprint'], v.string());
+const HOLDINGS = v.object({ ...NAMES, hasQuorum: v.boolean(), members: v.array(v.any()) });
 
 interface Asked extends MemberAddress {
   readonly report: Holdings | undefined;
@@ -130,7 +136,7 @@ export class UnsafeRecovery {
         return none('it is silent');
       case 'answered': {
         if (answer.status === 401) return none(`it refuses the cluster secret: ${answer.body}`);
-        const report = answer.status === 200 ? parse(answer.body) : undefined;
+        const report = answer.status === 200 ? parseAs(HOLDINGS, answer.body) : undefined;
         return report === undefined ? none('it holds no data of a cluster') : { name, clientUrl, report, instead: '' };
       }
     }
@@ -142,19 +148,3 @@ const namesOf = (members: readonly { readonly id: string; readonly name: string 
     .map(({ id, name }) => name || id)
     .sort()
     .join(', ');
-
-function parse(body: string): Holdings | undefined {
-  try {
-    const value: unknown = JSON.parse(body);
-    return isHoldings(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-function isHoldings(value: unknown): value is Holdings {
-  if (typeof value !== 'object' || value === null) return false;
-  const { name, id, branch, fingerprint, hasQuorum, members } = value as Readonly<Record<string, unknown>>;
-  const texts = [name, id, branch, fingerprint].every((text) => typeof text === 'string');
-  return texts && typeof hasQuorum === 'boolean' && Array.isArray(members);
-}

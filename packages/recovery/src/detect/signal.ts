@@ -125,16 +125,18 @@ export interface VoteSignal {
   readonly vote: 'up' | 'down' | 'stale';
 }
 
-export type StoreAlarm =
-  | 'nospace'
-  | 'corrupt'
-  | 'rot'
-  | 'torn'
-  | 'lost-write'
-  | 'clock'
-  | 'wrong-directory'
-  | 'diverged'
-  | 'config';
+export const STORE_ALARMS = [
+  'nospace',
+  'corrupt',
+  'rot',
+  'torn',
+  'lost-write',
+  'clock',
+  'wrong-directory',
+  'diverged',
+  'config',
+] as const;
+export type StoreAlarm = (typeof STORE_ALARMS)[number];
 
 /** An alarm that a store member has raised, or has left behind when it exited. */
 export interface StoreSignal {

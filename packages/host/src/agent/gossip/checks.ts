@@ -1,25 +1,9 @@
-// Checks of the fields of a message between agents.
-export type Check = (value: unknown) => boolean;
-type Fields = Readonly<Record<string, unknown>>;
+// The schemas that the fields of all messages between agents share.
+import * as v from 'valibot';
 
-export const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
-export const isText: Check = (value) => typeof value === 'string' && value.length > 0 && value.length <= 1024;
-export const isCount: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
-export const isTime: Check = (value) => typeof value === 'number' && Number.isFinite(value);
-export const isOneOf =
-  (...texts: readonly string[]): Check =>
-  (value) =>
-    typeof value === 'string' && texts.includes(value);
-export const isList =
-  (check: Check, max: number): Check =>
-  (value) =>
-    Array.isArray(value) && value.length <= max && value.every(check);
-export const has =
-  (fields: Readonly<Record<string, Check>>): Check =>
-  (value) =>
-    isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
+/** A schema for each field of a type, so that a new field cannot go unchecked. */
+export type Fields<Type> = Record<keyof Type, v.GenericSchema>;
 
-export const optional =
-  (check: Check): Check =>
-  (value) =>
-    value === undefined || check(value);
+export const text: v.GenericSchema = v.pipe(v.string(), v.nonEmpty(), v.maxLength(1024));
+export const time: v.GenericSchema<number> = v.pipe(v.number(), v.finite());
+export const list = (item: v.GenericSchema, max: number): v.GenericSchema => v.pipe(v.array(item), v.maxLength(max));

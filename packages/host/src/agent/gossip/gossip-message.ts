@@ -1,8 +1,10 @@
 // The messages between agents, one JSON text per frame. Every field is checked, because the sender has the cluster's
 // secret but may run another version.
-import { utf8Decode, utf8Encode } from '@reknit/base';
+
+import { attempt, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Ballot, Peer, Rumor, SwimBody, SwimMessage } from '@reknit/failure-detector';
-import { type Check, has, isCount, isList, isObject, isOneOf, isText, isTime } from './checks.js';
+import * as v from 'valibot';
+import { type Fields, list, text, time } from './checks.js';
 
 /** How other agents can probe a subject. They never run a command on its behalf. */
 export type OutsideProbe = { readonly kind: 'http'; readonly url: string } | { readonly kind: 'tcp'; readonly address: string };
@@ -46,52 +48,42 @@ export const encodeMessage = (message: SentMessage): Uint8Array => utf8Encode(JS
 /** Returns undefined unless the payload is a message of this version. */
 export function decodeMessage(payload: Uint8Array): SentMessage | undefined {
   if (payload.length > MESSAGE_BYTES_MAX) return undefined;
-  try {
-    const value: unknown = JSON.parse(utf8Decode(payload));
-    return isMessage(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value: unknown = attempt(() => JSON.parse(utf8Decode(payload)));
+  return v.is(MESSAGE, value) ? (value as SentMessage) : undefined;
 }
 
 /** This is the largest size of a SWIM group. */
 const RUMORS_MAX = 1024;
 
-const PEER: Readonly<Record<keyof Peer, Check>> = { name: isText, address: isText, host: isText, incarnation: isCount };
-const RUMOR: Readonly<Record<keyof Rumor, Check>> = {
-  ...PEER,
-  standing: isOneOf('alive', 'suspect', 'dead', 'left'),
-  by: isText,
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const PEER: Fields<Peer> = { name: text, address: text, host: text, incarnation: count };
+const RUMOR: Fields<Rumor> = { ...PEER, standing: v.picklist(['alive', 'suspect', 'dead', 'left']), by: text };
+const BODIES: Readonly<Record<SwimBody['kind'], v.ObjectEntries>> = {
+  ping: { sequence: count, to: text },
+  'ping-req': { sequence: count, target: text, nackAfterMs: time },
+  ack: { sequence: count },
+  nack: { sequence: count },
+  sync: { answer: v.picklist(['wanted', 'given']) },
 };
-const BODIES: Readonly<Record<SwimBody['kind'], Readonly<Record<string, Check>>>> = {
-  ping: { sequence: isCount, to: isText },
-  'ping-req': { sequence: isCount, target: isText, nackAfterMs: isTime },
-  ack: { sequence: isCount },
-  nack: { sequence: isCount },
-  sync: { answer: isOneOf('wanted', 'given') },
-};
-const isBody: Check = (value) =>
-  isObject(value) &&
-  typeof value.kind === 'string' &&
-  Object.hasOwn(BODIES, value.kind) &&
-  has(BODIES[value.kind as SwimBody['kind']])(value);
-const isSwim = has({ from: has(PEER), body: isBody, rumors: isList(has(RUMOR), RUMORS_MAX) });
+const SWIM: Fields<SwimMessage> = { from: v.object(PEER), body: byKind(BODIES), rumors: list(v.object(RUMOR), RUMORS_MAX) };
 
-const isProbe: Check = (value) =>
-  has({ kind: isOneOf('http'), url: isText })(value) || has({ kind: isOneOf('tcp'), address: isText })(value);
-const VIEWS: Readonly<Record<keyof Views, Check>> = {
-  health: () => true,
-  from: isText,
-  host: isText,
-  sentMs: isTime,
-  wall: isTime,
-  echo: (value) => value === undefined || has({ sentMs: isTime, heldMs: isTime })(value),
-  owns: isList(has({ subject: isText, probe: isProbe }), SUBJECTS_MAX),
-  reports: isList(
-    has({ subject: isText, vote: isOneOf('up', 'down'), ageMs: (value) => isTime(value) && (value as number) >= 0 }),
+const VIEWS: Fields<Views> = {
+  health: v.optional(v.unknown()),
+  from: text,
+  host: text,
+  sentMs: time,
+  wall: time,
+  echo: v.optional(v.object({ sentMs: time, heldMs: time })),
+  owns: list(v.object({ subject: text, probe: byKind({ http: { url: text }, tcp: { address: text } }) }), SUBJECTS_MAX),
+  reports: list(
+    v.object({ subject: text, vote: v.picklist(['up', 'down']), ageMs: v.pipe(time, v.minValue(0)) }),
     SUBJECTS_MAX * 64,
   ),
 };
 
-const isMessage = (value: unknown): value is GossipMessage =>
-  has({ kind: isOneOf('swim'), message: isSwim })(value) || has({ kind: isOneOf('views'), views: has(VIEWS) })(value);
+const MESSAGE = byKind({ swim: { message: v.object(SWIM) }, views: { views: v.object(VIEWS) } });
+
+function byKind(kinds: Readonly<Record<string, v.ObjectEntries>>): v.GenericSchema {
+  const options = Object.entries(kinds).map(([kind, fields]) => v.object({ kind: v.literal(kind), ...fields }));
+  return v.variant('kind', options);
+}

@@ -1,4 +1,5 @@
 // The part of a message between agents that carries health reports.
+
 import {
   ACTIVITIES,
   type Alarm,
@@ -7,7 +8,8 @@ import {
   type StoreReport,
   type SubjectReport,
 } from '@reknit/recovery';
-import { type Check, has, isList, isOneOf, isText, isTime, optional } from './checks.js';
+import * as v from 'valibot';
+import { type Fields, list, text, time } from './checks.js';
 
 export interface HealthViews {
   readonly report: HostReport;
@@ -20,58 +22,58 @@ export interface HealthViews {
 /** The size of a message is the tighter limit. */
 const ITEMS_MAX = 10_000;
 
-const isString: Check = (value) => typeof value === 'string';
-const isFlag: Check = (value) => typeof value === 'boolean';
-const isTexts = isList(isText, ITEMS_MAX);
-const PROBLEM = { text: isString, next: optional(isString) };
+const texts = list(text, ITEMS_MAX);
+const PROBLEM = { text: v.string(), next: v.optional(v.string()) };
 
-const SUBJECT: Readonly<Record<keyof SubjectReport, Check>> = {
-  subject: isText,
-  component: optional(isText),
-  activity: isOneOf(...ACTIVITIES),
-  problem: optional(has(PROBLEM)),
-  isJob: optional(isFlag),
-  refusesWrites: optional(isFlag),
-  needs: optional(isTexts),
-  placedOn: optional(isText),
-  maintenanceMs: optional(isTime),
+const SUBJECT: Fields<SubjectReport> = {
+  subject: text,
+  component: v.optional(text),
+  activity: v.picklist(ACTIVITIES),
+  problem: v.optional(v.object(PROBLEM)),
+  isJob: v.optional(v.boolean()),
+  refusesWrites: v.optional(v.boolean()),
+  needs: v.optional(texts),
+  placedOn: v.optional(text),
+  maintenanceMs: v.optional(time),
 };
-const STORE: Readonly<Record<keyof StoreReport, Check>> = {
-  ageMs: optional(isTime),
-  failure: optional(isString),
-  isStarting: optional(isFlag),
-  external: optional(isTexts),
+const STORE: Fields<StoreReport> = {
+  ageMs: v.optional(time),
+  failure: v.optional(v.string()),
+  isStarting: v.optional(v.boolean()),
+  external: v.optional(texts),
 };
-const BACKUP: Readonly<Record<keyof BackupEvidence, Check>> = {
-  runsHere: isFlag,
-  hasRunner: isFlag,
-  atRiskMs: optional(isTime),
-  confirmedAgoMs: optional(isTime),
-  problem: optional(has(PROBLEM)),
+const BACKUP: Fields<BackupEvidence> = {
+  runsHere: v.boolean(),
+  hasRunner: v.boolean(),
+  atRiskMs: v.optional(time),
+  confirmedAgoMs: v.optional(time),
+  problem: v.optional(v.object(PROBLEM)),
 };
-const ALARM: Readonly<Record<keyof Alarm, Check>> = {
-  incident: isText,
-  subject: isText,
-  conditions: isTexts,
-  isOutage: isFlag,
-  stage: isOneOf('proposed', 'sending', 'sent'),
-  of: optional(isText),
+const ALARM: Fields<Alarm> = {
+  incident: text,
+  subject: text,
+  conditions: texts,
+  isOutage: v.boolean(),
+  stage: v.picklist(['proposed', 'sending', 'sent']),
+  of: v.optional(text),
 };
-const REPORT: Readonly<Record<keyof HostReport, Check>> = {
-  subjects: isList(has(SUBJECT), ITEMS_MAX),
-  store: optional(has(STORE)),
-  backup: optional(has(BACKUP)),
-  certificates: optional(has({ expiresInMs: optional(isTime), problem: optional(has({ ...PROBLEM, kind: isText })) })),
-  maintenanceMs: optional(isTime),
-  isStopping: optional(isFlag),
-  canPage: isFlag,
-  alarms: isList(has(ALARM), ITEMS_MAX),
+const REPORT: Fields<HostReport> = {
+  subjects: list(v.object(SUBJECT), ITEMS_MAX),
+  store: v.optional(v.object(STORE)),
+  backup: v.optional(v.object(BACKUP)),
+  certificates: v.optional(
+    v.object({ expiresInMs: v.optional(time), problem: v.optional(v.object({ ...PROBLEM, kind: text })) }),
+  ),
+  maintenanceMs: v.optional(time),
+  isStopping: v.optional(v.boolean()),
+  canPage: v.boolean(),
+  alarms: list(v.object(ALARM), ITEMS_MAX),
 };
-const isHealthViews = has({
-  report: has(REPORT),
-  wants: isTexts,
-  relayed: isList(has({ agent: isText, ageMs: isTime, report: has(REPORT) }), ITEMS_MAX),
+const HEALTH = v.object({
+  report: v.object(REPORT),
+  wants: texts,
+  relayed: list(v.object({ agent: text, ageMs: time, report: v.object(REPORT) }), ITEMS_MAX),
 });
 
 /** Returns undefined unless every field has passed its check. */
-export const healthIn = (value: unknown): HealthViews | undefined => (isHealthViews(value) ? (value as HealthViews) : undefined);
+export const healthIn = (value: unknown): HealthViews | undefined => (v.is(HEALTH, value) ? (value as HealthViews) : undefined);
