@@ -58,12 +58,24 @@ export class Lease {
   }
 }
 
-/** Runs a round now, and the next one `pauseMs` after each has ended, also if it has failed. */
-export function repeatRounds(clock: Clock, pauseMs: Millis, round: () => Promise<void>): Timer {
+/**
+ * Runs a round now, and the next one `pauseMs` after each has ended, also if it has failed.
+ * @param afterRound runs after each round unless the loop was cancelled; an error in it is a bug, and is not caught
+ */
+export function repeatRounds(
+  clock: Clock,
+  pauseMs: Millis,
+  round: () => Promise<void>,
+  afterRound?: (hasSucceeded: boolean) => void,
+): Timer {
   let isCancelled = false;
   let timer: Timer | undefined;
   const run = async (): Promise<void> => {
-    await round().catch(() => undefined);
+    const hasSucceeded = await round().then(
+      () => true,
+      () => false,
+    );
+    if (!isCancelled) afterRound?.(hasSucceeded);
     if (!isCancelled) timer = clock.after(pauseMs, () => void run());
   };
   void run();

@@ -18,7 +18,7 @@ const SESSION_MS: Millis = 5000;
 /** Four keep-alives may be lost. */
 const ROUND_EVERY_MS: Millis = 1000;
 /** This is shorter than a round, so that one lost call does not cost two rounds. */
-const CALL_TIMEOUT_MS: Millis = 900;
+const CALL: CallOptions = { timeoutMs: 900 };
 /** An agent that has resigned does not run for this long. The others try every second. */
 const STAND_BACK_MS: Millis = 10_000;
 
@@ -126,17 +126,17 @@ export class ControllerElection {
   async commit(controllerEpoch: number, when: readonly Condition[], writes: readonly Write[]): Promise<Committed> {
     if (this.epoch() !== controllerEpoch) return { committed: false };
     const guard: Condition = { key: CONTROLLER_KEY, createRevision: controllerEpoch };
-    return this.#options.store.transact('_system', { when: [guard, ...when], writes }, this.#call());
+    return this.#options.store.transact('_system', { when: [guard, ...when], writes }, CALL);
   }
 
   /** Throws if the store does not answer. The session then lasts until its deadline. */
   async #step(): Promise<void> {
-    this.#level.lookIfDue(this.#call());
+    this.#level.lookIfDue(CALL);
     const session = this.#current();
     if (session.kind === 'none') await this.#openSession();
     // Both calls need a majority. Sent together, they share one quorum round.
     const [holder] = await Promise.all([
-      this.#options.store.get('_system', CONTROLLER_KEY, this.#call()),
+      this.#options.store.get('_system', CONTROLLER_KEY, CALL),
       session.kind === 'none' ? undefined : this.#keepSession(),
     ]);
     const role = this.#current();
@@ -152,14 +152,14 @@ export class ControllerElection {
 
   async #openSession(): Promise<void> {
     const { store, agentId, observer, subjects, host } = this.#options;
-    await this.#level.look(this.#call());
+    await this.#level.look(CALL);
     const { objection } = this.#level;
     if (objection !== undefined) return this.#callbacks.onOutdated?.(objection);
-    const lease = await Lease.grant(this.#options, SESSION_MS, this.#call());
+    const lease = await Lease.grant(this.#options, SESSION_MS, CALL);
     if (this.#ended) return void lease.revoke();
     const value = JSON.stringify({ agentId, observer, subjects, session: lease.id, level: newestLevel(), host });
     const write: Write = { kind: 'put', key: agentKey(agentId), value, lease: lease.id };
-    await store.transact('_system', { when: [], writes: [write] }, this.#call());
+    await store.transact('_system', { when: [], writes: [write] }, CALL);
     this.#lease = lease;
     this.#role = { kind: 'candidate', session: lease.id, controller: undefined };
   }
@@ -179,7 +179,7 @@ export class ControllerElection {
         when: [{ key: CONTROLLER_KEY, createRevision: 0 }],
         writes: [{ kind: 'put', key: CONTROLLER_KEY, value: JSON.stringify(record), lease: session }],
       },
-      this.#call(),
+      CALL,
     );
     if (outcome.committed && !this.#ended) this.#elected(session, outcome.revision);
   }
@@ -215,10 +215,6 @@ export class ControllerElection {
 
   #dropOverdue(): void {
     if (!this.#ended && this.#lease?.remainingMs === 0) this.#lose('its lease could not be kept alive');
-  }
-
-  #call(): CallOptions {
-    return { timeoutMs: CALL_TIMEOUT_MS };
   }
 }
 

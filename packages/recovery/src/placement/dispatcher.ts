@@ -59,6 +59,7 @@ const putIncident = (incident: Incident): Write => ({
 export class Dispatcher {
   readonly term: Term;
   readonly #options: DispatcherOptions;
+  readonly #call: CallOptions;
   /** The records of the last round, by key. */
   #read: Records = new Map();
   /** The monotonic time at which a round first read each record in its current state. */
@@ -71,6 +72,7 @@ export class Dispatcher {
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
+    this.#call = { timeoutMs: options.callTimeoutMs };
     this.term = new Term({ ...options, everyMs: ROUND_EVERY_MS, work: (controllerEpoch) => this.#work(controllerEpoch) });
   }
 
@@ -81,7 +83,7 @@ export class Dispatcher {
 
   async #work(controllerEpoch: number): Promise<void> {
     await this.#look();
-    const places = this.#values(decodePlace);
+    const places = [...this.#read.values()].flatMap(({ value }) => decodePlace(value) ?? []);
     const hosts = new Set(places.flatMap((place) => place.hosts));
     const held = [...hosts].filter((host) => this.#read.has(hostKey(host)));
     const open = held.filter((host) => decodeHost(this.#read.get(hostKey(host))?.value ?? '')?.left === undefined);
@@ -158,7 +160,7 @@ export class Dispatcher {
 
   async #look(): Promise<void> {
     const { store, clock } = this.#options;
-    const marks = await store.listKeys('_system', PLACEMENT_PREFIX, this.#call());
+    const marks = await store.listKeys('_system', PLACEMENT_PREFIX, this.#call);
     this.#read = await readRecords(this.#options, marks, this.#read);
     for (const record of this.#read.values()) if (!this.#readAt.has(record)) this.#readAt.set(record, clock.now());
   }
@@ -167,10 +169,6 @@ export class Dispatcher {
     const record = this.#read.get(key);
     const readAt = record === undefined ? undefined : this.#readAt.get(record);
     return readAt === undefined ? 0 : this.#options.clock.now() - readAt;
-  }
-
-  #values(decode: (text: string) => Place | undefined): readonly Place[] {
-    return [...this.#read.values()].flatMap(({ value }) => decode(value) ?? []);
   }
 
   async #order(move: PlannedMove, controllerEpoch: number): Promise<void> {
@@ -217,7 +215,7 @@ export class Dispatcher {
   /** Returns the incident that the lost host had begun and cannot finish. */
   async #lastOpen(subject: string): Promise<Read<Incident> | undefined> {
     const { store } = this.#options;
-    const marks = await store.listKeys('_system', incidentKey(`${subject}-`), this.#call());
+    const marks = await store.listKeys('_system', incidentKey(`${subject}-`), this.#call);
     const newest = [...marks].sort((a, b) => b.modRevision - a.modRevision)[0];
     const open = newest === undefined ? undefined : await this.#open(newest.key);
     return open?.value.subject === subject ? open : undefined;
@@ -225,13 +223,9 @@ export class Dispatcher {
 
   /** Returns undefined unless the key holds an incident that is not final. */
   async #open(key: string): Promise<Read<Incident> | undefined> {
-    const found = await this.#options.store.get('_system', key, this.#call());
+    const found = await this.#options.store.get('_system', key, this.#call);
     const incident = found === undefined ? undefined : decodeIncident(found.value);
     if (found === undefined || incident === undefined || isFinal(incident)) return undefined;
     return { value: incident, modRevision: found.modRevision };
-  }
-
-  #call(): CallOptions {
-    return { timeoutMs: this.#options.callTimeoutMs };
   }
 }

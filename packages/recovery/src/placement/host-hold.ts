@@ -35,6 +35,7 @@ interface Session {
 
 export class HostHold {
   readonly #options: HostHoldOptions;
+  readonly #call: CallOptions;
   #session: Session | undefined;
   /** Another agent that claims this host's name. */
   namesake: string | undefined;
@@ -43,6 +44,7 @@ export class HostHold {
 
   constructor(options: HostHoldOptions) {
     this.#options = options;
+    this.#call = { timeoutMs: options.callTimeoutMs };
   }
 
   /** Identifies the session. Anything that was read under another session has to be read again. */
@@ -94,7 +96,7 @@ export class HostHold {
     const outcome = await store.transact(
       '_system',
       { when, writes: [{ kind: 'put', key, value, lease: session.lease.id }] },
-      this.#call(),
+      this.#call,
     );
     if (outcome.committed && this.#session === session) this.#session = { ...session, modRevision: outcome.revision, value };
   }
@@ -103,7 +105,7 @@ export class HostHold {
   async #revisionOf({ value, modRevision }: Session): Promise<number> {
     if (value !== undefined) return modRevision;
     const { store, host, agentId } = this.#options;
-    const found = await store.get('_system', hostKey(host), this.#call());
+    const found = await store.get('_system', hostKey(host), this.#call);
     const holder = found === undefined ? undefined : decodeHost(found.value);
     return found !== undefined && holder?.agentId === agentId && holder.left === undefined ? found.modRevision : modRevision;
   }
@@ -124,7 +126,7 @@ export class HostHold {
     const value = this.#value(living);
     const key = hostKey(host);
     const when = [{ key, modRevision: await this.#revisionOf(session) }];
-    const { committed } = await store.transact('_system', { when, writes: [{ kind: 'put', key, value }] }, this.#call());
+    const { committed } = await store.transact('_system', { when, writes: [{ kind: 'put', key, value }] }, this.#call);
     if (committed) void session.lease.revoke();
     return committed;
   }
@@ -132,26 +134,18 @@ export class HostHold {
   async #open(): Promise<void> {
     const { store, host, agentId } = this.#options;
     const key = hostKey(host);
-    const found = await store.get('_system', key, this.#call());
+    const found = await store.get('_system', key, this.#call);
     const holder = found === undefined ? undefined : decodeHost(found.value);
     this.namesake = holder === undefined || holder.agentId === agentId || holder.left !== undefined ? undefined : holder.observer;
     if (this.namesake !== undefined) return;
-    const lease = await Lease.grant(this.#options, HOLD_MS, this.#call());
+    const lease = await Lease.grant(this.#options, HOLD_MS, this.#call);
     const value = this.#value();
     const when = [{ key, modRevision: found?.modRevision ?? 0 }];
-    const outcome = await store.transact(
-      '_system',
-      { when, writes: [{ kind: 'put', key, value, lease: lease.id }] },
-      this.#call(),
-    );
+    const outcome = await store.transact('_system', { when, writes: [{ kind: 'put', key, value, lease: lease.id }] }, this.#call);
     if (outcome.committed) this.#session = { lease, modRevision: outcome.revision, value };
   }
 
   #after(share: number): Millis {
     return this.#session?.lease.timeAt(share) ?? Number.NEGATIVE_INFINITY;
-  }
-
-  #call(): CallOptions {
-    return { timeoutMs: this.#options.callTimeoutMs };
   }
 }

@@ -3,6 +3,7 @@
 //
 // A record that places an instance here counts only together with the host's hold. If no quorum has confirmed the hold
 // for ten seconds, singletons are ended here before another host may start them.
+
 import type { Millis } from '@reknit/base';
 import { sleep, type Timer } from '@reknit/runtime';
 import { CONTROLLER_KEY } from '../controller/keys.js';
@@ -11,6 +12,7 @@ import { incidentKey } from '../incidents/incident-id.js';
 import { encodeIncident } from '../incidents/merge.js';
 import { recall } from '../journal/entries.js';
 import type { Journal } from '../journal/journal.js';
+import { repeatRounds } from '../lease.js';
 import type { ActOutcome } from '../recover/actions.js';
 import { type Asker, type Reason, reasonOf } from '../recover/why-not.js';
 import type { Write } from '../store-client.js';
@@ -82,7 +84,7 @@ export class HostPlacement implements PlacementControl {
   readonly #resumed: Map<string, string> = new Map();
   /** The subjects that are to run as this host declares them, whatever their last host declared, until that is in the store. */
   readonly #accepted: Set<string> = new Set();
-  #timer: Timer | undefined;
+  #rounds: Timer | undefined;
   #deadline: Timer | undefined;
   /** `idle` means that it has begun, but nothing has ever been movable here, so the store is left alone. */
   #state: 'new' | 'idle' | 'looking' | 'ended' = 'new';
@@ -129,7 +131,12 @@ export class HostPlacement implements PlacementControl {
     const hasRunAny = (): boolean => [...this.#options.journal.memory.subjects.values()].some(({ isHere }) => isHere === true);
     if (this.#state !== 'idle' || (this.#movables.size === 0 && !hasRunAny())) return;
     this.#state = 'looking';
-    void this.#round();
+    this.#rounds = repeatRounds(
+      this.#options.clock,
+      ROUND_EVERY_MS,
+      () => this.#look(),
+      () => this.#afterRound(),
+    );
   }
 
   #forget(subject: string): void {
@@ -155,7 +162,7 @@ export class HostPlacement implements PlacementControl {
    */
   async end(living: readonly string[]): Promise<boolean> {
     this.#state = 'ended';
-    this.#timer?.cancel();
+    this.#rounds?.cancel();
     this.#deadline?.cancel();
     return await this.hold.leave(living.filter((subject) => this.isMovable(subject))).catch(() => false);
   }
@@ -313,14 +320,11 @@ export class HostPlacement implements PlacementControl {
     if (recall(journal.memory, subject).isHere !== isHere) journal.note({ kind: 'placed', subject, isHere });
   }
 
-  async #round(): Promise<void> {
-    await this.#look().catch(() => undefined);
-    if (this.#state === 'ended') return;
+  #afterRound(): void {
     this.#endInTime();
     this.#tellHold();
     this.#endUncovered();
     this.publisher.review(this.#book.records);
-    this.#timer = this.#options.clock.after(ROUND_EVERY_MS, () => void this.#round());
   }
 
   /** This needs its own timer, because a round may be waiting for the store when the hold runs out. */

@@ -30,6 +30,7 @@ export interface PlacementStoreOptions {
 
 export class PlacementStore {
   readonly #options: PlacementStoreOptions;
+  readonly #call: CallOptions;
   readonly #hold: HostHold;
   readonly #known: Map<string, KnownPlace> = new Map();
   /** The revisions of the keys at the last poll. */
@@ -42,6 +43,7 @@ export class PlacementStore {
 
   constructor(options: PlacementStoreOptions, hold: HostHold) {
     this.#options = options;
+    this.#call = { timeoutMs: options.callTimeoutMs };
     this.#hold = hold;
   }
 
@@ -65,7 +67,7 @@ export class PlacementStore {
   }
 
   async look(): Promise<void> {
-    const marks = await this.#options.store.listKeys('_system', PLACEMENT_PREFIX, this.#call());
+    const marks = await this.#options.store.listKeys('_system', PLACEMENT_PREFIX, this.#call);
     const ofHosts = marks.filter(({ key }) => !key.startsWith(placeKey('')));
     this.records = await readRecords(this.#options, ofHosts, this.records);
     this.restraints = restraintsAmong(this.records);
@@ -88,7 +90,7 @@ export class PlacementStore {
     const known = this.#known.get(subject);
     if (revision === undefined) return undefined;
     if (known !== undefined && known.modRevision >= revision) return this.#keep({ ...known, session });
-    const found = await this.#options.store.get('_system', placeKey(subject), this.#call());
+    const found = await this.#options.store.get('_system', placeKey(subject), this.#call);
     const place = found === undefined ? undefined : decodePlace(found.value);
     return found === undefined || place === undefined
       ? undefined
@@ -97,7 +99,7 @@ export class PlacementStore {
 
   async hostRecord(host: string): Promise<{ readonly record: HostRecord | undefined; readonly unchanged: Condition }> {
     const key = hostKey(host);
-    const found = await this.#options.store.get('_system', key, this.#call());
+    const found = await this.#options.store.get('_system', key, this.#call);
     return {
       record: found === undefined ? undefined : decodeHost(found.value),
       unchanged: { key, modRevision: found?.modRevision ?? 0 },
@@ -114,7 +116,7 @@ export class PlacementStore {
     const { session } = this.#hold;
     const put: Write = { kind: 'put', key, value: encodePlace(place) };
     const transaction = { when: [{ key, modRevision }, ...when], writes: [put, ...writes] };
-    const outcome = await this.#options.store.transact('_system', transaction, this.#call());
+    const outcome = await this.#options.store.transact('_system', transaction, this.#call);
     if (outcome.committed) this.#keep({ place, modRevision: outcome.revision, session });
     return outcome.committed;
   }
@@ -123,15 +125,11 @@ export class PlacementStore {
   async remove(subject: string, modRevision: number): Promise<void> {
     const key = placeKey(subject);
     const transaction = { when: [{ key, modRevision }], writes: [{ kind: 'delete', key } as const] };
-    if ((await this.#options.store.transact('_system', transaction, this.#call())).committed) this.#known.delete(subject);
+    if ((await this.#options.store.transact('_system', transaction, this.#call)).committed) this.#known.delete(subject);
   }
 
   #keep(known: KnownPlace): KnownPlace {
     this.#known.set(known.place.subject, known);
     return known;
-  }
-
-  #call(): CallOptions {
-    return { timeoutMs: this.#options.callTimeoutMs };
   }
 }

@@ -4,8 +4,8 @@
 // The lock is a key in the store under a lease. It ends with the incident that it was taken for, or a while after its
 // agent. Its holder checks the other voters only after it has got the lock.
 import { type Millis, messageOf } from '@reknit/base';
-import { type Clock, sleep } from '@reknit/runtime';
-import { Lease } from '../lease.js';
+import { type Clock, sleep, type Timer } from '@reknit/runtime';
+import { Lease, repeatRounds } from '../lease.js';
 import type { CallOptions, StoreClient } from '../store-client.js';
 
 /** A dead agent's lock blocks the others for this long. */
@@ -32,17 +32,20 @@ interface Lock {
   readonly subject: string;
   /** Resolves with the reason for a refusal, or with undefined if the lock was granted. */
   readonly answer: Promise<string | undefined>;
-  givenAt: Millis | undefined;
-  lease: Lease | undefined;
+  givenAt?: Millis;
+  lease?: Lease | undefined;
+  renewals?: Timer;
 }
 
 export class RepairLock {
   readonly #options: RepairLockOptions;
+  readonly #call: CallOptions;
   /** The locks by group. */
   readonly #locks: Map<string, Lock> = new Map();
 
   constructor(options: RepairLockOptions) {
     this.#options = options;
+    this.#call = { timeoutMs: options.callTimeoutMs };
   }
 
   /**
@@ -81,19 +84,16 @@ export class RepairLock {
 
   /** Called when the agent ends. Work that is under way goes on and keeps its lock until the lease expires. */
   end(): void {
+    for (const { renewals } of this.#locks.values()) renewals?.cancel();
     this.#locks.clear();
   }
 
   async #take(group: string, subject: string): Promise<string | undefined> {
     const own = this.#locks.get(group);
     if (own !== undefined) return own.subject === subject ? own.answer : `${own.subject} is in hand at this moment`;
-    const lock: Lock = {
-      subject,
-      answer: Promise.resolve().then(() => this.#ask(group, lock)),
-      givenAt: undefined,
-      lease: undefined,
-    };
+    const lock: Lock = { subject, answer: Promise.resolve().then(() => this.#ask(group, lock)) };
     this.#locks.set(group, lock);
+    lock.renewals = repeatRounds(this.#options.clock, KEEP_EVERY_MS, async () => this.#renew(lock));
     const refusal = await lock.answer;
     if (refusal === undefined) lock.givenAt = this.#options.clock.now();
     // The lock may have been released before it was granted.
@@ -103,40 +103,31 @@ export class RepairLock {
 
   async #ask(group: string, lock: Lock): Promise<string | undefined> {
     const { store, observer, isShared } = this.#options;
-    this.#keep(group, lock);
     if (!isShared) return undefined;
     const key = turnKey(group);
     try {
-      lock.lease = await Lease.grant(this.#options, LOCK_TTL_MS, this.#call());
+      lock.lease = await Lease.grant(this.#options, LOCK_TTL_MS, this.#call);
       const value = `${lock.subject} is in hand of the ${observer}`;
       const writes = [{ kind: 'put', key, value, lease: lock.lease.id }] as const;
-      const { committed } = await store.transact('_system', { when: [{ key, createRevision: 0 }], writes }, this.#call());
-      if (!committed) return (await store.get('_system', key, this.#call()))?.value ?? 'another one was in hand until now';
+      const { committed } = await store.transact('_system', { when: [{ key, createRevision: 0 }], writes }, this.#call);
+      if (!committed) return (await store.get('_system', key, this.#call))?.value ?? 'another one was in hand until now';
       return undefined;
     } catch (error) {
       return `no quorum says whether another one is in hand (${messageOf(error)})`;
     }
   }
 
-  #keep(group: string, lock: Lock): void {
-    const { clock } = this.#options;
-    clock.after(KEEP_EVERY_MS, () => {
-      if (this.#locks.get(group) !== lock) return;
-      if (lock.givenAt !== undefined && clock.now() - lock.givenAt > BEGUN_WITHIN_MS) this.review(lock.subject);
-      // It does not wait for the answer, so that a slow store cannot delay the next keep-alive.
-      void lock.lease?.renew().catch(() => undefined);
-      this.#keep(group, lock);
-    });
+  #renew(lock: Lock): void {
+    if (lock.givenAt !== undefined && this.#options.clock.now() - lock.givenAt > BEGUN_WITHIN_MS) this.review(lock.subject);
+    // It does not wait for the answer, so that a slow store cannot delay the next keep-alive.
+    void lock.lease?.renew().catch(() => undefined);
   }
 
   #drop(group: string, lock: Lock): void {
     if (this.#locks.get(group) === lock) this.#locks.delete(group);
+    lock.renewals?.cancel();
     void lock.lease?.revoke();
     lock.lease = undefined;
-  }
-
-  #call(): CallOptions {
-    return { timeoutMs: this.#options.callTimeoutMs };
   }
 }
 
