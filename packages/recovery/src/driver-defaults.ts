@@ -4,7 +4,9 @@ import type { CompleteDriver, Driver, DriverAbilities } from './driver.js';
 const DEFAULTS: DriverAbilities = {
   findLaunched: () => undefined,
   observed: () => undefined,
+  whyNotStartable: () => undefined,
   whyNotReady: () => undefined,
+  whyUnchecked: () => undefined,
   exitMark: () => undefined,
   lastWords: () => undefined,
   lastLines: () => [],

@@ -1,7 +1,7 @@
 // The commands that take time, one function each. They talk to the driver and the store, and return a result; what it means is the
 // supervisor's business. A driver that throws gives a result too.
 
-import { type Millis, unreachable } from '@reknit/base';
+import { type Millis, messageOf, unreachable } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import { CONTROLLER_KEY } from '../controller/keys.js';
 import type { Diagnosis } from '../diagnose/diagnose.js';
@@ -9,11 +9,10 @@ import { investigate } from '../diagnose/investigate.js';
 import { type Boot, sameProcess } from '../incidents/incident.js';
 import { encodeIncident } from '../incidents/merge.js';
 import { onWallClock } from '../incidents/wall-time.js';
-import type { ActOutcome, Order } from '../recover/actions.js';
+import { type ActOutcome, isLeftOutByDefault, type Order } from '../recover/actions.js';
 import type { Answer, Check } from '../verify/check.js';
 import { checksFor, type VerificationOutcome, verify } from '../verify/verification.js';
 import { contextFactsOf } from './context-facts.js';
-import { messageOf } from './format.js';
 import type { HostContext } from './host-context.js';
 import { findMajorityRisk } from './majority-risk.js';
 import type { Command, Found, Results } from './supervisor/contract.js';
@@ -183,7 +182,8 @@ async function actOnce({ host, supervisor }: Task, command: Of<'act'>): Promise<
       // does not matter.
       if (moved.kind === 'done' && places.elsewhere(subject) === undefined)
         return await driver.settle(subject, { ...order, expiresAt: runtime.clock.wall() + ORDER_MS });
-      if (moved.kind !== 'not-here' || !driver.actions(subject).has(action)) return moved;
+      const isUnwanted = command.incident.request?.action !== 'replace' && isLeftOutByDefault(host.policy(subject), action);
+      if (moved.kind !== 'not-here' || isUnwanted || !driver.actions(subject).has(action)) return moved;
     }
     return await driver.act(subject, action, order);
   } catch (error) {

@@ -12,9 +12,11 @@ export interface Skills {
   readonly policy?: (subject: string) => Partial<Omit<Policy, 'voters'>> & { readonly voters?: true | undefined };
   readonly checks?: readonly Check[];
   readonly signals?: (subject: string) => readonly Signal[];
+  readonly whyUnchecked?: (subject: string) => string | undefined;
   /** What each new life finds of the one before. */
   readonly inherited?: (subject: string) => readonly Signal[];
   readonly foresee?: (subject: string, action: Action) => Foresight;
+  readonly whyNotStartable?: (subject: string) => string | undefined;
   /** Whether the hook succeeds. It takes a millisecond. */
   readonly hook?: (subject: string, hook: Hook) => boolean;
   readonly orders: { readonly subject: string; readonly action: Action; readonly order: Order }[];
@@ -47,6 +49,7 @@ export function skilled(given: Skills, { effect, answer }: Hands): Partial<Drive
   return {
     actions: () => new Set(given.actions),
     policy: (subject) => policyOf(given.policy?.(subject)),
+    whyUnchecked: (subject) => given.whyUnchecked?.(subject),
     signals: (subject) => given.signals?.(subject) ?? [],
     ...(given.checks === undefined ? {} : { checks: () => new Set(given.checks) }),
     settle: (subject, order) => {
@@ -56,6 +59,7 @@ export function skilled(given: Skills, { effect, answer }: Hands): Partial<Drive
       given.done.add(key);
       return answer(() => ({ kind: 'done', detail: 'settled' }));
     },
+    whyNotStartable: (subject) => given.whyNotStartable?.(subject),
     inherited: (subject) => given.inherited?.(subject) ?? [],
     foresee: (subject, action) => answer(() => given.foresee?.(subject, action)),
     hook: (subject, hook) => {
