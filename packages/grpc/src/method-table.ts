@@ -13,12 +13,15 @@ export class MethodTable {
   readonly #methods: ReadonlyMap<string, Lookup>;
   readonly #serviceNames: ReadonlySet<string>;
 
-  /** @param now a monotonic clock, if the duration of calls is to be measured */
-  constructor(services: Services, now?: () => Millis) {
+  /**
+   * @param now a monotonic clock, if the duration of calls is to be measured
+   * @param shared the counters of another table, in which methods of the same path then count
+   */
+  constructor(services: Services, now?: () => Millis, shared: readonly MethodCounters[] = []) {
     const entries = Array.from(services, ([path, method]) => ({
       path,
       method,
-      counters: new MethodCounters(path, method.kind, now),
+      counters: shared.find((each) => `/${each.service}/${each.method}` === path) ?? new MethodCounters(path, method.kind, now),
     }));
     this.counters = entries.map(({ counters }) => counters);
     this.#methods = new Map(entries.map(({ path, method, counters }) => [path, { found: true, method, counters }]));

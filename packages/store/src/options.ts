@@ -129,8 +129,9 @@ export interface MemberOptions {
   /**
    * Returns the storage for one group's durable tables; `directory` lies within the data directory.
    * @param name `default`, `_system`, or for a shard's replica a name such as `replica-17`, which is never used again
+   * @param salt what the checksums of the stored records cover beside them; the default is ''
    */
-  pagesHome(name: string, directory: string): PagesHome;
+  pagesHome(name: string, directory: string, salt?: string): PagesHome;
   /** A replica and its directory were deleted. Storage that lies elsewhere may be freed now. */
   forgetPages?(name: string): void;
 }

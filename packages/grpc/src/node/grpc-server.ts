@@ -73,7 +73,7 @@ export class NodeGrpcServer implements BoundGrpcServer {
     const { receiveBytesMax, gateway = { methods: new Map(), metadata: [] } } = options;
     const environment = this.#environment(receiveBytesMax);
     this.#listeners = [...options.addresses.map((address) => ({ address })), ...(options.listeners ?? [])];
-    this.#table = new MethodTable(options.services, options.measureHandling ? NODE_CLOCK.now : undefined);
+    this.#table = new MethodTable(options.services, options.measureHandling ? NODE_CLOCK.now : undefined, options.sharedCounters);
     this.#handlerOptions = { handler: options.http, receiveBytesMax, room: environment.room };
     this.#gateway = new Gateway({ ...gateway, table: this.#table, environment, soon: NODE_CLOCK.soon });
     this.#http1 = new Http1Connections(receiveBytesMax);

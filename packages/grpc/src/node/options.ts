@@ -4,6 +4,7 @@ import type { Millis } from '@reknit/base';
 import type { OpenHttp } from '../framed/requests.js';
 import type { GatewayOptions, GatewayReceiver } from '../gateway/gateway.js';
 import type { HttpOutput } from '../http-exchange.js';
+import type { MethodCounters } from '../method-counters.js';
 import type { MethodTable } from '../method-table.js';
 import type { HttpHead, HttpRouter, ServerOptions } from '../server.js';
 
@@ -49,6 +50,8 @@ export interface FramedServerOptions extends ServerOptions, Http2Limits {
   readonly gateway?: GatewayOptions;
   /** Whether the counters include a histogram of the duration of calls, which costs two readings of the clock a call. */
   readonly measureHandling?: boolean | undefined;
+  /** The `methodCounters` of another server, in which this one counts its calls too. */
+  readonly sharedCounters?: readonly MethodCounters[] | undefined;
 }
 
 /** An accepted connection, with what its listener serves. */

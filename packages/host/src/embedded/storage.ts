@@ -9,7 +9,9 @@ export interface MemberStorage {
   readonly directory: string;
   /** Throws StartError. */
   disk(runtime: Runtime): Disk;
-  pagesHome(keyspace: string, directory: string): PagesHome;
+  pagesHome(keyspace: string, directory: string, salt?: string): PagesHome;
+  /** Frees the pages of a deleted replica, if they are not files in its directory. */
+  forgetPages?(keyspace: string): void;
 }
 
 /** Keeps a write-ahead log and LMDB in the directory, as a member process does. */
@@ -19,7 +21,7 @@ export const directoryStorage = (directory: string): MemberStorage => ({
     checkDirectory(directory);
     return runtime.disk;
   },
-  pagesHome: (_keyspace, at) => lmdbPagesHome({ directory: at }),
+  pagesHome: (_keyspace, at, salt = '') => lmdbPagesHome({ directory: at, keyspace: salt }),
 });
 
 /** Keeps the data in memory, for as long as the returned object lives. */
@@ -35,5 +37,6 @@ export function memoryStorage(): MemberStorage {
       homes.set(keyspace, home);
       return home;
     },
+    forgetPages: (keyspace) => void homes.delete(keyspace),
   };
 }

@@ -9,6 +9,7 @@ export async function checkPorts({ listeners, membership }: MemberSettings): Pro
   await checkBindable(listeners.clientUrls, 'clients', '--listen-client-urls');
   await checkBindable(listeners.httpUrls, 'HTTP clients', '--listen-client-http-urls');
   await checkBindable(listeners.metricsUrls, 'metrics', '--listen-metrics-urls');
+  await checkBindable(Object.values(listeners.keyspaceUrls).flat(), 'a keyspace', '--listen-keyspace');
   await checkBindable(membership.listenPeerUrls, 'peers', '--listen-peer-urls');
 }
 

@@ -3,7 +3,15 @@
 import type { Millis } from '@reknit/base';
 import { gatewayMethods } from '@reknit/etcd-api';
 import type { HttpHandler, HttpHead, HttpResponse, HttpRoute, HttpRouter, Services } from '@reknit/grpc';
-import { type BoundGrpcServer, createFramedServer, type KeepAlive, type Listener, type SecureSocket } from '@reknit/grpc/node';
+import {
+  type BoundGrpcServer,
+  createFramedServer,
+  type FramedServerOptions,
+  type KeepAlive,
+  type Listener,
+  type SecureSocket,
+} from '@reknit/grpc/node';
+import { KEYSPACE_METADATA } from '@reknit/store';
 
 /** A URL is `http://host:port`, `https://host:port`, `unix://PATH` or `unixs://PATH`. */
 export interface ClientListenerSettings {
@@ -23,7 +31,7 @@ export interface ClientListenerSettings {
   readonly measureHandling?: boolean | undefined;
 }
 
-export interface ClientServerOptions {
+export interface ClientServerOptions extends Pick<FramedServerOptions, 'sharedCounters'> {
   readonly settings: ClientListenerSettings;
   readonly services: Services;
   readonly http: HttpHandler;
@@ -38,8 +46,10 @@ export interface ClientServerOptions {
 const PING_INTERVAL: Millis = 2 * 60 * 60 * 1000;
 const PING_TIMEOUT: Millis = 20_000;
 
-/** The keyspace is not among them: `_system` holds commands that agents run, and a web page can reach the gateway. */
-const GATEWAY_METADATA: readonly string[] = ['authorization', 'token', 'hasleader', 'client-api-version'];
+const GATEWAY_METADATA: readonly string[] = ['authorization', 'token', 'hasleader', 'client-api-version', KEYSPACE_METADATA];
+
+/** `_system` holds commands that agents run, and a web page can reach the gateway. No other keyspace begins with an underscore. */
+const passesGateway = (name: string, value: string): boolean => name !== KEYSPACE_METADATA || !value.startsWith('_');
 
 type Headers = HttpResponse['headers'];
 
@@ -73,10 +83,11 @@ export function createClientServer(options: ClientServerOptions): BoundGrpcServe
     services,
     http,
     receiveBytesMax,
-    gateway: { methods: gatewayMethods(), metadata: GATEWAY_METADATA },
+    gateway: { methods: gatewayMethods(), metadata: GATEWAY_METADATA, passes: passesGateway },
     streamsMax: settings.streamsMax,
     keepAlive: { ...keepAlive, interval: keepAlive.interval ?? PING_INTERVAL, timeout: keepAlive.timeout ?? PING_TIMEOUT },
     measureHandling: settings.measureHandling,
+    sharedCounters: options.sharedCounters,
   });
 }
 

@@ -19,6 +19,9 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     secret: membership.secret ?? derivedSecret(token),
     listenPeers: membership.listenPeerUrls.map(addressOfUrl),
     advertiseClientUrls: settings.advertiseClientUrls,
+    advertiseKeyspaceUrls: settings.advertiseKeyspaceUrls,
+    keyspaces: settings.createsKeyspaces,
+    rebuildReplicasAfter: settings.rebuildReplicasAfter,
     ...(membership.protocol === undefined ? {} : { protocol: membership.protocol }),
     ...(quota.bytes === undefined ? {} : { quotaBytes: quota.bytes }),
     ...authOptions(settings.auth),
@@ -30,7 +33,7 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     supervised: process.env.REKNIT_LAUNCH !== undefined,
     processorTime,
     createSha256,
-    pagesHome: (_keyspace, directory) => lmdbPagesHome({ directory }),
+    pagesHome: (_name, directory, salt = '') => lmdbPagesHome({ directory, keyspace: salt }),
   };
 }
 

@@ -29,6 +29,7 @@ import { exitDueAtStart, faultyRuntime, withFaultSwitches } from './faults/fault
 import { splitUrl } from './flags/flag-values.js';
 import type { FlagWarning } from './flags/given-flags.js';
 import type { MemberSettings } from './flags/settings.js';
+import { withKeyspaceListeners } from './keyspace-listeners.js';
 import { receiveBytesMax } from './limits.js';
 import { openLogger } from './logger.js';
 import { memberOptions } from './member-options.js';
@@ -96,7 +97,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
     if (isNew) record();
 
     const switches = { enabled: settings.faultSwitches, clock: runtime.clock, secret: options.secret, dataDirectory };
-    const server = createClientServer({
+    const serving = {
       settings: settings.listeners,
       secure: tls.client?.secure,
       services: servicesOf(member),
@@ -106,7 +107,8 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
         httpHandler(member, metrics.scrape, metrics.onHealthCheck, release),
       ),
       receiveBytesMax: receiveBytesMax(options),
-    });
+    };
+    const server = withKeyspaceListeners(createClientServer(serving), serving, settings.listeners.keyspaceUrls);
     metrics.collectFrom(member, server);
     listen(member, server, settings).catch(fail);
 
@@ -130,6 +132,7 @@ async function prepareDirectory(runtime: Runtime, options: MemberOptions): Promi
 async function listen(member: StoreMember, server: GrpcServer, { listeners }: MemberSettings): Promise<void> {
   const clients = listeners.clientUrls.map((url) => splitUrl(url).address);
   await server.listen().catch((cause: unknown) => {
+    if (cause instanceof StartError) throw cause;
     throw new StartError(
       'address-in-use',
       `cannot listen for clients on ${clients.join(', ')}: ${cause instanceof Error ? cause.message : String(cause)}`,

@@ -30,7 +30,7 @@ export function withStopSignal<T>(log: Logger, serve: (signalled: Promise<StopSi
 
 /** Hands over leadership, refuses new calls, lets the writes under way finish, and closes the member. Every wait is bounded. */
 export async function stopMember(member: StoreMember, server: GrpcServer): Promise<void> {
-  const groups = [...member.groups];
+  const groups = [...member.groups, ...member.replicas];
   await Promise.all(groups.map((group) => handOver(member, group)));
   const closed = server.close(GRACE_MS);
   await waitUntil(() => groups.every((group) => group.waitingWrites === 0 || !group.hasLeader), DRAIN_MS);

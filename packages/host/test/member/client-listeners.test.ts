@@ -98,8 +98,10 @@ test('the gateway refuses a certificate whose name would make a user', async () 
   expect((await ask(`https://${address}/health`)).status).toBe(200);
 });
 
-test('the gateway passes on a token, and never the choice of a keyspace', async () => {
+test('the gateway passes on a token, and any keyspace but _system', async () => {
   const [address] = await listen({});
+  const forOrders = { headers: { 'grpc-metadata-reknit-keyspace': 'orders/7' } };
+  expect((await ask(`http://${address}${JSON_PATH}`, forOrders)).body).toBe('{"version":"orders/7"}');
   const headers = { authorization: 'a.1', 'reknit-keyspace': '_system', 'grpc-metadata-reknit-keyspace': '_system' };
   expect((await ask(`http://${address}${JSON_PATH}`, { headers })).body).toBe('{"version":"a.1"}');
 });

@@ -40,7 +40,7 @@ export function openState({ options, directory, log, name, storageName = name, b
   const keySpaceOptions = { branch, keyspace: isShard ? name : '', level: () => levelOf(directory.configuration) };
   if (name === 'default' && entries !== undefined) log.log('info', 'checking every page of the stored state');
   try {
-    const home = options.pagesHome(storageName, `${directory.path}/keyspaces/${storageName}`);
+    const home = options.pagesHome(storageName, `${directory.path}/keyspaces/${storageName}`, keySpaceOptions.keyspace);
     const space = openOrRenew(home, keySpaceOptions, entries, (error) => {
       log.log('error', 'the disk has changed the stored state: it is made anew from the log', {
         keyspace: name,

@@ -47,6 +47,9 @@ export const OWN_FLAGS: Readonly<Record<string, WorkingFlag>> = {
   'secret-file': text('file with the secret that members and agents share; by default it is derived from the token'),
   insecure: toggle('allow listening beyond loopback without TLS'),
   'move-to-tls': toggle('for a cluster that began without TLS: change to https, and accept plain peers until all have'),
+  'listen-keyspace': list('experimental: serve sharded keyspaces on URLs of their own: NAME=URL,NAME=URL,…'),
+  'advertise-keyspace': list('where clients of those keyspaces are told to find this member; default as --listen-keyspace'),
+  'rebuild-replicas-after': duration('how long a member may be unreachable before its shards are copied to others', '5m'),
   json: toggle('print the reason for a failed start as a JSON line, like the log'),
   'fault-switches': toggle('for drills only: let whoever knows the secret inject faults into this member'),
 };
@@ -65,7 +68,7 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
       'max-request-bytes': number('the largest request, 6 MiB at most', MEMBER_DEFAULTS.requestBytesMax, [1024, ANY], 'bytes'),
       'max-txn-ops': number('the largest transaction', MEMBER_DEFAULTS.transactionOperationsMax, [1, 100_000], 'operations'),
       'watch-progress-notify-interval': duration('how often idle watchers can get a progress report; 100ms at least', '10m'),
-      'feature-gates': list('NAME=true,…: InitialCorruptCheck, CompactHashCheck, StopGRPCServiceOnDefrag'),
+      'feature-gates': list('NAME=true,…: Keyspaces, InitialCorruptCheck, CompactHashCheck, StopGRPCServiceOnDefrag'),
       version: toggle('print the versions and exit'),
       help: toggle('print this help and exit; also -h'),
     },

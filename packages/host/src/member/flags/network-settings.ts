@@ -7,22 +7,25 @@ import type { InitialMember, ProtocolName } from '@reknit/store';
 import { exposedSecretWarning, followSecretFile, SECRET_BYTES_MIN } from '../../secret-file.js';
 import { FlagError, normalizeUrl, splitUrl } from './flag-values.js';
 import type { Flags, FlagWarning } from './given-flags.js';
-import type { ListenerSettings, MemberSettings, MembershipSettings } from './settings.js';
+import type { KeyspaceUrls, ListenerSettings, MemberSettings, MembershipSettings } from './settings.js';
 
-export type NetworkSettings = Pick<MemberSettings, 'listeners' | 'advertiseClientUrls' | 'membership'>;
+export type NetworkSettings = Pick<MemberSettings, 'listeners' | 'advertiseClientUrls' | 'advertiseKeyspaceUrls' | 'membership'>;
 
 /** Throws FlagError. */
 export function readNetworkSettings(flags: Flags, warnings: FlagWarning[]): NetworkSettings {
   const listeners = readListeners(flags);
   const membership = readMembership(flags);
+  const keyspaceUrls = Object.values(listeners.keyspaceUrls).flat();
   // Metrics URLs are exempt, because they give no access to the data.
   if (!flags.boolean('insecure'))
-    refusePlainBeyondLoopback([...listeners.clientUrls, ...listeners.httpUrls, ...membership.listenPeerUrls]);
+    refusePlainBeyondLoopback([...listeners.clientUrls, ...listeners.httpUrls, ...keyspaceUrls, ...membership.listenPeerUrls]);
   const advertiseClientUrls = unlessEmpty(flags.list('advertise-client-urls')) ?? listeners.clientUrls;
   warnings.push(...wildcardWarnings(advertiseClientUrls, '--advertise-client-urls'));
+  const advertiseKeyspaceUrls = readAdvertisedKeyspaces(flags, listeners.keyspaceUrls);
+  warnings.push(...wildcardWarnings(Object.values(advertiseKeyspaceUrls).flat(), '--advertise-keyspace'));
   const exposed = exposedSecretWarning(flags.text('secret-file'));
   if (exposed !== undefined) warnings.push({ message: 'the secret is not private', setting: '--secret-file', reason: exposed });
-  return { listeners, advertiseClientUrls, membership };
+  return { listeners, advertiseClientUrls, advertiseKeyspaceUrls, membership };
 }
 
 /** Warns of advertised URLs such as `http://0.0.0.0:2379`, which lead every other host to itself. */
@@ -43,6 +46,7 @@ function readListeners(flags: Flags): ListenerSettings {
     clientUrls: requiredUrls(flags, 'listen-client-urls'),
     httpUrls: flags.list('listen-client-http-urls'),
     metricsUrls: flags.list('listen-metrics-urls'),
+    keyspaceUrls: readKeyspaceUrls(flags, 'listen-keyspace'),
     cors: flags.list('cors'),
     hostWhitelist: allowed('host-whitelist'),
     gateway: flags.boolean('enable-grpc-gateway'),
@@ -54,6 +58,28 @@ function readListeners(flags: Flags): ListenerSettings {
     },
     measureHandling: flags.text('metrics') === 'extensive',
   };
+}
+
+/** Parses items such as `orders=http://a:1`. A name occurs once for each of its URLs. */
+function readKeyspaceUrls(flags: Flags, flag: string): KeyspaceUrls {
+  const urls = new Map<string, string[]>();
+  for (const item of flags.list(flag)) {
+    const invalid = (cure: string): FlagError =>
+      new FlagError(`invalid value ${JSON.stringify(item)} for ${flags.origin(flag)}: ${cure}`);
+    const [, name, url] = /^([A-Za-z][\w-]{0,62})=(.*)$/.exec(item) ?? [];
+    if (name === undefined || name === 'default') throw invalid('each item is NAME=URL, with the name of a sharded keyspace');
+    urls.set(name, [...(urls.get(name) ?? []), normalizeUrl(url!, invalid)]);
+  }
+  return Object.fromEntries(urls);
+}
+
+function readAdvertisedKeyspaces(flags: Flags, listened: KeyspaceUrls): KeyspaceUrls {
+  const advertised = readKeyspaceUrls(flags, 'advertise-keyspace');
+  const unserved = Object.keys(advertised).find((name) => !Object.hasOwn(listened, name));
+  if (unserved === undefined) return { ...listened, ...advertised };
+  throw new FlagError(
+    `${flags.origin('advertise-keyspace')} names ${unserved}, which has no listener: add it to --listen-keyspace`,
+  );
 }
 
 function readMembership(flags: Flags): MembershipSettings {

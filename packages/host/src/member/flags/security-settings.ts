@@ -14,7 +14,7 @@ const JWT_OPTIONS: readonly string[] = ['sign-method', 'priv-key', 'pub-key', 't
 
 export function readTlsSettings(
   flags: Flags,
-  { listeners, membership, advertiseClientUrls }: NetworkSettings,
+  { listeners, membership, advertiseClientUrls, advertiseKeyspaceUrls }: NetworkSettings,
 ): MemberTlsSettings {
   /** Maps each field to the text of its flag, and leaves out the empty ones. */
   const texts = <Field extends string>(flagsByField: Record<Field, string>): Partial<Record<Field, string>> =>
@@ -39,8 +39,13 @@ export function readTlsSettings(
         checkClientAddress: false,
       },
       auto: flags.boolean('auto-tls'),
-      urls: [...listeners.clientUrls, ...listeners.httpUrls, ...listeners.metricsUrls],
-      advertisedUrls: advertiseClientUrls,
+      urls: [
+        ...listeners.clientUrls,
+        ...listeners.httpUrls,
+        ...listeners.metricsUrls,
+        ...Object.values(listeners.keyspaceUrls).flat(),
+      ],
+      advertisedUrls: [...advertiseClientUrls, ...Object.values(advertiseKeyspaceUrls).flat()],
     },
     peer: {
       settings: {

@@ -20,6 +20,10 @@ export interface MemberSettings {
   >;
   readonly listeners: ListenerSettings;
   readonly advertiseClientUrls: readonly string[];
+  readonly advertiseKeyspaceUrls: KeyspaceUrls;
+  /** Whether this member creates sharded keyspaces. It serves those that exist in any case. */
+  readonly createsKeyspaces: boolean;
+  readonly rebuildReplicasAfter: number;
   readonly membership: MembershipSettings;
   readonly tls: MemberTlsSettings;
   readonly auth: AuthSettings;
@@ -36,10 +40,14 @@ export interface MemberSettings {
   readonly variables: readonly string[];
 }
 
+/** URLs by the name of their keyspace. */
+export type KeyspaceUrls = Readonly<Record<string, readonly string[]>>;
+
 export interface ListenerSettings {
   readonly clientUrls: readonly string[];
   readonly httpUrls: readonly string[];
   readonly metricsUrls: readonly string[];
+  readonly keyspaceUrls: KeyspaceUrls;
   readonly cors: readonly string[];
   readonly hostWhitelist: readonly string[];
   readonly gateway: boolean;

@@ -4,8 +4,10 @@ import { type Group, type StoreMember, storeSignals } from '@reknit/store';
 import type { Collectors, Sample } from './collectors.js';
 
 export function collectReknitMetrics({ gauge }: Collectors, member: StoreMember, server: GrpcServer): void {
+  // A shard's label is its address, such as `orders/7`.
+  const groups = (): Group[] => [...member.groups, ...member.replicas];
   const perKeyspace = (name: string, help: string, read: (group: Group) => number): void =>
-    gauge(name, help, () => [...member.groups].map((group) => [{ keyspace: group.name }, read(group)]), ['keyspace']);
+    gauge(name, help, () => groups().map((group) => [{ keyspace: group.name }, read(group)]), ['keyspace']);
   perKeyspace('reknit_configuration_epoch', 'Configurations of the keyspace so far.', (group) => group.status.epoch);
   perKeyspace('reknit_is_leader', 'Whether this member leads the keyspace.', (group) => Number(group.status.role === 'leader'));
   perKeyspace('reknit_round', 'The leadership period: a term, a ballot or an epoch.', (group) => group.status.round);
@@ -22,7 +24,7 @@ export function collectReknitMetrics({ gauge }: Collectors, member: StoreMember,
   perKeyspace('reknit_leases', 'Leases that exist.', (group) => group.space.leases.size);
 
   const replicas = (): Sample[] =>
-    [...member.groups].map(({ name, protocol, status: { role, phase = '' } }) => [
+    groups().map(({ name, protocol, status: { role, phase = '' } }) => [
       { keyspace: name, protocol: protocol.name, round_name: protocol.roundName, role, phase },
       1,
     ]);

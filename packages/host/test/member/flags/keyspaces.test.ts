@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { read, refusal } from './support.js';
+
+it('only its own gate lets a member create keyspaces', async () => {
+  const creates = async (gates: string): Promise<boolean> => (await read([`--feature-gates=${gates}`])).createsKeyspaces;
+  const gates = ['', 'AllAlpha=true', 'Keyspaces=false', 'Keyspaces=true'];
+  expect(await Promise.all(gates.map(creates))).toEqual([false, false, false, true]);
+});
+
+it('a keyspace may have several URLs, and advertises them unless it is given others', async () => {
+  const { listeners, advertiseKeyspaceUrls } = await read([
+    '--listen-keyspace=orders=http://127.0.0.1:1,constructor=http://127.0.0.1:2/,orders=unix:///run/o.sock',
+    '--advertise-keyspace=constructor=http://a:2',
+  ]);
+  const orders = ['http://127.0.0.1:1', 'unix:///run/o.sock'];
+  expect(Object.entries(listeners.keyspaceUrls)).toEqual([
+    ['orders', orders],
+    ['constructor', ['http://127.0.0.1:2']],
+  ]);
+  expect(Object.values(advertiseKeyspaceUrls)).toEqual([orders, ['http://a:2']]);
+});
+
+it.each([
+  ['--listen-keyspace=http://127.0.0.1:1', 'each item is NAME=URL'],
+  ['--listen-keyspace=_system=http://127.0.0.1:1', 'the name of a sharded keyspace'],
+  ['--listen-keyspace=default=http://127.0.0.1:1', 'the name of a sharded keyspace'],
+  ['--listen-keyspace=orders=http://127.0.0.1', 'the URL needs a port'],
+  ['--listen-keyspace=orders=http://0.0.0.0:1', 'listens beyond loopback without TLS'],
+  ['--advertise-keyspace=orders=http://a:1', 'add it to --listen-keyspace'],
+  ['--rebuild-replicas-after=0s', 'use 1s or more'],
+])('%s is refused', async (flag, text) => {
+  expect(await refusal([flag])).toContain(text);
+});
