@@ -33,7 +33,7 @@ const SLOW = [
   'bench/test/schedule.test.ts',
   'packages/backup/test/backup.test.ts',
   'packages/backup/test/restorable.test.ts',
-  'packages/cli/test/{bundle/bundle,client/coordination,client/watch,embed/start-cluster,init,simulate,upgrade}.test.ts',
+  'packages/cli/test/{bundle/bundle,client/coordination,client/keyspace,client/watch,embed/start-cluster,init,keyspace,simulate,upgrade}.test.ts',
   'packages/client/test/silent-session.test.ts',
   'packages/consensus/test/{paxos,reconfiguration}/random.test.ts',
   'packages/consensus/test/{paxos,raft,reconfiguration,zab}/{exhaustive,failover}.test.ts',
@@ -63,7 +63,7 @@ const SLOW = [
 const SMOKE = 'tests/e2e/{demo,pipes,simulate}.test.ts';
 
 /** These judge how a busy cluster reacts to faults, or load both processors, so no other file runs beside them. */
-const E2E_ALONE = 'tests/e2e/{apply,drill,operating,reconfiguration,soak,watch-flood}.test.ts';
+const E2E_ALONE = 'tests/e2e/{apply,drill,operating,reconfiguration,shards,soak,watch-flood}.test.ts';
 
 /** A test with real processes mostly waits for one process at a time. Each worker has its own ports (tests/support/ports.ts). */
 const REAL_AT_ONCE = 2;

@@ -1,6 +1,8 @@
-// Runs every check on etcd and on Reknit under each protocol, or on the endpoint that main.mjs was given.
+// Runs every check on etcd and on Reknit under each protocol, those of keys on a sharded keyspace too, or all on the endpoint that main.mjs was given.
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import { createClient } from '../../packages/client/src/index.js';
+import { freePorts } from '../support/ports.js';
 import { authChecks } from './checks/auth.js';
 import { clusterChecks } from './checks/cluster.js';
 import { compactChecks } from './checks/compact.js';
@@ -15,9 +17,9 @@ import { outageChecks } from './checks/outage.js';
 import { permissionChecks } from './checks/permissions.js';
 import { txnChecks } from './checks/txn.js';
 import { watchChecks } from './checks/watch.js';
-import { Client } from './client.js';
+import { Client, PATIENCE_MS } from './client.js';
 import { type Checks, Probe } from './probe.js';
-import { planMember, Servers } from './servers.js';
+import { type Member, planMember, Servers } from './servers.js';
 
 const SECTIONS = {
   KV: kvChecks,
@@ -43,6 +45,8 @@ interface Target {
   readonly command?: readonly string[];
   /** No check is left out because of the version that the server reports. */
   readonly hasEveryFeature?: boolean;
+  /** The checks use a keyspace of one shard, through a member that holds no replica of it. */
+  readonly isRelayed?: boolean;
 }
 
 interface Needs {
@@ -60,11 +64,33 @@ const OWN_TARGETS: readonly Target[] = [
     command: [process.execPath, LAUNCHER, 'node', `--protocol=${protocol}`],
     hasEveryFeature: true,
   })),
+  {
+    name: 'reknit-keyspace',
+    command: [process.execPath, LAUNCHER, 'node', '--feature-gates=Keyspaces=true'],
+    hasEveryFeature: true,
+    isRelayed: true,
+  },
 ];
+
+/** The other sections are about the cluster, which a keyspace shares with `default`. */
+const KEYSPACE_SECTIONS: readonly string[] = ['KV', 'Txn', 'Watch', 'Lease', 'Lock', 'Election', 'Compact'];
+
+/** Starts the members, and returns the URL of the keyspace's listener on one that holds no replica. */
+async function startWithKeyspace(servers: Servers): Promise<string> {
+  const { members } = servers;
+  const urls = (await freePorts(members.length)).map((port) => `http://127.0.0.1:${port}`);
+  await Promise.all(members.map((member, at) => servers.start(member, { 'listen-keyspace': `orders=${urls[at]}` })));
+  await using client = createClient({ endpoints: members[0]!.clientUrl, timeoutMs: PATIENCE_MS });
+  await client.keyspaces.create('orders', { shards: 1, replicas: 3 });
+  const [shard] = (await client.keyspaces.describe('orders')).shards;
+  const at = members.findIndex(({ name }) => !shard!.members.includes(name));
+  await client.keyspace('orders').get('any', { endpoint: members[at]!.clientUrl });
+  return urls[at]!;
+}
 
 const isOlder = (version: string, other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
 
-function describeTarget({ name, command, hasEveryFeature }: Target): void {
+function describeTarget({ name, command, hasEveryFeature, isRelayed }: Target): void {
   let servers: Servers;
   let url = name;
   let client: Client;
@@ -72,7 +98,12 @@ function describeTarget({ name, command, hasEveryFeature }: Target): void {
   const leftOut: string[] = [];
 
   beforeAll(async () => {
-    if (command !== undefined) {
+    if (command !== undefined && isRelayed) {
+      const members: Member[] = [];
+      for (const each of ['a', 'b', 'c', 'd']) members.push(await planMember(each));
+      servers = new Servers(command, members);
+      url = await startWithKeyspace(servers);
+    } else if (command !== undefined) {
       servers = new Servers(command, [await planMember('a'), await planMember('b'), await planMember('c')]);
       await Promise.all(servers.members.map((member) => servers.start(member)));
       url = servers.members[0]!.clientUrl;
@@ -115,7 +146,8 @@ function describeTarget({ name, command, hasEveryFeature }: Target): void {
     },
   });
 
-  for (const [section, register] of Object.entries(SECTIONS)) describe(section, () => register(checksWith(section, {})));
+  for (const [section, register] of Object.entries(SECTIONS))
+    if (!isRelayed || KEYSPACE_SECTIONS.includes(section)) describe(section, () => register(checksWith(section, {})));
 }
 
 for (const target of CONFORMANCE_ENDPOINT ? [{ name: CONFORMANCE_ENDPOINT }] : OWN_TARGETS) {

@@ -30,7 +30,7 @@ export const conceptPages = (): readonly string[] => markdownBelow('docs/concept
 
 export function allPages(): readonly string[] {
   const readmes = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/README.md`);
-  const pages = ['README.md', 'README.zh-CN.md', 'docs/library.md', ...readmes, ...conceptPages()];
+  const pages = ['README.md', 'README.zh-CN.md', 'docs/library.md', 'docs/keyspaces.md', ...readmes, ...conceptPages()];
   return pages.filter((page) => existsSync(join(root, page)));
 }
 

@@ -13,6 +13,7 @@ import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
 import { addConfig, addRun } from './commands/declare-components.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
+import { addKeyspace } from './commands/declare-keyspace.js';
 import { addMachines } from './commands/declare-machines.js';
 import { addMember, addProtocol } from './commands/declare-membership.js';
 import { addMove } from './commands/declare-move.js';
@@ -81,6 +82,7 @@ function createProgram(onExit: (code: number) => void): ReknitCommand {
   addOperations(program);
   addMember(program);
   addProtocol(program);
+  addKeyspace(program);
   addUpgrade(program);
   addMachines(program);
   addCerts(program);
@@ -164,6 +166,7 @@ function addUp(program: ReknitCommand): void {
       'an etcd that keeps incidents and elects the controller, HOST:PORT,… (default: the cluster itself)',
       storeList,
     )
+    .option('--keyspaces', 'allow  reknit keyspace create , which is experimental; the directory remembers it')
     .option('--host <name>', "which host of the file's fleet this machine is (default: the one with its name)")
     .option('--json', 'one JSON object a line')
     .addHelpText(
@@ -306,13 +309,18 @@ function addDemo(program: ReknitCommand): void {
     .description(
       'Three nodes under checked load; their leader is killed with SIGKILL; the agent detects, diagnoses, recovers and verifies; then the recorded history is judged. Goes on serving until Ctrl-C.',
     )
+    .option('--shards', 'instead: five members with 16 shards; one is lost for good, one is added, one is drained; then it ends')
     .option('--once', 'end after the summary: exit 0 only if the incident was resolved and nothing was lost or stale')
     .option('--seconds <n>', 'load before the kill (default: 5)', whole('--seconds', 1, 600))
     .protocol()
     .option('--data <dir>', 'replaced if it holds an earlier demo (default: ".reknit/demo")')
     .option('--json', 'one JSON object a line, the summary last')
-    .examples('demo', 'demo --once --seconds 10', 'demo --protocol zab')
-    .runs(async (options) => (await import('./demo/run-demo.js')).runDemo(options));
+    .examples('demo', 'demo --once --seconds 10', 'demo --protocol zab', 'demo --shards')
+    .runs(async (options) =>
+      options.shards === true
+        ? (await import('./demo/run-shards-demo.js')).runShardsDemo(options)
+        : (await import('./demo/run-demo.js')).runDemo(options),
+    );
 }
 
 function addDrill(program: ReknitCommand): void {

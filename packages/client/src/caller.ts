@@ -61,17 +61,24 @@ export class Caller {
   readonly suspensions: SuspendDetector;
   readonly #options: CallerOptions;
   readonly #endpoints: Endpoints;
-  readonly #closing: Set<() => void> = new Set();
-  #closed = false;
+  /** All callers of one client share it. */
+  readonly #life: { closed: boolean; readonly closing: Set<() => void> };
   /** Why a connection last failed, until a member answers again. A call whose time is up while it connects reports this. */
   #connectFailure: string | undefined;
 
-  constructor(options: CallerOptions) {
+  constructor(options: CallerOptions, root?: Caller) {
     this.#options = options;
     this.#endpoints = new Endpoints(options.endpoints, options.balance);
-    this.suspensions = new SuspendDetector(options.transport);
+    this.#life = root === undefined ? { closed: false, closing: new Set() } : root.#life;
+    this.suspensions = root?.suspensions ?? new SuspendDetector(options.transport);
     this.token =
-      options.auth && new AuthToken(options.auth, (request, timeoutMs) => this.call(AUTHENTICATE, request, { timeoutMs }));
+      root?.token ??
+      (options.auth && new AuthToken(options.auth, (request, timeoutMs) => this.call(AUTHENTICATE, request, { timeoutMs })));
+  }
+
+  /** Returns a caller for a keyspace or a shard. It shares the connections and the token, but judges the endpoints by itself. */
+  forKeyspace(address: string): Caller {
+    return new Caller({ ...this.#options, metadata: { 'reknit-keyspace': address } }, this);
   }
 
   async call(operation: Operation, message: Uint8Array, options: CallOptions): Promise<Uint8Array> {
@@ -108,7 +115,7 @@ export class Caller {
   }
 
   get closed(): boolean {
-    return this.#closed;
+    return this.#life.closed;
   }
 
   /** The time of a call that names none. */
@@ -146,14 +153,14 @@ export class Caller {
 
   /** Returns a function that removes the callback. */
   onClose(callback: () => void): () => void {
-    this.#closing.add(callback);
-    return () => this.#closing.delete(callback);
+    this.#life.closing.add(callback);
+    return () => this.#life.closing.delete(callback);
   }
 
   close(): void {
-    this.#closed = true;
-    for (const callback of this.#closing) callback();
-    this.#closing.clear();
+    this.#life.closed = true;
+    for (const callback of this.#life.closing) callback();
+    this.#life.closing.clear();
     this.#options.transport.close();
   }
 
@@ -164,7 +171,7 @@ export class Caller {
   }
 
   #failure(endpoint: string, attempt: Exclude<Attempt, { kind: 'response' }>, reached: boolean): EtcdError {
-    return this.#closed && !reached ? closedError() : failure(endpoint, attempt, this.#connectFailure);
+    return this.#life.closed && !reached ? closedError() : failure(endpoint, attempt, this.#connectFailure);
   }
 
   #metadata(endpoint: string, path: string, token: string | undefined): Metadata {
@@ -204,7 +211,7 @@ export class Caller {
     { signal, endpoint: pinned }: CallOptions,
   ): Promise<Attempt> {
     const { transport } = this.#options;
-    if (this.#closed) return Promise.resolve({ kind: 'unsent', cause: 'the client is closed' });
+    if (this.#life.closed) return Promise.resolve({ kind: 'unsent', cause: 'the client is closed' });
     if (signal?.aborted) return Promise.resolve({ kind: 'ended', why: 'aborted', reached: 'unsent' });
     const timeoutMs = Math.max(deadline - transport.now(), 0);
     const shareMs = this.#attemptTimeout(operation, timeoutMs, pinned);
@@ -245,7 +252,7 @@ export class Caller {
   }
 
   #mayRepeat({ effect }: Operation, attempt: Attempt, { endpoint }: CallOptions): boolean {
-    if (this.#closed || endpoint !== undefined || this.#options.retry === 'none') return false;
+    if (this.#life.closed || endpoint !== undefined || this.#options.retry === 'none') return false;
     if (hadNoEffect(attempt)) return true;
     return effect !== 'write' && isEndpointFault(attempt);
   }

@@ -3,11 +3,13 @@
 import { checkOptions, optionRule } from '@reknit/base';
 import { Caller, type CallOptions, type Operation } from './caller.js';
 import { type ConfigurationClient, configurationClient } from './configuration.js';
-import type { ClientContext } from './context.js';
+import { type ClientContext, contextOf } from './context.js';
 import { type Election, electionOf } from './coordination/election.js';
 import { acquireLock, type Lock } from './coordination/lock.js';
 import type { LockOptions } from './coordination/queue.js';
-import { type KvClient, kvClient } from './kv.js';
+import { type KeyspacesClient, keyspacesClient } from './keyspace/administration.js';
+import { type Keyspace, keyspaceOf } from './keyspace/keyspace.js';
+import type { KvClient } from './kv.js';
 import { KeepAliveLease, type Lease, type LeaseOptions } from './lease/keep-alive-lease.js';
 import { type LeaseCalls, leaseCalls } from './lease/lease-calls.js';
 import { type ClusterClient, clusterClient, type MaintenanceClient, maintenanceClient } from './maintenance.js';
@@ -18,12 +20,11 @@ import { prefixedContext } from './prefix.js';
 import { provingTransport } from './proof.js';
 import { streamSnapshot } from './snapshot.js';
 import type { ConnectionEvent } from './transport.js';
-import type { Codec } from './values/codecs.js';
+import { type Codec, checkCodec } from './values/codecs.js';
 import { type TextValues, textValuesOf, type Values, valuesOf } from './values/values.js';
 import type { WatchInput } from './watch/events.js';
-import { StreamPool } from './watch/stream-pool.js';
 import { BufferedWatch, type Watch, type WatchOptions } from './watch/watch.js';
-import { type Subscription, Watcher, type WatchHandlers } from './watch/watcher.js';
+import type { Subscription, WatchHandlers } from './watch/watcher.js';
 
 /** The part of a client that works with keys: with all of them, or with those below a prefix. */
 export interface KeyClient extends TextValues {
@@ -154,6 +155,21 @@ export interface Client extends KeyClient, AsyncDisposable {
   readonly maintenance: MaintenanceClient;
   readonly cluster: ClusterClient;
   readonly configuration: ConfigurationClient;
+  readonly keyspaces: KeyspacesClient;
+  /**
+   * Returns a sharded keyspace, which is experimental. It shares this client's connections and log-in.
+   *
+   * @example
+   * ```ts
+   * import { startCluster } from 'reknit';
+   *
+   * await using cluster = await startCluster({ nodes: 1, keyspaces: { orders: { shards: 4 } } });
+   * const orders = cluster.client().keyspace('orders');
+   * await orders.put('order/1', 'tea');
+   * for await (const { modRevision } of orders.scan({ key: 'order/', prefix: true })) console.log(modRevision);
+   * ```
+   */
+  keyspace(name: string): Keyspace;
   /**
    * Streams the file of `etcdctl snapshot save` from one member, as fast as it is read. A stream that breaks is not resumed.
    * `timeoutMs` limits the wait for each chunk, and is 60 s by default.
@@ -212,18 +228,20 @@ export function createClient(given: ClientOptions = {}): Client {
     retry: options.retry ?? 'reads',
     transport,
   });
-  const streams = new StreamPool(caller);
-  const root: ClientContext = {
-    caller,
-    kv: kvClient(caller),
-    subscribe: (input, handlers) => new Watcher(caller, streams, input, handlers),
-  };
+  const root = contextOf(caller);
+  const keyspaces = new Map<string, Keyspace>();
   return {
     ...keyClient(root, root, ''),
     leases: leaseCalls(caller),
     maintenance: maintenanceClient(caller),
     cluster: clusterClient(caller),
     configuration: configurationClient(caller),
+    keyspaces: keyspacesClient(caller),
+    keyspace(name) {
+      const keyspace = keyspaces.get(name) ?? keyspaceOf(caller, name);
+      keyspaces.set(name, keyspace);
+      return keyspace;
+    },
     snapshot: (callOptions = {}) => streamSnapshot(caller, callOptions),
     on(type, listener) {
       checkOptions('on', { type, listener }, LISTENER_RULES);
@@ -239,16 +257,13 @@ const LISTENER_RULES = {
   type: { ...optionRule.oneOf(['connected', 'disconnected']), required: true },
   listener: { ...optionRule.function, required: true },
 };
-const CODEC_RULES = {
-  codec: optionRule.withMethods('an object with encode and decode, such as jsonCodec()', ['encode', 'decode']),
-};
 
 /** Locks and elections use the root context with their whole names, so that their fences are valid in every view. */
 function keyClient(root: ClientContext, context: ClientContext, prefix: string): KeyClient {
   function prefixed(more: string): KeyClient;
   function prefixed<Value, Input>(more: string, codec: Codec<Value, Input>): Values<Value, Input>;
   function prefixed<Value, Input>(more: string, codec?: Codec<Value, Input>): KeyClient | Values<Value, Input> {
-    checkOptions('prefixed', { codec }, CODEC_RULES);
+    checkCodec(codec);
     const inner = prefixedContext(context, more);
     return codec === undefined ? keyClient(root, inner, prefix + more) : valuesOf(inner, codec);
   }

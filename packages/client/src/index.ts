@@ -48,6 +48,20 @@ export {
   type RangeInput,
   type TxnInput,
 } from './inputs.js';
+export type {
+  CreateKeyspaceOptions,
+  DrainOptions,
+  KeyspaceChangeOptions,
+  KeyspaceDescription,
+  KeyspaceSummary,
+  KeyspacesClient,
+  KeyspacesOverview,
+  ReplicaMove,
+  ShardDescription,
+} from './keyspace/administration.js';
+export type { Keyspace } from './keyspace/keyspace.js';
+export type { KeyspaceWatch, KeyspaceWatchInput, ShardBatch, WatchCursor } from './keyspace/merged-watch.js';
+export type { ScanInput, ScanOptions } from './keyspace/scan.js';
 export type { KvClient, ReadOptions } from './kv.js';
 export type { Lease, LeaseOptions } from './lease/keep-alive-lease.js';
 export type { LeaseCalls, LeaseGrantInput } from './lease/lease-calls.js';

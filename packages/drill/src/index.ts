@@ -1,4 +1,5 @@
 export { claim, prepareDirectory } from './demo/demo-directory.js';
+export { ShardsDemo, type ShardsSummary } from './demo/shards-demo.js';
 export { type Summary, summarize } from './demo/verdict.js';
 export { RestoredCluster, type RestoredRound, type Watcher } from './drill/all-disks-lost/restored-cluster.js';
 export { DrillCluster } from './drill/drill-cluster.js';

@@ -3,6 +3,7 @@
 import { PROTOCOLS } from '@reknit/operations/cluster';
 import type { ReknitCommand } from '../command.js';
 import { duration, oneOf } from '../flag-values.js';
+import { addDrain } from './declare-keyspace.js';
 
 /** A distant member may need long to copy the state. */
 const TIMEOUT_MAX = 24 * 3_600_000;
@@ -58,6 +59,7 @@ export function addMember(program: ReknitCommand): void {
         'member swap n2 --peer-urls http://127.0.0.1:2410 --timeout 10m',
       )
       .runs(async (name, options) => (await import('./member.js')).memberReplace(name, options));
+  addDrain(member);
   changing(member.command('cancel'))
     .summary('take back the change that is under way')
     .description(

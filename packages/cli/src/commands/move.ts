@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type MoveError, type MoveResult, moveCluster, type SwitchRequest } from '@reknit/backup';
 import { invalidError, OperationError, systemReason } from '@reknit/operations/common';
+import { describeLeftOut } from '@reknit/operations/keyspaces';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { connect, type Direction, type MoveFlags, namedCluster, otherSide, ownSide, withFlagNames } from '../move/flags.js';
@@ -73,13 +74,17 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
   void untilStopped(() => 'run it again to go on').ended.then(() => stopping.abort());
   try {
     if (isNew && !directory.lock()) throw invalidError(`a move runs in ${directory.path}`, 'choose another --work-dir');
-    return await moveCluster({
+    const result = await moveCluster({
       source,
       connectTarget() {
         const connection = target.connection();
         return connection && { client: connect(connection), endpoints: connection.endpoints, user: connection.auth?.user };
       },
-      startTarget: async (file) => output.show({ event: 'start-target', steps: await target.prepare(file) }),
+      async startTarget(file) {
+        const message = await describeLeftOut(source, 'the snapshot');
+        if (message !== undefined) output.show({ event: 'notice', message });
+        output.show({ event: 'start-target', steps: await target.prepare(file) });
+      },
       directory: directory.path,
       waitMs: flags.wait ?? WAIT_MS,
       takeSwitchRequest: () => (flags.switchOver === true ? ownRequest(flags) : requestIn(directory, output)),
@@ -89,6 +94,8 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
         ),
       signal: stopping.signal,
     });
+    const leftOut = await describeLeftOut(source, 'the target');
+    return leftOut === undefined ? result : { ...result, warnings: [...result.warnings, leftOut] };
   } finally {
     source.close();
   }

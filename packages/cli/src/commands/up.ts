@@ -21,12 +21,13 @@ import { describeLayout } from './member-table.js';
 export interface UpOptions extends PlanOptions {
   readonly file?: string;
   readonly json?: boolean;
+  readonly keyspaces?: boolean;
 }
 
 const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 
 export async function up(options: UpOptions): Promise<number> {
-  const { file, json = false, ...rest } = options;
+  const { file, json = false, keyspaces, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { pages, tls, metricsPort } = read;
   await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
@@ -38,7 +39,7 @@ export async function up(options: UpOptions): Promise<number> {
   const declared =
     file === undefined ? {} : { components, backup: read.backup, storageFlags: read.cluster && storageFlagsOf(read.cluster) };
   return await runInForeground(
-    { dataDir, layout, settings: { ...declared, host, tls, metricsPort, ...(pages === undefined ? {} : { pages }) } },
+    { dataDir, layout, settings: { ...declared, host, tls, metricsPort, keyspaces, ...(pages === undefined ? {} : { pages }) } },
     {
       command: 'reknit up',
       about: aboutBoth(layout, components, dataDir),

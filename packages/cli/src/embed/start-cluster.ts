@@ -37,6 +37,11 @@ export interface ClusterOptions {
    * The shortest TTL of a lease is 1.5 times this.
    */
   readonly electionTimeoutMs?: number;
+  /**
+   * Sharded keyspaces to create, by name. They are experimental. The default is 16 shards, with 3 replicas or, on fewer nodes, 1.
+   * Clients can create more with `client.keyspaces`.
+   */
+  readonly keyspaces?: Readonly<Record<string, { readonly shards?: number; readonly replicas?: number }>>;
   /** By default nothing is logged. */
   readonly log?: Logger;
 }
@@ -72,6 +77,7 @@ const RULES: OptionRules<ClusterOptions> = {
   storage: optionRule.oneOf(['memory', 'disk']),
   protocol: optionRule.oneOf(PROTOCOL_NAMES),
   electionTimeoutMs: optionRule.milliseconds,
+  keyspaces: optionRule.object,
   log: optionRule.withMethods('an object with a method log(level, message, fields)', ['log']),
 };
 
@@ -98,12 +104,19 @@ export async function startCluster(options: ClusterOptions = {}): Promise<LocalC
     const cluster = new EmbeddedCluster(await freeLoopbackPorts(2 * size), options);
     try {
       await cluster.start();
+      await createKeyspaces(cluster, options);
       return cluster;
     } catch (error) {
       await cluster.stop();
       if (attempt === START_ATTEMPTS || !(error instanceof StartError) || error.code !== 'address-in-use') throw error;
     }
   }
+}
+
+async function createKeyspaces(cluster: LocalCluster, { keyspaces = {} }: ClusterOptions): Promise<void> {
+  await using client = cluster.client();
+  const replicas = cluster.nodes.length < 3 ? 1 : 3;
+  for (const [name, layout] of Object.entries(keyspaces)) await client.keyspaces.create(name, { replicas, ...layout });
 }
 
 class EmbeddedCluster implements LocalCluster {
@@ -119,6 +132,7 @@ class EmbeddedCluster implements LocalCluster {
       secret: randomBytes(32),
       protocol,
       electionTimeoutMs,
+      keyspaces: true,
       ...(log === undefined ? {} : { log }),
     };
     const directory = storage === 'disk' ? mkdtempSync(join(tmpdir(), 'reknit-')) : undefined;

@@ -1,5 +1,5 @@
 // Codecs turn an application's values into the bytes of the store, and back.
-import { utf8Encode } from '@reknit/base';
+import { checkOptions, optionRule, utf8Encode } from '@reknit/base';
 import type { KeyValue } from '@reknit/etcd-api';
 import { type Bytes, toBytes } from '../inputs.js';
 
@@ -60,3 +60,10 @@ export function decodeValue<Value>(codec: Pick<Codec<Value>, 'decode'>, kv: KeyV
     throw new DecodeError(keyText(kv), error);
   }
 }
+
+const CODEC_RULES = {
+  codec: optionRule.withMethods('an object with encode and decode, such as jsonCodec()', ['encode', 'decode']),
+};
+
+/** Throws a TypeError unless the argument of `prefixed` is a codec or absent. */
+export const checkCodec = (codec: unknown): void => checkOptions('prefixed', { codec }, CODEC_RULES);

@@ -18,19 +18,19 @@ export interface WatchOptions {
 
 type End = { readonly kind: 'done' } | { readonly kind: 'failed'; readonly error: EtcdError };
 
-interface Waiter {
-  readonly resolve: (result: IteratorResult<WatchBatch, undefined>) => void;
+interface Waiter<Batch> {
+  readonly resolve: (result: IteratorResult<Batch, undefined>) => void;
   readonly reject: (error: EtcdError) => void;
 }
 
-const DONE: IteratorResult<WatchBatch, undefined> = { done: true, value: undefined };
+const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
 
 /** A watch has one reader, because each batch is handed out once. */
-export interface Watch extends AsyncIterableIterator<WatchBatch, undefined>, AsyncDisposable {
+export interface Watch<Batch = WatchBatch, Start = number> extends AsyncIterableIterator<Batch, undefined>, AsyncDisposable {
   /** The first revision that is delivered, once a server has the watch: what is written from then on is seen. */
-  readonly ready: Promise<number>;
+  readonly ready: Promise<Start>;
   /** Rejects, once, with what ended the watch; batches that had arrived come first. */
-  next(): Promise<IteratorResult<WatchBatch, undefined>>;
+  next(): Promise<IteratorResult<Batch, undefined>>;
   /**
    * Asks for a batch without events that says up to which revision everything was delivered; needs `progressNotify`.
    * The request is lost if the connection breaks, so ask again if no answer comes.
@@ -41,17 +41,17 @@ export interface Watch extends AsyncIterableIterator<WatchBatch, undefined>, Asy
   [Symbol.asyncIterator](): this;
 }
 
-export class BufferedWatch implements Watch {
-  readonly ready: Promise<number>;
+export class BufferedWatch<Batch extends WatchBatch, Start> implements Watch<Batch, Start> {
+  readonly ready: Promise<Start>;
   readonly #subscription: Subscription;
-  readonly #batches = new Fifo<WatchBatch>();
+  readonly #batches = new Fifo<Batch>();
   #bufferedBytes = 0;
-  #waiters: Waiter[] = [];
+  #waiters: Waiter<Batch>[] = [];
   #end: End | undefined;
   readonly #forget: () => void;
 
-  constructor(subscribe: Subscribe, input: WatchInput, { signal }: WatchOptions) {
-    const { promise, resolve, reject } = deferred<number>();
+  constructor(subscribe: Subscribe<Batch, Start>, input: WatchInput, { signal }: WatchOptions) {
+    const { promise, resolve, reject } = deferred<Start>();
     this.ready = promise;
     this.#subscription = subscribe(input, {
       onReady: resolve,
@@ -67,7 +67,7 @@ export class BufferedWatch implements Watch {
     if (signal?.aborted) abort();
   }
 
-  next(): Promise<IteratorResult<WatchBatch, undefined>> {
+  next(): Promise<IteratorResult<Batch, undefined>> {
     const batch = this.#batches.shift();
     if (batch !== undefined) {
       this.#bufferedBytes -= sizeOf(batch);
@@ -81,7 +81,7 @@ export class BufferedWatch implements Watch {
   }
 
   /** It is called when a loop over the watch is left. */
-  return(): Promise<IteratorResult<WatchBatch, undefined>> {
+  return(): Promise<IteratorResult<Batch, undefined>> {
     this.close();
     return Promise.resolve(DONE);
   }
@@ -104,7 +104,7 @@ export class BufferedWatch implements Watch {
     return Promise.resolve();
   }
 
-  #push(batch: WatchBatch): void {
+  #push(batch: Batch): void {
     const waiter = this.#waiters.shift();
     if (waiter !== undefined) return waiter.resolve({ done: false, value: batch });
     this.#batches.push(batch);

@@ -23,16 +23,19 @@ export interface Subscription {
   close(): void;
 }
 
-export interface WatchHandlers {
+export interface WatchHandlers<Batch = WatchBatch, Start = number> {
   /** It is called once, when a server first has the watch. */
-  onReady(firstRevision: number): void;
+  onReady(firstRevision: Start): void;
   /** It is called once for each revision, in their order. */
-  onBatch(batch: WatchBatch): void;
+  onBatch(batch: Batch): void;
   /** It is the last call, and is not made after `close`. */
   onError(error: EtcdError): void;
 }
 
-export type Subscribe = (input: WatchInput, handlers: WatchHandlers) => Subscription;
+export type Subscribe<Batch = WatchBatch, Start = number> = (
+  input: WatchInput,
+  handlers: WatchHandlers<Batch, Start>,
+) => Subscription;
 
 type State =
   | { readonly kind: 'starting'; readonly timer: Timer }

@@ -1,9 +1,11 @@
 // A load whose every operation is recorded, so that in the end a checker can tell whether anything was lost or stale.
 
-import { type Client, type ClientOptions, createClient } from '@reknit/client';
+import { type Client, type ClientOptions, createClient, type KeyspaceSummary } from '@reknit/client';
+import { shardOf } from '@reknit/hashring';
 import { plural } from '@reknit/operations/common';
 import type { Clock } from '@reknit/runtime';
 import {
+  checkRevisionOrder,
   type FinalState,
   History,
   type InitialStates,
@@ -25,6 +27,8 @@ export interface CheckedLoadOptions {
   readonly clients?: number;
   /** The default is 32. */
   readonly keys?: number;
+  /** A sharded keyspace to use instead of `default`. */
+  readonly keyspace?: Pick<KeyspaceSummary, 'name' | 'shards'>;
   /** The default is the real client. */
   readonly createClient?: ClientFactory;
 }
@@ -62,9 +66,11 @@ export class CheckedLoad {
   ) {
     this.#options = options;
     this.#carried = carried;
-    const { endpoints, clock, createClient: connect = createClient } = options;
+    const { endpoints, clock, keyspace, createClient: connect = createClient } = options;
     this.clients = options.clients ?? CLIENTS_DEFAULT;
-    this.#connections = Array.from({ length: this.clients }, () => connect({ endpoints, retry: 'none' }));
+    this.#connections = Array.from({ length: this.clients }, () =>
+      connect({ endpoints, retry: 'none', ...(keyspace && { keyspace: keyspace.name }) }),
+    );
     this.#workload = registerWorkload({
       clients: this.#connections.map((connection, at) => new CheckedClient(connection, endpoints, at % endpoints.length)),
       keys: Array.from({ length: options.keys ?? KEYS_DEFAULT }, (_, at) => `checked/${at}`),
@@ -106,7 +112,9 @@ export class CheckedLoad {
   judge(): LoadVerdict {
     const { history, initial } = this.#carried;
     const judgement = judgeHistory(history.operations, this.#final?.reads ?? new Map(), { initial });
-    return { ...judgement, operations: history.operations.length, reads: history.counts().read };
+    const { keyspace } = this.#options;
+    const whole = keyspace === undefined ? judgement : withRevisionsByShard(judgement, history.operations, keyspace.shards);
+    return { ...whole, operations: history.operations.length, reads: history.counts().read };
   }
 
   /** Returns a load that continues on the same keys with a new history. Call this after `finish`. */
@@ -135,6 +143,20 @@ export class CheckedLoad {
       .sort((left, right) => left - right);
     return [...acknowledged, to].reduce((longest, moment, at) => Math.max(longest, moment - (acknowledged[at - 1] ?? from)), 0);
   }
+}
+
+/** Each shard has its own revisions. The other checkers look at one key at a time. */
+function withRevisionsByShard(
+  { linearizability, writes }: Judgement,
+  operations: readonly Operation[],
+  shards: number,
+): Judgement {
+  const byShard = Array.from({ length: shards }, (): Operation[] => []);
+  for (const operation of operations) byShard[shardOf(operation.key, shards)]!.push(operation);
+  const verdicts = byShard.map((each) => checkRevisionOrder(each));
+  const revisions = verdicts.find(({ kind }) => kind !== 'ordered') ?? verdicts[0]!;
+  const clean = linearizability.kind === 'linearizable' && revisions.kind === 'ordered' && writes.verdict === 'clean';
+  return { clean, linearizability, revisions, writes };
 }
 
 const isAcknowledgedWrite = ({ outcome }: Operation): boolean => outcome.kind === 'ok' && outcome.wrote;

@@ -15,9 +15,9 @@ import {
 const PORT_FIRST = 10_000;
 const PORT_SPREAD = 20_000;
 
-/** Returns the first port of a free block for a cluster of the default layout. */
-export const freeScratchPorts = (): Promise<number> =>
-  freeBlock(PORT_FIRST + Math.floor(Math.random() * PORT_SPREAD), LAYOUT_DEFAULTS.nodes, LAYOUT_DEFAULTS.portStep);
+/** Returns the first port of a free block for a cluster with the default step between its nodes. */
+export const freeScratchPorts = (nodes: number = LAYOUT_DEFAULTS.nodes): Promise<number> =>
+  freeBlock(PORT_FIRST + Math.floor(Math.random() * PORT_SPREAD), nodes, LAYOUT_DEFAULTS.portStep);
 
 export async function openScratchCluster(
   dataDir: string,

@@ -19,6 +19,7 @@ import { connectTo } from '../cluster/connections.js';
 import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { formatBytes } from '../common/format.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
+import { warnOfLeftOut } from '../keyspaces/left-out.js';
 import {
   type AccessFlags,
   choosePlace,
@@ -87,6 +88,7 @@ export async function storeBackup(
     throw invalidError('--new-place needs the directory of the cluster', 'run it on one of its hosts, with REKNIT_DATA set');
   const remembers = newPlace === true || declaresPlace(cluster, declared);
   const { name, branch, revision, bytes, time } = await (remembers ? withPlaceMemory(cluster, declared, store) : store());
+  await warnOfLeftOut(client, 'the backup');
   return { place: repository.storage.place, file: name, branch, revision, time, bytes, encrypted: repository.key !== undefined };
 }
 
@@ -110,6 +112,7 @@ export async function saveSnapshot(
       `check ${dirname(resolve(file))} and try again`,
     );
   });
+  await warnOfLeftOut(client, 'the snapshot');
   const snapshot = openSnapshotFile(file);
   snapshot.close();
   return { revision: snapshot.revision, bytes };

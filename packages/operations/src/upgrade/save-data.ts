@@ -6,6 +6,7 @@ import { type Client, Code, EtcdError } from '@reknit/client';
 import type { KeyValue } from '@reknit/etcd-api';
 import { NO_AUTH, type SnapshotLease, type Version } from '@reknit/etcd-snapshot';
 import { saveSnapshotStream, verifySnapshotFile, writeSnapshotFile } from '@reknit/etcd-snapshot/node';
+import { warnOfLeftOut } from '../keyspaces/left-out.js';
 
 export interface SavedData {
   readonly file: string;
@@ -36,6 +37,7 @@ export async function saveData(client: Client, file: string): Promise<SavedData>
     await saveByRange(client, file);
   }
   const { revision, keys } = await verifySnapshotFile(file);
+  await warnOfLeftOut(client, 'the snapshot');
   return { file, revision, keys };
 }
 

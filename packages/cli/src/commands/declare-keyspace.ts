@@ -1,0 +1,72 @@
+// Declares `reknit keyspace` and `reknit member drain`. Their code is loaded when they run.
+import type { ReknitCommand } from '../command.js';
+import { duration, oneOf, whole } from '../flag-values.js';
+
+const WEEK_MS = 7 * 24 * 3_600_000;
+
+export function addKeyspace(program: ReknitCommand): void {
+  const keyspace = program
+    .command('keyspace')
+    .summary('spread data over the members (experimental)')
+    .description(
+      'A keyspace hashes its keys to shards, and each shard is replicated on some of the members. Keyspaces are experimental; docs/keyspaces.md has their limits.',
+    )
+    .examples('keyspace create orders --shards 16 --replicas 3', 'keyspace describe orders');
+  keyspace
+    .command('create')
+    .summary('create a keyspace')
+    .description(
+      'Places the shards of a new keyspace on the members. Start them with  reknit up --keyspaces , or with  reknit node --feature-gates Keyspaces=true',
+    )
+    .argument('<name>', 'a letter, then letters, digits, _ and -')
+    .option('--shards <n>', 'from 1 to 64; it cannot be changed later (default: 16)', whole('--shards', 1, 64))
+    .option('--replicas <n>', 'copies of each shard: 1, 3 or 5 (default: 3)', (text) =>
+      Number(oneOf('--replicas', ['1', '3', '5'])(text)),
+    )
+    .queries('keyspace')
+    .examples('keyspace create orders', 'keyspace create sessions --shards 4 --replicas 5 --json')
+    .runs(async (name, options) => (await import('./keyspace.js')).create(name, options));
+  keyspace
+    .command('list')
+    .summary('list the keyspaces')
+    .description('Lists the sharded keyspaces. The keyspace default is not among them.')
+    .queries('keyspace')
+    .examples('keyspace list', 'keyspace list --json')
+    .runs(async (options) => (await import('./keyspace.js')).list(options));
+  keyspace
+    .command('describe')
+    .summary("show each shard's members, leader and size")
+    .description(
+      "Shows each shard's members, leader, keys, size and move. Exit code 1: a shard does not answer, or refuses writes.",
+    )
+    .argument('<name>', 'the keyspace')
+    .queries('keyspace')
+    .examples('keyspace describe orders', 'keyspace describe orders --json')
+    .runs(async (name, options) => (await import('./keyspace.js')).describe(name, options));
+  keyspace
+    .command('delete')
+    .summary('delete a keyspace and all its data')
+    .description('Deletes a keyspace for good. Without --confirm it only says how many keys would be lost, and exits with 2.')
+    .argument('<name>', 'the keyspace')
+    .option('--confirm <name>', 'the name again')
+    .queries('keyspace')
+    .examples('keyspace delete orders', 'keyspace delete orders --confirm orders')
+    .runs(async (name, options) => (await import('./keyspace.js')).remove(name, options));
+}
+
+export function addDrain(member: ReknitCommand): void {
+  member
+    .command('drain')
+    .summary("move a member's shards to the others")
+    .description(
+      'Moves the replicas of sharded keyspaces away from a member, and follows the moves. The member goes on voting and serving clients, and gets no replicas until --cancel.',
+    )
+    .argument('<member>', 'its name or id')
+    .option('--dry-run', 'only show the moves and their sizes')
+    .option('--cancel', 'let the member hold replicas again')
+    .option('--timeout <duration>', 'how long to follow it (default: 1h)', duration('--timeout', WEEK_MS))
+    .option('--no-wait', 'end as soon as it has begun')
+    .queries('keyspace')
+    .examples('member drain n4 --dry-run', 'member drain n4', 'member drain n4 --cancel')
+    .runs(async (name, options) => (await import('./keyspace.js')).drain(name, options));
+}

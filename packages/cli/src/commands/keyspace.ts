@@ -1,0 +1,88 @@
+// `reknit keyspace create`, `list`, `describe` and `delete`, and `reknit member drain`.
+import type { ShardDescription } from '@reknit/client';
+import { formatBytes, formatCount, plural } from '@reknit/operations/common';
+import {
+  type CreateKeyspaceOptions,
+  createKeyspace,
+  type DeleteKeyspaceOptions,
+  type DrainOptions,
+  deleteKeyspace,
+  describeKeyspace,
+  describeMoves,
+  drainMember,
+  listKeyspaces,
+} from '@reknit/operations/keyspaces';
+import { EXIT } from '../exit-codes.js';
+import type { QueryOptions } from '../flag-values.js';
+import { jsonDocument } from '../output/json.js';
+import { printTable } from '../output/table.js';
+import { stepPrinter, succeed, terminalFor } from '../output/terminal.js';
+
+export async function create(name: string, options: QueryOptions & CreateKeyspaceOptions): Promise<number> {
+  const keyspace = await createKeyspace(name, options);
+  const { line, paint } = terminalFor(options);
+  if (options.json === true) jsonDocument({ format: 1, command: 'create', keyspace });
+  line(
+    `  ${paint.green('✔')} created ${name}: ${plural(keyspace.shards, 'shard')} with ${plural(keyspace.replicas, 'replica')} each`,
+  );
+  line(`  ${paint.yellow('experimental')}  snapshots, exports and backups do not hold this keyspace`);
+  return EXIT.ok;
+}
+
+export async function list(options: QueryOptions): Promise<number> {
+  const { keyspaces, draining, held } = await listKeyspaces(options);
+  const terminal = terminalFor(options);
+  if (options.json === true) jsonDocument({ format: 1, command: 'list', keyspaces, draining, held });
+  const rows = keyspaces.map(({ name, shards, replicas }) => [terminal.paint.bold(name), `${shards}`, `${replicas}`]);
+  if (rows.length === 0) terminal.line('  no keyspaces besides default; create one with  reknit keyspace create NAME');
+  else printTable(terminal, ['keyspace', 'shards', 'replicas'], rows);
+  if (draining.length > 0) terminal.line(`  drained or draining: ${draining.join(', ')}`);
+  if (held) terminal.line('  rebalancing is held back, so no move begins');
+  return EXIT.ok;
+}
+
+export async function describe(name: string, options: QueryOptions): Promise<number> {
+  const keyspace = await describeKeyspace(name, options);
+  const terminal = terminalFor(options);
+  if (options.json === true) jsonDocument({ format: 1, command: 'describe', keyspace });
+  const rows = keyspace.shards.map((shard) => [
+    `${name}/${shard.index}`,
+    shard.members.join(', '),
+    shard.leader ?? '–',
+    shard.keys === undefined ? '–' : formatCount(shard.keys),
+    sizeOf(shard.bytes),
+    terminal.paint.yellow(noteOn(shard)),
+  ]);
+  printTable(terminal, ['shard', 'members', 'leader', 'keys', 'size', ''], rows);
+  return keyspace.shards.every(({ leader, error }) => leader !== undefined && error === undefined) ? EXIT.ok : EXIT.failed;
+}
+
+export async function remove(name: string, options: QueryOptions & DeleteKeyspaceOptions): Promise<number> {
+  await deleteKeyspace(name, options);
+  const { line, paint } = terminalFor(options);
+  if (options.json === true) jsonDocument({ format: 1, command: 'delete', name });
+  line(`  ${paint.green('✔')} deleted ${name}`);
+  return EXIT.ok;
+}
+
+export async function drain(member: string, options: QueryOptions & Omit<DrainOptions, 'onStep'>): Promise<number> {
+  const terminal = terminalFor(options);
+  const drained = await drainMember(member, { ...options, onStep: stepPrinter(terminal) }).finally(terminal.endProgress);
+  if (options.json === true) jsonDocument({ format: 1, command: 'drain', ...drained });
+  const { member: name, outcome, moves } = drained;
+  if (outcome === 'cancelled') succeed(terminal, `${name} may hold replicas again`);
+  if (outcome === 'drained') succeed(terminal, `${name} holds no shard; take it out with  reknit member remove ${name}`);
+  if (outcome === 'under-way') terminal.line(`  under way; follow it with  reknit member drain ${name}`);
+  if (outcome !== 'planned') return EXIT.ok;
+  const rows = moves.map(({ keyspace, shard, from, to, bytes }) => [`${keyspace}/${shard}`, from, to, sizeOf(bytes)]);
+  if (rows.length > 0) printTable(terminal, ['shard', 'from', 'to', 'size'], rows);
+  terminal.line(`  ${describeMoves(moves)} would move; nothing was changed`);
+  return EXIT.ok;
+}
+
+const sizeOf = (bytes: number | undefined): string => (bytes === undefined ? '–' : formatBytes(bytes));
+
+function noteOn({ error, move, unavailable }: ShardDescription): string {
+  const moving = move && ['moving', move.from && `from ${move.from}`, move.to && `to ${move.to}`].filter(Boolean).join(' ');
+  return [error, unavailable.length > 0 && `unavailable: ${unavailable.join(', ')}`, moving].filter(Boolean).join('; ');
+}

@@ -1,0 +1,147 @@
+// Creates, lists, describes and deletes sharded keyspaces. These calls are Reknit's own and use JSON. A change carries an id, so it
+// takes effect once, however often it is sent.
+import { randomUUID } from 'node:crypto';
+import { checkOptions, type OptionRules, optionRule, utf8Decode, utf8Encode } from '@reknit/base';
+import type { Caller, CallOptions, Operation } from '../caller.js';
+import type { ProtocolName } from '../configuration.js';
+
+export interface KeyspaceSummary {
+  readonly name: string;
+  /** A keyspace that is created again under the same name has another id. */
+  readonly id: number;
+  readonly shards: number;
+  readonly replicas: number;
+  /** The version of the function that maps keys to shards. */
+  readonly hash: number;
+}
+
+export interface ShardDescription {
+  readonly index: number;
+  readonly id: number;
+  readonly epoch: number;
+  readonly protocol: ProtocolName;
+  /** The names of the members that hold its replicas. */
+  readonly members: readonly string[];
+  /** Those of them that are unreachable, or whose replica is damaged. */
+  readonly unavailable: readonly string[];
+  readonly leader?: string;
+  readonly keys?: number;
+  readonly bytes?: number;
+  readonly revision?: number;
+  /** It is present while a replica moves. */
+  readonly move?: { readonly from?: string; readonly to?: string };
+  /** Why the shard does not answer, or refuses writes. */
+  readonly error?: string;
+}
+
+export interface KeyspaceDescription extends Omit<KeyspaceSummary, 'shards'> {
+  readonly shards: readonly ShardDescription[];
+}
+
+/** The move of one replica between two members, which are given by their names. */
+export interface ReplicaMove {
+  readonly keyspace: string;
+  readonly shard: number;
+  readonly from: string;
+  readonly to: string;
+}
+
+export interface KeyspacesOverview {
+  readonly keyspaces: readonly KeyspaceSummary[];
+  /** The names of the members that give their replicas away and get none. */
+  readonly draining: readonly string[];
+  /** While this is set, no move begins. */
+  readonly held: boolean;
+}
+
+export interface DrainOptions extends CallOptions {
+  /** Only returns the moves. */
+  readonly dryRun?: boolean | undefined;
+  /** Lets the member hold replicas again. It then gets its share back. */
+  readonly cancel?: boolean | undefined;
+}
+
+export interface KeyspaceChangeOptions extends CallOptions {
+  /** Pass the same id to repeat a call whose outcome is unknown. The default is a random one. */
+  readonly id?: string | undefined;
+}
+
+export interface CreateKeyspaceOptions extends KeyspaceChangeOptions {
+  /** From 1 to 64, and fixed for the life of the keyspace. The default is 16. */
+  readonly shards?: number | undefined;
+  /** The copies of each shard: 1, 3 or 5. The default is 3. */
+  readonly replicas?: number | undefined;
+}
+
+/**
+ * The cluster's sharded keyspaces, which are experimental. `default` and `_system` are not among them.
+ *
+ * @example
+ * ```ts
+ * import { startCluster } from 'reknit';
+ *
+ * await using cluster = await startCluster({ nodes: 1 });
+ * const { keyspaces } = cluster.client();
+ * await keyspaces.create('orders', { shards: 4, replicas: 1 });
+ * console.log(await keyspaces.list(), (await keyspaces.describe('orders')).shards);
+ * await keyspaces.delete('orders');
+ * ```
+ */
+export interface KeyspacesClient {
+  create(name: string, options?: CreateKeyspaceOptions): Promise<KeyspaceSummary>;
+  list(options?: CallOptions): Promise<readonly KeyspaceSummary[]>;
+  overview(options?: CallOptions): Promise<KeyspacesOverview>;
+  describe(name: string, options?: CallOptions): Promise<KeyspaceDescription>;
+  /** Deletes the keyspace with all its data, for good. */
+  delete(name: string, options?: KeyspaceChangeOptions): Promise<void>;
+  /** Moves all replicas away from a member, which is given by its name or id. Returns the moves as soon as they are planned. */
+  drain(member: string, options?: DrainOptions): Promise<readonly ReplicaMove[]>;
+}
+
+const operation = (method: string, effect: Operation['effect']): Operation => ({
+  path: `/reknit.v1.Keyspaces/${method}`,
+  effect,
+});
+
+const CREATE = operation('Create', 'idempotent-write');
+const LIST = operation('List', 'read');
+const DESCRIBE = operation('Describe', 'read');
+const DELETE = operation('Delete', 'idempotent-write');
+const DRAIN = operation('Drain', 'idempotent-write');
+const PLAN_DRAIN = operation('Drain', 'read');
+
+const CALL_RULES = { endpoint: optionRule.text, timeoutMs: optionRule.milliseconds, signal: optionRule.object };
+const COUNT = { expected: 'a whole number', accepts: Number.isSafeInteger };
+/** A misspelt option would otherwise fix the default number of shards for good. */
+const CREATE_RULES: OptionRules<CreateKeyspaceOptions> = {
+  shards: COUNT,
+  replicas: COUNT,
+  id: optionRule.text,
+  ...CALL_RULES,
+};
+/** A misspelt `dryRun` would otherwise move data. */
+const DRAIN_RULES: OptionRules<DrainOptions> = { dryRun: optionRule.boolean, cancel: optionRule.boolean, ...CALL_RULES };
+
+export function keyspacesClient(caller: Caller): KeyspacesClient {
+  const call = async <Answer>(method: Operation, request: object, options: CallOptions): Promise<Answer> =>
+    JSON.parse(utf8Decode(await caller.call(method, utf8Encode(JSON.stringify(request)), options)));
+  return {
+    async create(name, given = {}) {
+      checkOptions('keyspaces.create', given, CREATE_RULES);
+      const { shards, replicas, id = randomUUID(), ...options } = given;
+      return await call(CREATE, { name, shards, replicas, id }, options);
+    },
+    list: async (options = {}) => (await call<KeyspacesOverview>(LIST, {}, options)).keyspaces,
+    overview: (options = {}) => call(LIST, {}, options),
+    describe: (name, options = {}) => call(DESCRIBE, { name }, options),
+    async delete(name, { id = randomUUID(), ...options } = {}) {
+      await call(DELETE, { name, id }, options);
+    },
+    async drain(member, given = {}) {
+      checkOptions('keyspaces.drain', given, DRAIN_RULES);
+      const { dryRun, cancel, ...options } = given;
+      const request = { member, dryRun: dryRun || undefined, cancel: cancel || undefined };
+      return (await call<{ moves: ReplicaMove[] }>(dryRun === true ? PLAN_DRAIN : DRAIN, request, options)).moves;
+    },
+  };
+}

@@ -1,0 +1,212 @@
+// Five members hold a sharded keyspace under checked load. One is lost for good, one is added, and one is drained. No agent runs,
+// because it would bring the lost member back.
+import { randomUUID } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Client, type ConfigurationChange, createClient, EtcdError, type ShardDescription } from '@reknit/client';
+import { clientUrl, LAYOUT_DEFAULTS, type Layout, MAIN, type Protocol, peerUrl, planLayout } from '@reknit/operations/cluster';
+import { formatElapsed, type OnStep, OperationError, plural, sleep } from '@reknit/operations/common';
+import { createNodeRuntime } from '@reknit/runtime/node';
+import { type BareMember, killMember, serves, spawnMember } from '../load/bare-members.js';
+import { CheckedLoad, describeViolations } from '../load/checked-load.js';
+import { KeyspaceWrites, type KeyspaceWritesVerdict } from '../load/keyspace-writes.js';
+import { freeScratchPorts } from '../load/scratch-cluster.js';
+import { compareReplicas, type ReplicaChanges } from './replica-changes.js';
+
+export interface ShardsSummary {
+  readonly kind: 'summary';
+  readonly passed: boolean;
+  readonly changes: readonly Change[];
+  readonly operations: number;
+  readonly acknowledged: number;
+  readonly unknown: number;
+  readonly objections: readonly string[];
+}
+
+interface Change extends ReplicaChanges {
+  readonly what: 'lost' | 'added' | 'drained';
+  readonly member: string;
+}
+
+type Node = Layout['nodes'][number];
+type Placement = readonly ShardDescription[];
+
+const FOUNDERS = 5;
+const KEYSPACE = { name: 'orders', shards: 16, replicas: 3 } as const;
+/** This ends a step that hangs. */
+const STEP_MS_MAX = 120_000;
+const LOOK_EVERY_MS = 100;
+
+export class ShardsDemo {
+  readonly directory: string = mkdtempSync(join(tmpdir(), 'reknit-shards-'));
+  readonly #layout: Layout;
+  readonly #onStep: OnStep;
+  readonly #client: Client;
+  readonly #running = new Map<string, BareMember>();
+  readonly #changes: Change[] = [];
+  #isClosed = false;
+
+  private constructor(layout: Layout, onStep: OnStep) {
+    this.#layout = layout;
+    this.#onStep = onStep;
+    this.#client = createClient({ endpoints: layout.nodes.slice(0, FOUNDERS).map(clientUrl), timeoutMs: 20_000 });
+  }
+
+  static async plan(protocol: Protocol, onStep: OnStep): Promise<ShardsDemo> {
+    const nodes = FOUNDERS + 1;
+    const clientPort = await freeScratchPorts(nodes);
+    return new ShardsDemo(planLayout({ ...LAYOUT_DEFAULTS, nodes, clientPort, protocol }, 'demo'), onStep);
+  }
+
+  /** @param loadMs the time of load before the first fault */
+  async perform(loadMs: number): Promise<ShardsSummary> {
+    const founders = this.#layout.nodes.slice(0, FOUNDERS);
+    this.#onStep('begun', `starting ${FOUNDERS} members that run ${this.#layout.protocol}; the data is in ${this.directory}`);
+    await Promise.all(founders.map((node) => serves(this.#start(node, founders))));
+    const { name, shards, replicas } = KEYSPACE;
+    await this.#client.keyspaces.create(name, { shards, replicas });
+    const first = await this.#settled(() => true);
+    this.#onStep('done', `keyspace ${name} has ${shards} shards with ${replicas} replicas each`);
+
+    const { clock } = createNodeRuntime({ log: { log: () => undefined } });
+    const load = new CheckedLoad({ endpoints: founders.map(clientUrl), clock, keyspace: KEYSPACE, clients: 10, keys: 64 });
+    const writes = new KeyspaceWrites(this.#client.keyspace(name));
+    await writes.start();
+    load.start();
+    this.#onStep('begun', 'clients read, write and watch through all members; every answer is recorded');
+    try {
+      await sleep(loadMs);
+      await this.#drain(await this.#add(await this.#lose(first)));
+    } finally {
+      await Promise.all([this.#isClosed ? load.abandon() : load.finish(), writes.stop()]);
+    }
+    return this.#summarize(load, await writes.judge());
+  }
+
+  async close(data: 'keep' | 'remove'): Promise<void> {
+    this.#isClosed = true;
+    this.#client.close();
+    await Promise.all([...this.#running.values()].map(killMember));
+    if (data === 'remove') rmSync(this.directory, { recursive: true, force: true });
+  }
+
+  async #lose(before: Placement): Promise<Placement> {
+    const { id, name } = await this.#rebalancer();
+    await killMember(this.#running.get(name)!);
+    this.#running.delete(name);
+    rmSync(join(this.directory, name), { recursive: true });
+    this.#onStep('begun', `${name} is killed and its disk is erased; it is removed, so that nobody waits five minutes for it`);
+    const began = performance.now();
+    await this.#change({ kind: 'remove', member: id });
+    const after = await this.#settled((shards) => heldBy(name, shards) === 0);
+    this.#record({ what: 'lost', member: name, ...compareReplicas(before, after, name, 'leaves') }, began);
+    return after;
+  }
+
+  async #add(before: Placement): Promise<Placement> {
+    const node = this.#layout.nodes[FOUNDERS]!;
+    const all = this.#layout.nodes.filter((each) => each === node || this.#running.has(each.name));
+    this.#onStep('begun', `${node.name} is added`);
+    const began = performance.now();
+    await this.#change({ kind: 'add', peerUrls: [peerUrl(node)] });
+    this.#start(node, all, 'existing');
+    await this.#until('the first move', async () => heldBy(node.name, await this.#placement()) > 0 || undefined);
+    const { name } = await this.#rebalancer();
+    this.#onStep('begun', `${name}, which directs the moves, is killed and started again`);
+    await killMember(this.#running.get(name)!);
+    await serves(this.#start(all.find((each) => each.name === name)!, all, 'existing'));
+    const share = Math.floor((KEYSPACE.shards * KEYSPACE.replicas) / all.length);
+    const after = await this.#settled((shards) => heldBy(node.name, shards) >= share);
+    this.#record({ what: 'added', member: node.name, ...compareReplicas(before, after, node.name, 'joins') }, began);
+    return after;
+  }
+
+  async #drain(before: Placement): Promise<void> {
+    const name = this.#layout.nodes.find((node) => this.#running.has(node.name))!.name;
+    this.#onStep('begun', `${name} is drained`);
+    const began = performance.now();
+    await this.#until('the drain', () => this.#client.keyspaces.drain(name));
+    const after = await this.#settled((shards) => heldBy(name, shards) === 0);
+    this.#record({ what: 'drained', member: name, ...compareReplicas(before, after, name, 'leaves') }, began);
+  }
+
+  #start(node: Node, nodes: readonly Node[], state: 'new' | 'existing' = 'new'): BareMember {
+    if (this.#isClosed) throw new OperationError('the demo was stopped', 'run it again');
+    const flags = { 'feature-gates': 'Keyspaces=true', 'initial-cluster-state': state };
+    const member = spawnMember({ ...this.#layout, nodes, launcher: MAIN, directory: this.directory, flags }, node);
+    this.#running.set(node.name, member);
+    return member;
+  }
+
+  /** The leader of `_system` decides the moves. */
+  #rebalancer(): Promise<{ readonly id: string; readonly name: string }> {
+    return this.#until('a leader', async () => {
+      const { members, keyspaces } = await this.#client.configuration.show();
+      return members.find(({ id }) => id === keyspaces.find(({ name }) => name === '_system')?.leader);
+    });
+  }
+
+  async #change(change: ConfigurationChange): Promise<void> {
+    const id = randomUUID();
+    await this.#until(`the change "${change.kind}"`, () => this.#client.configuration.change(change, { id }));
+  }
+
+  async #placement(): Promise<Placement> {
+    return (await this.#client.keyspaces.describe(KEYSPACE.name)).shards;
+  }
+
+  #settled(isDone: (shards: Placement) => boolean): Promise<Placement> {
+    return this.#until('the shards to settle', async () => {
+      const shards = await this.#placement();
+      return shards.every(({ move, leader }) => move === undefined && leader !== undefined) && isDone(shards)
+        ? shards
+        : undefined;
+    });
+  }
+
+  /** Repeats an attempt until it returns something. A cluster refuses changes for a moment after a fault. */
+  async #until<T>(what: string, attempt: () => Promise<T | undefined>): Promise<T> {
+    let failure = '';
+    for (const end = performance.now() + STEP_MS_MAX; performance.now() < end && !this.#isClosed; await sleep(LOOK_EVERY_MS)) {
+      const exited = [...this.#running.values()].find(({ process }) => process.exitCode !== null);
+      if (exited !== undefined) throw new OperationError(`${exited.name} has exited`, `its log is in ${this.directory}`);
+      try {
+        const found = await attempt();
+        if (found !== undefined) return found;
+      } catch (error) {
+        if (!(error instanceof EtcdError)) throw error;
+        failure = ` (${error.message})`;
+      }
+    }
+    throw new OperationError(`waited in vain for ${what}${failure}`, `the members' logs are in ${this.directory}`);
+  }
+
+  #record(change: Change, began: number): void {
+    this.#changes.push(change);
+    const held = Object.entries(change.replicas).map(([name, count]) => `${name} ${count}`);
+    const time = formatElapsed(performance.now() - began);
+    this.#onStep('done', `${plural(change.moved, 'replica')} moved in ${time}; replicas now: ${held.sort().join(', ')}`);
+  }
+
+  #summarize(load: CheckedLoad, once: KeyspaceWritesVerdict): ShardsSummary {
+    const verdict = load.judge();
+    const objections = [
+      ...this.#changes.flatMap((change) => change.objections),
+      ...describeViolations(verdict),
+      ...once.objections,
+    ];
+    if (verdict.writes.acknowledged === 0 || once.acknowledged === 0) objections.push('no write was acknowledged');
+    return {
+      kind: 'summary',
+      passed: objections.length === 0,
+      changes: this.#changes,
+      operations: verdict.operations,
+      acknowledged: verdict.writes.acknowledged,
+      unknown: verdict.writes.unknown,
+      objections,
+    };
+  }
+}
+
+const heldBy = (member: string, shards: Placement): number => shards.filter(({ members }) => members.includes(member)).length;

@@ -1,0 +1,10 @@
+export { type DrainOptions, describeMoves, drainMember } from './drain.js';
+export {
+  type CreateKeyspaceOptions,
+  createKeyspace,
+  type DeleteKeyspaceOptions,
+  deleteKeyspace,
+  describeKeyspace,
+  listKeyspaces,
+} from './keyspaces.js';
+export { describeLeftOut } from './left-out.js';
