@@ -28,6 +28,7 @@ interface UnderWay {
 
 export class LogTail {
   private readonly durable: LogReader;
+  private readonly retainedBytesMax: number;
   /** These entries are contiguous and end at `last`. */
   private entries: Entry[] = [];
   private bytes = 0;
@@ -37,7 +38,8 @@ export class LogTail {
   private truncation: Index | undefined;
   private readonly underWay: UnderWay[] = [];
 
-  constructor(durable: LogReader) {
+  constructor(durable: LogReader, retainedBytesMax: number = RETAINED_BYTES_MAX) {
+    this.retainedBytesMax = retainedBytesMax;
     this.durable = durable;
     this.lastIndex = durable.lastIndex;
     this.storedIndex = durable.lastIndex;
@@ -140,7 +142,7 @@ export class LogTail {
 
   /** Frees the durable entries up to `decided`, which have been handed to the state machine. */
   release(decided: Index): void {
-    const through = this.bytes > RETAINED_BYTES_MAX ? this.storedIndex : lower(this.storedIndex, decided);
+    const through = this.bytes > this.retainedBytesMax ? this.storedIndex : lower(this.storedIndex, decided);
     const count = through - this.first + 1;
     if (count <= 0) return;
     for (const entry of this.entries.splice(0, count)) this.bytes -= entry.payload.length;

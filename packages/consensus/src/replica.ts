@@ -65,6 +65,8 @@ export interface ReplicaLimits {
   readonly inFlightMax: number;
   /** Bytes proposed and not yet decided; above it proposals are refused as 'busy'. */
   readonly undecidedBytesMax: number;
+  /** Bytes of durable entries that wait in memory for their decision; above it they are read from the log. Default 64 MiB. */
+  readonly retainedBytesMax?: number;
 }
 
 export type Input<Message> =

@@ -59,6 +59,7 @@ export const openKeySpace = (home: PagesHome, options: KeySpaceOptions): KeySpac
 class PagedKeySpace implements KeySpace {
   readonly #home: PagesHome;
   readonly #salt: number;
+  readonly #cachedKeysMax: number | undefined;
   readonly #overlayBytesMax: number;
   readonly #flushBytes: () => number;
   readonly #level: () => number;
@@ -83,6 +84,7 @@ class PagedKeySpace implements KeySpace {
 
   constructor(home: PagesHome, options: KeySpaceOptions) {
     this.#home = home;
+    this.#cachedKeysMax = options.cachedKeysMax;
     this.#salt = crc32c(utf8Encode(options.keyspace ?? ''));
     this.#overlayBytesMax = options.overlayBytesMax ?? OVERLAY_BYTES_MAX;
     this.#flushBytes = () => options.flushBytes ?? flushBytesFor(this.#keys);
@@ -96,7 +98,7 @@ class PagedKeySpace implements KeySpace {
       const longKeys = LongKeys.read(view, this.#salt);
       this.#leases = LeaseTable.read(view, this.#stored.flush, this.#salt);
       this.#leftovers = leftoverRemovals(view, this.#stored.revision, longKeys, this.#salt);
-      this.#overlay = new Overlay(view, this.#stored.revision, longKeys, this.#salt);
+      this.#overlay = new Overlay(view, this.#stored.revision, longKeys, this.#salt, this.#cachedKeysMax);
     } catch (error) {
       view.close();
       this.#pages.close();
@@ -459,7 +461,7 @@ class PagedKeySpace implements KeySpace {
     const view = this.#pages.view();
     this.#leases = LeaseTable.read(view, installed.state.flush, this.#salt);
     this.#overlay.close();
-    this.#overlay = new Overlay(view, installed.state.revision, installed.longKeys, this.#salt);
+    this.#overlay = new Overlay(view, installed.state.revision, installed.longKeys, this.#salt, this.#cachedKeysMax);
     this.#keyCounts = new KeyCounts(installed.state);
     this.#writer = this.#newWriter();
     old.close();

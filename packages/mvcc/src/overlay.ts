@@ -12,13 +12,14 @@ import { VersionCache } from './version-cache.js';
 export class Overlay {
   readonly #longKeys: LongKeys;
   readonly #salt: number;
-  readonly #newest = new VersionCache();
+  readonly #newest: VersionCache;
   #active: Layer;
   #frozen: Layer | undefined;
   #readView: ReadView;
 
   /** @param view holds everything up to `flushedRevision`. The overlay closes this and all later views */
-  constructor(view: PagesView, flushedRevision: number, longKeys: LongKeys, salt: number) {
+  constructor(view: PagesView, flushedRevision: number, longKeys: LongKeys, salt: number, cachedKeysMax?: number) {
+    this.#newest = new VersionCache(cachedKeysMax);
     this.#longKeys = longKeys;
     this.#salt = salt;
     this.#active = new Layer(salt);

@@ -23,6 +23,11 @@ export class VersionCache {
   #words = new Int32Array(SLOTS_AT_FIRST * SLOT_WORDS);
   #used = 0;
   #lastFlushed = 0;
+  readonly #slotsMax: number;
+
+  constructor(slotsMax: number = SLOTS_MAX) {
+    this.#slotsMax = slotsMax;
+  }
 
   /** The result may be a version of another key with the same hash. */
   get(hash: number): Version | undefined {
@@ -46,7 +51,7 @@ export class VersionCache {
 
   /** A version whose numbers are too large only empties the slot. */
   #set(hash: number, main: number, sub: number): void {
-    if (this.#slots < SLOTS_MAX) this.#makeRoom(hash);
+    if (this.#slots < this.#slotsMax) this.#makeRoom(hash);
     const words = this.#words;
     const at = this.#slotOf(hash);
     const fits = main < MAIN_LIMIT && sub < SUB_LIMIT;

@@ -38,6 +38,7 @@ export {
 export { loadSnapshot, revisionAfterRestore, writeRestoredRecord } from './restore/load-snapshot.js';
 export type { RestoredRecord } from './restore/restored-record.js';
 export { commitSwap, finishSwap, stagingOf } from './restore/swap.js';
+export type { ShardHealth } from './shards/health.js';
 export type { ShardTable } from './shards/table.js';
 export { StartError, type StartErrorCode } from './start-error.js';
 export { carryOutRecovery } from './unsafe-recovery/carry-out.js';

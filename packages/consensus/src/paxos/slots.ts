@@ -35,6 +35,7 @@ export interface SlotPage {
 
 export class Slots implements ReplicaLog {
   private readonly durable: LogReader;
+  private readonly retainedBytesMax: number;
   /** The slots from `first` on. An element is undefined if the slot is empty or only in the durable log. */
   private slots: (Entry | undefined)[] = [];
   private first: Index;
@@ -48,7 +49,8 @@ export class Slots implements ReplicaLog {
   private readonly underWay: UnderWay[] = [];
 
   /** @param decided no slot up to here is empty */
-  constructor(durable: LogReader, decided: Index) {
+  constructor(durable: LogReader, decided: Index, retainedBytesMax: number = RETAINED_BYTES_MAX) {
+    this.retainedBytesMax = retainedBytesMax;
     this.durable = durable;
     this.lastIndex = durable.lastIndex;
     this.first = following(durable.lastIndex);
@@ -175,7 +177,7 @@ export class Slots implements ReplicaLog {
 
   /** Frees the durable slots up to `decided`, which have been handed to the state machine. */
   release(decided: Index): void {
-    this.dropThrough(this.bytes > RETAINED_BYTES_MAX ? this.storedIndex : lower(this.storedIndex, decided));
+    this.dropThrough(this.bytes > this.retainedBytesMax ? this.storedIndex : lower(this.storedIndex, decided));
   }
 
   /** A snapshot has replaced the slots up to `index`. Later slots stay, because each acceptance is a promise. */

@@ -67,7 +67,7 @@ export interface PaxosState extends Core, Owing {
 }
 
 export function createState(options: ReplicaOptions): PaxosState {
-  const log = new Slots(options.log, options.hardState.commit);
+  const log = new Slots(options.log, options.hardState.commit, options.limits?.retainedBytesMax);
   const core = createCore(options, log);
   return {
     ...core,

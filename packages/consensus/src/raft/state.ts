@@ -34,7 +34,7 @@ export interface RaftState extends Core, Verifying {
 }
 
 export function createState(options: ReplicaOptions): RaftState {
-  const log = new LogTail(options.log);
+  const log = new LogTail(options.log, options.limits?.retainedBytesMax);
   const core = createCore(options, log);
   return {
     ...core,

@@ -72,7 +72,7 @@ export interface ZabState extends Core, Verifying {
 }
 
 export function createState(options: ReplicaOptions): ZabState {
-  const log = new LogTail(options.log);
+  const log = new LogTail(options.log, options.limits?.retainedBytesMax);
   const core = createCore(options, log);
   return {
     ...core,

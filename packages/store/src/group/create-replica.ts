@@ -9,6 +9,7 @@ import {
   ReconfigurableReplica,
 } from '@reknit/consensus';
 import type { LogHardState } from '@reknit/wal';
+import { RETAINED_BYTES_MAX } from '../shards/budget.js';
 import type { DataDirectory, Prepared } from '../storage/data-directory.js';
 import type { GroupHost, GroupOptions } from './group-host.js';
 
@@ -32,6 +33,7 @@ export function createReplica(host: GroupHost, { storageName, at, log, space, sh
     electionTimeout: host.options.electionTimeout,
     heartbeatInterval: host.options.heartbeatInterval,
     idleHeartbeatInterval: shard && IDLE_HEARTBEAT_TIMEOUTS * host.options.electionTimeout,
+    ...(shard && { limits: { retainedBytesMax: RETAINED_BYTES_MAX } }),
     random: () => host.runtime.random.next(),
   });
 }

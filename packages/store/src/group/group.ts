@@ -471,7 +471,11 @@ export class Group implements Timed {
   /** @deprecated Use `dropLogThrough`. */
   readonly pass = (index: number): void => this.dropLogThrough(index);
 
-  readonly flushSoon = (): void => this.#machine.maintenance.flushSoon();
+  /** Flushes at once, if there is anything that may be flushed now. */
+  flush(): void {
+    this.#machine.maintenance.flushSoon();
+    this.#machine.maintenance.tick(this.#host.runtime.clock.now());
+  }
 
   get closed(): boolean {
     return this.#closed;

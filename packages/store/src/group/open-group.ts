@@ -46,10 +46,16 @@ function open(host: GroupHost, { name, identity, configuration, shard }: OpenGro
   const storageName = shard === undefined ? name : replicaName(identity.group);
   const space = openState({ options, directory, log: runtime.log, name, storageName, branch: identity.branch, entries });
   const place = { runtime, directory: directory.path, wal, storageName };
-  const log = fitLog(place, name, identity, space.flushed, groupRecordOf(space).stage);
-  const at =
-    shard === undefined
-      ? epochAtStart(host.self, genesis, space, log, configuration)
-      : epochSince(shard.first, space, log, shard.addedIn !== undefined);
-  return new Group(host, { name, storageName, shard, log, space, at });
+  try {
+    const log = fitLog(place, name, identity, space.flushed, groupRecordOf(space).stage);
+    const at =
+      shard === undefined
+        ? epochAtStart(host.self, genesis, space, log, configuration)
+        : epochSince(shard.first, space, log, shard.addedIn !== undefined);
+    return new Group(host, { name, storageName, shard, log, space, at });
+  } catch (error) {
+    // The member goes on without this replica.
+    if (shard !== undefined) space.close();
+    throw error;
+  }
 }

@@ -40,6 +40,9 @@ export class DiskSpacePolicy {
     this.#actAt = now + ACT_EVERY;
     const group = this.#host.groups.named('default');
     if (group?.status.role === 'leader') this.#judge(group, now);
+    // A leader without space would refuse the writes that its followers can take.
+    if (this.#host.diskSpace.scarcity === undefined) return;
+    for (const shard of this.#host.groups.shards) shard.handOver(this.#host.monitor.peersWith('room', now));
   }
 
   #judge(group: Group, now: Millis): void {
@@ -53,7 +56,7 @@ export class DiskSpacePolicy {
     const tooFew = scarce.length > 0 && ample.length <= voters.length / 2;
     this.#looksInDoubt = tooFew && !certain ? this.#looksInDoubt + 1 : 0;
     if (certain || this.#looksInDoubt >= LOOKS_IN_DOUBT) this.#alarm(group, scarce);
-    else if (!tooFew && scarce.includes(self)) for (const each of this.#host.groups) each.handOver(withRoom);
+    else if (!tooFew && scarce.includes(self)) for (const each of this.#host.groups.core) each.handOver(withRoom);
   }
 
   #alarm(group: Group, scarce: readonly NodeId[]): void {

@@ -3,10 +3,13 @@
 import type { Permit } from '../group/storage-maintenance.js';
 
 /** Beyond this much unflushed state, the shards stop applying until a flush has ended. */
-export const OVERLAY_BYTES_MAX: number = 64 * 1024 * 1024;
-/** Beyond this much, the largest overlays are flushed without waiting for their turn. */
+const OVERLAY_BYTES_MAX = 64 * 1024 * 1024;
+/** Beyond this much, the largest overlay is flushed next. */
 const OVERLAY_BYTES_HIGH = OVERLAY_BYTES_MAX / 2;
-export const FLUSHES_MAX: number = 2;
+const FLUSHES_MAX = 2;
+/** These two limits hold for each shard. With 64 shards they come to 64 MiB and 48 MiB. */
+export const RETAINED_BYTES_MAX: number = 1024 * 1024;
+export const CACHED_KEYS_MAX: number = 2 ** 16;
 
 /** One shard's access to the budget. */
 export interface BudgetShare {
@@ -20,7 +23,8 @@ export interface BudgetShare {
 /** A shard, as far as the budget drives it. */
 export interface Spender {
   unflushedBytes(): number;
-  flushSoon(): void;
+  /** Asks for the permit at once, if there is anything that may be flushed now. */
+  flush(): void;
   wake(): void;
 }
 
@@ -30,8 +34,8 @@ export class ShardBudget {
   readonly #flushing = new Set<Spender>();
   readonly #paused = new Set<Spender>();
   #compacting: Spender | undefined;
-  /** The shards that should flush next. It is empty unless memory is short. */
-  #largest: readonly Spender[] = [];
+  /** The shards that were refused a flush, in the order in which they get it. Otherwise busy ones would take every permit. */
+  #waiting = new Set<Spender>();
   #full = false;
 
   join(spender: Spender): BudgetShare {
@@ -60,29 +64,42 @@ export class ShardBudget {
   leave(spender: Spender): void {
     this.#spenders.delete(spender);
     this.#paused.delete(spender);
+    this.#waiting.delete(spender);
   }
 
   /** Call this about ten times a second. */
   tick(): void {
+    this.#measure();
+    this.#grant();
+  }
+
+  #measure(): void {
     const sizes = Array.from(this.#spenders, (spender) => ({ spender, bytes: spender.unflushedBytes() }));
     const total = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
     this.#full = total >= OVERLAY_BYTES_MAX;
-    const waiting = total < OVERLAY_BYTES_HIGH ? [] : sizes.filter(({ spender }) => !this.#flushing.has(spender));
-    waiting.sort((left, right) => right.bytes - left.bytes);
-    this.#largest = waiting.slice(0, FLUSHES_MAX).map(({ spender }) => spender);
-    for (const spender of this.#largest) spender.flushSoon();
+    if (total < OVERLAY_BYTES_HIGH) return;
+    const [largest] = sizes.filter(({ spender }) => !this.#flushing.has(spender)).sort((left, right) => right.bytes - left.bytes);
+    if (largest !== undefined) this.#waiting = new Set([largest.spender, ...this.#waiting]);
   }
 
-  /** While memory is short, the last permit is kept for the largest overlays. */
+  #grant(): void {
+    for (const spender of [...this.#waiting]) {
+      if (this.#flushing.size >= FLUSHES_MAX) return;
+      this.#waiting.delete(spender);
+      spender.flush();
+    }
+  }
+
   #takeFlush(spender: Spender): boolean {
-    const limit = this.#largest.length === 0 || this.#largest.includes(spender) ? FLUSHES_MAX : FLUSHES_MAX - 1;
-    if (this.#flushing.size >= limit) return false;
-    this.#flushing.add(spender);
-    return true;
+    const isFree = this.#flushing.size < FLUSHES_MAX;
+    (isFree ? this.#flushing : this.#waiting).add(spender);
+    return isFree;
   }
 
   #releaseFlush(spender: Spender): void {
     if (!this.#flushing.delete(spender)) return;
+    this.#measure();
+    this.#grant();
     for (const paused of this.#paused) paused.wake();
     this.#paused.clear();
   }

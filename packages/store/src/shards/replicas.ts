@@ -124,6 +124,8 @@ export class Replicas {
 
   close(): void {
     this.#closed = true;
+    // A permit that one replica gives back must not start the flush of the next.
+    for (const { spender } of this.#open.values()) this.#budget.leave(spender);
     for (const replica of this.#open.values()) this.#close(replica);
   }
 
@@ -155,7 +157,7 @@ export class Replicas {
       if (group !== undefined) groups.shards.wake(group);
       this.#host.scheduleTurn();
     };
-    const spender: Spender = { unflushedBytes: () => unflushedBytes(group), flushSoon: () => group?.flushSoon(), wake };
+    const spender: Spender = { unflushedBytes: () => unflushedBytes(group), flush: () => group?.flush(), wake };
     const host: GroupHost = {
       ...shared,
       // An entry of an earlier replica of this process must not answer a write of this one.
@@ -188,7 +190,7 @@ export class Replicas {
     if (placed.keyspace.replicas === 1) return damage;
     return {
       note: (detail) => this.#setAside(placed, replica, detail),
-      replaced: () => undefined,
+      replaced: (name) => damage.replaced(name),
       // The group must not be closed in the middle of the work that met the damage.
       halt: (detail) =>
         runtime.clock.soon(() => {

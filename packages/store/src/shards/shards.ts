@@ -9,6 +9,7 @@ import type { Group } from '../group/group.js';
 import type { DiskSpace } from '../health/disk-space.js';
 import type { MonitoredGroup, PeerMonitor } from '../health/peer-monitor.js';
 import type { PeerLinks } from '../peers/peer-links.js';
+import { logMoves } from './move-log.js';
 import { type RebalancerView, rebalance } from './rebalancer.js';
 import { Relay } from './relay/relay.js';
 import { Replicas, type ReplicasHost } from './replicas.js';
@@ -87,6 +88,7 @@ export class Shards implements MonitoredGroup {
     if (this.#closed || !groups.started || branch === undefined || table === EMPTY_TABLE) return;
     this.#host.advance();
     this.#allOpen = this.replicas.follow(table, branch);
+    if (this.#followed !== EMPTY_TABLE) logMoves(shared.runtime.log, this.#host.membership.cluster, this.#followed, table);
     this.#followed = table;
     this.#rebalanceAt = 0;
   }

@@ -17,6 +17,7 @@ import { levelOf } from '../cluster/level.js';
 import { fits } from '../group/fit-log.js';
 import type { GroupName, MemberOptions } from '../options.js';
 import { adoptLoadedState, type RestoredDirectory } from '../restore/restored-state.js';
+import { CACHED_KEYS_MAX } from '../shards/budget.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
 import type { DataDirectory } from './data-directory.js';
 
@@ -37,7 +38,12 @@ export interface OpenStateOptions {
 export function openState({ options, directory, log, name, storageName = name, branch, entries }: OpenStateOptions): KeySpace {
   const isShard = storageName !== name;
   // Snapshots carry stored records with their checksums, so all replicas of a shard need the same salt.
-  const keySpaceOptions = { branch, keyspace: isShard ? name : '', level: () => levelOf(directory.configuration) };
+  const keySpaceOptions = {
+    branch,
+    keyspace: isShard ? name : '',
+    cachedKeysMax: isShard ? CACHED_KEYS_MAX : undefined,
+    level: () => levelOf(directory.configuration),
+  };
   if (name === 'default' && entries !== undefined) log.log('info', 'checking every page of the stored state');
   try {
     const home = options.pagesHome(storageName, `${directory.path}/keyspaces/${storageName}`, keySpaceOptions.keyspace);

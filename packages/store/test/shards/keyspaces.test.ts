@@ -218,6 +218,15 @@ describe('keyspaces with users', () => {
     expect(cluster.ask('Delete', { name: 'orders' }, holder, as('write').metadata).failure?.code).toBe(Status.permissionDenied);
   });
 
+  it('takes no more watchers on an open stream once the role is revoked', () => {
+    const { cluster, as, holder } = withUsers();
+    const watch = new WatchClient(holder, { metadata: as('read').metadata }).create(keys('a'));
+    as('root').must('Auth/UserRevokeRole', { name: 'read', role: 'keyspace:orders:read' });
+    cluster.run(100);
+    watch.create(keys('b'));
+    expect([watch.news(), watch.failure?.code]).toEqual([['0 created'], Status.permissionDenied]);
+  });
+
   it('stops trusting the roles at a member that is cut off, even for serializable reads', () => {
     const { cluster, as, holder } = withUsers();
     const reader = as('read').at(holder);

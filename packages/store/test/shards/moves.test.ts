@@ -93,6 +93,8 @@ describe('the rebalancer', () => {
     target.machine.kill();
     cluster.untilQuiet(() => !holds(cluster, from.member.self));
     expect([cluster.shard().epoch, cluster.placement()[0]!.includes(target.name)]).toEqual([3, false]);
+    const logged = from.lines.map(({ message }) => message).filter((message) => message.startsWith('a move'));
+    expect(logged).toEqual(['a move begins', 'a move was cancelled', 'a move begins', 'a move is done']);
     target.start();
     cluster.untilQuiet();
     cluster.expectFilled(KEYS);
@@ -167,6 +169,21 @@ describe('guards', () => {
     cluster.untilQuiet(() => !holds(cluster, self));
     expect(cluster.placement()[0]).toHaveLength(3);
     cluster.expectFilled(KEYS);
+  });
+
+  it('tells agents which shards lack a replica, and which would lose their majority with this member', () => {
+    const cluster = filled(5, 1, 3, { rebuildReplicasAfter: 300_000 });
+    const [holder, down] = cluster.holders() as [TestMember, TestMember];
+    const outsider = cluster.outsider();
+    const health = (at: TestMember): unknown => JSON.parse(String(at.get('/reknit/vitals').response?.body)).shards;
+    expect(health(holder)).toEqual({ all: 1, degraded: [], withoutMajority: [], needThisMember: [], moving: 0 });
+    down.machine.kill();
+    cluster.run(1000);
+    expect(health(holder)).toMatchObject({ degraded: ['orders/0'], withoutMajority: [], needThisMember: ['orders/0'] });
+    expect(health(outsider)).toMatchObject({ degraded: ['orders/0'], needThisMember: [] });
+    holder.machine.kill();
+    cluster.run(1000);
+    expect(health(outsider)).toMatchObject({ withoutMajority: ['orders/0'] });
   });
 
   it('refuses an unsafe recovery, which would lose the shards', () => {

@@ -15,7 +15,7 @@ import type { KeyUse } from '../../auth/access.js';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { EMPTY_TABLE } from '../../shards/table.js';
-import { denial, failWhenEnabled } from '../auth/identify.js';
+import { denial, failWhenEnabled, identify } from '../auth/identify.js';
 import { type ApiMember, headerOf, KEYSPACE_METADATA, leaderRequired, learnersRefusal } from '../context.js';
 import { HeldStream } from '../held-stream.js';
 import { type Address, addressOf, destinationOf, METHOD_RULES, type MethodRule, WATCH } from './addressing.js';
@@ -43,7 +43,7 @@ interface Routing {
   /** Hands the call to `default`. */
   readonly toDefault: () => void;
   /** It is called before the call can be answered. */
-  readonly onBegun: (call: Begun) => void;
+  readonly onBegun: (call: Begun, address: Address) => void;
 }
 
 export class KeyspaceRouter {
@@ -96,28 +96,33 @@ export class KeyspaceRouter {
       handle: (context: CallContext, reply: StreamReply): RequestStream => {
         if (isForCoreGroup(context)) return method.handle(context, reply);
         const held: HeldStream = new HeldStream((failure) => reply.fail(failure));
-        this.#route({ ...common, context, request: EMPTY_BYTES, ...this.#streamEnds(context, reply, held) });
+        this.#route({ ...common, context, request: EMPTY_BYTES, ...this.#streamEnds(context, reply, held, rule.use) });
         return held;
       },
     };
   }
 
   /** A stream that began while users were off ends when they are turned on, because nobody has checked it. */
-  #streamEnds(context: CallContext, reply: StreamReply, held: HeldStream | undefined): Pick<Routing, 'sink' | 'onBegun'> {
+  #streamEnds(
+    context: CallContext,
+    reply: StreamReply,
+    held: HeldStream | undefined,
+    use: KeyUse = 'read',
+  ): Pick<Routing, 'sink' | 'onBegun'> {
     const client = streamSink(reply);
     let unguard = (): void => undefined;
     const end = (failure: Failure | undefined): void => {
       unguard();
       client.end(failure);
     };
-    const onBegun = (call: Begun): void => {
+    const onBegun: Routing['onBegun'] = (call, address) => {
       unguard = failWhenEnabled(this.#member, (failure) => call.abort(failure));
       reply.onDrain(() => call.drained());
       context.onCancel(() => {
         unguard();
         call.cancel();
       });
-      held?.release(() => call);
+      held?.release(() => checked(call, this.#roleCheck(context, address, use)));
     };
     return { sink: { send: client.send, end }, onBegun };
   }
@@ -143,10 +148,10 @@ export class KeyspaceRouter {
     const refusal = learnersRefusal(member) ?? this.#checkRoles(users, routing, address, destination.use);
     if (refusal === 'unsure') this.#confirm(users, routing);
     else if (refusal !== undefined) sink.end(refusal);
-    else if (isSpread) routing.onBegun(this.#spreadWatch(routing, address, users));
+    else if (isSpread) routing.onBegun(this.#spreadWatch(routing, address, users), address);
     else {
       const call = this.#callOn(routing, address, destination.index, sink);
-      routing.onBegun(call);
+      routing.onBegun(call, address);
       call.begin();
     }
   }
@@ -159,6 +164,15 @@ export class KeyspaceRouter {
     if (routing.confirmed.includes(users)) return denied;
     const isCurrent = users.caughtUpOnce && (!member.authEnabled || member.runtime.clock.now() < this.#rolesTrustedUntil);
     return isCurrent && denied === undefined ? undefined : 'unsure';
+  }
+
+  /** A stream outlives its token, but not its user's role. */
+  #roleCheck(context: CallContext, { keyspace }: Address, use: KeyUse): () => Failure | undefined {
+    const users = this.#member.group('default')!;
+    const caller = identify(this.#member, users, context);
+    if ('code' in caller) return () => caller;
+    const known = caller.kind === 'user' ? { ...caller, tokenRevision: 0 } : caller;
+    return () => users.auth.access.checkKeyspace(known, use, keyspace.name);
   }
 
   /** Routes the call again after a read barrier. */
@@ -188,6 +202,15 @@ export class KeyspaceRouter {
     return this.callOf({ shard: keyspace.shards[index]!.id, path, requiresLeader, peer: context.peer, request }, sink);
   }
 }
+
+const checked = (call: Begun, check: () => Failure | undefined): RequestStream => ({
+  onMessage: (request) => {
+    const denied = check();
+    if (denied === undefined) call.onMessage(request);
+    else call.abort(denied);
+  },
+  onEnd: () => call.onEnd(),
+});
 
 function isForCoreGroup(context: CallContext): boolean {
   const name = context.metadata(KEYSPACE_METADATA);
