@@ -8,7 +8,7 @@ import { describeReport, describeSummary, parseFaults, parseWorkloads, runSimula
 import { LIMIT_OPTIONS, limitsOf, runSoak } from './soak-frame.mjs';
 import { isWorker, Workers } from './soak-workers.mjs';
 
-const USAGE = `npm run soak:sim -- [--seeds 1000] [--start S] [--minutes M] [--protocol all] [--spread] [--workers N] [--for 15s] [--faults a,b] [--workloads a,b] [--members N] [--json FILE]
+const USAGE = `npm run soak:sim -- [--seeds 1000] [--start S] [--minutes M] [--protocol all] [--spread] [--workers N] [--for 15s] [--faults a,b] [--workloads a,b] [--members N] [--shards N] [--json FILE]
 
   --seeds N      how many (default 1000, or as many as the time allows); --rounds says the same
   --start N      the first of them (default: a random one, which is printed)
@@ -18,6 +18,7 @@ const USAGE = `npm run soak:sim -- [--seeds 1000] [--start S] [--minutes M] [--p
   --workers N    processes (default: one a core)
   --for D        virtual time under faults, each seed (default 15s)
   --faults A,B   exactly these
+  --shards N     use sharded keyspaces whose replicas move, one of them with N shards
   --json FILE    the sums as JSON
 
   npm run soak:sim -- --minutes 60
@@ -43,6 +44,7 @@ const { values } = parseArgs({
     faults: { type: 'string' },
     workloads: { type: 'string' },
     members: { type: 'string' },
+    shards: { type: 'string' },
     // --no-ledger is accepted and has no effect.
     ledger: { type: 'boolean', default: true },
   },
@@ -66,6 +68,7 @@ function simulationOptions() {
     ...load,
     ...(duration === undefined ? {} : { duration }),
     ...(values.members === undefined ? {} : { members: Number(values.members) }),
+    ...(values.shards === undefined ? {} : { shards: Number(values.shards) }),
   };
 }
 

@@ -20,7 +20,7 @@ export function checkBounds(world: World, members: readonly SimulatedMember[], c
     const waitingMax = WAITING_WRITES_MAX + WAITING_WRITES_PER_CLIENT * clients;
     const { segments } = member.wal.statistics();
     if (segments > SEGMENTS_MAX) return `${name} keeps ${segments} segments of its log`;
-    for (const group of member.groups) {
+    for (const group of [...member.groups, ...member.replicas]) {
       if (group.waitingWrites > waitingMax) return `${group.waitingWrites} writes wait in ${group.name} of ${name}`;
     }
   }

@@ -44,6 +44,14 @@ export interface Coverage {
   learnersPromoted: number;
   membersReplaced: number;
   plansCancelled: number;
+  /** This field and the following ones stay 0 in a run without shards. */
+  moves: number;
+  movesCancelled: number;
+  crashesInMoves: number;
+  replicasSetAside: number;
+  keyspacesCreated: number;
+  /** The faults took a shard's majority for good, so the run could not be judged to its end. */
+  shardsLost: number;
 }
 
 export const newCoverage = (): Coverage => ({
@@ -75,13 +83,20 @@ export const newCoverage = (): Coverage => ({
   learnersPromoted: 0,
   membersReplaced: 0,
   plansCancelled: 0,
+  moves: 0,
+  movesCancelled: 0,
+  crashesInMoves: 0,
+  replicasSetAside: 0,
+  keyspacesCreated: 0,
+  shardsLost: 0,
 });
 
 /** These events are counted from the members' log messages. */
-const COUNTED: Readonly<Record<string, 'snapshotsFetched' | 'snapshotsInstalled' | 'tornTails'>> = {
+const COUNTED: Readonly<Record<string, keyof Coverage>> = {
   'fetching a snapshot': 'snapshotsFetched',
   'snapshot installed': 'snapshotsInstalled',
   'cut an unfinished write off the log': 'tornTails',
+  'a damaged replica is set aside until its shard has replaced it': 'replicasSetAside',
 };
 
 export const countingLogger = (coverage: Coverage, next: Logger | undefined): Logger => ({

@@ -46,7 +46,7 @@ export function describeMember({ name, member, lost }: SimulatedMember): string 
   return `${name}: ${groups.join(' | ')}`;
 }
 
-function hashOf(space: KeySpace): string {
+export function hashOf(space: KeySpace): string {
   const job = space.hashJob(0);
   for (;;) {
     const result = job.step();
@@ -57,7 +57,7 @@ function hashOf(space: KeySpace): string {
 const EVERYTHING = createRangeRequest({ key: new Uint8Array(1), rangeEnd: new Uint8Array(1) });
 
 /** Returns the first difference between a member's state and the model of the decided requests. */
-function compareWithModel(space: KeySpace, model: KeySpaceModel): string | undefined {
+export function compareWithModel(space: KeySpace, model: KeySpaceModel): string | undefined {
   if (space.revision !== model.history.last) return `revision ${space.revision} instead of ${model.history.last}`;
   const range = space.range(EVERYTHING);
   if (!range.ok) return range.error;

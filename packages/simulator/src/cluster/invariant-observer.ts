@@ -59,6 +59,17 @@ export function createInvariantObserver({
   };
 }
 
+/** Returns an observer that hears nothing of some groups. */
+export const ignoring = (observer: MemberObserver, isIgnored: (group: GroupName) => boolean): MemberObserver => ({
+  started: (group, ...rest) => isIgnored(group) || observer.started(group, ...rest),
+  installed: (group, ...rest) => isIgnored(group) || observer.installed(group, ...rest),
+  leads: (group, ...rest) => isIgnored(group) || observer.leads(group, ...rest),
+  serves: (group, ...rest) => isIgnored(group) || observer.serves(group, ...rest),
+  stores: (group, ...rest) => isIgnored(group) || observer.stores(group, ...rest),
+  decided: (group, ...rest) => isIgnored(group) || observer.decided(group, ...rest),
+  applied: (group, ...rest) => isIgnored(group) || observer.applied(group, ...rest),
+});
+
 /** Rounds start again in each configuration epoch, but this number always rises. */
 const termOf = (epoch: number, round: number): number => epoch * TWO_32 + round;
 

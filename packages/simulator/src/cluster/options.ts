@@ -15,9 +15,11 @@ export interface SimulationOptions {
   readonly seed: number;
   /** The default is 'raft'. */
   readonly protocol?: ProtocolName;
-  /** The default is 3. */
+  /** The default is 3, or 5 with `shards`. */
   readonly members?: number;
-  /** The default is 16, which is enough for writers to contend at every member. */
+  /** The clients use sharded keyspaces, whose replicas move all the time. One of them has this many shards. */
+  readonly shards?: number;
+  /** The default is 16, which is enough for writers to contend at every member. With `shards` it is 8 for each keyspace. */
   readonly clients?: number;
   /** The default is 12. */
   readonly keys?: number;

@@ -28,6 +28,7 @@ export interface ServiceWorkloadsOptions {
   readonly world: World;
   readonly prng: Prng;
   readonly members: readonly SimulatedMember[];
+  readonly keyspace: string;
   readonly model: KeySpaceModel;
   readonly load: LoadPlan;
   /** The keys of the registers, which the watchers watch. The next field is their common prefix. */
@@ -212,7 +213,7 @@ export class ServiceWorkloads {
   }
 
   #channel(name: string, first: number): SimulatedChannel {
-    const { world, prng, members } = this.#options;
-    return new SimulatedChannel({ world, prng: prng.fork(name), members, first, keyspace: 'default' });
+    const { world, prng, members, keyspace } = this.#options;
+    return new SimulatedChannel({ world, prng: prng.fork(name), members, first, keyspace });
   }
 }

@@ -41,6 +41,7 @@ const REMOVAL_CODES: ReadonlySet<StartError['code']> = new Set([
   'data-directory-foreign',
 ]);
 export const CLUSTER_SECRET: Uint8Array = utf8Encode('the secret of the simulation');
+const REPLICAS = '/data/keyspaces';
 const REFUSED_EXIT_CODE = 1;
 /** The pause between two slices of a flush of the state, so that crashes can happen in between. */
 const PAGE_WRITE_MS = 2;
@@ -63,6 +64,8 @@ export interface SimulatedMemberOptions {
   readonly traces?: Traces;
   /** The interval of the scrubber. It is hours in production, and short here so that damage is found within a run. */
   readonly scrubEvery: Millis;
+  /** It is given in a run with sharded keyspaces. */
+  readonly rebuildReplicasAfter?: Millis | undefined;
 }
 
 /** All hooks are called while the process is still alive. */
@@ -239,6 +242,19 @@ export class SimulatedMember {
     return flipped;
   }
 
+  /** Flips a bit in a stored row of one of the member's replicas. */
+  rotReplica(prng: Prng): void {
+    const replicas = [...(this.member?.replicas ?? [])];
+    if (replicas.length === 0) return;
+    this.#home(`replica-${replicas[prng.below(replicas.length)]!.id}`).damage('flip', 'records', (below) => prng.below(below));
+  }
+
+  /** The ids of the replicas that have a directory. */
+  get replicaDirectories(): readonly number[] {
+    const disk = this.#runtime?.disk;
+    return disk?.exists(REPLICAS) ? disk.list(REPLICAS).map((name) => Number(name.slice('replica-'.length))) : [];
+  }
+
   /** If the state was damaged, this kills the member and hides a row. The next start must rebuild the state or refuse it. */
   restartOnRottenState(): void {
     if (!this.#stateRots) return;
@@ -348,7 +364,13 @@ export class SimulatedMember {
       advertiseClientUrls: [`http://${this.name}:2379`],
       observer: this.#options.observer,
       scrubEvery: this.#options.scrubEvery,
-      pagesHome: (keyspace) => this.#home(keyspace),
+      keyspaces: this.#options.rebuildReplicasAfter !== undefined,
+      rebuildReplicasAfter: this.#options.rebuildReplicasAfter,
+      pagesHome: (name, directory) => {
+        if (name.startsWith('replica-')) this.#runtime?.disk.makeDirectory(directory);
+        return this.#home(name);
+      },
+      forgetPages: (name) => void this.#homes.delete(name),
     };
   }
 

@@ -15,12 +15,13 @@ import { checkBounds } from './bounds.js';
 import { CancelledPlans } from './cancelled-plans.js';
 import { type Coverage, newCoverage } from './coverage.js';
 import { DecidedRequests } from './decided-requests.js';
-import { compareStates, describeMember, haveAppliedTheSame, haveConverged } from './final-state.js';
-import { createInvariantObserver } from './invariant-observer.js';
+import { compareHashes, compareStates, describeMember, haveAppliedTheSame, haveConverged } from './final-state.js';
+import { createInvariantObserver, ignoring } from './invariant-observer.js';
 import { countRemovedSegments } from './log-files.js';
 import type { SimulationOptions, SimulationReport } from './options.js';
 import { drawPlan, type FaultPlan } from './plan.js';
 import { ServiceWorkloads } from './service-workloads.js';
+import { isRecreated, ShardedRun, SINGLE } from './sharded/sharded-run.js';
 import { SimulatedClient } from './simulated-client.js';
 import { SimulatedMember } from './simulated-member.js';
 import type { Violation } from './violation.js';
@@ -45,9 +46,13 @@ const DURATION: Millis = 15_000;
 /** With longer pauses the cluster would have nothing to do. */
 const PAUSE_FACTOR_MAX = 10;
 const SCRUB_EVERY: Millis = 4000;
+/** Creating the keyspaces and electing their leaders takes less than this. */
+const SHARDS_WARM_UP: Millis = 1000;
+/** It is so short that many faults make replicas move. */
+const REBUILD_AFTER: Millis = 1500;
 
 export function runSimulation(options: SimulationOptions): SimulationReport {
-  return new Simulation(options).run();
+  return new Simulation(options.shards === undefined ? options : { members: 5, clients: CLIENTS / 2, ...options }).run();
 }
 
 class Simulation {
@@ -60,6 +65,9 @@ class Simulation {
   readonly #history = new History();
   readonly #workload: RegisterWorkload;
   readonly #services: ServiceWorkloads;
+  readonly #sharded: ShardedRun | undefined;
+  /** The keyspace of the clients. */
+  readonly #keyspace: string;
   readonly #decided = new DecidedRequests(appliedOnce(KEY_PREFIX, (detail) => this.#violate('applied twice', detail)));
   readonly #invariants: ProtocolInvariants = createProtocolInvariants(({ invariant, reason }) => {
     this.#options.observer?.violation(this.#world.now, { rule: invariant, detail: reason });
@@ -71,7 +79,8 @@ class Simulation {
 
   constructor(options: SimulationOptions) {
     this.#options = options;
-    const { observer } = options;
+    const { observer, shards } = options;
+    this.#keyspace = shards === undefined ? 'default' : SINGLE;
     // The plan follows from the seed, but the world needs the disk faults at its creation, so a draft world draws it.
     const draft = createWorld({ seed: options.seed });
     this.#plan = drawPlan(draft.prng('plan'), options.faults, options.workloads);
@@ -96,8 +105,9 @@ class Simulation {
       onChanged: (what) => void this.#coverage[what]++,
       onCancelled: (plan) => this.#plans.onCancelled(plan),
     });
-    this.#workload = this.#createWorkload(this.#world.prng('workload'));
+    this.#workload = this.#createWorkload(this.#world.prng('workload'), this.#keyspace, this.#keys(), this.#history);
     this.#services = this.#createServices(this.#world.prng('services'));
+    this.#sharded = shards === undefined ? undefined : this.#createSharded(shards);
   }
 
   run(): SimulationReport {
@@ -109,13 +119,14 @@ class Simulation {
     try {
       this.#runUnderFaults();
       this.#nemesis.stop();
+      this.#sharded?.stop();
       this.#await(CONVERGE_WITHIN, () => haveConverged(this.#core));
       if (!this.#violated && !haveConverged(this.#core))
         this.#violate(
           'convergence',
           `none within ${CONVERGE_WITHIN} ms of the last fault: ${this.#core.map(describeMember).join('; ')}`,
         );
-      return this.#violated ? undefined : this.#judge(this.#drain());
+      return this.#violated || !this.#shardsServe() ? undefined : this.#judge(this.#drain(this.#workload));
     } catch (error) {
       // In production it would end the process of the member that threw.
       this.#violate('exception', error instanceof Error ? placeOf(error) : String(error));
@@ -128,6 +139,11 @@ class Simulation {
     this.#options.observer?.begins(this.#members.map(({ name }) => name));
     for (const member of this.#members) member.start();
     this.#world.run(WARM_UP);
+    if (this.#sharded !== undefined) {
+      this.#sharded.createKeyspaces();
+      this.#world.run(WARM_UP + SHARDS_WARM_UP);
+      this.#sharded.start();
+    }
     this.#workload.start();
     this.#services.start();
     this.#nemesis.start();
@@ -154,7 +170,9 @@ class Simulation {
       this.#nemesis.onLeader(name, keyspace);
     };
     const onDecided = (keyspace: GroupName, entry: LogEntry): void => {
-      if (keyspace === 'default') this.#decided.take(entry, this.#world.now);
+      if (keyspace === 'default' ? this.#sharded === undefined : keyspace === `${SINGLE}/0`)
+        this.#decided.take(entry, this.#world.now);
+      this.#sharded?.onDecided(keyspace, entry);
       this.#plans.onDecided(entry);
     };
     return new SimulatedMember({
@@ -164,13 +182,28 @@ class Simulation {
       plan: this.#plan.cluster,
       protocol,
       prng: this.#world.prng(`member ${node}`),
-      observer: createInvariantObserver({ node, invariants, coverage, onLeader, onDecided }),
+      observer: ignoring(createInvariantObserver({ node, invariants, coverage, onLeader, onDecided }), isRecreated),
       coverage,
       onLife: (life) => observer?.life(this.#world.now, node, life),
       onFatal: ({ rule, detail }) => this.#violate(rule, detail),
       log: log?.(node),
       // Each scrub reads all stored data, and a long run has more of it.
       scrubEvery: this.#pauseFactor * SCRUB_EVERY,
+      rebuildReplicasAfter: this.#options.shards === undefined ? undefined : REBUILD_AFTER,
+    });
+  }
+
+  #createSharded(shards: number): ShardedRun {
+    return new ShardedRun({
+      shards,
+      world: this.#world,
+      prng: this.#world.prng('shards'),
+      members: this.#members,
+      hasFaults: this.#plan.kinds.length > 0,
+      expendable: this.#nemesis.expendable,
+      coverage: this.#coverage,
+      violate: (rule, detail) => this.#violate(rule, detail),
+      registers: (keyspace, keys, history) => this.#createWorkload(this.#world.prng(keyspace), keyspace, keys, history),
     });
   }
 
@@ -186,6 +219,7 @@ class Simulation {
       world: this.#world,
       prng,
       members: this.#members,
+      keyspace: this.#keyspace,
       model: this.#decided.model,
       load: this.#plan.load,
       keys: this.#keys(),
@@ -206,16 +240,16 @@ class Simulation {
     return Array.from({ length: this.#options.keys ?? 12 }, (_, at) => `${KEY_PREFIX}${at}`);
   }
 
-  #createWorkload(prng: Prng): RegisterWorkload {
+  #createWorkload(prng: Prng, keyspace: string, keys: readonly string[], history: History): RegisterWorkload {
     const { clients = CLIENTS, thinkTime = this.#pauseFactor * this.#plan.load.thinkTime } = this.#options;
-    const shared = { world: this.#world, members: this.#members, keyspace: 'default', coverage: this.#coverage };
+    const shared = { world: this.#world, members: this.#members, keyspace, coverage: this.#coverage };
     return registerWorkload({
       clients: Array.from(
         { length: clients },
         (_, first) => new SimulatedClient({ ...shared, prng: prng.fork(`client ${first}`), first }),
       ),
-      keys: this.#keys(),
-      history: this.#history,
+      keys,
+      history,
       clock: {
         now: () => this.#world.now,
         after: (delay, callback) => {
@@ -246,16 +280,30 @@ class Simulation {
     return this.#members.filter(({ lost, state }) => !lost && state !== 'preparing');
   }
 
-  #drain(): FinalState {
+  /** Waits until every shard answers again, and judges the clients of the keyspace with several. Returns false if that fails. */
+  #shardsServe(): boolean {
+    const sharded = this.#sharded;
+    if (sharded === undefined) return true;
+    const final = this.#drain(sharded.workload);
+    if (final.unread.length === 0) for (const judgement of sharded.judgements(final)) this.#noteViolations(judgement);
+    this.#await(CONVERGE_WITHIN, () => sharded.isWhole(this.#core));
+    if (this.#violated) return false;
+    if (final.unread.length === 0 && sharded.isWhole(this.#core)) return true;
+    if (sharded.hasLostShard(this.#core)) this.#coverage.shardsLost++;
+    else this.#violate('convergence', `${final.unread.length} keys cannot be read: ${sharded.whyUnsettled(this.#core)}`);
+    return false;
+  }
+
+  #drain(workload: RegisterWorkload): FinalState {
     let drained = false;
-    this.#services.stop();
-    this.#workload.stop(DRAIN_PATIENCE, () => {
+    if (workload === this.#workload) this.#services.stop();
+    workload.stop(DRAIN_PATIENCE, () => {
       drained = true;
     });
     this.#await(2 * DRAIN_PATIENCE, () => drained);
     let final: FinalState | undefined;
     if (drained) {
-      this.#workload.readBack(CONVERGE_WITHIN, (state) => {
+      workload.readBack(CONVERGE_WITHIN, (state) => {
         final = state;
       });
     }
@@ -268,22 +316,30 @@ class Simulation {
     if (this.#violated) return undefined;
     this.#services.judge(this.#coverage);
     const judgement = judgeHistory(this.#history.operations, final.reads);
-    const { linearizability, revisions, writes } = judgement;
+    this.#noteViolations(judgement);
+    this.#compareStates();
+    return judgement;
+  }
+
+  #noteViolations({ linearizability, revisions, writes }: Judgement): void {
     if (linearizability.kind === 'violation') this.#violate('linearizability', linearizability.reason);
     if (revisions.kind !== 'ordered') this.#violate('revision order', JSON.stringify(revisions));
     if (writes.lost > 0) this.#violate('lost write', `${writes.lost} acknowledged writes are gone`);
     if (writes.stale > 0) this.#violate('stale read', `${writes.stale} reads are older than what was acknowledged`);
     if (writes.unread.length > 0) this.#violate('convergence', `cannot be read in the end: ${writes.unread.join()}`);
-    this.#compareStates();
-    return judgement;
   }
 
   #compareStates(): void {
-    this.#await(CONVERGE_WITHIN, () => haveAppliedTheSame(this.#core));
+    const sharded = this.#sharded;
+    this.#await(CONVERGE_WITHIN, () => haveAppliedTheSame(this.#core) && sharded?.whyUnsettled(this.#core) === undefined);
+    const unsettled = sharded?.whyUnsettled(this.#core);
+    if (unsettled !== undefined) return this.#violate('convergence', unsettled);
     if (!haveAppliedTheSame(this.#core)) {
       return this.#violate('convergence', `different applied indexes: ${this.#core.map(describeMember).join('; ')}`);
     }
-    for (const { rule, detail } of compareStates(this.#core, this.#decided.model)) this.#violate(rule, detail);
+    sharded?.compareStates(this.#core, this.#decided.model);
+    const differences = sharded === undefined ? compareStates(this.#core, this.#decided.model) : compareHashes(this.#core);
+    for (const { rule, detail } of differences) this.#violate(rule, detail);
   }
 
   /** Runs until the condition holds, the time is up, or something is violated. */
@@ -293,7 +349,11 @@ class Simulation {
       this.#world.run(Math.min(deadline, this.#world.now + STEP));
       if (this.#world.now < this.#boundsAt) continue;
       this.#boundsAt = this.#world.now + BOUNDS_EVERY;
-      const beyond = checkBounds(this.#world, this.#members, this.#options.clients ?? CLIENTS);
+      const beyond = checkBounds(
+        this.#world,
+        this.#members,
+        (this.#options.clients ?? CLIENTS) * (this.#sharded === undefined ? 1 : 2),
+      );
       if (beyond !== undefined) this.#violate('bounded memory', beyond);
     }
   }

@@ -24,6 +24,9 @@ export type ViolationRule =
   | `transaction: ${TransactionRule}`
   /** A cancelled change took effect. */
   | 'cancelled change'
+  | 'misplaced key'
+  /** A keyspace shows what was written to a deleted one of its name. */
+  | 'deleted data'
   /** A queue grew beyond what the load explains. */
   | 'bounded memory'
   /** The cluster did not serve and converge in time after the faults. */

@@ -1,10 +1,10 @@
 // These faults change the leader, by a transfer or by ending it right after its election.
 import type { Fault } from './fault-context.js';
 
-/** Transfers the leadership of one keyspace or both while clients write. */
+/** Transfers the leadership of some groups while clients write. */
 export const transfer: Fault = (context) => {
   for (const member of context.members) {
-    for (const group of member.member?.groups ?? []) {
+    for (const group of [...(member.member?.groups ?? []), ...(member.member?.replicas ?? [])]) {
       if (group.status.role !== 'leader' || context.prng.chance(0.3)) continue;
       const heir = context.anyOtherThan(member).member;
       if (heir !== undefined) group.transfer(heir.self.nodeId);

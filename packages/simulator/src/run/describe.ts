@@ -7,13 +7,14 @@ import type { SeedsSummary } from './seeds-totals.js';
 export type ReplayOptions = Omit<SimulationOptions, 'seed' | 'trace' | 'observer' | 'log'>;
 
 export function replayCommand(seed: number, options: ReplayOptions = {}): string {
-  const { protocol, duration, faults, without = [], members, clients, keys, thinkTime, workloads } = options;
+  const { protocol, duration, faults, without = [], members, shards, clients, keys, thinkTime, workloads } = options;
   const flags: readonly (readonly [string, string | number | undefined])[] = [
     ['protocol', protocol],
     ['for', duration === undefined ? undefined : formatDuration(duration)],
     ['faults', faults === undefined ? undefined : faults.join() || 'none'],
     ['without', without.length === 0 ? undefined : without.join()],
     ['members', members],
+    ['shards', shards],
     ['clients', clients],
     ['keys', keys],
     ['think-time', thinkTime],
