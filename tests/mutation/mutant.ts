@@ -25,6 +25,8 @@ export type Search =
       readonly workloads: readonly WorkloadKind[];
       /** The faults to inject. By default each seed draws its own. */
       readonly faults?: readonly FaultKind[];
+      /** The clients use sharded keyspaces, whose replicas move. */
+      readonly shards?: number;
     }
   /** The log alone, against a model, through crashes and rot. */
   | { readonly kind: 'log' }
@@ -39,7 +41,7 @@ export interface Mutant {
   readonly why: string;
   /** The public issue or paper that describes the bug. */
   readonly reference: { readonly text: string; readonly url: string };
-  readonly part: 'Raft' | 'Multi-Paxos' | 'Zab' | 'reconfiguration' | 'the log' | 'mvcc' | 'the store';
+  readonly part: 'Raft' | 'Multi-Paxos' | 'Zab' | 'reconfiguration' | 'the log' | 'mvcc' | 'the store' | 'shards';
   readonly search: Search;
   readonly edits: readonly Edit[];
 }
@@ -49,7 +51,7 @@ export const describeSearch = (search: Search): string => {
     case 'walks':
       return `walks (${search.protocol})`;
     case 'simulator':
-      return `simulator (${[search.protocol, ...search.workloads, ...(search.faults ?? [])].join(', ')})`;
+      return `simulator (${[search.protocol, ...search.workloads, ...(search.faults ?? []), ...(search.shards === undefined ? [] : ['shards'])].join(', ')})`;
     default:
       return search.kind;
   }

@@ -4,6 +4,7 @@ import { LOG_MUTANTS } from './log.js';
 import { PAXOS_MUTANTS } from './paxos.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RECONFIGURATION_MUTANTS } from './reconfiguration.js';
+import { SHARD_MUTANTS } from './shards.js';
 import { STORE_MUTANTS } from './store.js';
 import { ZAB_MUTANTS } from './zab.js';
 
@@ -15,4 +16,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOG_MUTANTS,
   ...KEY_SPACE_MUTANTS,
   ...STORE_MUTANTS,
+  ...SHARD_MUTANTS,
 ];

@@ -1,0 +1,113 @@
+// One mutant for each numbered rule of docs/adr/0021-sharded-keyspaces.md, and one for the relay.
+import type { Mutant, Search } from '../mutant.js';
+
+const SHARDS = 'packages/store/src/shards';
+
+/** They share one search, so that the unchanged sources are run only once. */
+const search: Search = { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['power-loss', 'outage'], shards: 1 };
+
+const REPLICA_IDS = {
+  text: 'the replica ids and tombstones of CockroachDB',
+  url: 'https://github.com/cockroachdb/cockroach/blob/master/docs/RFCS/20150729_replica_tombstone.md',
+};
+const RECOVERY = {
+  text: 'Alagappan et al., Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018',
+  url: 'https://www.usenix.org/conference/fast18/presentation/alagappan',
+};
+const STOP_SIGNS = {
+  text: 'Lamport, Malkhi and Zhou, Stoppable Paxos, 2008',
+  url: 'https://lamport.azurewebsites.net/pubs/stoppable.pdf',
+};
+const RETRIES = {
+  text: "the retry rules of etcd's Go client",
+  url: 'https://github.com/etcd-io/etcd/blob/main/client/v3/retry_interceptor.go',
+};
+
+const mutant = (name: string, why: string, reference: Mutant['reference'], ...edits: Mutant['edits']): Mutant => ({
+  name,
+  why,
+  reference,
+  part: 'shards',
+  search,
+  edits,
+});
+
+export const SHARD_MUTANTS: readonly Mutant[] = [
+  mutant('replica-id-reused', 'A member that gets a shard again gets the id of its deleted replica.', REPLICA_IDS, {
+    file: `${SHARDS}/rebalancer.ts`,
+    find: 'member: to, id: this.#nextId++,',
+    replace: 'member: to, id: shard.id,',
+  }),
+  mutant(
+    'replica-from-a-message',
+    'A late message for a shard makes its member open an empty replica.',
+    REPLICA_IDS,
+    {
+      file: 'packages/store/src/member.ts',
+      find: 'const group = this.#groups.at(id);',
+      replace: `const group = this.#groups.at(id);
+    if (group === undefined) this.shards.replicas.openFor(this.shards.table, id, branch);`,
+    },
+    {
+      file: `${SHARDS}/replicas.ts`,
+      find: '  of(shardId: number)',
+      replace: `  openFor(table: ShardTable, id: number, branch: string): void {
+    for (const placed of shardsOf(table))
+      if (placed.shard.id === id && placed.shard.epoch > 1) this.#tryOpen(placed, { member: this.#host.shared.self, id: id + 1e6 }, branch);
+  }
+
+  of(shardId: number)`,
+    },
+  ),
+  mutant('table-from-the-replay', 'A restarted member follows the old tables that `_system` replays.', REPLICA_IDS, {
+    file: `${SHARDS}/shards.ts`,
+    find: 'return tableOf(this.#host.shared.directory.configuration);',
+    replace: 'return tableOf(this.#host.reconfiguration.applied);',
+  }),
+  mutant(
+    'new-replica-in-old-epochs',
+    'A returning founder takes its empty replica for a voter of the first epoch.',
+    REPLICA_IDS,
+    {
+      file: 'packages/store/src/group/create-replica.ts',
+      find: 'addedIn: shard?.addedIn,',
+      replace: '',
+    },
+  ),
+  mutant('cancel-without-stop-sign', 'A move is dropped from the table although its stop-sign may be decided.', STOP_SIGNS, {
+    file: `${SHARDS}/rebalancer.ts`,
+    find: 'const isUnknown = to !== undefined && move.opened !== true;',
+    replace: 'const isUnknown = true;',
+  }),
+  mutant('origin-of-the-process', "An entry of a member's deleted replica can answer a write to its new one.", RETRIES, {
+    file: `${SHARDS}/replicas.ts`,
+    find: 'origin: Math.floor(runtime.random.next() * 2 ** 32),',
+    replace: 'origin: Number.parseInt(self.slice(0, 4), 16) * 2 ** 16 + (runtime.processes.self.pid % 2 ** 16),',
+  }),
+  mutant(
+    'deletion-not-completed',
+    'A start leaves the directory of a replica whose log was dropped before a crash.',
+    REPLICA_IDS,
+    {
+      file: `${SHARDS}/replicas.ts`,
+      find: '  #swept = false;',
+      replace: '  #swept = true;',
+    },
+  ),
+  mutant('damaged-replica-recreated', 'A damaged replica begins again with an empty log, and goes on voting.', RECOVERY, {
+    file: `${SHARDS}/replicas.ts`,
+    find: 'note: (detail) => this.#setAside(placed, replica, detail),',
+    replace: `note: () => runtime.clock.soon(() => {
+        const open = this.#open.get(placed.shard.id);
+        if (open?.group.id !== replica.id) return;
+        this.#close(open);
+        this.#delete(open.group.id);
+        this.#tryOpen(placed, { ...replica, id: replica.id + 1e6 }, open.group.identity.branch);
+      }),`,
+  }),
+  mutant('relay-repeats-write', 'A relayed write whose link is lost is sent to another replica.', RETRIES, {
+    file: 'packages/store/src/api/keyspaces/relayed-call.ts',
+    find: "this.#repeatable = method.kind !== 'unary' || method.undecided === undefined;",
+    replace: 'this.#repeatable = true;',
+  }),
+];
