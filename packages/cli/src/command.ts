@@ -1,11 +1,13 @@
 // The commands of the tree: commander's, with the parts that they share.
 
-import { LAYOUT_DEFAULTS, PROTOCOLS } from '@reknit/operations/cluster';
-import { Command } from 'commander';
+import { directoryOfFile, LAYOUT_DEFAULTS, PROTOCOLS } from '@reknit/operations/cluster';
+import { Command, Option } from 'commander';
 import { ENDPOINTS, oneOf, whole } from './flag-values.js';
 
 export class ReknitCommand extends Command {
   readonly #onExit: (code: number) => void;
+  /** The options that `locates` has added. */
+  readonly #locators: Set<'data' | 'file'> = new Set();
 
   constructor(name: string | undefined, onExit: (code: number) => void) {
     super(name);
@@ -18,7 +20,38 @@ export class ReknitCommand extends Command {
 
   /** Sets an action that returns the exit code. */
   runs(action: (...words: Parameters<Parameters<Command['action']>[0]>) => Promise<number>): this {
-    return this.action(async (...words) => this.#onExit(await action(...words)));
+    return this.action(async (...words) => this.#onExit(await this.#inNamedDirectory(() => action(...words))));
+  }
+
+  /** Adds `--data` and `--file`, unless the command has its own. Both act as REKNIT_DATA does. Call it after the command's own options. */
+  locates(): this {
+    const has = (flag: string): boolean => this.options.some(({ short, long }) => short === flag || long === flag);
+    const options = {
+      data: new Option('--data <dir>', 'the data directory (default: REKNIT_DATA, else that of the last "reknit up")'),
+      file: new Option(`${has('-f') ? '' : '-f, '}--file <file>`, 'use the data directory of this reknit.yaml'),
+    };
+    for (const name of ['data', 'file'] as const) {
+      if (has(`--${name}`)) continue;
+      this.#locators.add(name);
+      this.addOption(options[name].conflicts('endpoints'));
+    }
+    return this;
+  }
+
+  async #inNamedDirectory(action: () => Promise<number>): Promise<number> {
+    const given = (name: 'data' | 'file'): string | undefined =>
+      this.#locators.has(name) ? this.getOptionValue(name) : undefined;
+    const file = given('file');
+    const named = given('data') ?? (file === undefined ? undefined : await directoryOfFile(file));
+    if (named === undefined) return await action();
+    const before = process.env.REKNIT_DATA;
+    process.env.REKNIT_DATA = named;
+    try {
+      return await action();
+    } finally {
+      if (before === undefined) delete process.env.REKNIT_DATA;
+      else process.env.REKNIT_DATA = before;
+    }
   }
 
   json(schema: string): this {
@@ -27,7 +60,7 @@ export class ReknitCommand extends Command {
 
   /** Adds the options of a command that queries a cluster. */
   queries(schema: string): this {
-    return this.option('--endpoints <list>', ENDPOINTS).json(schema);
+    return this.option('--endpoints <list>', ENDPOINTS).locates().json(schema);
   }
 
   /** @param lines are typed after `reknit` */

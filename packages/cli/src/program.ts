@@ -13,6 +13,7 @@ import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
 import { addConfig, addRun } from './commands/declare-components.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
+import { addInstances } from './commands/declare-instances.js';
 import { addMachines } from './commands/declare-machines.js';
 import { addMember, addProtocol } from './commands/declare-membership.js';
 import { addMove } from './commands/declare-move.js';
@@ -77,6 +78,7 @@ function createProgram(onExit: (code: number) => void): ReknitCommand {
   addProcesses(program);
   addDesiredState(program);
   addQueries(program);
+  addInstances(program);
   addRestart(program);
   addOperations(program);
   addMember(program);
@@ -217,9 +219,8 @@ function addQueries(program: ReknitCommand): void {
     .description(
       'Lists incidents, the newest last. They are read from the store; without a quorum from the agent or its journal.',
     )
-    .option('--endpoints <list>', ENDPOINTS)
     .option('--last <n>', 'only so many (default: 20)', whole('--last', 1, 100_000))
-    .json('incidents')
+    .queries('incidents')
     .examples('incidents', 'incidents --last 3 --json')
     .runs(async (options) => (await import('./commands/incidents.js')).incidents(options));
   program
@@ -227,9 +228,8 @@ function addQueries(program: ReknitCommand): void {
     .summary('one incident in ten lines, with the next command')
     .description('Tells one incident: what happened, since when, why, what was done, and the next command to type.')
     .argument('<id>', 'its id, or the beginning of exactly one')
-    .option('--endpoints <list>', ENDPOINTS)
     .option('--evidence', 'in full: for and against each cause, every step, the verification')
-    .json('incident')
+    .queries('incident')
     .examples('incident n2-mfx1', 'incident n2-mfx1 --evidence')
     .runs(async (id, options) => (await import('./commands/incidents.js')).incident(id, options));
   program
@@ -267,7 +267,7 @@ function addPause(program: ReknitCommand): void {
     .description(
       'For so long the agent detects and diagnoses, and tells what it would do, but does nothing. A pause always has an end. Exit code 3: no agent answers.',
     )
-    .argument('[target]', 'for example n2 (default: everything)')
+    .argument('[target]', 'for example n2, web-1 or web (default: everything)')
     .requiredOption('--for <duration>', 'for example 90s, 10m, 1h30m', duration('--for', PAUSE_MS_MAX))
     .queries('pauses')
     .examples('pause --for 10m', 'pause n2 --for 1h30m')
@@ -278,7 +278,7 @@ function addPause(program: ReknitCommand): void {
     .description(
       'Ends a pause or a maintenance before its time: that of one component, or every one. An instance that is named may also be moved from a lost host that was paused.',
     )
-    .argument('[target]', 'for example n2 (default: every pause)')
+    .argument('[target]', 'for example n2, web-1 or web (default: every pause)')
     .queries('pauses')
     .examples('resume', 'resume n2')
     .runs(async (target, options) => (await import('./commands/pause.js')).resume(target, options));
@@ -294,6 +294,7 @@ function addBundle(program: ReknitCommand): void {
     .option('--output <file>', 'where to (default: reknit-bundle-DATE-TIME.tar.gz here)')
     .option('--data <dir>', 'the directory of the cluster (default: that of the last "reknit up")')
     .option('--endpoints <list>', ENDPOINTS)
+    .locates()
     .option('--json', 'what is inside, as JSON: schemas/bundle.schema.json')
     .examples('bundle', 'bundle --data /srv/five --output /tmp/five.tar.gz')
     .runs(async (options) => (await import('./commands/bundle.js')).bundle(options));

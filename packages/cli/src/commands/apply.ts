@@ -1,4 +1,4 @@
-// `reknit apply`, `scale` and the `restart` of a component: they show the difference of a declaration, and the progress of its rollout.
+// `reknit apply`, `scale`, `rollback` and the `restart` of a component: they show the difference of a declaration, and the progress of its rollout.
 import { resolve } from 'node:path';
 import { isUnderWay, type Rollout } from '@reknit/host/agent';
 import {
@@ -7,6 +7,7 @@ import {
   type ChangeResult,
   cancelRollout,
   restartComponent,
+  rollBack,
   scaleComponent,
 } from '@reknit/operations/apply';
 import { OperationError } from '@reknit/operations/common';
@@ -40,6 +41,9 @@ export const restart = (dataDir: string, name: string, flags: ChangeFlags & { re
 
 export const scale = (name: string, instances: number, flags: ChangeFlags): Promise<number> =>
   show(flags, (options) => scaleComponent(name, instances, options));
+
+export const rollback = (revision: number | undefined, flags: ChangeFlags): Promise<number> =>
+  show(flags, (options) => rollBack(revision, options));
 
 const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
 

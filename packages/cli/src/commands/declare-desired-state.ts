@@ -1,4 +1,4 @@
-// Declares `reknit apply`, `scale`, `reload` and `down`. Their code is loaded when they run.
+// Declares `reknit apply`, `scale`, `history`, `rollback`, `reload` and `down`. Their code is loaded when they run.
 
 import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
@@ -18,6 +18,7 @@ Exit codes:
 export function addDesiredState(program: ReknitCommand): void {
   addApply(program);
   addScale(program);
+  addHistory(program);
   addReload(program);
   addDown(program);
 }
@@ -55,12 +56,38 @@ function addScale(program: ReknitCommand): void {
       'Starts and verifies more instances, or stops those with the highest numbers. The component needs a port for each. The file is not changed, so the next "reknit apply" or "reknit up -f" goes back to the number in it.',
     )
     .argument('<component>', 'for example web')
-    .argument('<instances>', `from 1 to ${INSTANCES_MAX}`, whole('the number of instances', 1, INSTANCES_MAX))
+    .argument('<instances>', `from 0 to ${INSTANCES_MAX}`, whole('the number of instances', 0, INSTANCES_MAX))
     .option('--dry-run', 'show the difference, and change nothing')
     .option('--data <dir>', NEAREST_DATA)
+    .locates()
     .json('apply')
     .addHelpText('after', `\nExamples:\n  $ reknit scale web 5\n  $ reknit scale web 2 --json\n${CHANGE_EXIT_CODES}`)
     .runs(async (name, instances, options) => (await import('./apply.js')).scale(name, instances, options));
+}
+
+function addHistory(program: ReknitCommand): void {
+  program
+    .command('history')
+    .summary('list the revisions of the declaration')
+    .description('Lists the last revisions on this host, the newest last: who made each, what it changed, and how it ended.')
+    .option('--data <dir>', NEAREST_DATA)
+    .locates()
+    .json('history')
+    .examples('history', 'history --json')
+    .runs(async (options) => (await import('./history.js')).history(options));
+  program
+    .command('rollback')
+    .summary('go back to an earlier revision')
+    .description(
+      'Applies the components of an earlier revision as a new one, instance by instance. No file is changed, so the next "reknit apply" or "reknit up -f" goes back to what reknit.yaml declares.',
+    )
+    .argument('[revision]', 'from "reknit history" (default: the last applied one that differs)', whole('the revision', 1, 1e9))
+    .option('--dry-run', 'show the difference, and change nothing')
+    .option('--data <dir>', NEAREST_DATA)
+    .locates()
+    .json('apply')
+    .addHelpText('after', `\nExamples:\n  $ reknit rollback\n  $ reknit rollback 7 --dry-run\n${CHANGE_EXIT_CODES}`)
+    .runs(async (revision, options) => (await import('./apply.js')).rollback(revision, options));
 }
 
 function addReload(program: ReknitCommand): void {
@@ -70,7 +97,7 @@ function addReload(program: ReknitCommand): void {
     .description(
       'Sends the signal or runs the command that the component declares as "reload", and verifies the instance. It is refused if the declared "check" fails. Exit code 0: verified; 1: not, or refused; 3: no agent answers.',
     )
-    .argument('<target>', 'for example web-1')
+    .argument('<target>', 'for example web-1, or web for one instance after the other')
     .option('--no-wait', 'end as soon as it has begun')
     .queries('restart')
     .examples('reload nginx-1', 'reload nginx-1 --json')
@@ -85,6 +112,7 @@ function addDown(program: ReknitCommand): void {
       'Stops what Ctrl-C in "reknit up" would stop, also after that command or the agent was killed. The data stays. Exit code 0: nothing runs any more; 1: a process has not ended; 3: nothing was ever started there.',
     )
     .option('--data <dir>', NEAREST_DATA)
+    .locates()
     .json('down')
     .examples('down', 'down --data /srv/shop --json')
     .runs(async (options) => (await import('./down.js')).down(options));

@@ -86,7 +86,10 @@ function addExport(program: ReknitCommand): void {
   const command = withMoveFlags(program.command('export'))
     .summary('move a running cluster to etcd')
     .description('Moves a running cluster into a new etcd 3.4 to 3.7: keys, revisions, leases, users and alarms.');
-  withAccess(command.optionsGroup("The source (etcdctl's variables count too):").option('--endpoints <list>', ENDPOINTS), '');
+  withAccess(
+    command.optionsGroup("The source (etcdctl's variables count too):").option('--endpoints <list>', ENDPOINTS).locates(),
+    '',
+  );
   withAccess(
     command.optionsGroup('The target:').option('--to <list>', 'its members, URL,…; they are started later, from the snapshot'),
     'to-',

@@ -85,7 +85,7 @@ function addMode(program: ReknitCommand): void {
       'observe: say only. passive: plan, and wait for an approval. active: heal. maintenance: say only, until an end. declared: as its file says. The strictest of what is set for everything and for the component holds. Exit code 3: no agent answers.',
     )
     .argument('<mode>', 'observe, passive, active, maintenance or declared')
-    .argument('[target]', 'for example n2 (default: everything)')
+    .argument('[target]', 'for example n2, web-1 or web (default: everything)')
     .option('--for <duration>', 'how long a maintenance lasts, for example 90s, 2h', duration('--for', MAINTENANCE_MS_MAX))
     .queries('modes')
     .examples('mode passive', 'mode maintenance n2 --for 2h', 'mode declared n2')

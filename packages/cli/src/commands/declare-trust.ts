@@ -6,6 +6,7 @@ const withCluster = (command: ReknitCommand, schema: string): ReknitCommand =>
   command
     .option('--endpoints <list>', 'the members, as HOST:PORT,… (default: the cluster of the last  reknit up )')
     .option('--secret-file <file>', "the cluster's secret (default: that of the cluster's directory, or REKNIT_SECRET_FILE)")
+    .locates()
     .json(schema);
 
 const RESET_HELP = `

@@ -20,11 +20,11 @@ export async function mode(name: ModeSetting['mode'], target: string | undefined
   if (name === 'maintenance' && options.for === undefined) throw invalidError('a maintenance has an end', 'add  --for 2h');
   if (name !== 'maintenance' && options.for !== undefined)
     throw invalidError(`--for goes with maintenance, not with ${name}`, 'leave it out');
-  const { answer: modes, shortfall } = await changeRestraints(options.endpoints, target, (agent) =>
+  const { answer: modes, shortfall } = await changeRestraints(options.endpoints, target, (agent, scope) =>
     agent.setMode({
       mode: name,
       by: userName(),
-      ...(target === undefined ? {} : { subject: target }),
+      ...scope,
       ...(options.for === undefined ? {} : { until: Date.now() + options.for }),
     }),
   );

@@ -3,7 +3,7 @@
 import { directoryOfComponent } from '@reknit/operations/apply';
 import type { OrderKind } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
-import { giveOrder, type OrderOptions } from '@reknit/operations/orders';
+import { giveOrder, type OrderOptions, subjectsOfOrder } from '@reknit/operations/orders';
 import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
@@ -18,18 +18,30 @@ export type OrderFlags = QueryOptions & Pick<OrderOptions, 'force' | 'wait'>;
 const DONE = { repair: 'has its data anew from its peers', replace: 'is replaced', reload: 'is reloaded' } as const;
 
 export async function order(kind: OrderKind, target: string, flags: OrderFlags): Promise<number> {
-  const dataDir = kind === 'restart' ? directoryOfComponent(target, flags.endpoints) : undefined;
+  const dataDir = directoryOfComponent(target, flags.endpoints);
   if (dataDir !== undefined && flags.force === true)
-    throw new OperationError('--force works on one instance at a time', `use  reknit restart ${target}-1 --force`, 'invalid');
-  if (dataDir !== undefined) return await restart(dataDir, target, flags);
+    throw new OperationError('--force works on one instance at a time', `name one, such as ${target}-1`, 'invalid');
+  if (dataDir !== undefined && kind === 'restart') return await restart(dataDir, target, flags);
+  if (dataDir !== undefined && flags.wait === false)
+    throw new OperationError('--no-wait works on one instance at a time', `name one, such as ${target}-1`, 'invalid');
   const terminal = terminalFor(flags);
   const options = { ...flags, by: userName(), onEvent: (event: EngineEvent) => printEvent(terminal, event) };
-  const { incident, ok, unfulfilled } = await giveOrder(kind, target, options);
-  if (flags.json === true) jsonDocument({ format: 1, incident });
-  if (unfulfilled !== undefined) throw new OperationError(`${target}: ${unfulfilled}`, `see  reknit incident ${incident.id}`);
-  if (kind === 'restart') printRestart(terminal, incident);
-  else printOutcome(terminal, incident, DONE[kind]);
-  return ok ? EXIT.ok : EXIT.failed;
+  const incidents: Incident[] = [];
+  try {
+    for (const subject of await subjectsOfOrder(target, flags.endpoints)) {
+      const { incident, ok, unfulfilled } = await giveOrder(kind, subject, options);
+      incidents.push(incident);
+      if (unfulfilled !== undefined)
+        throw new OperationError(`${subject}: ${unfulfilled}`, `see  reknit incident ${incident.id}`);
+      if (kind === 'restart') printRestart(terminal, incident);
+      else printOutcome(terminal, incident, DONE[kind]);
+      if (!ok) return EXIT.failed;
+    }
+    return EXIT.ok;
+  } finally {
+    const incident = incidents.at(-1);
+    if (flags.json === true && incident !== undefined) jsonDocument({ format: 1, incident, ...(dataDir && { incidents }) });
+  }
 }
 
 function printRestart({ line, paint }: Terminal, incident: Incident): void {

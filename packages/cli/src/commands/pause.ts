@@ -15,13 +15,15 @@ export interface PauseOptions extends QueryOptions {
 }
 
 export async function pause(target: string | undefined, options: PauseOptions): Promise<number> {
-  const changed = await changeRestraints(options.endpoints, target, (agent) => agent.pause(options.for, scopeOf(target)));
+  const changed = await changeRestraints(options.endpoints, target, (agent, scope) =>
+    agent.pause(options.for, { ...scope, by: userName() }),
+  );
   show(changed.answer, options, 'Healing goes on.');
   return exitCodeWith(changed.shortfall);
 }
 
 export async function resume(target: string | undefined, options: QueryOptions): Promise<number> {
-  const changed = await changeRestraints(options.endpoints, target, (agent) => agent.resume(scopeOf(target)));
+  const changed = await changeRestraints(options.endpoints, target, (agent, scope) => agent.resume({ ...scope, by: userName() }));
   const obstacle = whyNotResumed(changed.status);
   const isObserving = changed.status.modes.some(({ mode }) => mode === 'observe' || mode === 'passive');
   show(
@@ -43,11 +45,6 @@ export function whyNotResumed({
   const held = [...pauses, ...modes.filter(({ mode }) => typeof mode === 'object')].find(({ subject }) => subject === undefined);
   return held && `healing is not resumed: ${held.by} has paused everything; end that with  reknit resume`;
 }
-
-const scopeOf = (subject: string | undefined): { readonly by: string; readonly subject?: string } => ({
-  by: userName(),
-  ...(subject === undefined ? {} : { subject }),
-});
 
 function show(pauses: AgentStatus['pauses'], { json = false }: QueryOptions, none: string): void {
   if (json) return jsonDocument({ format: 1, pauses });

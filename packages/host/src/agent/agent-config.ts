@@ -113,7 +113,15 @@ const driver = v.pipe(
 );
 const timed = object({ command: list(word), timeoutMs: atLeast(1, 'milliseconds, 1 or more') });
 const component = section<ProcessComponent>({
-  ...{ driver, name: text, instances: count, command: list(word), cwd: text, env: anyObject, ports: list(count) },
+  ...{
+    driver,
+    name: text,
+    instances: v.pipe(atLeast(0, 'a whole number'), v.safeInteger(expected('a whole number'))),
+    command: list(word),
+    cwd: text,
+    env: anyObject,
+    ports: list(count),
+  },
   ...{ stop: anyObject, log: anyObject, config: list(word), detect: list(anyObject), verify: anyObject, policy: anyObject },
   ...{ user: maybe(text), group: maybe(text), envFiles: maybe(list(word)), limits: maybe(anyObject) },
   ...{ hooks: maybe(record(timed)), runs: maybe(list(timed)), reload: maybe(v.union([object({ signal: text }), timed])) },

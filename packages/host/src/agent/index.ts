@@ -16,6 +16,7 @@ export { findPageProblems, pageSecrets } from './channels/values.js';
 export { type AgentConnection, connectAgent, type ModeSetting, type PauseScope } from './connect-agent.js';
 export type { AgentStatus } from './control-protocol.js';
 export { agentConfigPath, writeConfigFile } from './desired/config-file.js';
+export { type Revision, readHistory } from './desired/history.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
 export { type LastKnown, readLastKnown } from './last-known.js';

@@ -1,7 +1,8 @@
 // Sends a request to the agent of the cluster that a command addresses. Without an agent the command fails.
+import { subjectsOf } from '@reknit/drivers';
 import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
 import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
-import { configuredSubjects } from './agent-config.js';
+import { configuredSubjects, readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
 import { findCluster } from './find-cluster.js';
 
@@ -37,14 +38,16 @@ export interface ChangedRestraints<Answer> {
   readonly status: AgentStatus;
 }
 
-/** Sets or lifts a restraint. A controller that could not be told may still move this host's instances. */
+/** Sets or lifts a restraint of everything, or of each subject that the target names. A controller that could not be told may still move this host's instances. */
 export function changeRestraints<Answer>(
   endpoints: string | undefined,
   target: string | undefined,
-  change: (agent: AgentConnection) => Promise<Answer>,
+  change: (agent: AgentConnection, scope: { readonly subject?: string }) => Promise<Answer>,
 ): Promise<ChangedRestraints<Answer>> {
+  const [first, ...others] = target === undefined ? [] : instancesNamed(findCluster(endpoints).dataDir, target);
   return askAgent(endpoints, target, async (agent) => {
-    const answer = await change(agent);
+    let answer = await change(agent, first === undefined ? {} : { subject: first });
+    for (const subject of others) answer = await change(agent, { subject });
     const status = await agent.status();
     return { answer, shortfall: status.unsharedRestraints, status };
   });
@@ -55,9 +58,26 @@ const nobodyToAsk = (dataDir: string | undefined): OperationError =>
     ? unreachableError('no agent of this cluster is known here', 'run this where "reknit up" runs, or leave --endpoints out')
     : unreachableError(`no agent answers in ${dataDir}`, `start one with  reknit up --data ${dataDir}`);
 
-/** Refuses a name that is not in the agent's configuration. If the configuration is unknown here, the agent checks the name. */
-export function requireComponent(dataDir: string | undefined, component: string | undefined): void {
+/**
+ * Returns the instances of a component, or else the instance or member of that name. If the configuration is unknown here, the agent
+ * checks the name.
+ * @throws OperationError if there is no such name
+ */
+export function subjectsNamed(dataDir: string | undefined, name: string): readonly string[] {
   const names = dataDir === undefined ? undefined : configuredSubjects(dataDir);
-  if (component === undefined || names === undefined || names.includes(component)) return;
-  throw invalidError(`there is no component "${component}"`, `there are ${names.join(', ')}`);
+  if (dataDir === undefined || names === undefined || names.includes(name)) return [name];
+  const component = readAgentConfig(dataDir)?.components?.find((each) => each.name === name);
+  if (component !== undefined) return subjectsOf(component);
+  throw invalidError(`there is no component "${name}"`, `there are ${names.join(', ')}`);
+}
+
+/** Works like `subjectsNamed`, but refuses a component that is scaled to 0. */
+export function instancesNamed(dataDir: string | undefined, name: string): readonly string[] {
+  const subjects = subjectsNamed(dataDir, name);
+  if (subjects.length === 0) throw new OperationError(`${name} has no instances`, `add one with  reknit scale ${name} 1`);
+  return subjects;
+}
+
+export function requireComponent(dataDir: string | undefined, component: string | undefined): void {
+  if (component !== undefined) subjectsNamed(dataDir, component);
 }

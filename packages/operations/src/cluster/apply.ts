@@ -1,10 +1,19 @@
 // Changes what an agent runs: checks a declaration, hands it to the agent and follows the rollout.
 import { isDeepStrictEqual } from 'node:util';
 import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import type { ApplyAnswer, ApplyRequest, Declaration, Rollout } from '@reknit/host/agent';
+import {
+  type ApplyAnswer,
+  type ApplyRequest,
+  agentConfigPath,
+  type Declaration,
+  type Revision,
+  type Rollout,
+  readHistory,
+} from '@reknit/host/agent';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import { configuredSubjects, readAgentConfig } from './agent-config.js';
+import { instancesNamed } from './agent-request.js';
 import { checkBackupFiles } from './check-backup.js';
 import { requireUsablePages } from './check-pages.js';
 import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
@@ -15,6 +24,7 @@ import { componentsOn, isFixed } from './fleet-host.js';
 import { inUse, isListenedOn } from './ports.js';
 import { queryAgent } from './query-agent.js';
 import { followRollout, type RolloutCallbacks, requestRollout, sendDeclaration } from './rollout-client.js';
+import { areSameComponents } from './same-components.js';
 import { readSettingsFile } from './settings.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
@@ -80,6 +90,38 @@ export async function scaleComponent(name: string, instances: number, options: C
   );
 }
 
+export interface History {
+  readonly dataDir: string;
+  /** The revision that is in force. */
+  readonly current: number;
+  /** The declarations are left out, because they may hold secrets. */
+  readonly revisions: readonly Omit<Revision, 'components'>[];
+}
+
+export function listRevisions(data: string | undefined): History {
+  const { dataDir, config } = deploymentIn(nearestDirectory(data));
+  const revisions = readHistory(agentConfigPath(dataDir)).map(({ components: _, ...rest }) => rest);
+  return { dataDir, current: config.revision ?? 1, revisions };
+}
+
+/** Applies the components of an earlier revision. `pages` and `backup` stay as they are. */
+export async function rollBack(wanted: number | undefined, options: ChangeOptions): Promise<ChangeResult> {
+  const { dataDir, config } = deploymentIn(nearestDirectory(options.data));
+  const { components = [], pages = [], backup, revision = 1 } = config;
+  const target = readHistory(agentConfigPath(dataDir)).findLast((each) =>
+    wanted === undefined
+      ? each.outcome === 'applied' && !areSameComponents(each.components, components)
+      : each.revision === wanted,
+  );
+  if (target === undefined)
+    throw wanted === undefined
+      ? new OperationError('no earlier revision differs from this one', 'see  reknit history')
+      : new OperationError(`revision ${wanted} is not in the history`, 'see  reknit history', 'invalid');
+  const declaration = { components: target.components, pages, backup };
+  const by = `${options.by} (rollback to ${target.revision})`;
+  return await change(dataDir, { declaration, scope: 'everything', basedOn: revision }, { ...options, by });
+}
+
 /** Cancels the rollout that is under way, and follows the way back. @param file serves only to find the data directory */
 export async function cancelRollout(file: string | undefined, options: ChangeOptions): Promise<ChangeResult> {
   const read = file === undefined ? undefined : await readSettingsFile(file, 'nothing was changed');
@@ -101,6 +143,7 @@ export async function restartComponent(
   name: string,
   options: ChangeOptions & { readonly wait?: boolean },
 ): Promise<ChangeResult> {
+  instancesNamed(dataDir, name);
   const { revision, changes, rollout } = await requestRollout(dataDir, (agent) => agent.restartComponent(name, options.by));
   options.onPlanned({ dataDir, revision, changes }, []);
   const isFollowed = rollout !== undefined && options.wait !== false;

@@ -6,6 +6,7 @@ import { unreachableError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { readLastUp } from './last-up.js';
 import { type Layout, readLayout } from './layout.js';
+import { readSettingsFile } from './settings.js';
 
 export const DATA_DEFAULT = '.reknit';
 
@@ -17,6 +18,11 @@ export interface Deployment {
 
 /** @param given the value of --data */
 export const namedDirectory = (given: string | undefined): string | undefined => given ?? (process.env.REKNIT_DATA || undefined);
+
+export const directoryOfFile = async (file: string): Promise<string> =>
+  namedDirectory(undefined) ??
+  (await readSettingsFile(file, 'correct it, or name the directory with --data')).data ??
+  DATA_DEFAULT;
 
 export const nearestDirectory = (given: string | undefined): string =>
   namedDirectory(given) ?? (readLayout(DATA_DEFAULT) === undefined ? readLastUp()?.dataDir : undefined) ?? DATA_DEFAULT;

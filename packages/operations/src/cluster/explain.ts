@@ -1,7 +1,7 @@
 // Asks the agent for its decisions, or reads its records if it does not answer.
 import { readLastKnown } from '@reknit/host/agent';
 import type { Why } from '@reknit/recovery';
-import { requireComponent } from './agent-request.js';
+import { requireComponent, subjectsNamed } from './agent-request.js';
 import type { FoundCluster } from './find-cluster.js';
 import { readIncidents, type Source } from './incident-source.js';
 import { queryAgent } from './query-agent.js';
@@ -25,17 +25,23 @@ async function fromAgent({ dataDir }: FoundCluster, component: string | undefine
 const SHOWN_MAX = 20;
 
 async function fromRecords(cluster: FoundCluster, component: string | undefined): Promise<Explanation> {
-  requireComponent(cluster.dataDir, component);
+  const subjects = component === undefined ? undefined : subjectsNamed(cluster.dataDir, component);
   const concerns = (subject: string | undefined): boolean =>
-    component === undefined || subject === undefined || subject === component;
-  const known = await readIncidents(cluster, { last: SHOWN_MAX, ...(component === undefined ? {} : { subject: component }) });
+    subjects === undefined || subject === undefined || subjects.includes(subject);
+  const scopes = subjects?.length
+    ? subjects.map((subject) => ({ subject }))
+    : [component === undefined ? {} : { subject: component }];
+  const known = await Promise.all(scopes.map((scope) => readIncidents(cluster, { last: SHOWN_MAX, ...scope })));
   const decisions = cluster.dataDir === undefined ? [] : (readLastKnown(cluster.dataDir)?.decisions ?? []);
   return {
-    source: known.source,
+    source: known[0]!.source,
     at: Date.now(),
     ...(component === undefined ? {} : { subject: component }),
     now: ['no agent answers here: nothing is watched or healed by this machine'],
     decisions: decisions.filter(({ subject }) => concerns(subject)).slice(-SHOWN_MAX),
-    incidents: known.incidents,
+    incidents: known
+      .flatMap(({ incidents }) => incidents)
+      .toSorted((a, b) => a.moments.onset - b.moments.onset)
+      .slice(-SHOWN_MAX),
   };
 }

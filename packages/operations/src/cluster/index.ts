@@ -1,10 +1,10 @@
 export { configuredSecret, readAgentConfig } from './agent-config.js';
 export { findAgent, isAgentRunning } from './agent-launcher.js';
-export { askAgent, changeRestraints } from './agent-request.js';
+export { askAgent, changeRestraints, instancesNamed } from './agent-request.js';
 export { notesOnPages } from './check-pages.js';
 export { findClusterWithSecret, type SecretOptions } from './cluster-secret.js';
 export { type ClusterAccess, connectionOptions } from './connections.js';
-export { DATA_DEFAULT, deploymentIn, nearestDirectory } from './deployment.js';
+export { DATA_DEFAULT, deploymentIn, directoryOfFile, nearestDirectory } from './deployment.js';
 export { explain } from './explain.js';
 export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './find-cluster.js';
 export { hostAddressesOf } from './fleet-host.js';

@@ -3,7 +3,7 @@ import { type AgentConnection, AgentError, checkCertificates } from '@reknit/hos
 import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
-import { askAgent } from './agent-request.js';
+import { askAgent, instancesNamed } from './agent-request.js';
 import { findCluster } from './find-cluster.js';
 import { IncidentFollower } from './follow-incident.js';
 import { isSuccess, type OrderKind, whyUnfulfilled } from './order-outcome.js';
@@ -25,6 +25,15 @@ export interface OrderResult {
   readonly ok: boolean;
   /** Why the order did not have its effect, although its incident may look as if it had. */
   readonly unfulfilled?: string | undefined;
+}
+
+/** A component stands for those of its instances that are on this host. If none is, the agent says where they are. */
+export async function subjectsOfOrder(target: string, endpoints: string | undefined): Promise<readonly string[]> {
+  const names = instancesNamed(findCluster(endpoints).dataDir, target);
+  if (names.length === 1) return names;
+  const { subjects } = await askAgent(endpoints, target, (agent) => agent.status());
+  const here = names.filter((name) => !subjects.some(({ subject, state }) => subject === name && state === 'elsewhere'));
+  return here.length === 0 ? names : here;
 }
 
 export function giveOrder(kind: OrderKind, target: string, options: OrderOptions): Promise<OrderResult> {

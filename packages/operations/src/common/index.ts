@@ -1,5 +1,13 @@
 export { orElse, textOf } from './files.js';
 export { clockTime, dateTime, formatBytes, formatCount, formatElapsed, plural } from './format.js';
-export { hasCode, invalidError, OperationError, type OperationErrorCode, reasonOf, systemReason } from './operation-error.js';
+export {
+  hasCode,
+  invalidError,
+  OperationError,
+  type OperationErrorCode,
+  reasonOf,
+  systemReason,
+  unreachableError,
+} from './operation-error.js';
 export { type OnStep, warnings } from './progress.js';
 export { poll, sleep } from './sleep.js';

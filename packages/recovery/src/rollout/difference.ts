@@ -13,7 +13,12 @@ export function difference(
   after: Declaration,
   drift: readonly InstanceDrift[],
 ): readonly Change[] {
-  const names = new Set([...after.components.map(({ name }) => name), ...drift.map(({ component }) => component)]);
+  const withoutInstances = before.components.filter(({ instances }) => instances === 0).map(({ name }) => name);
+  const names = new Set([
+    ...after.components.map(({ name }) => name),
+    ...drift.map(({ component }) => component),
+    ...withoutInstances,
+  ]);
   const changes = [...names].flatMap((name) => {
     const [old, next] = [before, after].map(({ components }) => components.find((each) => each.name === name));
     const instances = drift.filter(({ component }) => component === name);
@@ -47,9 +52,10 @@ function changesOf(
   next: Component | undefined,
   instances: readonly InstanceDrift[],
 ): readonly Change[] {
-  if (next === undefined) return change('removed', instances, []);
+  if (next === undefined) return [{ kind: 'removed', subjects: instances.map(({ subject }) => subject), causes: [] }];
   const kept = instances.filter(({ presence }) => presence === 'kept');
-  if (kept.length === 0) return change('added', instances, []);
+  const isFromOrToZero = old?.instances === 0 || next.instances === 0;
+  if (kept.length === 0 && !isFromOrToZero) return change('added', instances, []);
   const hasNewFiles = ({ outdatedFiles }: InstanceDrift): boolean => outdatedFiles.length > 0;
   const restarted = kept.filter(
     (each) => each.outdatedFields.length + each.outdatedEnvFiles.length > 0 || (hasNewFiles(each) && next.reload === undefined),

@@ -5,4 +5,13 @@ export { RolloutExecutor, type RolloutJournal, type RolloutOptions } from './exe
 export { reportingExits } from './exits.js';
 export { componentsInEffect } from './in-effect.js';
 export { findPortConflict, planSteps } from './plan-steps.js';
-export { type Change, currentStep, isUnderWay, leavingSubjects, type Rollout, type RolloutRecord, type Step } from './record.js';
+export {
+  type Change,
+  currentStep,
+  isUnderWay,
+  leavingSubjects,
+  type Rollout,
+  type RolloutPhase,
+  type RolloutRecord,
+  type Step,
+} from './record.js';

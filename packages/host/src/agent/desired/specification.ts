@@ -3,6 +3,7 @@ import type { Progress, Rollout, RolloutJournal, RolloutRecord } from '@reknit/r
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
 import { updateConfigFile } from './config-file.js';
+import { noteInHistory } from './history.js';
 import type { Declaration } from './rollout.js';
 
 export interface RolloutReport extends Progress {
@@ -25,6 +26,7 @@ export class Specification implements RolloutJournal {
   constructor({ components = [], pages = [], backup, revision = 1, previous, rollout }: AgentConfig, path: string | undefined) {
     this.path = path;
     this.record = { declaration: { components, pages, ...(backup && { backup }) }, revision, previous, rollout };
+    if (path !== undefined) noteInHistory(path, this.record, Date.now());
   }
 
   get declaration(): Declaration {
@@ -51,16 +53,19 @@ export class Specification implements RolloutJournal {
     );
   }
 
-  write({ declaration: { components, pages, backup }, revision, previous, rollout }: RolloutRecord<Declaration>): void {
-    if (this.path !== undefined)
-      updateConfigFile(this.path, {
-        components,
-        pages,
-        backup,
-        revision,
-        ...(previous && { previous }),
-        ...(rollout && { rollout }),
-      });
+  write(record: RolloutRecord<Declaration>): void {
+    if (this.path === undefined) return;
+    const { declaration, revision, previous, rollout } = record;
+    const { components, pages, backup } = declaration;
+    updateConfigFile(this.path, {
+      components,
+      pages,
+      backup,
+      revision,
+      ...(previous && { previous }),
+      ...(rollout && { rollout }),
+    });
+    noteInHistory(this.path, record, Date.now());
   }
 
   publish(record: RolloutRecord<Declaration>, progress: Progress): void {

@@ -1,0 +1,37 @@
+// `reknit history`: the revisions of the declaration, the newest last.
+import { type History, listRevisions } from '@reknit/operations/apply';
+import { dateTime } from '@reknit/operations/common';
+import { EXIT } from '../exit-codes.js';
+import type { JsonFlag } from '../flag-values.js';
+import { jsonDocument } from '../output/json.js';
+import { printTable } from '../output/table.js';
+import { terminalFor } from '../output/terminal.js';
+
+type Entry = History['revisions'][number];
+
+const OUTCOMES: Partial<Record<Entry['outcome'], string>> = { restored: 'rolled back', restoring: 'rolling back' };
+
+export async function history(options: JsonFlag & { readonly data?: string }): Promise<number> {
+  const found = listRevisions(options.data);
+  const terminal = terminalFor(options);
+  if (options.json === true) jsonDocument({ format: 1, ...found });
+  const rows = found.revisions.map((each) => [
+    each.revision === found.current ? terminal.paint.bold(`${each.revision} *`) : `${each.revision}`,
+    dateTime(each.at).slice(0, -'.000'.length),
+    each.by,
+    OUTCOMES[each.outcome] ?? each.outcome,
+    describeChanges(each),
+  ]);
+  if (rows.length > 0) printTable(terminal, ['revision', 'began', 'by', 'outcome', ''], rows);
+  else terminal.line(`  No history is recorded in ${found.dataDir}: its agent is of an older version.`);
+  return EXIT.ok;
+}
+
+function describeChanges({ changes, undoes }: Entry): string {
+  if (undoes !== undefined) return `undoes revision ${undoes}`;
+  const texts = changes.map(({ kind, component, causes, instances }) => {
+    const details = instances === undefined ? causes.join(', ') : `${instances.from} to ${instances.to}`;
+    return component === undefined ? `${details} ${kind}` : `${component} ${kind}${details === '' ? '' : ` (${details})`}`;
+  });
+  return texts.join('; ');
+}

@@ -1,0 +1,82 @@
+// Stops instances until an operator starts them again. The declaration stays as it is.
+import { type AgentStatus, isUnderWay } from '@reknit/host/agent';
+import { invalidError, OperationError } from '../common/operation-error.js';
+import { readAgentConfig } from './agent-config.js';
+import { askAgent, instancesNamed } from './agent-request.js';
+import { findCluster } from './find-cluster.js';
+import { giveOrder, type OrderOptions } from './orders.js';
+
+export interface InstanceOutcome {
+  readonly name: string;
+  readonly outcome: 'stopped' | 'started' | 'unchanged' | 'elsewhere' | 'failed';
+  readonly detail?: string;
+}
+
+type Subject = AgentStatus['subjects'][number];
+
+/** A planned stop has an end, so one without is given a century. */
+const UNTIL_STARTED_MS = 100 * 365 * 24 * 3_600_000;
+
+const isDown = ({ state }: Subject): boolean => ['parked', 'halted', 'held', 'waiting', 'finished'].includes(state);
+
+const elsewhere = ({ subject, reason }: Subject): InstanceOutcome => ({
+  name: subject,
+  outcome: 'elsewhere',
+  detail: `it ${reason}; run this command there`,
+});
+
+export function stopInstances(target: string, { by }: Pick<OrderOptions, 'by'>): Promise<readonly InstanceOutcome[]> {
+  const { dataDir } = findCluster(undefined);
+  const names = instancesNamed(dataDir, target);
+  refuseUnstoppable(dataDir, target, names);
+  return askAgent(undefined, target, async (agent) => {
+    const { subjects, declaration: { rollout } = {} } = await agent.status();
+    if (isUnderWay(rollout) && rollout?.steps?.some(({ subject }) => names.includes(subject)))
+      throw new OperationError(`${target} is part of a rollout`, 'wait for it, or end it with  reknit apply --cancel');
+    const stop = async (each: Subject): Promise<InstanceOutcome> => {
+      const { subject: name, state } = each;
+      if (state === 'elsewhere') return elsewhere(each);
+      if (state === 'finished') return { name, outcome: 'unchanged', detail: 'it has finished' };
+      if ((await agent.plannedStop(name, UNTIL_STARTED_MS, by)) === 'still-there')
+        return { name, outcome: 'failed', detail: 'its process was killed, but is still there' };
+      return state === 'parked' ? { name, outcome: 'unchanged', detail: 'it was stopped already' } : { name, outcome: 'stopped' };
+    };
+    return await Promise.all(subjects.filter(({ subject }) => names.includes(subject)).map(stop));
+  });
+}
+
+function refuseUnstoppable(dataDir: string | undefined, target: string, names: readonly string[]): void {
+  const { nodes = [], components = [] } = (dataDir === undefined ? undefined : readAgentConfig(dataDir)) ?? {};
+  if (nodes.some(({ name }) => name === target))
+    throw invalidError(`${target} is a member of the store`, `use  reknit restart ${target} , or  reknit down  for this host`);
+  if (components.some(({ name, observe }) => observe !== undefined && names[0]?.replace(/-\d+$/, '') === name))
+    throw invalidError(`${target} is only observed`, 'stop it where it is started');
+}
+
+/** Starts and verifies those instances that are down. One that fails does not hold the others back. */
+export async function startInstances(target: string, options: OrderOptions): Promise<readonly InstanceOutcome[]> {
+  const names = instancesNamed(findCluster(undefined).dataDir, target);
+  const outcomes: InstanceOutcome[] = [];
+  for (const name of names) {
+    const { subjects } = await askAgent(undefined, name, (agent) => agent.status());
+    const now = subjects.find(({ subject }) => subject === name);
+    if (now?.state === 'elsewhere') outcomes.push(elsewhere(now));
+    else if (now === undefined || isDown(now)) outcomes.push(await start(name, options));
+    else if (now.state === 'stopping') outcomes.push({ name, outcome: 'failed', detail: 'it is still stopping; try again' });
+    else
+      outcomes.push({ name, outcome: 'unchanged', detail: now.state === 'living' ? 'it runs already' : 'it is being started' });
+  }
+  return outcomes;
+}
+
+async function start(name: string, options: OrderOptions): Promise<InstanceOutcome> {
+  try {
+    const { ok, incident, unfulfilled } = await giveOrder('restart', name, options);
+    if (ok) return { name, outcome: 'started' };
+    const reason = unfulfilled ?? ('reason' in incident.phase ? incident.phase.reason : incident.phase.kind);
+    return { name, outcome: 'failed', detail: `${reason}; see  reknit incident ${incident.id}` };
+  } catch (error) {
+    if (!(error instanceof OperationError) || error.code !== 'failed') throw error;
+    return { name, outcome: 'failed', detail: error.message };
+  }
+}

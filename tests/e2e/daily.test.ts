@@ -1,0 +1,128 @@
+// The commands of daily operation on real processes. Each test has a directory of its own, and they run side by side.
+import { existsSync } from 'node:fs';
+import { test as base, describe } from 'vitest';
+import { Site, TOKEN } from '../support/apply-site.js';
+import { requireShape } from '../support/json-shapes.js';
+
+const test = base.extend<{ site: Site }>({
+  site: async ({ task: _ }, use) => {
+    const site = await Site.create();
+    await use(site);
+    await site.close();
+  },
+});
+
+async function answer(site: Site, schema: Parameters<typeof requireShape>[0], ...words: readonly string[]) {
+  const { code, output, errors } = await site.command(...words, '--json');
+  if (output === '') throw new Error(`${words.join(' ')} ended with ${code}: ${errors}`);
+  requireShape(schema, JSON.parse(output));
+  return { ...JSON.parse(output), code };
+}
+
+const outcomes = ({ instances }: { readonly instances: readonly { readonly outcome: string }[] }): readonly string[] =>
+  instances.map(({ outcome }) => outcome);
+
+describe.concurrent('an operator', () => {
+  test('reads and follows logs, also of new instances and without an agent', async ({ site, expect }) => {
+    const talk = { driver: 'process', command: ['sh', '-c', `echo hello from \${subject}; exec sleep 1000`], instances: 2 };
+    site.declare({ talk, other: { ...talk, instances: 1, log: 'other.txt' } });
+    await site.begin();
+    const following = site.start('logs', '-f', 'talk');
+    await following.said(/talk-2 \| hello from talk-2/);
+    await site.change('scale', 'talk', '3');
+    await following.said(/talk-3 \| hello from talk-3/);
+    expect(following.output).not.toContain('other');
+    await site.command('down', '-f', 'reknit.yaml');
+
+    expect((await site.command('logs', '-n', '1')).output).toMatch(/^other-1 \| hello from other-1$/m);
+    expect(await answer(site, 'logs', 'logs', 'talk-1')).toMatchObject({ subject: 'talk-1', text: 'hello from talk-1' });
+    expect((await site.command('logs', '--since', '1h', 'talk-1')).errors).toMatch(/talk-1 has lines without a time/);
+    expect((await site.command('logs', '--since', '1h', 'agent')).output).toMatch(/^agent \| .*talk-3/m);
+    expect(await site.command('logs', 'tlak')).toMatchObject({ code: 2, errors: expect.stringMatching(/there are talk-1/) });
+  });
+
+  test('stops and starts a component, which stays down under the next agent and pages nobody', async ({ site, expect }) => {
+    site.declare({ web: site.web('v1') }, { pages: [{ command: ['touch', site.path('paged')] }] });
+    const up = await site.begin();
+    expect(outcomes(await answer(site, 'instances', 'stop', 'web-2'))).toEqual(['stopped']);
+    expect(await site.versions()).toEqual(['v1', undefined]);
+    expect(outcomes(await answer(site, 'instances', 'stop', 'web'))).toEqual(['stopped', 'unchanged']);
+    process.kill(site.agent(), 'SIGKILL');
+    await up.said(/the agent is back/);
+    expect(await site.command('status')).toMatchObject({ code: 1, output: expect.stringMatching(/web-1 +stopped on purpose/) });
+    expect(await site.versions()).toEqual([undefined, undefined]);
+
+    expect(outcomes(await answer(site, 'instances', 'start', 'web-1'))).toEqual(['started']);
+    const [first] = await site.served();
+    expect(outcomes(await answer(site, 'instances', 'start', 'web'))).toEqual(['unchanged', 'started']);
+    expect(await site.served()).toEqual([first, expect.objectContaining({ version: 'v1' })]);
+    expect((await site.command('incidents')).output).toMatch(/No incidents/);
+    expect(existsSync(site.path('paged'))).toBe(false);
+  });
+
+  test('scales to 0 and back, also under the next agent', async ({ site, expect }) => {
+    site.declare({ web: site.web('v1') });
+    const up = await site.begin();
+    expect(await site.change('scale', 'web', '0')).toMatchObject({ code: 0, changes: [{ instances: { from: 2, to: 0 } }] });
+    expect(await site.versions()).toEqual([undefined, undefined]);
+    process.kill(site.agent(), 'SIGKILL');
+    await up.said(/the agent is back/);
+    expect(await site.command('status')).toMatchObject({ code: 0 });
+    for (const command of ['start', 'restart', 'reload'])
+      expect(await site.command(command, 'web')).toMatchObject({ code: 1, errors: expect.stringMatching(/reknit scale web 1/) });
+    expect(await site.change('scale', 'web', '1')).toMatchObject({ code: 0, changes: [{ instances: { from: 0, to: 1 } }] });
+    expect(await site.versions()).toEqual(['v1', undefined]);
+
+    await site.change('scale', 'web', '0');
+    const { changes } = await site.apply({ other: site.web('other', { instances: 1 }) });
+    expect(changes.map(({ kind, component }) => `${component} ${kind}`)).toEqual(['other added', 'web removed']);
+  });
+
+  test('lists the revisions, and rolls back past one that failed', async ({ site, expect }) => {
+    const web = (version: string): object => ({ web: site.web(version, { instances: 1 }) });
+    site.declare(web('v1'));
+    await site.begin();
+    expect(await site.command('rollback')).toMatchObject({ code: 1, errors: expect.stringMatching(/no earlier revision/) });
+    await site.apply(web('v2'));
+    await site.apply(web('broken'));
+    expect(await site.change('rollback')).toMatchObject({ code: 0, revision: 5 });
+    expect(await site.versions(1)).toEqual(['v1']);
+    expect(await site.change('rollback', '2')).toMatchObject({ code: 0 });
+    expect(await site.versions(1)).toEqual(['v2']);
+    expect(await site.command('rollback', '99')).toMatchObject({ code: 2 });
+
+    const history = await answer(site, 'history', 'history');
+    expect(history).toMatchObject({
+      current: 6,
+      revisions: [
+        { revision: 1, by: 'reknit up', outcome: 'applied' },
+        { revision: 2, outcome: 'applied', changes: [{ causes: ['env.VERSION'] }] },
+        { revision: 3, outcome: 'restored' },
+        { revision: 4, outcome: 'applied', undoes: 3 },
+        { revision: 5, by: expect.stringContaining('rollback to 1') },
+        { revision: 6, outcome: 'applied' },
+      ],
+    });
+    expect(JSON.stringify(history)).not.toContain(TOKEN);
+    expect((await site.command('history')).output).toMatch(/3 .* rolled back +web restarted \(env.VERSION\).*6 \*/s);
+  });
+
+  test('names a component for its instances, and a deployment by its file or directory', async ({ site, expect }) => {
+    site.declare({ web: site.web('v1', { reload: 'SIGHUP' }) }, { data: 'shop' });
+    await site.begin();
+    // The last `reknit up` is not known from here on.
+    site.environment = { XDG_STATE_HOME: site.path('other-user') };
+    expect(await site.command('status')).toMatchObject({ code: 3 });
+    const subjects = (list: readonly { readonly subject: string }[]): readonly string[] => list.map(({ subject }) => subject);
+    const both = ['web-1', 'web-2'];
+    site.write('settings', 'new');
+    expect(subjects((await answer(site, 'restart', 'reload', 'web', '-f', 'reknit.yaml')).incidents)).toEqual(both);
+    expect((await site.served()).map((each) => each?.settings)).toEqual(['new', 'new']);
+    expect(subjects((await answer(site, 'pauses', 'pause', 'web', '--for', '1h', '--data', 'shop')).pauses)).toEqual(both);
+    expect(await answer(site, 'pauses', 'resume', 'web', '--data', 'shop')).toMatchObject({ pauses: [] });
+    expect(subjects((await answer(site, 'modes', 'mode', 'passive', 'web', '--data', 'shop')).modes)).toEqual(both);
+    expect(await site.command('status', '--data', 'shop', '--endpoints', '127.0.0.1:1')).toMatchObject({ code: 2 });
+    expect(await answer(site, 'down', 'down', '-f', 'reknit.yaml')).toMatchObject({ wasRunning: true });
+    expect(subjects((await answer(site, 'why', 'why', 'web', '--data', 'shop')).incidents)).toEqual(both);
+  });
+});
