@@ -12,7 +12,7 @@ import { checkTarget, refuseSourceAsTarget } from './check-target.js';
 import { Following, type SwitchRequest } from './following.js';
 import { isEndOfLease, revisionsAfter } from './history.js';
 import { ask, blame, MoveError, showKey } from './move-error.js';
-import { type Progress, readProgress, writeProgress } from './progress.js';
+import { type Progress, type ProgressFile, readProgress, writeProgress } from './progress.js';
 import { saveSnapshot } from './snapshots.js';
 import { TargetLeases } from './target-leases.js';
 import type { MoveResult, Position, Report } from './types.js';
@@ -24,15 +24,13 @@ export interface MoveTarget {
   readonly user: string | undefined;
 }
 
-export interface MoveOptions {
+export interface MoveOptions extends ProgressFile {
   /** While users are on, it needs the role root. It should be sticky, so that a snapshot comes from a member that is up to date. */
   readonly source: Client;
   /** Makes a new client for each attempt to reach the target, which the move closes. Returns undefined while there is no target. */
   connectTarget(): MoveTarget | undefined;
   /** Restores the file, or asks somebody to do so. It is called again after an interruption, until the target has answered. */
   startTarget(file: string): Promise<void>;
-  /** It must exist. It holds the snapshot and the progress, and belongs to one running move. */
-  readonly directory: string;
   /** How long the target may take to answer for the first time. */
   readonly waitMs: number;
   takeSwitchRequest(): SwitchRequest | undefined;
@@ -73,14 +71,15 @@ export async function moveCluster(options: MoveOptions): Promise<MoveResult> {
   }
 }
 
-async function begin({ source, directory, report, signal }: MoveOptions, file: string, clusterId: bigint): Promise<Progress> {
+async function begin(options: MoveOptions, file: string, clusterId: bigint): Promise<Progress> {
+  const { source, report, signal } = options;
   const { revision, auth } = await saveSnapshot({ side: 'source', client: source, file, report, signal });
   const progress: Progress = {
     format: 1,
     sourceCluster: clusterId.toString(16),
     snapshot: { revision, authRevision: auth.revision },
   };
-  writeProgress(directory, progress);
+  writeProgress(options, progress);
   return progress;
 }
 
@@ -130,7 +129,7 @@ async function moveTo(
   sourceCluster: bigint,
   earlier: Progress | undefined,
 ): Promise<MoveResult> {
-  const { directory, report, signal } = options;
+  const { report, signal } = options;
   const clusters = { source: options.source, target: target.client };
   const leases = new TargetLeases(target.client);
   const ended = new AbortController();
@@ -142,7 +141,7 @@ async function moveTo(
     const base = { format: 1, sourceCluster: sourceCluster.toString(16), snapshot: earlier?.snapshot } as const;
     let saved: Position | undefined;
     const savePosition = (reached: Position): void => {
-      if (reached.target !== saved?.target) writeProgress(directory, { ...base, position: reached });
+      if (reached.target !== saved?.target) writeProgress(options, { ...base, position: reached });
       saved = reached;
     };
     savePosition(position);
@@ -150,7 +149,7 @@ async function moveTo(
     await ask('target', () => target.client.maintenance.disarmNoSpace());
     const users = { firstAuthRevision: earlier?.snapshot?.authRevision, targetUser: target.user };
     const result = await new Following({ ...options, ...users, clusters, leases, sourceCluster, savePosition }, position).run();
-    writeProgress(directory, { ...base, position: saved, result });
+    writeProgress(options, { ...base, position: saved, result });
     return result;
   } finally {
     ended.abort();

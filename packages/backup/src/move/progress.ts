@@ -1,5 +1,5 @@
 // The file from which a killed move goes on. It may be behind, because the target's own history tells what was written since.
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BEGIN_AGAIN, MoveError } from './move-error.js';
 import type { MoveResult, Position } from './types.js';
@@ -14,6 +14,13 @@ export interface Progress {
   readonly position?: Position | undefined;
   /** It is set by the switch-over. */
   readonly result?: MoveResult | undefined;
+}
+
+export interface ProgressFile {
+  /** It must exist. It holds the snapshot and the progress, and belongs to one running move. */
+  readonly directory: string;
+  /** Writes a file atomically and durably. */
+  readonly replaceFile: (path: string, text: string) => void;
 }
 
 const pathIn = (directory: string): string => join(directory, 'progress.json');
@@ -31,8 +38,5 @@ export function readProgress(directory: string): Progress | undefined {
   throw new MoveError('bad-directory', `${pathIn(directory)} is damaged or of another version`, BEGIN_AGAIN, { cause });
 }
 
-export function writeProgress(directory: string, progress: Progress): void {
-  const path = pathIn(directory);
-  writeFileSync(`${path}.new`, `${JSON.stringify(progress)}\n`, { flush: true });
-  renameSync(`${path}.new`, path);
-}
+export const writeProgress = ({ directory, replaceFile }: ProgressFile, progress: Progress): void =>
+  replaceFile(pathIn(directory), `${JSON.stringify(progress)}\n`);

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type MoveError, type MoveResult, moveCluster, type SwitchRequest } from '@reknit/backup';
 import { invalidError, OperationError, systemReason } from '@reknit/operations/common';
+import { replaceNodeFile } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { connect, type Direction, type MoveFlags, namedCluster, otherSide, ownSide, withFlagNames } from '../move/flags.js';
@@ -74,6 +75,7 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
   try {
     if (isNew && !directory.lock()) throw invalidError(`a move runs in ${directory.path}`, 'choose another --work-dir');
     return await moveCluster({
+      replaceFile: replaceNodeFile,
       source,
       connectTarget() {
         const connection = target.connection();
