@@ -1,4 +1,5 @@
 // What the driver says about a restart that would cost the majority. The members are gRPC servers that the test scripts.
+import { createClient } from '@reknit/client';
 import {
   createMember,
   createMemberListResponse,
@@ -36,6 +37,7 @@ it.each([
     onTestFinished(() => living.stop());
     const args = [`--initial-cluster=${declared.map((name) => `${name}=${peerUrl(name)}`).join()}`];
     const n1 = { name: 'n1', clientUrl: `http://${living.endpoint}`, dataDir: '', args };
-    expect(await lackWithout(n1, [n1.clientUrl], {})).toBe(`would leave 1 of 3, no majority: ${silent} does not answer`);
+    await using client = createClient({ endpoints: [n1.clientUrl] });
+    expect(await lackWithout(client, n1)).toBe(`would leave 1 of 3, no majority: ${silent} does not answer`);
   },
 );

@@ -52,7 +52,8 @@ export function storeClientOver(clients: Readonly<Record<Keyspace, Client>>): Et
   return {
     get: (keyspace, key, options) => mapped(get(clients[keyspace], key, options)),
     put: (keyspace, key, value, options) => mapped(clients[keyspace].kv.put({ key, value }, options).then(() => undefined)),
-    putIf: (keyspace, key, value, modRevision, options) => mapped(putIf(clients[keyspace], { key, value, modRevision }, options)),
+    putIf: (keyspace, key, value, modRevision, options) =>
+      mapped(putIf(clients[keyspace], { kind: 'put', key, value }, modRevision, options)),
     listKeys: (keyspace, prefix, options) => mapped(listKeys(clients[keyspace], prefix, options)),
     transact: (keyspace, transaction, options) => mapped(transact(clients[keyspace], transaction, options)),
     grantLease: (keyspace, ttlMs, options) =>
@@ -103,25 +104,22 @@ async function get(client: Client, key: string, options: CallOptions): Promise<K
   return found === undefined ? undefined : toKeyValue(found);
 }
 
-const toKeyValue = ({ value, modRevision, createRevision }: Found): KeyValue => ({
+const toKeyValue = ({
+  value,
+  modRevision,
+  createRevision,
+}: Omit<KeyValue, 'value'> & { readonly value: Uint8Array }): KeyValue => ({
   value: utf8Decode(value),
   modRevision,
   createRevision,
 });
 
-interface Found {
-  readonly value: Uint8Array;
-  readonly modRevision: number;
-  readonly createRevision: number;
-}
-
-interface ConditionalPut {
-  readonly key: string;
-  readonly value: string;
-  readonly modRevision: number;
-}
-
-async function putIf(client: Client, { key, value, modRevision }: ConditionalPut, options: CallOptions): Promise<PutIf> {
+async function putIf(
+  client: Client,
+  { key, value }: Extract<Write, { kind: 'put' }>,
+  modRevision: number,
+  options: CallOptions,
+): Promise<PutIf> {
   const { succeeded, header, responses } = await client.kv.txn(
     {
       compare: [{ key, target: TARGET_MOD, modRevision }],

@@ -6,13 +6,10 @@ export interface MemberAddress {
   readonly clientUrl: string;
 }
 
-/** The options with which every client of the driver reaches the members. */
-export type ConnectionOptions = Pick<ClientOptions, 'transport' | 'tls' | 'secret'>;
-
 export type WithClient = <Result>(keyspace: string, use: (client: Client) => Promise<Result>) => Promise<Result>;
 
 export const clientsOf =
-  (members: readonly MemberAddress[], connection: ConnectionOptions): WithClient =>
+  (members: readonly MemberAddress[], connection: Pick<ClientOptions, 'transport' | 'tls' | 'secret'>): WithClient =>
   async (keyspace, use) => {
     const endpoints = members.map(({ clientUrl }) => clientUrl);
     const client = createClient({ endpoints, keyspace, ...connection });

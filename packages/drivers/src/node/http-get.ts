@@ -30,17 +30,8 @@ export async function httpGet(
   const answer = await httpAsk({ url, headers, tls: tlsOptionsOf(tls), timeoutMs, bodyBytesMax: BODY_BYTES_MAX });
   const tlsFailure = url.startsWith('https:') ? certificateFailure(answer) : undefined;
   if (tlsFailure !== undefined) return { kind: 'silent', tlsFailure };
-  switch (answer.kind) {
-    case 'answered':
-      return answer.cut ? { kind: 'silent' } : { kind: 'answered', status: answer.status, body: answer.body };
-    case 'refused':
-      return { kind: 'refused' };
-    case 'no-answer':
-      return { kind: 'no-answer' };
-    case 'silent':
-    case 'broken':
-      return { kind: 'silent' };
-  }
+  if (answer.kind === 'answered' && !answer.cut) return { kind: 'answered', status: answer.status, body: answer.body };
+  return { kind: answer.kind === 'refused' || answer.kind === 'no-answer' ? answer.kind : 'silent' };
 }
 
 /** A member refuses our certificate with status 403 and the reason. We refuse the member's with an error of the connection. */

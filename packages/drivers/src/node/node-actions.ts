@@ -12,9 +12,7 @@ import type { MemberAddress, WithClient } from './clients.js';
 import { asidePath, setAside, wasSetAside } from './set-aside-data.js';
 import type { UnsafeRecovery } from './unsafe-recovery.js';
 
-export interface ActingNode {
-  readonly name: string;
-  readonly clientUrl: string;
+export interface ActingNode extends MemberAddress {
   readonly dataDir: string;
   readonly args: readonly string[];
 }

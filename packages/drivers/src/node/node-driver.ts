@@ -18,13 +18,13 @@ import {
 } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
-import { clientsOf } from './clients.js';
+import { clientsOf, type MemberAddress } from './clients.js';
 import { ClusterFacts } from './cluster-facts.js';
 import { readExitMark, readLastWords, readRefusal, readRemoval } from './exit-files.js';
 import { LAUNCH_VARIABLE } from './find-launched.js';
 import { CHALLENGE_BYTES, verifiedBoot } from './handshake.js';
 import type { HttpOutcome } from './http-get.js';
-import { flagOf, NodeActions } from './node-actions.js';
+import { NodeActions } from './node-actions.js';
 import { replaceLostMember } from './node-move.js';
 import { createNodePlatform, type NodePlatform } from './node-platform.js';
 import { NodeSignals } from './node-signals.js';
@@ -83,15 +83,9 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     otherClocks,
     platform = provingPlatform(createNodePlatform(), secret),
   } = options;
-  const { transport, tls } = platform;
-  const connection = {
-    ...(transport === undefined ? {} : { transport }),
-    ...(tls === undefined ? {} : { tls }),
-    secret: platform.secret,
-  };
   const tlsFailures = new Map<string, string | undefined>();
   const refusing = new Set<string>();
-  const who = (spec: Named, timeoutMs: Millis): Promise<Boot | undefined> => identify(platform, spec, secret, timeoutMs);
+  const who = (spec: MemberAddress, timeoutMs: Millis): Promise<Boot | undefined> => identify(platform, spec, secret, timeoutMs);
   const specs = new Map(nodes.map((node) => [node.name, node]));
   const specOf = (subject: string): NodeSpec => {
     const spec = specs.get(subject);
@@ -99,11 +93,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     return spec;
   };
   const lines = new Map(nodes.map(({ name, clientUrl }) => [name, platform.line(`${clientUrl}${VITALS}`)]));
-  const signs = new NodeSignals({
-    clock: runtime.clock,
-    instruments: platform,
-    ...(otherClocks === undefined ? {} : { otherClocks }),
-  });
+  const signs = new NodeSignals({ clock: runtime.clock, instruments: platform, otherClocks });
   const noteRefusal = (subject: string): void => {
     const refusal = readRefusal(runtime.disk, specOf(subject).logFile);
     if (refusal !== undefined) signs.ended(subject, refusal);
@@ -114,7 +104,8 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     lastResort === undefined ? undefined : new UnsafeRecovery({ disk, ask: platform.ask, resort: lastResort, members });
   const isGone = (process: ProcessIdentity | undefined): boolean =>
     process === undefined || runtime.processes.state(process) === 'gone';
-  const withClient = clientsOf(members, connection);
+  const { transport, tls } = platform;
+  const withClient = clientsOf(members, { ...(transport && { transport }), tls, secret: platform.secret });
   const clusterFacts = new ClusterFacts({
     clock: runtime.clock,
     members,
@@ -149,7 +140,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
       const pid = platform.findPidByLaunch(token);
       return pid === undefined ? undefined : livingIdentity(runtime, pid);
     },
-    identify: (subject, timeoutMs) => who({ name: subject, clientUrl: specOf(subject).clientUrl }, timeoutMs),
+    identify: (subject, timeoutMs) => who(specOf(subject), timeoutMs),
     identifyAt: (subject, endpoint, timeoutMs) => who({ name: subject, clientUrl: endpoint }, timeoutMs),
     probe: async (subject, timeoutMs) => {
       const { dataDir } = specOf(subject);
@@ -175,24 +166,13 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     },
     actions: () => acts.actions(),
     act: (subject, action, order) => acts.act(specOf(subject), action, order),
-    settle: (subject, order) => {
-      const node = specOf(subject);
-      const peerUrl = flagOf(node, 'initial-advertise-peer-urls');
-      const endpoints = members.map(({ clientUrl }) => clientUrl);
-      return replaceLostMember({ disk, endpoints, connection }, { ...node, peerUrl }, order);
-    },
+    settle: (subject, order) => replaceLostMember(disk, withClient, specOf(subject), order),
     lackWithout: async (subject) =>
-      otherUrls.length === 0
-        ? undefined
-        : await lackWithout(
-            specOf(subject),
-            members.map(({ clientUrl }) => clientUrl),
-            connection,
-          ),
+      otherUrls.length === 0 ? undefined : await withClient('default', (client) => lackWithout(client, specOf(subject))),
     // Two voters on one machine would be lost together.
     roomFor: async (subject) => {
       const others = nodes.filter(({ name }) => name !== subject);
-      const boots = await Promise.all(others.map(({ name, clientUrl }) => who({ name, clientUrl }, ROOM_ASK_MS)));
+      const boots = await Promise.all(others.map((other) => who(other, ROOM_ASK_MS)));
       const lives = others.find((_, at) => boots[at] !== undefined);
       return lives === undefined ? undefined : `${lives.name} runs here already`;
     },
@@ -221,11 +201,9 @@ function livingIdentity({ processes }: Runtime, pid: number): ProcessIdentity | 
   return identity === undefined || processes.state(identity) === 'gone' ? undefined : identity;
 }
 
-type Named = Pick<NodeSpec, 'name' | 'clientUrl'>;
-
 async function identify(
   { get, randomBytes }: NodePlatform,
-  spec: Named,
+  spec: MemberAddress,
   secret: ClusterSecret,
   timeoutMs: Millis,
 ): Promise<Boot | undefined> {
@@ -243,7 +221,7 @@ function probeOf(outcome: HttpOutcome, said: NodeVitals | undefined): Probe {
       return {
         connect: 'accepted',
         health: outcome.status === 200 || proofRefusal(outcome) !== undefined ? 'good' : 'bad',
-        ...vitalsIn(said),
+        ...(said && { vitals: said.vitals }),
       };
     case 'silent':
       // A member that got as far as the certificates is running, and a restart would only end the connections that still work.
@@ -254,8 +232,6 @@ function probeOf(outcome: HttpOutcome, said: NodeVitals | undefined): Probe {
       return { connect: 'no-answer', health: 'silent' };
   }
 }
-
-const vitalsIn = (said: NodeVitals | undefined): Pick<Probe, 'vitals'> => (said === undefined ? {} : { vitals: said.vitals });
 
 async function stop(runtime: Runtime, process: ProcessIdentity, graceMs: Millis): Promise<StopOutcome> {
   if (!runtime.processes.signal(process, 'SIGTERM')) return 'already-gone';

@@ -21,7 +21,7 @@ export interface NodeSignalsOptions {
   readonly clock: Clock;
   readonly instruments: Pick<Instruments, 'room'>;
   /** The clocks of other machines, relative to this machine's wall clock. */
-  readonly otherClocks?: () => readonly ClockReading[];
+  readonly otherClocks?: (() => readonly ClockReading[]) | undefined;
 }
 
 /** This is far above the worst moments of a busy disk. A sync that takes this long delays every client. */

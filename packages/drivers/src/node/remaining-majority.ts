@@ -1,19 +1,13 @@
 // Asks the cluster whether it would keep its majority without one member. This is needed when other agents supervise the
 // remaining members.
 import type { Millis } from '@reknit/base';
-import { createClient } from '@reknit/client';
-import type { ConnectionOptions } from './clients.js';
+import type { Client } from '@reknit/client';
 import { type ActingNode, flagOf } from './node-actions.js';
 
 const ASK_TIMEOUT_MS: Millis = 2000;
 
 /** Returns why the others would be no majority, or undefined if they would be one. Rejects if no quorum answers. */
-export async function lackWithout(
-  node: ActingNode,
-  endpoints: readonly string[],
-  connection: ConnectionOptions,
-): Promise<string | undefined> {
-  const client = createClient({ endpoints, ...connection });
+export async function lackWithout(client: Client, node: ActingNode): Promise<string | undefined> {
   const follows = (url: string | undefined): Promise<boolean> =>
     url === undefined
       ? Promise.resolve(false)
@@ -21,20 +15,16 @@ export async function lackWithout(
           ({ leader }) => leader !== 0n,
           () => false,
         );
-  try {
-    const { members } = await client.cluster.memberList({ timeoutMs: ASK_TIMEOUT_MS });
-    const voters = members
-      .filter(({ isLearner }) => !isLearner)
-      .map((member) => ({ ...member, name: member.name || declaredName(node, member.peerURLs) }));
-    const others = voters.filter((member) => member.name !== node.name);
-    const answers = await Promise.all(others.map(({ clientURLs }) => follows(clientURLs[0])));
-    const left = answers.filter(Boolean).length;
-    const silent = others.filter((_, at) => answers[at] !== true).map((member) => member.name);
-    if (left * 2 > voters.length) return undefined;
-    return `would leave ${left} of ${voters.length}, no majority${silent.length === 0 ? '' : `: ${silent.join(', ')} does not answer`}`;
-  } finally {
-    client.close();
-  }
+  const { members } = await client.cluster.memberList({ timeoutMs: ASK_TIMEOUT_MS });
+  const voters = members
+    .filter(({ isLearner }) => !isLearner)
+    .map((member) => ({ ...member, name: member.name || declaredName(node, member.peerURLs) }));
+  const others = voters.filter((member) => member.name !== node.name);
+  const answers = await Promise.all(others.map(({ clientURLs }) => follows(clientURLs[0])));
+  const left = answers.filter(Boolean).length;
+  const silent = others.filter((_, at) => answers[at] !== true).map((member) => member.name);
+  if (left * 2 > voters.length) return undefined;
+  return `would leave ${left} of ${voters.length}, no majority${silent.length === 0 ? '' : `: ${silent.join(', ')} does not answer`}`;
 }
 
 /** The list has no name for a member that has not published its attributes yet, but the node's flags may have one. */

@@ -7,11 +7,11 @@ import { resolveAccount } from '../process/accounts.js';
 
 type CommandProbe = Extract<ProbeSpec, { readonly kind: 'command' }>;
 
-/** Only the beginning of its output is kept, since one line of it is shown. */
-const SAID_BYTES_MAX = 4096;
+/** Only the end of its output is kept, since one line of it is shown. */
+const OUTPUT_BYTES_MAX = 4096;
 const SHOWN_CHARACTERS_MAX = 200;
 /** A local pipe is drained within this time. */
-const LAST_WORDS_MS: Millis = 50;
+const DRAIN_MS: Millis = 50;
 
 export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
   return new Promise((resolve) => {
@@ -23,7 +23,10 @@ export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
-    const said = new Said();
+    let output = Buffer.alloc(0);
+    const keep = (chunk: Buffer): void => {
+      output = Buffer.concat([output, chunk]).subarray(-OUTPUT_BYTES_MAX);
+    };
     const settle = (answer: ProbeAnswer): void => {
       clearTimeout(timer);
       killGroup(child);
@@ -33,27 +36,27 @@ export function askCommand({ command, args, cwd, env, runAs = {} }: CommandProbe
       resolve(answer);
     };
     const timer = setTimeout(() => settle({ outcome: 'silent', detail: `still running after ${timeoutMs} ms` }), timeoutMs);
-    child.stdout?.on('data', (chunk: Buffer) => said.add(chunk));
-    child.stderr?.on('data', (chunk: Buffer) => said.add(chunk));
+    child.stdout?.on('data', keep);
+    child.stderr?.on('data', keep);
     child.on('error', (error) => settle({ outcome: 'refused', detail: `cannot be started: ${error.message}` }));
     child.once('exit', (code, signal) => {
       // It exited in time, however long its last output takes to arrive.
       clearTimeout(timer);
       const ended = (): void => {
         clearTimeout(rest);
-        settle(answerOf(code, signal, said.lastLine));
+        settle(answerOf(code, signal, lastLineOf(output)));
       };
       // Its last output may arrive after its exit, but a grandchild that holds the pipe must not keep us waiting.
-      const rest = setTimeout(ended, LAST_WORDS_MS);
+      const rest = setTimeout(ended, DRAIN_MS);
       child.once('close', ended);
     });
   });
 }
 
-function answerOf(code: number | null, signal: string | null, said: string): ProbeAnswer {
-  if (code === 0) return { outcome: 'good', detail: said === '' ? 'exit code 0' : said };
+function answerOf(code: number | null, signal: string | null, lastLine: string): ProbeAnswer {
+  if (code === 0) return { outcome: 'good', detail: lastLine === '' ? 'exit code 0' : lastLine };
   const ended = signal === null ? `exit code ${code}` : `ended by ${signal}`;
-  return { outcome: 'bad', detail: said === '' ? ended : `${ended}: ${said}` };
+  return { outcome: 'bad', detail: lastLine === '' ? ended : `${ended}: ${lastLine}` };
 }
 
 export function killGroup({ pid }: ChildProcess): void {
@@ -65,14 +68,4 @@ export function killGroup({ pid }: ChildProcess): void {
   }
 }
 
-class Said {
-  #text: Buffer = Buffer.alloc(0);
-
-  add(chunk: Buffer): void {
-    this.#text = Buffer.concat([this.#text, chunk]).subarray(-SAID_BYTES_MAX);
-  }
-
-  get lastLine(): string {
-    return this.#text.toString().trimEnd().split('\n').at(-1)!.slice(0, SHOWN_CHARACTERS_MAX);
-  }
-}
+const lastLineOf = (output: Buffer): string => output.toString().trimEnd().split('\n').at(-1)!.slice(0, SHOWN_CHARACTERS_MAX);

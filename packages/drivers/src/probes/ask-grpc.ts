@@ -1,21 +1,16 @@
 // A probe that calls the standard grpc.health.v1.Health/Check, each time over a new connection.
 import { type Millis, unreachable, utf8Encode } from '@reknit/base';
 import { type CallOutcome, createNodeTransport } from '@reknit/client';
-import type { ProbeAnswer } from '@reknit/recovery';
+import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 
 const PATH = '/grpc.health.v1.Health/Check';
 /** The values of `HealthCheckResponse.ServingStatus`. */
 const STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 const SERVING = 1;
 
-export interface GrpcQuestion {
-  /** The address as `host:port`. */
-  readonly address: string;
-  /** An empty name asks about the server as a whole. */
-  readonly service: string;
-}
+type GrpcProbe = Pick<Extract<ProbeSpec, { readonly kind: 'grpc' }>, 'address' | 'service'>;
 
-export function askGrpc({ address, service }: GrpcQuestion, timeoutMs: Millis): Promise<ProbeAnswer> {
+export function askGrpc({ address, service }: GrpcProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
   return new Promise((resolve) => {
     const transport = createNodeTransport(timeoutMs);
     const settle = (answer: ProbeAnswer): void => {

@@ -2,7 +2,7 @@
 
 import { statfs } from 'node:fs/promises';
 import { createRedactor } from '@reknit/base';
-import type { Instruments, ProbeSpec, Room } from '@reknit/recovery';
+import type { Instruments, ProbeSpec } from '@reknit/recovery';
 import type { Logger } from '@reknit/runtime';
 import { createLogReader } from '../expressions/expression-host.js';
 import { askProbe } from './ask-probe.js';
@@ -11,8 +11,7 @@ import { scrape } from './scrape.js';
 
 /** @param log is told when the code of a kind starts and stops failing */
 export function createInstruments(log?: Logger): Instruments {
-  const rooms = new DiskRoom();
-  return { ...reportingSkips(log), scrape, tail: createLogTail, readLog: createLogReader, room: (path) => rooms.of(path) };
+  return { ...reportingSkips(log), scrape, tail: createLogTail, readLog: createLogReader, room: measuringRoom() };
 }
 
 function reportingSkips(log: Logger | undefined): Pick<Instruments, 'ask' | 'whySkipped'> {
@@ -34,24 +33,17 @@ function reportingSkips(log: Logger | undefined): Pick<Instruments, 'ask' | 'why
   };
 }
 
-// Measures the free space of a file system. A call that hangs, as on a dead network file system, holds one of libuv's
-// four threads, so it is never repeated while it lasts.
-
-class DiskRoom {
-  /** The paths with a call in flight. */
-  readonly #asking: Set<string> = new Set();
-
-  /** Returns undefined if the space cannot be measured, or while an earlier call still hangs. */
-  async of(path: string): Promise<Room | undefined> {
-    if (this.#asking.has(path)) return undefined;
-    this.#asking.add(path);
-    try {
-      const { bavail, blocks, bsize } = await statfs(path);
-      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-    } catch {
-      return undefined;
-    } finally {
-      this.#asking.delete(path);
-    }
-  }
+/**
+ * Measures the free space of a file system. A call that hangs, as on a dead network file system, holds one of libuv's four threads,
+ * so it is never repeated while it lasts.
+ */
+function measuringRoom(): Instruments['room'] {
+  const inFlight = new Set<string>();
+  return async (path) => {
+    if (inFlight.has(path)) return undefined;
+    inFlight.add(path);
+    const stats = await statfs(path).catch(() => undefined);
+    inFlight.delete(path);
+    return stats && { freeBytes: stats.bavail * stats.bsize, totalBytes: stats.blocks * stats.bsize };
+  };
 }
