@@ -13,6 +13,13 @@ console.log('begun');
 await once(process, 'SIGTERM');
 const end = clock.now();
 await load.finish();
-const gapsMs = phases.map((from, at) => Math.round(load.longestWriteGap(from, phases[at + 1] ?? end)));
+const acknowledged = load.history
+  .flatMap(({ outcome, returnedAt }) => (outcome.kind === 'ok' && outcome.wrote ? [returnedAt] : []))
+  .sort((left, right) => left - right);
+const gapsMs = phases.map((from, phase) => {
+  const to = phases[phase + 1] ?? end;
+  const moments = [...acknowledged.filter((moment) => moment > from && moment < to), to];
+  return Math.round(moments.reduce((longest, moment, at) => Math.max(longest, moment - (moments[at - 1] ?? from)), 0));
+});
 console.log(JSON.stringify({ gapsMs, ...load.judge() }));
 process.exit(0);

@@ -53,7 +53,7 @@ export async function runDrill(subject: DrillSubject, options: DrillOptions = {}
   begin(show, { subject: nameOfSubject(subject), protocol, seed, dataDir }, 'three nodes under checked load');
   terminal.line();
   const drilled = await DrillCluster.open(dataDir, protocol, { ...stop.callbacks, onNote: (text) => note(show, text) });
-  claim(dataDir, drilled.processes);
+  claim(dataDir, drilled.cluster.runtime.processes);
   let performed: Performed;
   try {
     performed = await perform(drilled, plan, show, stop);
@@ -109,7 +109,7 @@ async function allRounds(
   results: RoundResult[],
 ): Promise<string | undefined> {
   try {
-    await drilled.ready();
+    await drilled.cluster.ready();
     showHead(show.terminal);
     for (const [at, round] of rounds.entries()) {
       const result = await drilled.round(at + 1, round);
@@ -125,11 +125,11 @@ async function allRounds(
   }
 }
 
-async function settle(drilled: DrillCluster, { ended }: StopSignal, { terminal }: Show): Promise<void> {
+async function settle({ cluster }: DrillCluster, { ended }: StopSignal, { terminal }: Show): Promise<void> {
   const end = await Promise.race([ended, undefined]);
-  if (end?.kind === 'elsewhere' || end?.kind === 'failed') return drilled.leave();
+  if (end?.kind === 'elsewhere' || end?.kind === 'failed') return cluster.close();
   terminal.progress('  stopping the nodes…');
-  await drilled.stop();
+  await cluster.stop('reknit drill');
   terminal.endProgress();
 }
 

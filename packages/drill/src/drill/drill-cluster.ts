@@ -4,7 +4,6 @@ import type { Millis } from '@reknit/base';
 import type { ClusterCallbacks, Protocol, SupervisedCluster } from '@reknit/operations/cluster';
 import { poll, sleep } from '@reknit/operations/common';
 import { type EngineEvent, type Incident, isClosed, isFinal } from '@reknit/recovery';
-import type { Processes } from '@reknit/runtime';
 import { CheckedLoad } from '../load/checked-load.js';
 import { IncidentWatch } from '../load/incident-watch.js';
 import { leaderName, processOf } from '../load/kill.js';
@@ -40,7 +39,7 @@ interface Injection {
 }
 
 export class DrillCluster {
-  readonly #cluster: SupervisedCluster;
+  readonly cluster: SupervisedCluster;
   readonly #incidents: IncidentWatch;
   /** The ids of the incidents that were already checked. */
   readonly #judged: Set<string> = new Set();
@@ -49,7 +48,7 @@ export class DrillCluster {
   #doing: Activity = { text: 'starting three nodes', since: performance.now() };
 
   private constructor(cluster: SupervisedCluster, incidents: IncidentWatch) {
-    this.#cluster = cluster;
+    this.cluster = cluster;
     this.#incidents = incidents;
     this.#load = new CheckedLoad({ endpoints: cluster.endpoints, clock: cluster.runtime.clock });
   }
@@ -66,10 +65,6 @@ export class DrillCluster {
     return new DrillCluster(cluster, incidents);
   }
 
-  get processes(): Processes {
-    return this.#cluster.runtime.processes;
-  }
-
   /** Whether another round can be done. */
   get isWhole(): boolean {
     return this.#isWhole;
@@ -80,41 +75,28 @@ export class DrillCluster {
     return this.#doing;
   }
 
-  ready(): Promise<void> {
-    return this.#cluster.ready();
-  }
-
   async round(number: number, { fault, victim: role, pick, calmMs }: Round): Promise<RoundResult> {
     this.#do(`round ${number}: load before the fault`);
     this.#load.start();
     await sleep(calmMs);
     const victim = await this.#choose(fault.subject ?? role, pick);
     this.#do(`round ${number}: ${fault.kind} of ${victim.name} (${fault.description})`);
-    await fault.inject(this.#cluster, victim);
-    const struck: Injection = { fault, victim, at: Date.now(), moment: this.#cluster.runtime.clock.now() };
+    await fault.inject(this.cluster, victim);
+    const struck: Injection = { fault, victim, at: Date.now(), moment: this.cluster.runtime.clock.now() };
     await this.#awaitEnd(fault, victim);
     const errors = await this.#clearUp(fault, victim);
     this.#do(`round ${number}: judging what the clients saw`);
     return { kind: 'round', round: number, ...(await this.#judge(struck, errors)) };
   }
 
-  async stop(): Promise<void> {
-    await this.#cluster.stop('reknit drill');
-  }
-
-  /** Cleans up when the cluster is already stopped or cannot be stopped. */
-  leave(): void {
-    this.#cluster.close();
-  }
-
   /** @param whom a role among the nodes, or the name of a component's instance */
   async #choose(whom: string, pick: number): Promise<Victim> {
     if (whom !== 'leader' && whom !== 'follower')
-      return { name: whom, role: 'component', process: await processOf(this.#cluster, whom) };
-    const leader = await leaderName(this.#cluster);
-    const followers = this.#cluster.layout.nodes.map(({ name }) => name).filter((name) => name !== leader);
+      return { name: whom, role: 'component', process: await processOf(this.cluster, whom) };
+    const leader = await leaderName(this.cluster);
+    const followers = this.cluster.layout.nodes.map(({ name }) => name).filter((name) => name !== leader);
     const name = whom === 'leader' ? leader : followers[Math.floor(pick * followers.length)]!;
-    return { name, role: whom, process: await processOf(this.#cluster, name) };
+    return { name, role: whom, process: await processOf(this.cluster, name) };
   }
 
   /** Returns the incidents opened since the last round was checked, including those between two rounds. */
@@ -142,7 +124,7 @@ export class DrillCluster {
   /** @returns what went wrong with it */
   async #clearUp(fault: DrillFault, victim: Victim): Promise<readonly string[]> {
     const stalled = fault.response === 'escalate' ? await this.#goesOn() : [];
-    await fault.revert(this.#cluster, victim);
+    await fault.revert?.(this.cluster, victim);
     await sleep(AFTER_MS);
     return [...stalled, ...(await this.#whole(victim.name))];
   }
@@ -167,7 +149,7 @@ export class DrillCluster {
 
   /** Checks that the other nodes serve while one is left down. */
   async #goesOn(): Promise<readonly string[]> {
-    const since = this.#cluster.runtime.clock.now();
+    const since = this.cluster.runtime.clock.now();
     const serves = await poll(SERVES_WITHIN_MS, () => this.#load.firstAcknowledgedWriteAfter(since) !== undefined);
     return serves ? [] : [`no write was accepted for ${SERVES_WITHIN_MS / 1000} s with one node down`];
   }
@@ -177,14 +159,14 @@ export class DrillCluster {
     this.#do(`waiting for ${victim} to be whole again`);
     let restarted = false;
     const isWhole = await poll(WHOLE_WITHIN_MS, async () => {
-      const { subjects, open } = await this.#cluster.agentStatus();
+      const { subjects, open } = await this.cluster.agentStatus();
       if (!restarted && subjects.some(({ subject, state }) => subject === victim && state === 'halted')) {
         restarted = true;
-        await this.#cluster.restart(victim, 'the drill');
+        await this.cluster.restart(victim, 'the drill');
       }
       return open.length === 0 && subjects.every(({ state }) => state === 'living');
     });
-    if (isWhole) await this.#cluster.ready();
+    if (isWhole) await this.cluster.ready();
     else this.#isWhole = false;
     return isWhole ? [] : [`${victim} was not whole again after ${WHOLE_WITHIN_MS / 1000} s`];
   }

@@ -5,9 +5,6 @@ import { type Diagnosed, judgeHandling } from '@reknit/simulator';
 import { describeViolations, type LoadVerdict } from '../load/checked-load.js';
 import type { DrillFault } from './faults/drill-fault.js';
 
-/** Each time is in milliseconds from the injection, which the engine does not know. A phase that was not reached is absent. */
-export type RoundTimes = Times;
-
 export interface RoundObservations {
   readonly fault: DrillFault;
   readonly victim: string;
@@ -28,7 +25,8 @@ export interface Finding {
   readonly incident: string | null;
   /** The incident's phase, or 'none' if there is no incident. */
   readonly end: Incident['phase']['kind'] | 'none';
-  readonly times: RoundTimes;
+  /** Each time is in milliseconds from the injection, which the engine does not know. A phase that was not reached is absent. */
+  readonly times: Times;
   /** The actions taken, in order. */
   readonly actions: readonly Action[];
   readonly firstAcceptedWriteMs: number | null;
@@ -70,7 +68,7 @@ export function findingOf(witnessed: RoundObservations): Finding {
 }
 
 /** A recurring fault has several incidents. The first gives the time of detection, and the last the time of recovery. */
-function timesFrom(struckAt: number, incidents: readonly Incident[]): RoundTimes {
+function timesFrom(struckAt: number, incidents: readonly Incident[]): Times {
   const first = incidents[0]?.moments;
   const last = incidents.at(-1)?.moments;
   const since = (moment: number | undefined): number | undefined =>
@@ -85,5 +83,5 @@ function timesFrom(struckAt: number, incidents: readonly Incident[]): RoundTimes
 
 const tenths = (ms: number): number => Math.round(ms * 10) / 10;
 
-const present = (times: { readonly [Key in keyof Times]-?: number | undefined }): RoundTimes =>
+const present = (times: { readonly [Key in keyof Times]-?: number | undefined }): Times =>
   Object.fromEntries(Object.entries(times).filter(([, value]) => value !== undefined));

@@ -1,6 +1,6 @@
 // Sums up the rounds of a drill: injected against diagnosed faults, the times, and the counts that must be zero.
 import type { Diagnosed } from '@reknit/simulator';
-import type { Finding, RoundTimes } from './finding.js';
+import type { Finding } from './finding.js';
 import type { FaultKind } from './subjects.js';
 
 export interface RoundResult extends Finding {
@@ -20,7 +20,7 @@ export interface Spread {
   readonly max: number;
 }
 
-export type TimeName = keyof RoundTimes | 'firstAcceptedWrite';
+export type TimeName = keyof Finding['times'] | 'firstAcceptedWrite';
 
 export interface Report {
   readonly kind: 'report';

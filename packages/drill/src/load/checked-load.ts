@@ -126,15 +126,6 @@ export class CheckedLoad {
       .map(({ returnedAt = Number.POSITIVE_INFINITY }) => returnedAt - since);
     return moments.length === 0 ? undefined : moments.reduce((least, moment) => Math.min(least, moment));
   }
-
-  /** Returns the longest time without an acknowledged write between two moments of the runtime's clock. */
-  longestWriteGap(from: number, to: number): number {
-    const acknowledged = this.#carried.history.operations
-      .filter(isAcknowledgedWrite)
-      .flatMap(({ returnedAt = to }) => (returnedAt > from && returnedAt < to ? [returnedAt] : []))
-      .sort((left, right) => left - right);
-    return [...acknowledged, to].reduce((longest, moment, at) => Math.max(longest, moment - (acknowledged[at - 1] ?? from)), 0);
-  }
 }
 
 const isAcknowledgedWrite = ({ outcome }: Operation): boolean => outcome.kind === 'ok' && outcome.wrote;

@@ -12,6 +12,7 @@ import {
   readKeyFiles,
 } from '@reknit/backup';
 import { utf8Encode } from '@reknit/base';
+import type { BackupSettings } from '@reknit/host/agent';
 import { readAgentConfig } from '../cluster/agent-config.js';
 import { connectTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
@@ -34,15 +35,7 @@ export interface TargetFlags {
 }
 
 /** What reknit.yaml says about the place. */
-export interface DeclaredPlace {
-  readonly to: string;
-  readonly endpoint?: string;
-  readonly region?: string;
-  readonly envFile?: string;
-  readonly keyFile?: string | undefined;
-  readonly oldKeyFiles?: readonly string[] | undefined;
-  readonly keepMs?: number;
-}
+export type DeclaredPlace = Pick<BackupSettings, 'to'> & Partial<BackupSettings>;
 
 export async function declaredIn(file: string): Promise<DeclaredPlace | undefined> {
   const read = await readReknit(file);

@@ -125,7 +125,7 @@ export async function listBackup(options: BackupOptions): Promise<BackupListing>
   return await describeBackup(await openRepository(hasKeys ? place : withoutKeys(place), options));
 }
 
-const withoutKeys = (place: DeclaredPlace): DeclaredPlace => ({ ...place, keyFile: undefined, oldKeyFiles: undefined });
+const withoutKeys = ({ keyFile: _key, oldKeyFiles: _oldKeys, ...place }: DeclaredPlace): DeclaredPlace => place;
 
 /** Returns a client of the cluster that --endpoints names, or else of a running one whose backup this is. */
 async function clusterToCompare(

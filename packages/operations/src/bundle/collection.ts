@@ -1,7 +1,9 @@
 // The pieces of a bundle. Each piece is bounded, redacted and allowed to fail. A piece that could not be collected is listed with
 // the reason, which helps a diagnosis too.
+
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { Redactor } from '@reknit/base';
+import { writtenSize } from '../common/files.js';
 import { reasonOf, systemReason } from '../common/operation-error.js';
 
 export interface Piece {
@@ -18,7 +20,6 @@ export interface Missing {
 
 /** This is as much as a person reads through. During an outage, logs mostly repeat themselves. */
 const TAIL_BYTES = 1024 * 1024;
-const BLOCK_BYTES = 64 * 1024;
 /** No collector may hold up the others. */
 const WITHIN_MS = 5000;
 
@@ -78,18 +79,6 @@ function tailOf(file: string): { readonly text: string; readonly size: number } 
   } finally {
     closeSync(descriptor);
   }
-}
-
-/** A journal is preallocated, so zeroes follow what was written. */
-function writtenSize(descriptor: number, size: number): number {
-  const block = Buffer.alloc(BLOCK_BYTES);
-  for (let end = size; end > 0; ) {
-    const begin = Math.max(0, end - block.length);
-    const length = readSync(descriptor, block, 0, end - begin, begin);
-    for (let at = length; at > 0; at--) if (block[at - 1] !== 0) return begin + at;
-    end = begin;
-  }
-  return 0;
 }
 
 async function withinTime<Value>(collect: () => Promise<Value> | Value): Promise<Value> {

@@ -1,4 +1,4 @@
-export { orElse, textOf } from './files.js';
+export { orElse, textOf, writtenSize } from './files.js';
 export { clockTime, dateTime, formatBytes, formatCount, formatElapsed, plural } from './format.js';
 export {
   hasCode,

@@ -2,8 +2,8 @@
 import { closeSync, fstatSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { nodeDirectory } from '@reknit/operations/cluster';
-import { OperationError } from '@reknit/operations/common';
-import { type DrillFault, nothingToUndo } from './drill-fault.js';
+import { OperationError, writtenSize } from '@reknit/operations/common';
+import type { DrillFault } from './drill-fault.js';
 import { setFaultSwitch } from './fault-switch.js';
 import { CRASH } from './signals.js';
 
@@ -18,7 +18,6 @@ export const SLOW_DISK: DrillFault = {
   right: 'slow-disk',
   response: 'outlast',
   inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'slow-disk', delayMs: DELAY_MS, ms: SLOW_MS }),
-  revert: nothingToUndo,
 };
 
 export const FULL_DISK: DrillFault = {
@@ -27,7 +26,6 @@ export const FULL_DISK: DrillFault = {
   right: 'disk-full',
   response: 'outlast',
   inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'full-disk', ms: FULL_MS }),
-  revert: nothingToUndo,
 };
 
 /** The node must exit at once, because the page cache cannot be trusted after a failed sync. */
@@ -37,7 +35,6 @@ export const FAILED_SYNC: DrillFault = {
   right: 'crash',
   response: 'heal',
   inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'failed-sync' }),
-  revert: nothingToUndo,
 };
 
 /** The torn write was never acknowledged. The restarted node truncates it and reports that. */
@@ -47,7 +44,6 @@ export const TORN_TAIL: DrillFault = {
   right: 'torn-tail',
   response: 'heal',
   inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'torn-write' }),
-  revert: nothingToUndo,
 };
 
 /** Data that the node acknowledged long ago is corrupted while it is down. */
@@ -60,7 +56,6 @@ export const ROT: DrillFault = {
     corruptSegment(join(nodeDirectory(cluster.dataDir, victim.name), 'wal'));
     await CRASH.inject(cluster, victim);
   },
-  revert: nothingToUndo,
 };
 
 /** Changes a byte in the first half of what the newest segment holds. */
@@ -76,24 +71,12 @@ function corruptSegment(logDirectory: string): void {
     );
   const file = openSync(join(logDirectory, newest), 'r+');
   try {
-    const at = lastWritten(file, fstatSync(file).size) / 2;
+    const at = Math.floor(Math.max(0, writtenSize(file, fstatSync(file).size) - 1) / 2);
     const byte = Buffer.alloc(1);
-    readSync(file, byte, 0, 1, Math.floor(at));
+    readSync(file, byte, 0, 1, at);
     byte[0] = byte[0]! ^ 0xff;
-    writeSync(file, byte, 0, 1, Math.floor(at));
+    writeSync(file, byte, 0, 1, at);
   } finally {
     closeSync(file);
-  }
-}
-
-const SCAN_BYTES = 1 << 20;
-
-/** Returns the position of the last byte that is not zero. Segments are preallocated with zeroes. */
-function lastWritten(file: number, size: number): number {
-  const piece = Buffer.alloc(SCAN_BYTES);
-  for (let from = Math.max(0, size - SCAN_BYTES); ; from = Math.max(0, from - SCAN_BYTES)) {
-    const read = readSync(file, piece, 0, SCAN_BYTES, from);
-    for (let at = read - 1; at >= 0; at--) if (piece[at] !== 0) return from + at;
-    if (from === 0) return 0;
   }
 }

@@ -19,8 +19,6 @@ export interface DrillFault extends Expectation {
   readonly subject?: string;
   /** Resolves as soon as the fault is in effect. All times are counted from then. */
   inject(cluster: SupervisedCluster, victim: Victim): Promise<void>;
-  /** Removes the cause, whether or not the engine has dealt with it. */
-  revert(cluster: SupervisedCluster, victim: Victim): Promise<void>;
+  /** Removes the cause, whether or not the engine has dealt with it. A fault that leaves no cause behind has none. */
+  revert?(cluster: SupervisedCluster, victim: Victim): Promise<void>;
 }
-
-export const nothingToUndo = (): Promise<void> => Promise.resolve();

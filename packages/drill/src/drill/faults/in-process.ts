@@ -3,7 +3,7 @@
 import { disarmExits } from '@reknit/host/member';
 import { nodeDirectory } from '@reknit/operations/cluster';
 import { sleep } from '@reknit/operations/common';
-import { type DrillFault, nothingToUndo } from './drill-fault.js';
+import type { DrillFault } from './drill-fault.js';
 import { setFaultSwitch } from './fault-switch.js';
 import { CRASH } from './signals.js';
 
@@ -39,7 +39,6 @@ export const BLOCKED_LOOP: DrillFault = {
     await setFaultSwitch(cluster, victim.name, { kind: 'block-loop', ms: BLOCKED_MS });
     await sleep(BLOCK_BEGINS_MS);
   },
-  revert: nothingToUndo,
 };
 
 const OFFSET_MS = 5 * 60_000;
@@ -51,5 +50,4 @@ export const WRONG_CLOCK: DrillFault = {
   right: 'clock-jump',
   response: 'outlast',
   inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'clock-offset', offsetMs: OFFSET_MS, ms: WRONG_MS }),
-  revert: nothingToUndo,
 };

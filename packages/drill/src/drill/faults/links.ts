@@ -1,6 +1,6 @@
 // Faults of the links between nodes, while every node itself is well.
 import type { SupervisedCluster } from '@reknit/operations/cluster';
-import { type DrillFault, nothingToUndo } from './drill-fault.js';
+import type { DrillFault } from './drill-fault.js';
 import { otherNodeNames, peerAddresses, setFaultSwitch } from './fault-switch.js';
 
 /** This is long enough for all nodes to diagnose the cut, and short enough for a round. */
@@ -22,7 +22,6 @@ export const ISOLATION: DrillFault = {
     for (const other of otherNodeNames(cluster, name)) await cut(cluster, other, [name]);
     await cut(cluster, name, []);
   },
-  revert: nothingToUndo,
 };
 
 /** A fault of a link affects both of its ends. */
@@ -30,7 +29,6 @@ const OF_A_LINK = {
   right: 'partial-partition',
   response: 'outlast',
   spreads: 'to others',
-  revert: nothingToUndo,
 } as const;
 
 export const ONE_LINK: DrillFault = {
@@ -58,5 +56,4 @@ export const SLOW_LINKS: DrillFault = {
   response: 'nothing',
   inject: (cluster, { name }) =>
     setFaultSwitch(cluster, name, { kind: 'delay-links', peers: '', delayMs: DELAY_MS, ms: SLOW_MS }),
-  revert: nothingToUndo,
 };

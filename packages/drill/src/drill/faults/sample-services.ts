@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { processOf } from '../../load/kill.js';
 import { BROKEN_CONFIG, frontConfigPath, VALID_CONFIG } from '../sample-services.js';
-import { type DrillFault, nothingToUndo } from './drill-fault.js';
+import type { DrillFault } from './drill-fault.js';
 import { CRASH } from './signals.js';
 
 /** The dependants fail with the database, but only the database may be repaired. */
@@ -17,7 +17,6 @@ export const DEPENDENCY_DOWN: DrillFault = {
   inject: async (cluster) => {
     cluster.runtime.processes.signal(await processOf(cluster, 'db-1'), 'SIGSTOP');
   },
-  revert: nothingToUndo,
 };
 
 /** A configuration file is broken, and no restart helps until it is restored. */
@@ -46,5 +45,4 @@ export const TWO_AT_ONCE: DrillFault = {
     await CRASH.inject(cluster, victim);
     cluster.runtime.processes.signal(await processOf(cluster, 'db-1'), 'SIGSTOP');
   },
-  revert: nothingToUndo,
 };

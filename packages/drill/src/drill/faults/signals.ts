@@ -3,7 +3,7 @@
 import type { SupervisedCluster } from '@reknit/operations/cluster';
 import { OperationError, sleep } from '@reknit/operations/common';
 import type { ProcessIdentity } from '@reknit/runtime';
-import { type DrillFault, nothingToUndo, type Victim } from './drill-fault.js';
+import type { DrillFault, Victim } from './drill-fault.js';
 
 /** A large garbage collection takes this long. A detector that takes it for a hang restarts healthy nodes. */
 const SHORT_PAUSE_MS = 150;
@@ -14,7 +14,6 @@ export const CRASH: DrillFault = {
   right: 'crash',
   response: 'heal',
   inject: async (cluster, victim) => send(cluster, victim, 'SIGKILL'),
-  revert: nothingToUndo,
 };
 
 export const HANG: DrillFault = {
@@ -37,7 +36,6 @@ export const CRASH_ALL: DrillFault = {
     const { subjects } = await cluster.agentStatus();
     for (const { process } of subjects) if (process !== undefined) cluster.runtime.processes.signal(process, 'SIGKILL');
   },
-  revert: nothingToUndo,
 };
 
 export const SHORT_PAUSE: DrillFault = {
@@ -50,7 +48,6 @@ export const SHORT_PAUSE: DrillFault = {
     await sleep(SHORT_PAUSE_MS);
     send(cluster, victim, 'SIGCONT');
   },
-  revert: nothingToUndo,
 };
 
 export const NOTHING: DrillFault = {
@@ -58,8 +55,7 @@ export const NOTHING: DrillFault = {
   description: 'nothing at all',
   right: 'silence',
   response: 'nothing',
-  inject: nothingToUndo,
-  revert: nothingToUndo,
+  inject: () => Promise.resolve(),
 };
 
 function send({ runtime }: SupervisedCluster, { name, process }: Victim, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void {
