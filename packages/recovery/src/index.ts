@@ -72,11 +72,12 @@ export type {
   FailureShare,
   ProbeSpec,
   ProbeTiming,
+  Threshold,
   TlsSpec,
   VerifySpec,
 } from './detect/spec.js';
 export { steadyStamp, wallSkew } from './detect/stamp.js';
-export { describeThreshold, MetricJudge, type ParsedThreshold, parseThreshold, type Threshold } from './detect/threshold.js';
+export { describeThreshold, MetricJudge, type ParsedThreshold, parseThreshold } from './detect/threshold.js';
 export type { Cause } from './diagnose/cause.js';
 export type { Diagnosis } from './diagnose/diagnose.js';
 export { diagnose } from './diagnose/diagnose.js';

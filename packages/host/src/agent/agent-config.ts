@@ -20,8 +20,6 @@ import * as v from 'valibot';
 import { AgentError } from './agent-error.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
 
-export type { CertificateFiles, PageSpec };
-
 export interface AgentConfig {
   /** The agent keeps its lock, journal and control socket in `agent/` below it. */
   readonly dataDir: string;

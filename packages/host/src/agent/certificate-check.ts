@@ -1,11 +1,13 @@
 // Tells whether the certificate files of this host are fit for use. Running members and agents keep their working certificate
 // when a renewal is not, but a process that starts has only the files.
+
 import type { X509Certificate } from 'node:crypto';
 import { type CertificateSet, certificationPath, type Millis } from '@reknit/base';
+import type { CertificateFiles } from '@reknit/config';
 import { versionOfFiles } from '@reknit/runtime/node';
 import { DAY } from '../tls/issue.js';
 import { type FilesVerdict, judgeCertificateFiles, pathsOf, renewCommand, showCommand } from '../tls/judge-files.js';
-import type { AgentConfig, CertificateFiles } from './agent-config.js';
+import type { AgentConfig } from './agent-config.js';
 
 export interface CertificateProblem {
   /** `expired` means that no valid certificate is left. A renewal that has expired is `unusable` while the working one lasts. */

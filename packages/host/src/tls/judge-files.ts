@@ -1,4 +1,5 @@
 // Judges the files of `tls:`. One certificate serves the members and the agent of a host, as a server and as a client.
+
 import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -10,14 +11,8 @@ import {
   type Millis,
   shellWord,
 } from '@reknit/base';
+import type { CertificateFiles } from '@reknit/config';
 import { hostsOf, issuerAndSerialOf, loadCredentials, loadRevoked, TlsError } from '@reknit/runtime/node';
-
-export interface HostCertificateFiles {
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-  readonly crl?: string | undefined;
-}
 
 export interface FilesProblem {
   readonly kind: CertificateDefect['kind'] | 'unreadable' | 'revoked';
@@ -37,7 +32,7 @@ export interface FilesVerdict {
 const ELSEWHERE = 'with  reknit certs renew  where the authority is kept';
 
 /** @param hosts the names and addresses at which this machine is reached */
-export function judgeCertificateFiles(files: HostCertificateFiles, hosts: readonly string[], now: Millis): FilesVerdict {
+export function judgeCertificateFiles(files: CertificateFiles, hosts: readonly string[], now: Millis): FilesVerdict {
   let set: CertificateSet<X509Certificate>;
   let revoked: ReadonlySet<string> | undefined;
   try {
@@ -64,7 +59,7 @@ export function judgeCertificateFiles(files: HostCertificateFiles, hosts: readon
 }
 
 function revocationOf(
-  { cert, crl }: HostCertificateFiles,
+  { cert, crl }: CertificateFiles,
   set: CertificateSet<X509Certificate>,
   revoked: ReadonlySet<string>,
   now: Millis,
@@ -78,7 +73,7 @@ function revocationOf(
 }
 
 /** Returns undefined unless the files are those of `reknit certs init`, with the authority's key beside them. */
-export function renewCommand({ cert }: HostCertificateFiles, hosts: readonly string[] = []): string | undefined {
+export function renewCommand({ cert }: CertificateFiles, hosts: readonly string[] = []): string | undefined {
   const directory = dirname(dirname(cert));
   if (basename(dirname(cert)) !== 'member' || !existsSync(join(directory, 'authority', 'ca-key.pem'))) return undefined;
   return `reknit certs renew ${shellWord(directory)}${hosts.length === 0 ? '' : ` --hosts ${shellWord(hosts.join(','))}`}`;
@@ -87,9 +82,9 @@ export function renewCommand({ cert }: HostCertificateFiles, hosts: readonly str
 export const showCommand = (file: string): string => `reknit certs show ${shellWord(file)}`;
 
 /** Sizes, times and owners show which file is incomplete, old or unreadable. */
-const listCommand = (files: HostCertificateFiles): string => `ls -lL ${pathsOf(files).map(shellWord).join(' ')}`;
+const listCommand = (files: CertificateFiles): string => `ls -lL ${pathsOf(files).map(shellWord).join(' ')}`;
 
-export const pathsOf = ({ ca, cert, key, crl }: HostCertificateFiles): readonly string[] => [
+export const pathsOf = ({ ca, cert, key, crl }: CertificateFiles): readonly string[] => [
   ca,
   cert,
   key,

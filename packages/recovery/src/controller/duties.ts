@@ -25,23 +25,15 @@ export interface ControllerDutiesOptions extends Omit<OrphanContext, 'commit'> {
 }
 
 export class ControllerDuties {
+  readonly term: Term;
   readonly #options: ControllerDutiesOptions;
   readonly #archive: Archive;
   readonly #underWay: Set<string> = new Set();
-  readonly #term: Term;
 
   constructor(options: ControllerDutiesOptions) {
     this.#options = options;
     this.#archive = new Archive(options.store);
-    this.#term = new Term({ ...options, everyMs: ROUND_EVERY_MS, work: (controllerEpoch) => this.#work(controllerEpoch) });
-  }
-
-  begin(controllerEpoch: number): void {
-    this.#term.begin(controllerEpoch);
-  }
-
-  end(): void {
-    this.#term.end();
+    this.term = new Term({ ...options, everyMs: ROUND_EVERY_MS, work: (controllerEpoch) => this.#work(controllerEpoch) });
   }
 
   async #work(controllerEpoch: number): Promise<void> {

@@ -2,35 +2,16 @@
 // then the requested experiments. An experiment has a short deadline, and is cheap where it matters: a dead process
 // refuses a connection at once.
 import type { Millis } from '@reknit/base';
-import type { ProcessIdentity } from '@reknit/runtime';
 import type { Driver, Probe } from '../driver.js';
 import type { Experiment } from '../faults/fault-class.js';
 import type { Boot } from '../incidents/incident.js';
-import {
-  bareFacts,
-  type ContextFacts,
-  type ExitMark,
-  type ExitStatus,
-  type Facts,
-  type PastExit,
-  type PeerVote,
-  type PlannedStop,
-  type Silence,
-  type Vitals,
-} from './facts.js';
+import { bareFacts, type ContextFacts, type ExitMark, type Facts } from './facts.js';
 
-export interface Question {
-  readonly subject: string;
-  readonly at: number;
-  readonly process: ProcessIdentity | undefined;
+/** The facts that the caller knows without asking the driver. */
+type Observed = 'process' | 'exit' | 'silence' | 'vitals' | 'votes' | 'observerLateMs' | 'exits' | 'plannedStop';
+
+export interface Question extends Pick<Facts, 'subject' | 'at' | Observed> {
   readonly boot: Boot | undefined;
-  readonly exit: ExitStatus | undefined;
-  readonly silence: Silence | undefined;
-  readonly vitals: Vitals | undefined;
-  readonly votes: readonly PeerVote[];
-  readonly observerLateMs: number;
-  readonly exits: readonly PastExit[];
-  readonly plannedStop: PlannedStop | undefined;
   /** Fields that are left out are unknown. */
   readonly surroundings?: Partial<ContextFacts>;
 }

@@ -93,26 +93,29 @@ export interface ProbeTiming {
 
 export type Comparison = '<' | '<=' | '>' | '>=' | '==' | '!=';
 
+export interface Threshold {
+  /** The sample's name, and the labels that it must carry; each series that matches is judged by itself. */
+  readonly metric: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly comparison: Comparison;
+  readonly limit: number;
+  /** If true, the limit applies to the sample's increase per second, as is useful for counters. */
+  readonly asRate: boolean;
+  /** How long the limit must be broken without a pause. With 0, one reading is enough. */
+  readonly forMs: Millis;
+}
+
 export type DetectSpec =
   | ({ readonly kind: 'probe'; readonly probe: ProbeSpec } & ProbeTiming)
-  | {
+  | (Threshold & {
       /** One sample of a page in Prometheus's text format, held against a limit. */
       readonly kind: 'metric';
       readonly name: string;
       readonly url: string;
       readonly tls?: TlsSpec;
-      /** The sample's name, and the labels that it must carry; each series that matches is judged by itself. */
-      readonly metric: string;
-      readonly labels: Readonly<Record<string, string>>;
-      readonly comparison: Comparison;
-      readonly limit: number;
-      /** If true, the limit applies to the sample's increase per second, as is useful for counters. */
-      readonly asRate: boolean;
-      /** How long the limit must be broken without a pause. With 0, one reading is enough. */
-      readonly forMs: Millis;
       readonly everyMs: Millis;
       readonly timeoutMs: Millis;
-    }
+    })
   | {
       /** A pattern in what the component writes. */
       readonly kind: 'log';

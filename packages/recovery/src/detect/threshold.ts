@@ -7,20 +7,9 @@
 // Prometheus wants them. A rate is per second; a counter that fell was reset, and has counted from 0 since.
 //
 // A reading that could not be had interrupts the run. What was not read is not known to have been beyond the limit.
-import { type Millis, parseLenientDuration } from '@reknit/base';
+import { parseLenientDuration } from '@reknit/base';
 import type { MetricSignal } from './signal.js';
-import type { Comparison } from './spec.js';
-
-export interface Threshold {
-  readonly metric: string;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly comparison: Comparison;
-  readonly limit: number;
-  /** If true, the limit applies to the sample's increase per second. */
-  readonly asRate: boolean;
-  /** With 0, one reading is enough. */
-  readonly forMs: Millis;
-}
+import type { Comparison, Threshold } from './spec.js';
 
 export type ParsedThreshold =
   | { readonly ok: true; readonly threshold: Threshold }

@@ -105,7 +105,7 @@ export class Engine {
     const living = supervisors.filter(({ state }) => processOf(state) !== undefined).map(({ subject }) => subject);
     for (const { subject } of supervisors) this.#executor.send(subject, { kind: 'release' });
     this.#checking?.cancel();
-    this.#duties.end();
+    this.#duties.term.end();
     this.#host.end();
     this.#reporter.end();
     this.#host.journal.sync();
@@ -368,11 +368,11 @@ export class Engine {
         },
         onElected: (controllerEpoch) => {
           this.#reporter.tell(undefined, `elected controller, epoch ${controllerEpoch}`);
-          this.#duties.begin(controllerEpoch);
+          this.#duties.term.begin(controllerEpoch);
           this.#placement?.dispatcher.term.begin(controllerEpoch);
         },
         onDeposed: (controllerEpoch, reason) => {
-          this.#duties.end();
+          this.#duties.term.end();
           this.#placement?.dispatcher.term.end();
           this.#reporter.tell(undefined, `no longer the controller of epoch ${controllerEpoch}: ${reason}`);
         },

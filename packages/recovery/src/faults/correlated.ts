@@ -6,7 +6,7 @@
 import type { Facts, Neighbour } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
-import { illnessOf } from './shared/illness.js';
+import { HEALTHY_ITSELF } from './shared/illness.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';
 import { namesOf, votesOn } from './shared/votes.js';
@@ -34,13 +34,7 @@ export const CORRELATED: FaultClass = {
   evidence: [
     PROCESS_GONE,
     STOPPED,
-    {
-      id: 'well-itself',
-      from: 'detectors',
-      means: 'nothing is wrong with it',
-      weight: 'rules-out',
-      finding: (f) => (illnessOf(f) === undefined ? 'nothing is wrong with it itself' : undefined),
-    },
+    HEALTHY_ITSELF,
     {
       id: 'too-few',
       from: 'neighbours',

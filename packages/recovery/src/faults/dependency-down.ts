@@ -6,7 +6,7 @@
 import type { Facts, Neighbour } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
 import type { FaultClass } from './fault-class.js';
-import { illnessOf } from './shared/illness.js';
+import { HEALTHY_ITSELF } from './shared/illness.js';
 import { DEAD_AND_NOT_LOOPING, KERNEL_NOT_ASKED, STOPPED } from './shared/process.js';
 import { computes } from './shared/silence.js';
 
@@ -24,13 +24,7 @@ export const DEPENDENCY_DOWN: FaultClass = {
     KERNEL_NOT_ASKED,
     DEAD_AND_NOT_LOOPING,
     STOPPED,
-    {
-      id: 'well-itself',
-      from: 'detectors',
-      means: 'nothing is wrong with it',
-      weight: 'rules-out',
-      finding: (f) => (illnessOf(f) === undefined ? 'nothing is wrong with it itself' : undefined),
-    },
+    HEALTHY_ITSELF,
     {
       id: 'dependency-diagnosed',
       from: 'neighbours',

@@ -8,7 +8,7 @@
 import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import { Lease } from '../lease.js';
-import type { CallOptions, LeaseId, StoreClient } from '../store-client.js';
+import type { CallOptions, Committed, LeaseId, StoreClient } from '../store-client.js';
 import { type Declaration, decodeHost, type HostRecord, hostKey } from './place.js';
 
 /** This is longer than all members of a store take to come back. The instances of a lost host are down for as long. */
@@ -87,17 +87,12 @@ export class HostHold {
 
   /** Rewrites the host's record under the same lease, so that the hold never lapses. */
   async #restate(before: Session): Promise<void> {
-    const { store, host } = this.#options;
-    const [key, value] = [hostKey(host), this.#value()];
+    const value = this.#value();
     const session = { ...before, value: undefined };
     this.#session = session;
-    const when = [{ key, modRevision: await this.#revisionOf(before) }];
+    const modRevision = await this.#revisionOf(before);
     if (this.#session !== session) return;
-    const outcome = await store.transact(
-      '_system',
-      { when, writes: [{ kind: 'put', key, value, lease: session.lease.id }] },
-      this.#call,
-    );
+    const outcome = await this.#put(modRevision, { value, lease: session.lease.id });
     if (outcome.committed && this.#session === session) this.#session = { ...session, modRevision: outcome.revision, value };
   }
 
@@ -119,30 +114,32 @@ export class HostHold {
 
   /** Returns true if the instances stay here and no other host takes them. The next agent of this host then adopts them. */
   async leave(living: readonly string[]): Promise<boolean> {
-    const { store, host } = this.#options;
     const session = this.#session;
     this.#session = undefined;
     if (session === undefined) return false;
     const value = this.#value(living);
-    const key = hostKey(host);
-    const when = [{ key, modRevision: await this.#revisionOf(session) }];
-    const { committed } = await store.transact('_system', { when, writes: [{ kind: 'put', key, value }] }, this.#call);
+    const { committed } = await this.#put(await this.#revisionOf(session), { value });
     if (committed) void session.lease.revoke();
     return committed;
   }
 
   async #open(): Promise<void> {
     const { store, host, agentId } = this.#options;
-    const key = hostKey(host);
-    const found = await store.get('_system', key, this.#call);
+    const found = await store.get('_system', hostKey(host), this.#call);
     const holder = found === undefined ? undefined : decodeHost(found.value);
     this.namesake = holder === undefined || holder.agentId === agentId || holder.left !== undefined ? undefined : holder.observer;
     if (this.namesake !== undefined) return;
     const lease = await Lease.grant(this.#options, HOLD_MS, this.#call);
     const value = this.#value();
-    const when = [{ key, modRevision: found?.modRevision ?? 0 }];
-    const outcome = await store.transact('_system', { when, writes: [{ kind: 'put', key, value, lease: lease.id }] }, this.#call);
+    const outcome = await this.#put(found?.modRevision ?? 0, { value, lease: lease.id });
     if (outcome.committed) this.#session = { lease, modRevision: outcome.revision, value };
+  }
+
+  /** Writes the host's record, unless it has changed since that revision. */
+  #put(modRevision: number, record: { readonly value: string; readonly lease?: LeaseId }): Promise<Committed> {
+    const { store, host } = this.#options;
+    const key = hostKey(host);
+    return store.transact('_system', { when: [{ key, modRevision }], writes: [{ kind: 'put', key, ...record }] }, this.#call);
   }
 
   #after(share: number): Millis {

@@ -51,8 +51,6 @@ export interface GossipOptions {
   readonly report?: (() => HostReport | undefined) | undefined;
   /** The subjects that it supervises, and how others can probe them. */
   readonly owns: () => readonly Owned[];
-  /** SWIM's protocol period, by default 1 s. */
-  readonly period?: Millis;
 }
 
 /** This is a quarter of SWIM's time-out, so that a missing answer is noticed soon. */
@@ -77,22 +75,15 @@ export class Gossip implements FleetLink {
   #hasNamesake = false;
 
   constructor(options: GossipOptions) {
-    const { runtime, instruments, secret, name, host, address, period } = options;
+    const { runtime, instruments, secret, name, host, address } = options;
     const { clock, random } = runtime;
     this.#options = options;
     this.#stamp = steadyStamp(clock);
     this.#clocks = new RemoteClocks(clock);
     this.#reports = new FleetReports(clock);
     this.#view = new OutsideView(runtime, instruments, this.#stamp, address);
-    this.#swim = new Swim(
-      {
-        self: { name, host, address, incarnation: 0 },
-        tickEvery: TICK_MS,
-        random: () => random.next(),
-        ...(period === undefined ? {} : { period }),
-      },
-      clock.now(),
-    );
+    const self = { name, host, address, incarnation: 0 };
+    this.#swim = new Swim({ self, tickEvery: TICK_MS, random: () => random.next() }, clock.now());
     const onMessage = (message: GossipMessage): void => this.#receive(message);
     // Both may hold each other for dead, and would not speak for a long while.
     const onReconnected = (other: string): void => this.#swim.join([other]);

@@ -85,26 +85,14 @@ export function addConditionGauges(registry: Registry, conditions: () => readonl
 /** Only the agent that runs the backup has values beyond `reknit_backup_active`, so that an alert fires once. */
 export function addBackupGauges(registry: Registry, report: () => BackupReport | undefined): void {
   const own = (): BackupReport | undefined => (report()?.runsHere === true ? report() : undefined);
-  const optional = (name: string, help: string, read: () => number | null | undefined): void => {
-    new Gauge({
-      name,
-      help,
-      registers: [registry],
-      collect() {
-        const value = read() ?? undefined;
-        if (value === undefined) this.remove();
-        else this.set(value);
-      },
-    });
-  };
   const secondsOf = (point: BackupReport['snapshot'] | undefined): number | undefined =>
     point ? point.time / MS_PER_SECOND : undefined;
-  optional('reknit_backup_active', 'Whether this agent runs the backup.', () => report() && Number(own() !== undefined));
-  optional('reknit_backup_lag_seconds', 'Seconds of writes that would be lost with all disks.', () => own()?.lostSeconds);
-  optional('reknit_backup_last_snapshot_timestamp_seconds', 'When the newest snapshot was taken.', () =>
+  gauge(registry, 'reknit_backup_active', 'Whether this agent runs the backup.', () => report() && Number(own() !== undefined));
+  gauge(registry, 'reknit_backup_lag_seconds', 'Seconds of writes that would be lost with all disks.', () => own()?.lostSeconds);
+  gauge(registry, 'reknit_backup_last_snapshot_timestamp_seconds', 'When the newest snapshot was taken.', () =>
     secondsOf(own()?.snapshot),
   );
-  optional('reknit_backup_last_verified_timestamp_seconds', 'When a backup was last restored and verified.', () =>
+  gauge(registry, 'reknit_backup_last_verified_timestamp_seconds', 'When a backup was last restored and verified.', () =>
     secondsOf(own()?.verified),
   );
   gauges(registry, 'reknit_backup_problem', 'What is wrong with the backup: 1 beside each kind.', ['kind'], () =>
@@ -143,13 +131,16 @@ export function addSignalGauges(registry: Registry, { subjects, signals }: Signa
 
 // Gauges that are read when somebody asks, and hold nothing in between.
 
-function gauge(registry: Registry, name: string, help: string, read: () => number): void {
+/** A gauge without a value is left out. */
+function gauge(registry: Registry, name: string, help: string, read: () => number | null | undefined): void {
   new Gauge({
     name,
     help,
     registers: [registry],
     collect() {
-      this.set(read());
+      const value = read() ?? undefined;
+      if (value === undefined) this.remove();
+      else this.set(value);
     },
   });
 }

@@ -1,6 +1,8 @@
 // Checks whether any source finds something wrong with the subject itself. Classes that blame something else ask this
 // first, because a healthy subject is no victim.
+
 import type { Facts } from '../../detect/facts.js';
+import type { EvidenceRule } from '../fault-class.js';
 import { alarmingLogs, breached, failingProbes } from './current-signals.js';
 import { LOOP_EXITS, repeatedExitCount } from './repeated-exits.js';
 
@@ -16,3 +18,11 @@ export function illnessOf(facts: Facts): string | undefined {
   if (log !== undefined) return `its log says "${log.line}"`;
   return repeatedExitCount(facts) >= LOOP_EXITS ? `${repeatedExitCount(facts)} ends alike` : undefined;
 }
+
+export const HEALTHY_ITSELF: EvidenceRule = {
+  id: 'well-itself',
+  from: 'detectors',
+  means: 'nothing is wrong with it',
+  weight: 'rules-out',
+  finding: (f) => (illnessOf(f) === undefined ? 'nothing is wrong with it itself' : undefined),
+};
