@@ -3,13 +3,13 @@
 // fenced. If it was the leader, its peers have deposed it long before.
 
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE, STOPPED } from './shared/process.js';
 import {
   ANSWERS,
   acceptsButSilent,
   computes,
-  isIdle,
+  idleThread,
   LATE_LOOP_MS,
   loopDelayOf,
   NOT_SILENT,
@@ -20,7 +20,7 @@ import {
   STARVED,
 } from './shared/silence.js';
 
-export const BLOCKED_LOOP: FaultClass = {
+export const BLOCKED_LOOP: FaultDefinition = {
   name: 'blocked-loop',
   title: 'the event loop does not turn',
   severity: 10,
@@ -42,13 +42,7 @@ export const BLOCKED_LOOP: FaultClass = {
           : undefined,
     },
     acceptsButSilent(2),
-    {
-      id: 'idle',
-      from: 'effort',
-      means: 'its main thread is idle and not waiting for a processor',
-      weight: -3,
-      finding: (f) => (isIdle(f) ? 'its main thread hardly runs, and does not want to' : undefined),
-    },
+    idleThread(-3),
     {
       id: 'blocked',
       from: 'kernel',
@@ -81,5 +75,4 @@ export const BLOCKED_LOOP: FaultClass = {
   suppresses: ['unhealthy'],
   waitsFor: ['crash', 'hang'],
   follows: ['dependsOn'],
-  runbook: 'docs/runbooks/blocked-loop.md',
 };

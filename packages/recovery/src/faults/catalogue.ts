@@ -59,7 +59,7 @@ export const CATALOGUE: readonly FaultClass[] = [
   UNHEALTHY,
   OBSERVER_FAULT,
   PLANNED_STOP,
-];
+].map((fault) => ({ ...fault, runbook: `docs/runbooks/${fault.name}.md` }));
 
 const BY_NAME: ReadonlyMap<string, FaultClass> = new Map(CATALOGUE.map((fault) => [fault.name, fault]));
 

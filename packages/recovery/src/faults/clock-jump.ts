@@ -3,12 +3,12 @@
 //
 // A jump alone may be the correction of an older error. It counts where the clock differs from its peers' now.
 import { isStep } from '../detect/signal.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { current } from './shared/current-signals.js';
 import { alarmed } from './shared/member-reports.js';
 import { PROCESS_GONE } from './shared/process.js';
 
-export const CLOCK_JUMP: FaultClass = {
+export const CLOCK_JUMP: FaultDefinition = {
   name: 'clock-jump',
   title: 'its wall clock is wrong',
   severity: 12,
@@ -55,5 +55,4 @@ export const CLOCK_JUMP: FaultClass = {
   suppresses: [],
   waitsFor: [],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/clock-jump.md',
 };

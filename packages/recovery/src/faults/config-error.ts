@@ -5,7 +5,7 @@
 // being killed says nothing about its configuration.
 import type { Facts } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { saying, storeAlarm } from './shared/current-signals.js';
 import { lastWordsAbout } from './shared/member-reports.js';
 import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
@@ -21,7 +21,7 @@ const REFUSES =
 const endsSinceChange = (f: Facts): number =>
   repeatedExits(f).filter(({ at }) => f.changedAt !== undefined && at >= f.changedAt).length;
 
-export const CONFIG_ERROR: FaultClass = {
+export const CONFIG_ERROR: FaultDefinition = {
   name: 'config-error',
   title: 'it cannot run with the configuration that it was given',
   severity: 42,
@@ -98,5 +98,4 @@ export const CONFIG_ERROR: FaultClass = {
   suppresses: ['crash', 'crash-loop'],
   waitsFor: [],
   follows: [],
-  runbook: 'docs/runbooks/config-error.md',
 };

@@ -5,7 +5,7 @@
 // This does not apply to dead processes. Those that the kernel reports gone are started by reflex, however many they are.
 import type { Facts, Neighbour } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { HEALTHY_ITSELF } from './shared/illness.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';
@@ -26,7 +26,7 @@ const enoughAtOnce = (f: Facts): boolean => atOnce(f).length >= UNWELL_MIN - 1;
 /** A suspicion is no fault: on a machine that is merely busy all are suspected together. */
 const diagnosed = (f: Facts): readonly Neighbour[] => atOnce(f).filter(({ verdict }) => verdict !== undefined);
 
-export const CORRELATED: FaultClass = {
+export const CORRELATED: FaultDefinition = {
   name: 'correlated',
   title: 'many fell ill at once',
   severity: 55,
@@ -122,5 +122,4 @@ export const CORRELATED: FaultClass = {
   suppresses: ['hang', 'blocked-loop', 'gray', 'slow-disk', 'overload', 'lagging', 'flapping', 'unhealthy'],
   waitsFor: [],
   follows: ['sameHost', 'sameGroup'],
-  runbook: 'docs/runbooks/correlated.md',
 };

@@ -2,14 +2,14 @@
 // have good copies, so its data are set aside and fetched again. The log is never truncated.
 
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 
 /** Matches the store members' messages, by text or by code. It must stay narrow, because a match leads to a rebuild. */
 const DAMAGED =
   /"code":"(log|data-directory)-damaged"|were acknowledged and are damaged|(write-ahead log in|log of keyspace) .+ is damaged|state of keyspace .+ cannot be read/;
 
-export const CORRUPTION: FaultClass = {
+export const CORRUPTION: FaultDefinition = {
   name: 'corruption',
   title: 'acknowledged data are damaged on its disk',
   severity: 60,
@@ -38,5 +38,4 @@ export const CORRUPTION: FaultClass = {
   suppresses: ['crash', 'crash-loop', 'torn-tail', 'lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/corruption.md',
 };

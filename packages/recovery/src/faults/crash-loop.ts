@@ -3,11 +3,11 @@
 // two ends starts the count anew: a process that is killed once an hour crashes, it does not loop.
 
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
 import { LOOP_EXITS, LOOP_WITHIN_MS, repeatedExitCount } from './shared/repeated-exits.js';
 
-export const CRASH_LOOP: FaultClass = {
+export const CRASH_LOOP: FaultDefinition = {
   name: 'crash-loop',
   title: 'it ends again and again in the same way',
   severity: 40,
@@ -44,5 +44,4 @@ export const CRASH_LOOP: FaultClass = {
   suppresses: ['crash'],
   waitsFor: [],
   follows: ['dependsOn', 'sameHost'],
-  runbook: 'docs/runbooks/crash-loop.md',
 };

@@ -3,10 +3,10 @@
 // promises that it comes back; only the confidence is lower.
 import { describeExit } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { ANNOUNCED, FATAL_MARK, ORDERLY_EXIT, PROCESS_LIVES } from './shared/process.js';
 
-export const CRASH: FaultClass = {
+export const CRASH: FaultDefinition = {
   name: 'crash',
   title: 'the process ended unasked',
   severity: 30,
@@ -67,5 +67,4 @@ export const CRASH: FaultClass = {
   suppresses: [],
   waitsFor: [],
   follows: ['dependsOn', 'sameHost'],
-  runbook: 'docs/runbooks/crash.md',
 };

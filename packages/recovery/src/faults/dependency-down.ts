@@ -5,7 +5,7 @@
 // The dependency must have fallen ill first, judged by its onset and not by the time of detection.
 import type { Facts, Neighbour } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { HEALTHY_ITSELF } from './shared/illness.js';
 import { DEAD_AND_NOT_LOOPING, KERNEL_NOT_ASKED, STOPPED } from './shared/process.js';
 import { computes } from './shared/silence.js';
@@ -15,7 +15,7 @@ const sickDependencies = ({ neighbours }: Facts): readonly Neighbour[] =>
 const earlier = (f: Facts): readonly Neighbour[] =>
   sickDependencies(f).filter(({ since }) => f.onset !== undefined && since <= f.onset);
 
-export const DEPENDENCY_DOWN: FaultClass = {
+export const DEPENDENCY_DOWN: FaultDefinition = {
   name: 'dependency-down',
   title: 'what it depends on is down',
   severity: 45,
@@ -81,5 +81,4 @@ export const DEPENDENCY_DOWN: FaultClass = {
   suppresses: ['crash', 'crash-loop', 'config-error', 'hang', 'gray', 'overload', 'lagging', 'unhealthy'],
   waitsFor: [],
   follows: ['dependsOn'],
-  runbook: 'docs/runbooks/dependency-down.md',
 };

@@ -3,11 +3,13 @@
 //
 // Little free space alone is no fault. Many disks are 95 % full for years; it counts when writes fail, or
 // when it will be used up within the hour.
+
 import type { Facts } from '../detect/facts.js';
 import type { DiskSpaceSignal } from '../detect/signal.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
-import { current, saying, storeAlarm } from './shared/current-signals.js';
+import type { FaultDefinition } from './fault-class.js';
+import { current, storeAlarm } from './shared/current-signals.js';
+import { lastWordsAbout } from './shared/member-reports.js';
 import { DEAD_AND_NOT_LOOPING, isAlive } from './shared/process.js';
 
 /** This leaves time for a human to react and for a compaction to help. */
@@ -21,7 +23,7 @@ const lowDisk = (f: Facts): DiskSpaceSignal | undefined => current(f, 'disk-spac
 const fullWithinMs = ({ freeBytes, shrinkingBytesPerSecond: rate }: DiskSpaceSignal): number =>
   rate <= 0 ? Number.POSITIVE_INFINITY : (freeBytes / rate) * 1000;
 
-export const DISK_FULL: FaultClass = {
+export const DISK_FULL: FaultDefinition = {
   name: 'disk-full',
   title: 'there is no room left to write',
   severity: 41,
@@ -45,16 +47,7 @@ export const DISK_FULL: FaultClass = {
         return alarm === undefined ? undefined : `its store refuses writes: ${alarm.detail}`;
       },
     },
-    {
-      id: 'words-of-no-space',
-      from: 'log',
-      means: 'its log reports a lack of space (ENOSPC or a quota)',
-      weight: 4,
-      finding: (f) => {
-        const words = saying(f, NO_SPACE);
-        return words === undefined ? undefined : `it says "${words}"`;
-      },
-    },
+    { ...lastWordsAbout(4, 'its log reports a lack of space (ENOSPC or a quota)', NO_SPACE), id: 'words-of-no-space' },
     {
       id: 'low',
       from: 'detectors',
@@ -93,5 +86,4 @@ export const DISK_FULL: FaultClass = {
   suppresses: ['crash', 'crash-loop', 'slow-disk', 'overload', 'lagging', 'unhealthy'],
   waitsFor: [],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/disk-full.md',
 };

@@ -2,13 +2,13 @@
 // is a new replica whatever its name, and replaces the old one: it joins as a learner, catches up and becomes a voter.
 
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 
 const FOREIGN =
   /"code":"(data-directory-foreign|cluster-already-initialised|not-admitted)"|data directory .+ (belongs to (cluster|member)|holds .+ but no identity)|already initialised with other data/;
 
-export const DISK_LOST: FaultClass = {
+export const DISK_LOST: FaultDefinition = {
   name: 'disk-lost',
   title: 'its data directory is empty, or is not its own',
   severity: 59,
@@ -25,5 +25,4 @@ export const DISK_LOST: FaultClass = {
   suppresses: ['crash', 'crash-loop', 'torn-tail', 'lost-write', 'lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/disk-lost.md',
 };

@@ -2,10 +2,10 @@
 // log. The majority's state counts. The differing copy is kept for finding the cause.
 
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { alarmed } from './shared/member-reports.js';
 
-export const DIVERGED: FaultClass = {
+export const DIVERGED: FaultDefinition = {
   name: 'diverged',
   title: 'its state differs from the majority at the same index',
   severity: 65,
@@ -38,5 +38,4 @@ export const DIVERGED: FaultClass = {
   suppresses: ['lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],
   follows: [],
-  runbook: 'docs/runbooks/diverged.md',
 };

@@ -56,7 +56,7 @@ export interface EvidenceRule {
 /** How the cause of a fault may be related to the subject. */
 export type Relation = 'dependsOn' | 'sameHost' | 'sameGroup';
 
-export interface FaultClass {
+export interface FaultDefinition {
   readonly name: FaultName;
   readonly title: string;
   /** Where two classes fit equally well, the more severe (higher) one is treated. */
@@ -82,6 +82,9 @@ export interface FaultClass {
   readonly waitsFor: readonly FaultName[];
   /** The relations through which it may be a consequence. The earliest related fault that began before it is its cause. */
   readonly follows: readonly Relation[];
+}
+
+export interface FaultClass extends FaultDefinition {
   /** The path of the runbook, from the repository's root. */
   readonly runbook: string;
 }

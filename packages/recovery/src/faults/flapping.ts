@@ -4,7 +4,7 @@
 //
 // This does not apply to dead or stopped processes. Those are repaired by reflex, which has its own budget.
 import type { Facts } from '../detect/facts.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import type { FaultName } from './fault-names.js';
 import { illnessOf } from './shared/illness.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
@@ -30,7 +30,7 @@ function recurring({ recentIncidents, at, silence }: Facts): { readonly fault: F
   return most === undefined ? undefined : { fault: most[0], times: most[1] };
 }
 
-export const FLAPPING: FaultClass = {
+export const FLAPPING: FaultDefinition = {
   name: 'flapping',
   title: 'it falls ill again after every repair',
   severity: 48,
@@ -77,5 +77,4 @@ export const FLAPPING: FaultClass = {
   ],
   waitsFor: [],
   follows: [],
-  runbook: 'docs/runbooks/flapping.md',
 };

@@ -3,7 +3,7 @@
 // help and could do harm.
 import type { Facts } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { blocksOf, isMajority, LASTING_MS, membersOf } from './shared/reach-matrix.js';
 import { OWN_LOOP_LATE } from './shared/silence.js';
@@ -15,7 +15,7 @@ const isCutOff = ({ reach, subject }: Facts): boolean => {
   return largest !== undefined && second !== undefined && isMajority(largest, membersOf(reach)) && !largest.includes(subject);
 };
 
-export const FULL_PARTITION: FaultClass = {
+export const FULL_PARTITION: FaultDefinition = {
   name: 'full-partition',
   title: 'the network has cut it off from the majority',
   severity: 22,
@@ -72,5 +72,4 @@ export const FULL_PARTITION: FaultClass = {
   suppresses: ['partial-partition', 'gray', 'lagging', 'unhealthy'],
   waitsFor: [],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/full-partition.md',
 };

@@ -5,7 +5,7 @@
 // One accuser is not enough. If a single peer does not hear it, the link or that peer may be at fault.
 import type { Facts } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { breached, failingProbes } from './shared/current-signals.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { badLinkOf, LASTING_MS } from './shared/reach-matrix.js';
@@ -23,7 +23,7 @@ const clientsSay = (f: Facts): string | undefined => {
 
 const accusers = (f: Facts) => lastingVotesOn(f).filter(({ vote }) => vote === 'down');
 
-export const GRAY: FaultClass = {
+export const GRAY: FaultDefinition = {
   name: 'gray',
   title: 'well by its own word, sick for others',
   severity: 15,
@@ -100,5 +100,4 @@ export const GRAY: FaultClass = {
   suppresses: ['unhealthy'],
   waitsFor: ['hang', 'slow-disk', 'full-partition'],
   follows: ['dependsOn', 'sameHost'],
-  runbook: 'docs/runbooks/gray.md',
 };

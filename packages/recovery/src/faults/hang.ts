@@ -3,7 +3,7 @@
 // if nothing had happened, so it is fenced before it is replaced.
 import type { Silence } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE } from './shared/process.js';
 import {
   ANSWERS,
@@ -26,7 +26,7 @@ const SLOW_SYNC_MS = 500;
 
 const isLong = (silence: Silence | undefined): boolean => silence !== undefined && silence.ms >= LONG_SILENCE_MS;
 
-export const HANG: FaultClass = {
+export const HANG: FaultDefinition = {
   name: 'hang',
   title: 'the process lives but does nothing',
   severity: 20,
@@ -93,5 +93,4 @@ export const HANG: FaultClass = {
   suppresses: ['unhealthy'],
   waitsFor: [],
   follows: ['dependsOn', 'sameHost'],
-  runbook: 'docs/runbooks/hang.md',
 };

@@ -1,13 +1,13 @@
 // The replica is far behind its peers and is catching up, or would under less load. A replica that stands still does not
 // lag: it hangs, is cut off, or has a slow disk.
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 
 /** A burst is caught up within seconds. */
 const BEHIND_MS = 30_000;
 const LASTING_MS = 30_000;
 
-export const LAGGING: FaultClass = {
+export const LAGGING: FaultDefinition = {
   name: 'lagging',
   title: 'it is far behind, and moves',
   severity: 8,
@@ -52,5 +52,4 @@ export const LAGGING: FaultClass = {
   suppresses: [],
   waitsFor: ['slow-disk', 'full-partition'],
   follows: ['sameHost', 'sameGroup'],
-  runbook: 'docs/runbooks/lagging.md',
 };

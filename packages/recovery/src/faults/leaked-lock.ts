@@ -5,7 +5,7 @@
 // token is checked. Somebody who knows the work under the lock has to confirm that it is over.
 import type { ContendedLock, Facts } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 
 /** A lease ends within this time by itself; the lock of a holder that is gone and has none never does. */
 const GONE_MS = 10_000;
@@ -17,7 +17,7 @@ const locksHeld = (f: Facts, state: ContendedLock['holderState'], forMs: number)
 const inWords = ({ key, holder, waiters, heldMs }: ContendedLock, state: string): string =>
   `${waiters} wait for ${key}, held for ${Math.round(heldMs / 1000)} s by ${holder}, which is ${state}`;
 
-export const LEAKED_LOCK: FaultClass = {
+export const LEAKED_LOCK: FaultDefinition = {
   name: 'leaked-lock',
   title: 'others wait for a lock that nobody uses',
   severity: 16,
@@ -63,5 +63,4 @@ export const LEAKED_LOCK: FaultClass = {
   suppresses: ['unhealthy'],
   waitsFor: ['hang', 'crash'],
   follows: ['dependsOn', 'sameGroup'],
-  runbook: 'docs/runbooks/leaked-lock.md',
 };

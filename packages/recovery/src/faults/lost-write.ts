@@ -4,12 +4,12 @@
 // A sync that failed is no lost write. It ends the process at once, and what was not synced was not acknowledged.
 
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 
 const LOST = /"code":"lost-write"|disk lost an acknowledged write|lost writes that this member had acknowledged/;
 
-export const LOST_WRITE: FaultClass = {
+export const LOST_WRITE: FaultDefinition = {
   name: 'lost-write',
   title: 'its disk lost a write that it had acknowledged',
   severity: 58,
@@ -26,5 +26,4 @@ export const LOST_WRITE: FaultClass = {
   suppresses: ['crash', 'crash-loop', 'torn-tail', 'lagging', 'unhealthy'],
   waitsFor: ['quorum-lost'],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/lost-write.md',
 };

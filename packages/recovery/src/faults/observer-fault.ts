@@ -4,7 +4,7 @@
 //
 // This class acts on no subject, so it may come before more severe ones. It never overrides what the kernel proves.
 import type { Facts } from '../detect/facts.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { isAlive, PROCESS_GONE, STOPPED } from './shared/process.js';
 import { computes } from './shared/silence.js';
 import { namesOf, observersOf, votesOn } from './shared/votes.js';
@@ -19,7 +19,7 @@ const down = (f: Facts) => votesOn(f).filter(({ vote }) => vote === 'down');
 /** Observers on other machines probe as this one does, so they weigh more than peers, which use other links. */
 const observersHear = (f: Facts): boolean => observersUp(f).length >= HEARING_MIN && down(f).length === 0;
 
-export const OBSERVER_FAULT: FaultClass = {
+export const OBSERVER_FAULT: FaultDefinition = {
   name: 'observer-fault',
   title: 'only this observer finds it ill',
   severity: 3,
@@ -103,5 +103,4 @@ export const OBSERVER_FAULT: FaultClass = {
   suppresses: ['hang', 'blocked-loop', 'gray', 'overload', 'lagging', 'correlated', 'full-partition', 'unhealthy'],
   waitsFor: [],
   follows: [],
-  runbook: 'docs/runbooks/observer-fault.md',
 };

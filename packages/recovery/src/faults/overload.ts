@@ -4,10 +4,10 @@
 // A fully used processor is no fault by itself. Only a declared probe or metric shows that clients suffer, and the other
 // evidence shows why.
 import type { Facts } from '../detect/facts.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { breached, current, failingProbes } from './shared/current-signals.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
-import { isIdle, isStarved, OBSERVER_LATE } from './shared/silence.js';
+import { idleThread, isStarved, OBSERVER_LATE } from './shared/silence.js';
 
 /** A short peak passes by itself, while a longer overload feeds itself. */
 const LASTING_MS = 10_000;
@@ -21,7 +21,7 @@ const clientsSuffer = (f: Facts): string | undefined => {
 
 const lateLoop = (f: Facts) => current(f, 'loop').find(({ late }) => late);
 
-export const OVERLOAD: FaultClass = {
+export const OVERLOAD: FaultDefinition = {
   name: 'overload',
   title: 'more is asked of it than it can do, and it stays so',
   severity: 14,
@@ -72,13 +72,7 @@ export const OVERLOAD: FaultClass = {
         return alike.length === 0 ? undefined : `${alike.map(({ subject }) => subject).join(', ')} suffer too`;
       },
     },
-    {
-      id: 'idle',
-      from: 'effort',
-      means: 'its main thread is idle and not waiting for a processor',
-      weight: -4,
-      finding: (f) => (isIdle(f) ? 'its main thread hardly runs, and does not want to' : undefined),
-    },
+    idleThread(-4),
     OBSERVER_LATE,
   ],
   experiments: ['connect'],
@@ -89,5 +83,4 @@ export const OVERLOAD: FaultClass = {
   suppresses: ['unhealthy', 'lagging'],
   waitsFor: [],
   follows: ['dependsOn', 'sameHost'],
-  runbook: 'docs/runbooks/overload.md',
 };

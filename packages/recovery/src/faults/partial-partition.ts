@@ -2,12 +2,12 @@
 // and a leader that some do not hear may be deposed again and again: so the leadership goes to the best connected member.
 
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { badLinkOf, LASTING_MS } from './shared/reach-matrix.js';
 import { LATE_LOOP_MS, OWN_LOOP_LATE } from './shared/silence.js';
 
-export const PARTIAL_PARTITION: FaultClass = {
+export const PARTIAL_PARTITION: FaultDefinition = {
   name: 'partial-partition',
   title: 'one of its links is cut, or works in one direction only',
   severity: 21,
@@ -63,5 +63,4 @@ export const PARTIAL_PARTITION: FaultClass = {
   suppresses: ['gray', 'lagging', 'unhealthy'],
   waitsFor: [],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/partial-partition.md',
 };

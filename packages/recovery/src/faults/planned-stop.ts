@@ -1,10 +1,10 @@
 // Somebody announced the stop with an end time. Nothing is done until then; without a valid announcement it is not this
 // class, however orderly the process ended. A subject that is not back by the end is started, and diagnosed if that
 // fails.
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { FATAL_MARK, ORDERLY_EXIT } from './shared/process.js';
 
-export const PLANNED_STOP: FaultClass = {
+export const PLANNED_STOP: FaultDefinition = {
   name: 'planned-stop',
   title: 'stopped on purpose, until a known time',
   severity: 0,
@@ -59,5 +59,4 @@ export const PLANNED_STOP: FaultClass = {
   ],
   waitsFor: [],
   follows: [],
-  runbook: 'docs/runbooks/planned-stop.md',
 };

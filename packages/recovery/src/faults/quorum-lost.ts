@@ -2,7 +2,7 @@
 // members are started by their own agents. Only if the majority is gone for good does anything else help, and that loses
 // the writes that only it had. A human decides this, with a report of what would be lost.
 import type { QuorumView } from '../detect/facts.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { PROCESS_GONE } from './shared/process.js';
 import { blocksOf, isMajority, membersOf, speakersOf } from './shared/reach-matrix.js';
 import { OBSERVER_LATE } from './shared/silence.js';
@@ -14,7 +14,7 @@ const LASTING_MS = 10_000;
 const isLost = (quorum: QuorumView | undefined): quorum is QuorumView =>
   quorum !== undefined && quorum.reachable * 2 <= quorum.voters && quorum.forMs >= LASTING_MS;
 
-export const QUORUM_LOST: FaultClass = {
+export const QUORUM_LOST: FaultDefinition = {
   name: 'quorum-lost',
   title: 'no majority of the voters can be reached',
   severity: 80,
@@ -96,5 +96,4 @@ export const QUORUM_LOST: FaultClass = {
   suppresses: ['full-partition', 'partial-partition', 'lagging', 'gray', 'unhealthy'],
   waitsFor: [],
   follows: ['sameGroup'],
-  runbook: 'docs/runbooks/quorum-lost.md',
 };

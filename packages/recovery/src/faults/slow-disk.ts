@@ -4,7 +4,7 @@
 // Slow is a comparison. Where all disks are slow together it is the load, or a machine that they share.
 import type { Facts } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { current } from './shared/current-signals.js';
 import { PROCESS_GONE, STOPPED } from './shared/process.js';
 import { isStarved } from './shared/silence.js';
@@ -31,7 +31,7 @@ const isSlower = ({ ownMs, slowestPeerMs }: Comparison): boolean => ownMs >= SLO
 const disksBeside = ({ neighbours }: Facts) =>
   neighbours.filter(({ sameHost, verdict }) => sameHost === true && (verdict === 'slow-disk' || verdict === 'disk-full'));
 
-export const SLOW_DISK: FaultClass = {
+export const SLOW_DISK: FaultDefinition = {
   name: 'slow-disk',
   title: 'its disk is slow, and those of its peers are not',
   severity: 25,
@@ -115,5 +115,4 @@ export const SLOW_DISK: FaultClass = {
   suppresses: ['hang', 'gray', 'overload', 'lagging', 'unhealthy'],
   waitsFor: [],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/slow-disk.md',
 };

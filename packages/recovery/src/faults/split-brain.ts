@@ -5,7 +5,7 @@
 // member needs to hear of the newer.
 import type { Claim, Facts } from '../detect/facts.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE } from './shared/process.js';
 
 /** Check-quorum ends a deposed leader's claim within an election time-out, a second or two. */
@@ -28,7 +28,7 @@ function rivalryOf({ claims, subject }: Facts): Rivalry | undefined {
 /** A process that was paused repeats its stale claim once, so the time counts from when that claim was first seen. */
 const wentOnMs = ({ own, newer }: Rivalry): number => own.at - Math.max(own.since, newer.since);
 
-export const SPLIT_BRAIN: FaultClass = {
+export const SPLIT_BRAIN: FaultDefinition = {
   name: 'split-brain',
   title: 'it still claims what another has by a higher epoch',
   severity: 70,
@@ -65,5 +65,4 @@ export const SPLIT_BRAIN: FaultClass = {
   suppresses: ['full-partition', 'partial-partition', 'gray', 'unhealthy'],
   waitsFor: [],
   follows: ['sameGroup', 'sameHost'],
-  runbook: 'docs/runbooks/split-brain.md',
 };

@@ -5,11 +5,11 @@
 // This applies only to a dead process. One that serves has already cut the tail.
 
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 import { ANNOUNCED, PROCESS_LIVES } from './shared/process.js';
 
-export const TORN_TAIL: FaultClass = {
+export const TORN_TAIL: FaultDefinition = {
   name: 'torn-tail',
   title: 'the end of its log is half a write that was never acknowledged',
   severity: 31,
@@ -28,5 +28,4 @@ export const TORN_TAIL: FaultClass = {
   suppresses: ['crash'],
   waitsFor: [],
   follows: ['sameHost'],
-  runbook: 'docs/runbooks/torn-tail.md',
 };

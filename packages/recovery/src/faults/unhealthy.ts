@@ -6,12 +6,12 @@
 
 import { describeSignal } from '../detect/signal.js';
 import { FULL_VERIFICATION } from '../verify/check.js';
-import type { FaultClass } from './fault-class.js';
+import type { FaultDefinition } from './fault-class.js';
 import { alarmingLogs, breached, failingProbes } from './shared/current-signals.js';
 import { KERNEL_NOT_ASKED, PROCESS_GONE, STOPPED } from './shared/process.js';
 import { OBSERVER_LATE, STARVED } from './shared/silence.js';
 
-export const UNHEALTHY: FaultClass = {
+export const UNHEALTHY: FaultDefinition = {
   name: 'unhealthy',
   title: 'what was declared says that it is ill',
   severity: 5,
@@ -89,5 +89,4 @@ export const UNHEALTHY: FaultClass = {
   suppresses: [],
   waitsFor: ['crash', 'hang', 'slow-disk', 'disk-full', 'dependency-down', 'overload'],
   follows: ['dependsOn', 'sameHost'],
-  runbook: 'docs/runbooks/unhealthy.md',
 };

@@ -51,6 +51,14 @@ export const isIdle = ({ silence }: Facts): boolean =>
 export const isStarved = (f: Facts): boolean =>
   f.silence !== undefined && shareOf(f.silence, f.silence.queuedMs) >= 0.5 && (f.silence.ranMs ?? 0) < RAN_LONG_MS;
 
+export const idleThread = (weight: number): EvidenceRule => ({
+  id: 'idle',
+  from: 'effort',
+  means: 'its main thread is idle and not waiting for a processor',
+  weight,
+  finding: (f) => (isIdle(f) ? 'its main thread hardly runs, and does not want to' : undefined),
+});
+
 export const STARVED: EvidenceRule = {
   id: 'starved',
   from: 'effort',
