@@ -1,12 +1,9 @@
-// The cluster of a drill. Each round applies load, injects a fault, waits for the engine, checks the result, and makes the cluster
-// healthy again for the next round.
-import type { Millis } from '@reknit/base';
 import type { ClusterCallbacks, Protocol, SupervisedCluster } from '@reknit/operations/cluster';
 import { poll, sleep } from '@reknit/operations/common';
 import { type EngineEvent, type Incident, isClosed, isFinal } from '@reknit/recovery';
 import { CheckedLoad } from '../load/checked-load.js';
 import { IncidentWatch } from '../load/incident-watch.js';
-import { leaderName, processOf } from '../load/kill.js';
+import { type Killed, leaderName, processOf } from '../load/kill.js';
 import { openScratchCluster } from '../load/scratch-cluster.js';
 import type { DrillFault, Victim } from './faults/drill-fault.js';
 import { findingOf } from './finding.js';
@@ -29,13 +26,9 @@ export interface Activity {
   readonly since: number;
 }
 
-interface Injection {
+interface Injection extends Pick<Killed, 'at' | 'moment'> {
   readonly fault: DrillFault;
   readonly victim: Victim;
-  /** The wall-clock time. */
-  readonly at: number;
-  /** The same moment on the runtime's clock, which the history uses. */
-  readonly moment: Millis;
 }
 
 export class DrillCluster {
@@ -76,16 +69,16 @@ export class DrillCluster {
   }
 
   async round(number: number, { fault, victim: role, pick, calmMs }: Round): Promise<RoundResult> {
-    this.#do(`round ${number}: load before the fault`);
+    this.#setActivity(`round ${number}: load before the fault`);
     this.#load.start();
     await sleep(calmMs);
     const victim = await this.#choose(fault.subject ?? role, pick);
-    this.#do(`round ${number}: ${fault.kind} of ${victim.name} (${fault.description})`);
+    this.#setActivity(`round ${number}: ${fault.kind} of ${victim.name} (${fault.description})`);
     await fault.inject(this.cluster, victim);
     const struck: Injection = { fault, victim, at: Date.now(), moment: this.cluster.runtime.clock.now() };
     await this.#awaitEnd(fault, victim);
-    const errors = await this.#clearUp(fault, victim);
-    this.#do(`round ${number}: judging what the clients saw`);
+    const errors = await this.#revert(fault, victim);
+    this.#setActivity(`round ${number}: judging what the clients saw`);
     return { kind: 'round', round: number, ...(await this.#judge(struck, errors)) };
   }
 
@@ -100,7 +93,7 @@ export class DrillCluster {
   }
 
   /** Returns the incidents opened since the last round was checked, including those between two rounds. */
-  #news(): readonly Incident[] {
+  #newIncidents(): readonly Incident[] {
     return this.#incidents.all.filter(({ id, request }) => !this.#judged.has(id) && request === undefined);
   }
 
@@ -108,25 +101,25 @@ export class DrillCluster {
   async #awaitEnd({ response }: DrillFault, { name }: Victim): Promise<void> {
     if (response === 'nothing') {
       await sleep(QUIET_MS);
-      await this.#incidents.until(() => this.#news().every(isClosed), CLOSED_WITHIN_MS);
+      await this.#incidents.until(() => this.#newIncidents().every(isClosed), CLOSED_WITHIN_MS);
       return;
     }
-    const ofVictim = (): readonly Incident[] => this.#news().filter(({ subject }) => subject === name);
+    const ofVictim = (): readonly Incident[] => this.#newIncidents().filter(({ subject }) => subject === name);
     if (response === 'outlast') {
-      await this.#incidents.until(() => ofVictim().length > 0 && this.#news().every(isFinal), CLOSED_WITHIN_MS);
+      await this.#incidents.until(() => ofVictim().length > 0 && this.#newIncidents().every(isFinal), CLOSED_WITHIN_MS);
       return;
     }
     const isOver = ({ phase }: Incident): boolean =>
       phase.kind === 'escalated' || (phase.kind === 'resolved' && response === 'heal');
-    await this.#incidents.until(() => ofVictim().some(isOver) && this.#news().every(isClosed), CLOSED_WITHIN_MS);
+    await this.#incidents.until(() => ofVictim().some(isOver) && this.#newIncidents().every(isClosed), CLOSED_WITHIN_MS);
   }
 
   /** @returns what went wrong with it */
-  async #clearUp(fault: DrillFault, victim: Victim): Promise<readonly string[]> {
-    const stalled = fault.response === 'escalate' ? await this.#goesOn() : [];
+  async #revert(fault: DrillFault, victim: Victim): Promise<readonly string[]> {
+    const stalled = fault.response === 'escalate' ? await this.#checkServing() : [];
     await fault.revert?.(this.cluster, victim);
     await sleep(AFTER_MS);
-    return [...stalled, ...(await this.#whole(victim.name))];
+    return [...stalled, ...(await this.#awaitHealthy(victim.name))];
   }
 
   async #judge(
@@ -138,7 +131,7 @@ export class DrillCluster {
     const firstAcceptedWriteMs = isOutage ? load.firstAcknowledgedWriteAfter(moment) : undefined;
     await load.finish();
     this.#load = load.successor();
-    const incidents = this.#news();
+    const incidents = this.#newIncidents();
     for (const { id } of incidents) this.#judged.add(id);
     const { name, role, process } = victim;
     const witnessed = { fault, victim: name, struckAt: at, incidents, firstAcceptedWriteMs, load: load.judge(), errors };
@@ -148,15 +141,15 @@ export class DrillCluster {
   }
 
   /** Checks that the other nodes serve while one is left down. */
-  async #goesOn(): Promise<readonly string[]> {
+  async #checkServing(): Promise<readonly string[]> {
     const since = this.cluster.runtime.clock.now();
     const serves = await poll(SERVES_WITHIN_MS, () => this.#load.firstAcknowledgedWriteAfter(since) !== undefined);
     return serves ? [] : [`no write was accepted for ${SERVES_WITHIN_MS / 1000} s with one node down`];
   }
 
   /** Waits until every node runs and no incident is open. It restarts what the engine gave up, as an operator would. */
-  async #whole(victim: string): Promise<readonly string[]> {
-    this.#do(`waiting for ${victim} to be whole again`);
+  async #awaitHealthy(victim: string): Promise<readonly string[]> {
+    this.#setActivity(`waiting for ${victim} to be whole again`);
     let restarted = false;
     const isWhole = await poll(WHOLE_WITHIN_MS, async () => {
       const { subjects, open } = await this.cluster.agentStatus();
@@ -171,7 +164,7 @@ export class DrillCluster {
     return isWhole ? [] : [`${victim} was not whole again after ${WHOLE_WITHIN_MS / 1000} s`];
   }
 
-  #do(text: string): void {
+  #setActivity(text: string): void {
     this.#doing = { text, since: performance.now() };
   }
 }

@@ -1,6 +1,8 @@
 // Sends a write as etcd's own client does, which repeats it after answers that say, by its rules, that nothing was done
 // (`retry_interceptor.go` and `retry.go` of go.etcd.io/etcd/client/v3 3.6). What those rules get wrong is applied twice.
+
 import { type CallOutcome, createNodeTransport, type Transport } from '@reknit/client';
+import { callOnce } from '@reknit/operations/common';
 import { etcdRepeatsWrite } from '@reknit/simulator';
 
 export interface WriteRequest {
@@ -30,23 +32,10 @@ export async function writeAsEtcdsClient(
     const left = deadline - transport.now();
     if (left <= 0) return false;
     const endpoint = endpoints[attempt % endpoints.length]!;
-    const outcome = await send(transport, { endpoint, path, message, metadata: {}, timeoutMs: left });
+    const outcome = await callOnce(transport, { endpoint, path, message, metadata: {}, timeoutMs: left });
     if (outcome === 'expired' || !isRepeated(outcome, endpoints)) return outcome !== 'expired' && outcome.kind === 'response';
     await new Promise<void>((resolve) => transport.after(BACKOFF_MS, resolve));
   }
-}
-
-function send(transport: Transport, request: Parameters<Transport['call']>[0]): Promise<CallOutcome | 'expired'> {
-  return new Promise((resolve) => {
-    const pending = transport.call(request, (outcome) => {
-      timer.cancel();
-      resolve(outcome);
-    });
-    const timer = transport.after(request.timeoutMs, () => {
-      pending.cancel('expired');
-      resolve('expired');
-    });
-  });
 }
 
 function isRepeated(outcome: CallOutcome, endpoints: readonly string[]): boolean {

@@ -246,7 +246,7 @@ class CheckedSoak implements Soak {
     const verdict = this.#load.judge();
     const { acknowledged, lost, stale, unknown } = verdict.writes;
     return {
-      lines: [spokenVerdict(verdict)],
+      lines: [describeVerdict(verdict)],
       objections: [...describeViolations(verdict), ...repeated.map((key) => `the write of ${key} was applied more than once`)],
       figures: { operations: verdict.operations, acknowledged, lost, stale, unknown, unique: applied, repeated: repeated.length },
     };
@@ -271,5 +271,5 @@ function formatOutages([fault, times]: readonly [SoakFault, readonly number[]]):
   return `leader: ${fault} → first accepted write: median ${median}, worst ${formatElapsed(sorted.at(-1))}, ${plural(sorted.length, 'time')}`;
 }
 
-const spokenVerdict = ({ operations, writes, linearizability }: LoadVerdict): string =>
+const describeVerdict = ({ operations, writes, linearizability }: LoadVerdict): string =>
   `  judged ${plural(operations, 'operation')}: ${formatCount(writes.acknowledged)} acknowledged, ${writes.lost} lost, ${writes.stale} stale, ${formatCount(writes.unknown)} unknown, ${linearizability.kind}`;

@@ -12,10 +12,6 @@ export const clientsOf =
   (members: readonly MemberAddress[], connection: Pick<ClientOptions, 'transport' | 'tls' | 'secret'>): WithClient =>
   async (keyspace, use) => {
     const endpoints = members.map(({ clientUrl }) => clientUrl);
-    const client = createClient({ endpoints, keyspace, ...connection });
-    try {
-      return await use(client);
-    } finally {
-      client.close();
-    }
+    await using client = createClient({ endpoints, keyspace, ...connection });
+    return await use(client);
   };

@@ -23,7 +23,7 @@ import { componentsDirectory } from './agent-files.js';
 import { type AgentTls, askWithCertificate, secureNetwork } from './agent-tls.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
-import { Gossip } from './gossip/gossip.js';
+import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
 
 export interface AgentDriver {
@@ -105,12 +105,12 @@ export async function createAgentDriver(
 export const otherUrlsOf = ({ nodes, clientEndpoints }: AgentConfig): readonly string[] =>
   clientEndpoints.filter((url) => !nodes.some(({ clientUrl }) => clientUrl === url));
 
-type World = Pick<ConstructorParameters<typeof Gossip>[0], 'runtime' | 'instruments' | 'secret' | 'owns' | 'report'>;
+type GossipContext = Pick<GossipOptions, 'runtime' | 'instruments' | 'secret' | 'owns' | 'report'>;
 
-function createGossip({ gossip, observer }: AgentConfig, world: World): Gossip | undefined {
+function createGossip({ gossip, observer }: AgentConfig, context: GossipContext): Gossip | undefined {
   if (gossip === undefined) return undefined;
   const { listen, host = hostname(), seeds, names } = gossip;
-  return new Gossip({ ...world, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
+  return new Gossip({ ...context, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
 }
 
 async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Promise<void> {

@@ -1,7 +1,9 @@
 // A file that says that a command is stopping everything in this directory. Other commands then do not start the agent again, and an
 // agent that starts while that command still waits finishes the stop.
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '@reknit/base';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { agentDirectory } from './agent-files.js';
 
@@ -26,10 +28,6 @@ export function markStopping(dataDir: string, request?: StopRequest): void {
 
 /** Returns the request only while the command that made it is still alive. */
 export function pendingStop(dataDir: string, processes: Processes): StopRequest | undefined {
-  try {
-    const request: StopRequest = JSON.parse(readFileSync(pathOf(dataDir), 'utf8'));
-    return processes.state(request.process) === 'gone' ? undefined : request;
-  } catch {
-    return undefined;
-  }
+  const request = attempt((): StopRequest => JSON.parse(readFileSync(pathOf(dataDir), 'utf8')));
+  return request?.process && processes.state(request.process) !== 'gone' ? request : undefined;
 }

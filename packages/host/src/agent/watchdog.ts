@@ -5,7 +5,7 @@
 // which stand still while the machine is suspended, and charges a runnable agent only for the processor time that it really got.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Millis } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
 import type { Processes, ProcessIdentity, Runtime } from '@reknit/runtime';
 import { AgentError } from './agent-error.js';
 import { agentDirectory, agentLogPath } from './agent-files.js';
@@ -150,12 +150,8 @@ export function takeGroupStop(dataDir: string): boolean {
 
 /** The living process that has taken, or is about to take, the place of a hung agent. */
 export function watchdogSuccessor(dataDir: string, processes: Processes): ProcessIdentity | undefined {
-  try {
-    const [pid = 0, startTime = 0] = readFileSync(join(agentDirectory(dataDir), SUCCESSOR), 'utf8')
-      .split(' ')
-      .map(Number);
-    return processes.state({ pid, startTime }) === 'gone' ? undefined : { pid, startTime };
-  } catch {
-    return undefined;
-  }
+  const text = attempt(() => readFileSync(join(agentDirectory(dataDir), SUCCESSOR), 'utf8'));
+  if (text === undefined) return undefined;
+  const [pid = 0, startTime = 0] = text.split(' ').map(Number);
+  return processes.state({ pid, startTime }) === 'gone' ? undefined : { pid, startTime };
 }

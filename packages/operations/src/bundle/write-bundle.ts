@@ -14,12 +14,9 @@ export interface BundleOptions extends ClusterFlags {
   readonly output?: string;
 }
 
-export interface Entry {
-  readonly path: string;
+export interface Entry extends Omit<Piece, 'text'> {
   readonly bytes: number;
   readonly sha256: string;
-  /** The size of the file if only its end is included. */
-  readonly tailOf?: number;
 }
 
 interface Manifest {

@@ -1,3 +1,4 @@
+export { callOnce } from './call-once.js';
 export { orElse, textOf, writtenSize } from './files.js';
 export { clockTime, dateTime, formatBytes, formatCount, formatElapsed, plural } from './format.js';
 export {

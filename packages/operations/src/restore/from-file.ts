@@ -8,13 +8,7 @@ import { formatBytes } from '../common/format.js';
 import { invalidError, OperationError, reasonOf, systemReason } from '../common/operation-error.js';
 import { restoreCluster } from './restore-cluster.js';
 
-interface MemberFlags {
-  readonly dataDir?: string;
-  readonly name?: string;
-  readonly initialCluster?: string;
-  readonly initialClusterToken?: string;
-  readonly initialAdvertisePeerUrls?: string;
-}
+type MemberFlags = Readonly<Partial<Record<'dataDir' | (typeof MEMBER_FLAGS)[number], string>>>;
 
 export interface RestoreOptions extends PlanOptions, MemberFlags {
   readonly file?: string;

@@ -1,4 +1,5 @@
 // Sets root's password or turns users off, by the proof of the cluster's secret.
+
 import { isDerivedSecret } from '@reknit/base';
 import { type CallOutcome, Code, createNodeTransport } from '@reknit/client';
 import { provingTransport } from '@reknit/client/proof';
@@ -6,6 +7,7 @@ import { createAuthUserChangePasswordRequest, encodeAuthUserChangePasswordReques
 import { readSecret } from '@reknit/host/agent';
 import type { ClusterWithSecret } from '../cluster/cluster-secret.js';
 import { openTls } from '../cluster/connections.js';
+import { callOnce } from '../common/call-once.js';
 import { OperationError, unreachableError } from '../common/operation-error.js';
 
 /** This leaves time for an election and for hashing the password. */
@@ -33,16 +35,8 @@ async function callAuth(cluster: ClusterWithSecret, method: string, message: Uin
   try {
     for (const endpoint of cluster.endpoints) {
       const request = { endpoint, path: `/etcdserverpb.Auth/${method}`, message, metadata: {}, timeoutMs: CALL_TIMEOUT_MS };
-      const outcome = await new Promise<CallOutcome>((resolve) => {
-        const timer = transport.after(CALL_TIMEOUT_MS, () => {
-          pending.cancel('expired');
-          resolve({ kind: 'lost', cause: 'no answer in time' });
-        });
-        const pending = transport.call(request, (answer) => {
-          timer.cancel();
-          resolve(answer);
-        });
-      });
+      const answer = await callOnce(transport, request);
+      const outcome: CallOutcome = answer === 'expired' ? { kind: 'lost', cause: 'no answer in time' } : answer;
       if (outcome.kind === 'response') return;
       if (outcome.kind === 'status' && !TRANSIENT_CODES.includes(outcome.code))
         throw new OperationError(`${endpoint} refuses: ${outcome.message}`, 'nothing was changed');

@@ -37,9 +37,16 @@ export interface Watch {
 /** One subject has a handful of detectors. A file with more than this is a mistake. */
 const DETECTORS_MAX = 64;
 
+interface Watched {
+  readonly detectors: readonly Detector[];
+  /** The newest signal of each detector, by `signalKey`. */
+  readonly newest: ReadonlyMap<string, Signal>;
+  readonly goodAt: ReadonlyMap<ProbeSpec, Millis | undefined>;
+}
+
 export class Detectors {
   readonly #options: DetectorsOptions;
-  readonly #bench: Omit<RoundContext, 'warn' | 'redact' | 'self'>;
+  readonly #context: Omit<RoundContext, 'warn' | 'redact' | 'self'>;
   /** It wakes the agent often, so it begins only with the first detector. */
   #self: SelfWatch | undefined;
   readonly #subjects: Map<string, Watched> = new Map();
@@ -49,7 +56,7 @@ export class Detectors {
     const { clock } = runtime;
     this.#options = options;
     const stamp = steadyStamp(clock);
-    this.#bench = { clock, instruments, lanes: new ConcurrencyLimiter(lanes), stamp };
+    this.#context = { clock, instruments, lanes: new ConcurrencyLimiter(lanes), stamp };
   }
 
   /** Begins anew with a subject: its earlier signals are forgotten. */
@@ -57,22 +64,33 @@ export class Detectors {
     assert(specs.length <= DETECTORS_MAX, 'a component has a handful of detectors', () => specs.length);
     this.unwatch(subject);
     if (specs.length === 0) return;
-    this.#self ??= new SelfWatch(this.#bench.clock);
+    this.#self ??= new SelfWatch(this.#context.clock);
     const warn = (text: string): void => this.#options.runtime.log.log('warn', text, { subject });
-    const watched = new Watched(subject, this.#options.onTurn);
-    watched.begin(specs, { ...this.#bench, self: this.#self, warn, redact: createRedactor(secrets) }, output);
-    this.#subjects.set(subject, watched);
+    const context = { ...this.#context, self: this.#self, warn, redact: createRedactor(secrets) };
+    const newest = new Map<string, Signal>();
+    const goodAt = new Map<ProbeSpec, Millis | undefined>();
+    const detectors = specs.map((spec, at) => {
+      const round = roundOf(spec, context, output);
+      return new Detector(round, context.clock, (round.everyMs * at) / specs.length, (signal) => {
+        if (spec.kind === 'probe' && signal.kind === 'probe')
+          goodAt.set(spec.probe, signal.outcome === 'good' ? context.clock.now() : undefined);
+        const before = newest.get(signalKey(signal));
+        newest.set(signalKey(signal), signal);
+        if (isBadSignal(signal) !== (before !== undefined && isBadSignal(before))) this.#options.onTurn?.(subject, signal);
+      });
+    });
+    this.#subjects.set(subject, { detectors, newest, goodAt });
   }
 
   /** Stops the subject's detectors and forgets its signals. */
   unwatch(subject: string): void {
-    this.#subjects.get(subject)?.end();
+    for (const detector of this.#subjects.get(subject)?.detectors ?? []) detector.end();
     this.#subjects.delete(subject);
   }
 
   /** Returns the newest signal of each detector, or nothing if the subject is not watched. */
   signals(subject: string): readonly Signal[] {
-    return this.#subjects.get(subject)?.signals ?? [];
+    return [...(this.#subjects.get(subject)?.newest.values() ?? [])];
   }
 
   /** Returns the monotonic time of this probe's last answer, or undefined unless that answer was good. */
@@ -88,46 +106,5 @@ export class Detectors {
   end(): void {
     for (const subject of [...this.#subjects.keys()]) this.unwatch(subject);
     this.#self?.end();
-  }
-}
-
-class Watched {
-  readonly goodAt: Map<ProbeSpec, Millis | undefined> = new Map();
-  readonly #subject: string;
-  readonly #onTurn: DetectorsOptions['onTurn'];
-  readonly #newest: Map<string, Signal> = new Map();
-  #detectors: readonly Detector[] = [];
-
-  constructor(subject: string, onTurn: DetectorsOptions['onTurn']) {
-    this.#subject = subject;
-    this.#onTurn = onTurn;
-  }
-
-  get signals(): readonly Signal[] {
-    return [...this.#newest.values()];
-  }
-
-  begin(specs: readonly DetectSpec[], context: RoundContext, output: OutputLog | undefined): void {
-    this.#detectors = specs.map((spec, at) => {
-      const round = roundOf(spec, context, output);
-      const firstAfterMs = (round.everyMs * at) / specs.length;
-      return new Detector(round, context.clock, firstAfterMs, (signal) => {
-        if (spec.kind === 'probe' && signal.kind === 'probe')
-          this.goodAt.set(spec.probe, signal.outcome === 'good' ? context.clock.now() : undefined);
-        this.#note(signal);
-      });
-    });
-  }
-
-  end(): void {
-    for (const detector of this.#detectors) detector.end();
-  }
-
-  #note(signal: Signal): void {
-    const key = signalKey(signal);
-    const before = this.#newest.get(key);
-    this.#newest.set(key, signal);
-    const wasBad = before !== undefined && isBadSignal(before);
-    if (isBadSignal(signal) !== wasBad) this.#onTurn?.(this.#subject, signal);
   }
 }
