@@ -73,7 +73,6 @@ export async function openSoak(options: SoakOptions = {}): Promise<Soak> {
 }
 
 class CheckedSoak implements Soak {
-  readonly #dataDir: string;
   readonly #options: SoakOptions;
   readonly #random: () => number;
   readonly #cluster: SupervisedCluster;
@@ -84,8 +83,7 @@ class CheckedSoak implements Soak {
   #load: CheckedLoad;
   #rounds = 0;
 
-  private constructor(dataDir: string, options: SoakOptions, cluster: SupervisedCluster, incidents: IncidentWatch) {
-    this.#dataDir = dataDir;
+  private constructor(options: SoakOptions, cluster: SupervisedCluster, incidents: IncidentWatch) {
     this.#options = options;
     this.#random = options.random ?? Math.random;
     this.#cluster = cluster;
@@ -107,7 +105,7 @@ class CheckedSoak implements Soak {
       },
       options.protocol,
     );
-    const soak = new CheckedSoak(dataDir, options, cluster, incidents);
+    const soak = new CheckedSoak(options, cluster, incidents);
     await cluster.ready();
     soak.#load.start();
     soak.#unique.start();
@@ -134,7 +132,7 @@ class CheckedSoak implements Soak {
   async close(): Promise<void> {
     this.#unique.close();
     await this.#cluster.stop('the soak');
-    rmSync(this.#dataDir, { recursive: true, force: true });
+    rmSync(this.#cluster.dataDir, { recursive: true, force: true });
   }
 
   async #strike(fault: SoakFault): Promise<SoakReport> {

@@ -1,14 +1,17 @@
 // Collects the facts about members that answer well and report no problem: whom they reach, which of them claim to lead,
 // how far they lag, and which locks have leaked.
+
 import type { Millis } from '@reknit/base';
 import type { ContextFacts } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
+import * as v from 'valibot';
 import { type LockClient, LockWatch } from '../etcd/lock-watch.js';
 import type { MemberAddress } from './clients.js';
-import type { NodePlatform } from './node-platform.js';
+import type { NodePlatform, PolledConnection } from './node-platform.js';
 import type { NodeVitals } from './node-vitals.js';
+import { parseAs } from './parse-as.js';
 import { QuorumViews } from './quorum-views.js';
-import { ReplicaPoller } from './replica-poller.js';
+import { ReplicaStates } from './replica-states.js';
 
 export interface ClusterFactsOptions {
   readonly clock: Pick<Clock, 'now'>;
@@ -19,17 +22,24 @@ export interface ClusterFactsOptions {
   readonly withClient: <Result>(use: (client: LockClient) => Promise<Result>) => Promise<Result>;
 }
 
+/** The replicas are polled rarely, because the differences between them must last half a minute to be a fault. */
+const POLL_EVERY_MS: Millis = 5000;
+const ANSWER_WITHIN_MS: Millis = 2000;
+
+const FIGURES = v.entriesFromList(['configuration', 'round', 'commit', 'applied'], v.number());
+const REPLICAS = v.array(v.object({ keyspace: v.string(), role: v.string(), ...FIGURES }));
+
 export class ClusterFacts {
   readonly locks: LockWatch;
   readonly #clock: Pick<Clock, 'now'>;
-  readonly #members: readonly MemberAddress[];
+  readonly #members: readonly { readonly name: string; readonly connection: PolledConnection }[];
   readonly #quorums: QuorumViews = new QuorumViews();
-  readonly #poller: ReplicaPoller;
+  readonly #replicas: ReplicaStates = new ReplicaStates();
+  #pollAt: Millis = 0;
 
   constructor({ clock, members, line, withClient }: ClusterFactsOptions) {
     this.#clock = clock;
-    this.#members = members;
-    this.#poller = new ReplicaPoller(clock, members, line);
+    this.#members = members.map(({ name, clientUrl }) => ({ name, connection: line(`${clientUrl}/reknit/replicas`) }));
     this.locks = new LockWatch({ now: (): Millis => clock.now(), withClient });
   }
 
@@ -41,23 +51,34 @@ export class ClusterFacts {
   /** Call this with each answer to a liveness probe. */
   note(subject: string, { voters }: NodeVitals): void {
     this.#quorums.note(subject, voters, this.#clock.now());
-    this.#poller.lookIfDue();
+    this.#pollReplicasIfDue();
     if (this.#answersForClients(subject)) this.locks.lookIfDue();
   }
 
   of(subject: string): Partial<ContextFacts> {
     const now = this.#clock.now();
-    const { replicaStates } = this.#poller;
     return {
       quorum: this.#quorums.of(subject, now),
-      claims: replicaStates.claims(now),
-      lag: replicaStates.lag(subject, now),
+      claims: this.#replicas.claims(now),
+      lag: this.#replicas.lag(subject, now),
       locks: this.#answersForClients(subject) ? this.locks.contended : [],
     };
   }
 
+  #pollReplicasIfDue(): void {
+    const now = this.#clock.now();
+    // A single member has nobody to be compared with.
+    if (now < this.#pollAt || this.#members.length === 1) return;
+    this.#pollAt = now + POLL_EVERY_MS;
+    for (const { name, connection } of this.#members)
+      void connection.get(ANSWER_WITHIN_MS).then((outcome) => {
+        const replicas = outcome.kind === 'answered' ? parseAs(REPLICAS, outcome.body) : undefined;
+        if (replicas !== undefined) this.#replicas.note(name, replicas, this.#clock.now());
+      });
+  }
+
   /** Problems with clients' keys are reported for the leader of their keyspace only, so that one agent handles them. */
   #answersForClients(subject: string): boolean {
-    return this.#members.length === 1 || this.#poller.replicaStates.leads(subject, 'default');
+    return this.#members.length === 1 || this.#replicas.leads(subject, 'default');
   }
 }

@@ -1,13 +1,10 @@
 // Small reads of files. With `orElse`, a failure only means that there is nothing to tell.
-import { readFileSync, readSync } from 'node:fs';
 
-export function orElse<Value, const Fallback>(read: () => Value, fallback: Fallback): Value | Fallback {
-  try {
-    return read();
-  } catch {
-    return fallback;
-  }
-}
+import { readFileSync, readSync } from 'node:fs';
+import { attempt } from '@reknit/base';
+
+export const orElse = <Value, const Fallback>(read: () => Value, fallback: Fallback): Value | Fallback =>
+  attempt(read) ?? fallback;
 
 export const textOf = (path: string): string => orElse(() => readFileSync(path, 'utf8'), '');
 
