@@ -2,7 +2,7 @@
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import * as api from '@reknit/etcd-api';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { BackupError, backupNow, markVerified, prune, readCatalogue } from '../src/index.js';
 import { systemClock } from '../src/time.js';
 import { Bench, HOUR } from './support/bench.js';
@@ -242,7 +242,8 @@ test('two clusters that write side by side are reported, and a restore must choo
   await copy.begin(options);
   ahead = HOUR / 2;
   await expect.poll(() => writer.status.problem?.message).toMatch(/Another cluster writes/);
-  await expect(bench.restore()).rejects.toThrow(/Choose one with --branch/);
+  // The writer reports the rival at once, and stores the file that proves it once its cluster has answered again.
+  await vi.waitFor(() => expect(bench.restore()).rejects.toThrow(/Choose one with --branch/), { timeout: 60_000 });
   await bench.restore({ branch: writer.status.branch });
 });
 
