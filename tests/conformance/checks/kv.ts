@@ -120,9 +120,14 @@ function rangeChecks({ check }: Checks): void {
     for (const name of ['\xff', '\x7f', '\0']) await t.put(name, name);
     expect((await t.call('Range', t.all)).kvs.map(({ value }) => value)).toEqual(['\0', '\x7f', '\xff']);
   });
-  check('keys_only leaves out the value and nothing else', async (t) => {
-    await t.put('a', 'v', { lease: await t.lease() });
-    expect(await t.get('a', { keys_only: true })).toEqual({ ...(await t.get('a')), value: '' });
+  check('keys_only leaves out the value, since etcd 3.7 perhaps the lease, and nothing else', async (t) => {
+    const lease = await t.lease();
+    await t.put('a', 'v', { lease });
+    expect(await t.get('a', { keys_only: true })).toEqual({
+      ...(await t.get('a')),
+      value: '',
+      lease: expect.toBeOneOf([lease, 0]),
+    });
   });
   check('an old revision is read as it was, under a header with the current one', async (t) => {
     const first = await fill(t);

@@ -36,7 +36,8 @@ export function maintenanceChecks({ check, since, wholeCluster, ownServers }: Ch
   wholeCluster.check('an alarm is listed and shown in the status until it is disarmed', async (t) => {
     const disarm = await raiseAlarm(t, 'NOSPACE');
     const { header, errors } = await t.call('Status');
-    expect(errors.map((text: string) => text.trim())).toEqual([`memberID:${header.member_id} alarm:NOSPACE`]);
+    // Go's protobuf library varies the spaces in this text on purpose.
+    expect(errors.map((text: string) => text.trim().replace(/ +/g, ' '))).toEqual([`memberID:${header.member_id} alarm:NOSPACE`]);
     expect((await t.call('Alarm', { action: 'GET' })).alarms).toMatchObject([{ alarm: 'NOSPACE' }]);
     await disarm();
     expect((await t.call('Alarm', { action: 'GET' })).alarms).toEqual([]);

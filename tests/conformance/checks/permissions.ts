@@ -138,8 +138,8 @@ export function permissionChecks({ wholeCluster: { check, since } }: Checks): vo
   );
   since('3.7').check('anyone may ask whether authentication is on', async (t) => {
     await limitedUser(t);
-    for (const metadata of [{}, { token: 'wrong.1' }])
-      expect(await t.call('AuthStatus', {}, metadata)).toMatchObject({ enabled: true });
+    expect(await t.call('AuthStatus', {}, {})).toMatchObject({ enabled: true });
+    expect(await outcome(t.call('AuthStatus', {}, { token: 'wrong.1' }))).toBe('UNAUTHENTICATED etcdserver: invalid auth token');
   });
   since('3.6.14').check('the status, the members, the alarms and new leases need any user', async (t) => {
     const user = await limitedUser(t);

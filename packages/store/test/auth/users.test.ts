@@ -24,7 +24,7 @@ it('counts changes in the auth revision, and leaves the keys and their revision 
   root.must('Auth/AuthDisable');
   expect(status()).toMatchObject({ enabled: false, authRevision: 4 });
   client.must('Auth/AuthEnable');
-  expect(root.try('Auth/UserList')).toBe('invalid auth token');
+  expect(root.try('Auth/AuthStatus')).toBe('invalid auth token');
   expect(status()).toMatchObject({ enabled: true });
 });
 

@@ -103,7 +103,9 @@ export function authMethods(member: ApiMember): Record<string, UnaryHandler> {
         else reply.fail(token);
       }),
     ),
-    AuthStatus: afterBarrier(member, decodeAuthStatusRequest, ({ group, reply }) => {
+    AuthStatus: afterBarrier(member, decodeAuthStatusRequest, ({ group, context, reply }) => {
+      const caller = identify(member, group, context);
+      if ('code' in caller) return reply.fail(caller);
       const { enabled, record } = group.auth.access;
       reply.ok(encodeAuthStatusResponse({ header: headerOf(member, group), enabled, authRevision: record.revision }));
     }),
