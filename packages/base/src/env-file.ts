@@ -57,8 +57,23 @@ const GRAMMARS: Readonly<Record<EnvFileMode, Grammar>> = {
   },
 };
 
-/** @throws EnvFileError */
-export function parseEnvFile(content: string, mode: EnvFileMode): Variables {
+export interface Assignment {
+  readonly name: string;
+  readonly value: string;
+  readonly isSingleQuoted: boolean;
+  /** Throws the error for this line. */
+  readonly fail: Fail;
+}
+
+/**
+ * @param convert gives the value of each assignment, in the order of the file
+ * @throws EnvFileError
+ */
+export function parseEnvFile(
+  content: string,
+  mode: EnvFileMode,
+  convert: (assignment: Assignment) => string = ({ value }) => value,
+): Variables {
   const text = content.replace(/\r\n?/g, '\n');
   const grammar = GRAMMARS[mode];
   const variables = new Map<string, string>();
@@ -79,7 +94,8 @@ export function parseEnvFile(content: string, mode: EnvFileMode): Variables {
     const quoted = take(grammar.quoted)?.[1];
     if (quoted !== undefined && take(grammar.afterQuote) === null)
       fail('the value goes on after its closing quote; put a value that contains " between single quotes, and the reverse');
-    variables.set(name, quoted === undefined ? grammar.bare(take(REST_OF_LINE)![0], fail) : grammar.unquote(quoted));
+    const value = quoted === undefined ? grammar.bare(take(REST_OF_LINE)![0], fail) : grammar.unquote(quoted);
+    variables.set(name, convert({ name, value, isSingleQuoted: quoted?.startsWith("'") === true, fail }));
   }
   return Object.fromEntries(variables);
 }

@@ -146,3 +146,15 @@ test('a command that reads a file prints its warnings, with their places', async
   await runProgram(['ports', '-f', fileOf('')]);
   expect(errors).toEqual([expect.stringMatching(/^warning: .*reknit\.yaml:1:1 {2}it declares nothing/)]);
 });
+
+test.each([
+  ['envFile: named', `A=1\nURL=db://\${A}/shop\nB='\${A}'\n`, [/named has \$\{…\} in URL, which .* expandEnv: true/]],
+  ['envFile: named, expandEnv: false', `URL=db://\${A}/shop\n`, []],
+  ['envFile: named, expandEnv: true', `A=1\nURL=db://\${A}/shop\n`, []],
+  ['config: named', '', [/named, a configuration file of web, is empty/]],
+  ['config: named', 'a', []],
+])('with "%s", a file with %j passes a strict check with the warnings %s', async (setting, content, warnings) => {
+  writeFileSync(join(directory, 'named'), content);
+  expect(await check(web(`command: sh, ${setting}`), { strict: true })).toBe(0);
+  expect(errors).toEqual(warnings.map((warning) => expect.stringMatching(warning)));
+});

@@ -22,9 +22,25 @@ export function parseFile<File>(schema: Schema<File>, text: string, directory: s
   const noBreak = text.search(/(?:^|[:-])\u00a0/m);
   if (noBreak !== -1 && reader.problems.length > 0)
     reader.fail(noBreak, '', 'has a no-break space, as text from a web page may: replace it by a plain space');
+  nameInvisible(reader, text, noBreak);
   const undecoded = text.indexOf('\ufffd');
   if (undecoded !== -1) reader.warn(undecoded, '', 'has a character that is not UTF-8: save the file as UTF-8');
   const { problems, warnings } = reader;
   if (file === undefined || problems.length > 0) return { ok: false, problems };
   return { ok: true, file, ...(warnings.length === 0 ? {} : { warnings }) };
+}
+
+/** Characters without width, and spaces other than the plain one. A byte order mark may begin the file. */
+const INVISIBLE = /(?!^\ufeff| )[\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}]/gu;
+
+/** A line with a mistake may look right. @param told the offset of a no-break space that has its own message */
+function nameInvisible(reader: YamlReader, text: string, told: number): void {
+  const wrongLines = new Set(reader.problems.map(({ line }) => line));
+  if (wrongLines.size === 0) return;
+  if (told !== -1) wrongLines.delete(reader.lineAt(told));
+  for (const { 0: character, index } of text.matchAll(INVISIBLE)) {
+    if (!wrongLines.delete(reader.lineAt(index))) continue;
+    const code = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0');
+    reader.fail(index, '', `has the invisible character U+${code}: remove it, or type the line again`);
+  }
 }

@@ -32,7 +32,7 @@ export {
   VARIABLES,
 } from './process/component.js';
 export { instantiate, type ProcessInstance } from './process/instantiate.js';
-export { envFileEntries, launchObstacle, limitWarnings } from './process/launch.js';
+export { envFileEntries, launchObstacle, limitWarnings, namesWithReferences } from './process/launch.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/owner-variables.js';
 export { ProcessDriver, type ProcessDriverOptions } from './process/process-driver.js';
@@ -41,3 +41,4 @@ export { ownerOfProcess, type ProcessPlatform } from './process/process-platform
 export { findRunningInstances, type RunningInstance } from './process/running-instances.js';
 export { findMissingProgram } from './process/start-obstacle.js';
 export { ownerTag } from './process/tree-processes.js';
+export { type Usage, usageByPid } from './process/usage.js';

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
-import { readEnvFile } from '../src/process/env-file.js';
+import { expanding, readEnvFile } from '../src/process/env-file.js';
 import { scratchDirectory } from './support/scratch.js';
 
 const scratch = scratchDirectory();
@@ -42,4 +42,29 @@ it('refuses what is no text file, without waiting for a named pipe', () => {
   expect(() => readEnvFile(`${scratch.path}/none`)).toThrow('is not there');
   expect(() => read(Buffer.from('A=é', 'latin1'))).toThrow('save it as UTF-8');
   expect(() => read('#'.repeat(2 ** 20 + 1))).toThrow('1 MiB or less');
+});
+
+/** `@{` stands for the beginning of a reference. */
+function expanded(content: string): unknown {
+  writeFileSync(`${scratch.path}/.env`, content.replaceAll('@{', '${'));
+  return JSON.parse(JSON.stringify(readEnvFile(`${scratch.path}/.env`, expanding({ PORT: '80' }))).replaceAll('${', '@{'));
+}
+
+it.each<[string, object]>([
+  ['A=1\nB=x@{A}y\nA=@{A}@{B}', { A: '1x1y', B: 'x1y' }],
+  ['PORT=1\nURL="a:@{PORT}"', { PORT: '1', URL: 'a:80' }],
+  ['E=\nA=@{E:-a}@{NONE:-b}@{PORT:-c}@{E}', { E: '', A: 'ab80' }],
+  ["A='@{PORT}'\nB=$@{PORT} $PORT\nC=@{A}", { A: '@{PORT}', B: '@{PORT} $PORT', C: '@{PORT}' }],
+])('%j expands to %j', (content, variables) => {
+  expect(expanded(content)).toEqual(variables);
+});
+
+it.each([
+  ['A=1\nB=@{LATER}\nLATER=1', /line 2: it refers to a variable that neither {2}env: {2}nor an earlier line sets$/],
+  ['A=@{PATH}', /line 1: it refers to a variable/],
+  ['A=@{constructor}', /line 1: it refers to a variable/],
+  ['A=@{PORT:?unset}', /line 1: only .* are expanded/],
+  [`A=1\n${'A=@{A}@{A}\n'.repeat(40)}`, /longer than 128 KiB/],
+])('%j cannot be expanded', (content, problem) => {
+  expect(() => expanded(content)).toThrow(problem);
 });

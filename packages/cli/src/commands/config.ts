@@ -24,8 +24,9 @@ export async function configCheck(
   file: string = FILE_DEFAULT,
   { json = false, strict = false, ...where }: CheckOptions,
 ): Promise<number> {
-  const { file: read, problems, warnings, obstacles } = await checkFile(file, where);
-  const ok = read !== undefined && !(strict && warnings.length > 0);
+  const { file: read, problems, warnings: doubts, obstacles, remarks } = await checkFile(file, where);
+  const ok = read !== undefined && !(strict && doubts.length > 0);
+  const warnings = [...doubts, ...remarks];
   if (json) jsonDocument({ format: 1, file, ok, problems, ...(warnings.length === 0 ? {} : { warnings }) });
   else if (read !== undefined) describe(`${file} ${verdict({ warnings, obstacles })}`, read);
   else {

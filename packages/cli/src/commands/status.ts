@@ -6,6 +6,7 @@ import {
   findCluster,
   layoutIn,
   type MemberView,
+  readAgentConfig,
   readStatus,
   silentAgentSentence,
   subjectAt,
@@ -16,7 +17,7 @@ import { isPlannedChange } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines } from '../output/backup-status.js';
-import { type InstanceRow, instanceRows, instanceTable, subjectLines } from '../output/components.js';
+import { type InstanceRow, instanceRows, instanceTable, subjectLines, withUsage } from '../output/components.js';
 import { conditionLines } from '../output/conditions.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
@@ -94,7 +95,10 @@ function reportJson({ health, conditions, cluster, members, agent, silentPid, pl
 
 /** Returns the supervised subjects that are not members. */
 const instancesOf = (agent: AgentStatus, members: readonly MemberView[]): readonly InstanceRow[] =>
-  instanceRows(agent, (subject) => members.some(({ name }) => name === subject));
+  withUsage(
+    instanceRows(agent, (subject) => members.some(({ name }) => name === subject)),
+    agent,
+  );
 
 const agentJson = ({ process, observer, since, metricsUrl, store, otherAgents }: AgentStatus): object => ({
   pid: process.pid,
@@ -121,9 +125,10 @@ function show(terminal: Terminal, report: ClusterStatus): void {
   for (const line of conditionLines(paint, health, conditions)) terminal.line(line);
   terminal.line();
   const instances = agent === undefined ? [] : instancesOf(agent, members);
+  const components = cluster.dataDir === undefined ? undefined : readAgentConfig(cluster.dataDir)?.components;
   const tables = [
     members.length === 0 ? [] : table(paint, members, agent),
-    instances.length === 0 ? [] : instanceTable(paint, instances),
+    instances.length === 0 ? [] : instanceTable(paint, instances, components),
   ];
   for (const lines of tables.filter(({ length }) => length > 0)) {
     for (const line of lines) terminal.line(line);

@@ -1,6 +1,8 @@
 // The tables of components: their declarations, and the state of their instances.
-import type { ProcessComponent } from '@reknit/drivers';
+import { fillIn } from '@reknit/config';
+import { type ProcessComponent, subjectsOf, type Usage, usageByPid } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
+import { formatBytes, formatElapsed } from '@reknit/operations/common';
 import { titledTable } from './table.js';
 import type { Paint } from './terminal.js';
 
@@ -11,12 +13,13 @@ export function describeComponents(components: readonly ProcessComponent[]): rea
   });
 }
 
-export interface InstanceRow {
+export interface InstanceRow extends Partial<Usage> {
   readonly name: string;
   readonly pid: number | null;
   readonly state: string;
   readonly address: string | null;
   readonly slow?: string;
+  readonly restarts?: number;
 }
 
 /** @param isNode leaves out the store's own nodes */
@@ -31,21 +34,66 @@ export const instanceRows = ({ subjects }: AgentStatus, isNode: (subject: string
       ...(slow === undefined ? {} : { slow }),
     }));
 
-export const instanceTable = (paint: Paint, rows: readonly InstanceRow[]): readonly string[] =>
-  titledTable(
+/** The agent runs on this machine, so its processes are measured here. */
+export function withUsage(rows: readonly InstanceRow[], { subjects }: AgentStatus): readonly InstanceRow[] {
+  const own = subjects.filter(({ subject }) => rows.some(({ name }) => name === subject));
+  const usage = usageByPid(own.flatMap(({ process }) => process ?? []));
+  return rows.map((row) => ({
+    ...row,
+    restarts: own.find(({ subject }) => subject === row.name)?.restarts ?? 0,
+    ...usage.get(row.pid ?? 0),
+  }));
+}
+
+export function instanceTable(
+  paint: Paint,
+  rows: readonly InstanceRow[],
+  components: readonly ProcessComponent[] = [],
+): readonly string[] {
+  const isMeasured = rows.some(({ restarts }) => restarts !== undefined);
+  return titledTable(
     paint,
-    ['instance', 'pid', 'state', 'address'],
-    rows.map(({ name, pid, state, address, slow }) => [
-      paint.bold(name),
-      String(pid ?? '–'),
-      state === 'living'
-        ? paint.green(state) + (slow === undefined ? '' : paint.yellow(', slow'))
-        : state === 'elsewhere' || state === 'finished'
-          ? paint.dim(state)
-          : paint.red(state),
-      state === 'elsewhere' ? '–' : (address ?? '–'),
+    ['instance', 'pid', 'state', 'address', ...(isMeasured ? ['uptime', 'restarts', 'cpu time', 'memory'] : [])],
+    rows.map((row) => [
+      paint.bold(row.name),
+      String(row.pid ?? '–'),
+      paintState(paint, row),
+      addressOf(row, components),
+      ...(isMeasured ? usageCells(row) : []),
     ]),
   );
+}
+
+function paintState(paint: Paint, { state, slow }: InstanceRow): string {
+  if (state === 'living') return paint.green(state) + (slow === undefined ? '' : paint.yellow(', slow'));
+  return state === 'elsewhere' || state === 'finished' ? paint.dim(state) : paint.red(state);
+}
+
+/** The agent gives every port as a URL, but only a probe of that port shows that the program speaks HTTP there. */
+function addressOf({ name, state, address }: InstanceRow, components: readonly ProcessComponent[]): string {
+  if (state === 'elsewhere' || address === null) return '–';
+  const { host, port } = new URL(address.replace(/^https?:/, 'tcp:'));
+  const component = components.find((each) => subjectsOf(each).includes(name));
+  const url = component?.detect
+    .flatMap((spec) => (spec.kind === 'probe' && spec.probe.kind === 'http' ? [fillIn(spec.probe.url, { port })] : []))
+    .find((each) => each.split('/')[2]?.endsWith(`:${port}`));
+  return url === undefined ? host : `${url.split(':')[0]}://${host}`;
+}
+
+const usageCells = ({ uptimeMs, restarts, cpuMs, memoryBytes }: InstanceRow): readonly string[] => [
+  formatUptime(uptimeMs),
+  `${restarts}`,
+  formatElapsed(cpuMs),
+  memoryBytes === undefined ? '–' : formatBytes(memoryBytes),
+];
+
+const HOUR_MS = 3_600_000;
+
+function formatUptime(ms: number | undefined): string {
+  if (ms === undefined) return '–';
+  const hours = Math.floor(ms / HOUR_MS);
+  return hours < 48 ? formatElapsed(ms < 1000 ? ms : ms - (ms % 1000)) : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+}
 
 /** Returns the agent's own summary, which `why` and `incident` show too. It is empty for a healthy subject. */
 export function subjectLines(paint: Paint, status: AgentStatus['subjects'][number]): readonly string[] {

@@ -47,6 +47,10 @@ const fields = map(
       'Files of `NAME=value` lines, which are read at each start. A later file wins, and `env` wins over all.',
       { as: 'envFiles' },
     ),
+    expandEnv: field(
+      flag,
+      `Whether \`\${NAME}\` and \`\${NAME:-default}\` in env files stand for the value from \`env\` or an earlier line. By default they stay as they are, with a warning.`,
+    ),
     limits: field(limits, 'The limits of each instance.'),
     hooks: field(
       map('a map with beforeStart, afterStop or onIncident', {

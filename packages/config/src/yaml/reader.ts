@@ -3,6 +3,7 @@
 import { Document, isAlias, isMap, isScalar, isSeq, LineCounter, type Node, type Pair, type YAMLMap } from 'yaml';
 import { closestWord } from '../closest-word.js';
 import { DEPTH_MAX, parseYaml, type YamlDocument } from './document.js';
+import { ourSpelling } from './other-spellings.js';
 
 export interface Problem {
   /** Lines and columns are counted from 1. */
@@ -58,6 +59,10 @@ export class YamlReader {
 
   get root(): Field {
     return new Field(this, this.#document?.contents, { path: '', offset: 0 });
+  }
+
+  lineAt(offset: number): number {
+    return this.#lines.linePos(offset).line;
   }
 
   fail(offset: number, path: string, text: string): void {
@@ -263,7 +268,10 @@ export class Field {
   /** Reports the entries of a map that nobody has asked for. */
   refuseUnknown(): void {
     const known = [...this.#asked];
-    for (const name of this.names) if (!this.#asked.has(name)) this.failAt(name, `is not known here: ${this.hint(known, name)}`);
+    for (const name of this.names.filter((each) => !this.#asked.has(each))) {
+      const ours = ourSpelling(name, known);
+      this.failAt(name, `is not known here: ${ours === undefined ? this.hint(known, name) : `write  ${ours}`}`);
+    }
   }
 
   /** Returns lists and objects with sorted keys, without comments and aliases. Scalars are their `source` or their `value`. */

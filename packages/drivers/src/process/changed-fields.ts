@@ -70,6 +70,8 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   group: whole('group', 'restart'),
   // This compares only the list. The contents of the files are compared by their digests.
   envFiles: whole('envFiles', 'restart', 'envFile'),
+  expandEnv: ({ expandEnv: before }, { expandEnv: after }) =>
+    differs('expandEnv', before || after ? 'restart' : 'refresh', before, after),
   limits: whole('limits', 'restart'),
   hooks: ({ hooks: { check: oldCheck, ...oldHooks } = {} }, { hooks: { check, ...hooks } = {} }) => [
     ...differs('hooks', 'refresh', oldHooks, hooks),

@@ -23,6 +23,9 @@ export interface ProcessComponent extends Readonly<ComponentFields> {
 }
 
 /** Each of these is absent unless it is declared, so that a declaration without them equals that of an older version. */
-export type ProcessOptions = Pick<ComponentFields, 'user' | 'group' | 'envFiles' | 'limits' | 'hooks' | 'reload' | 'runs'>;
+export type ProcessOptions = Pick<
+  ComponentFields,
+  'user' | 'group' | 'envFiles' | 'expandEnv' | 'limits' | 'hooks' | 'reload' | 'runs'
+>;
 
 export type ProcessRollout = NonNullable<ComponentFields['rollout']>;

@@ -1,19 +1,49 @@
 // Reads an `envFile`. Errors name the file and the line, and never show a value.
 import { readFileSync, statSync } from 'node:fs';
-import { parseEnvFile, type Variables } from '@reknit/base';
+import { type Assignment, parseEnvFile, type Variables } from '@reknit/base';
 
 export type { Variables };
 
 /** The kernel takes about twice as much for all arguments and variables together. */
 const FILE_BYTES_MAX = 1024 * 1024;
+/** The kernel's limit for one variable. Values that refer to each other could otherwise grow without end. */
+const EXPANDED_CHARACTERS_MAX = 128 * 1024;
 
 /** @throws when it cannot be read, or has a line that is no assignment */
-export function readEnvFile(path: string): Variables {
+export function readEnvFile(path: string, convert?: (assignment: Assignment) => string): Variables {
   try {
-    return parseEnvFile(decode(readBounded(path)), 'program');
+    return parseEnvFile(decode(readBounded(path)), 'program', convert);
   } catch (cause) {
     throw new Error(`envFile ${path} ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
   }
+}
+
+/** This is `$${`, a reference with an optional default, or another use of `${`. */
+const REFERENCE = /\$\$\{|\$\{(?:([A-Za-z_][\w.]*)(?::-([^{}]*))?\})?/g;
+
+export const hasReference = ({ value, isSingleQuoted }: Assignment): boolean => !isSingleQuoted && /\$\{[A-Za-z_]/.test(value);
+
+/**
+ * Returns the conversion for all files of one instance. A reference sees `declared`, and else the assignments before it. It does not
+ * see the agent's environment, which differs between a shell and a service.
+ */
+export function expanding(declared: Variables): (assignment: Assignment) => string {
+  const earlier = new Map<string, string>();
+  return ({ name, value, isSingleQuoted, fail }) => {
+    let length = value.length;
+    const replace = (whole: string, used: string | undefined, fallback: string | undefined): string => {
+      if (whole === '$${') return '${';
+      if (used === undefined) return fail(`only \${NAME} and \${NAME:-default} are expanded; write $\${ for \${ itself`);
+      const found = Object.hasOwn(declared, used) ? declared[used] : earlier.get(used);
+      const text = fallback === undefined ? found : found || fallback;
+      // The name is not shown: it may be a part of a password that was not meant as a reference.
+      if (text === undefined) return fail('it refers to a variable that neither  env:  nor an earlier line sets');
+      length += text.length;
+      return length > EXPANDED_CHARACTERS_MAX ? fail('the expanded value is longer than 128 KiB') : text;
+    };
+    earlier.set(name, isSingleQuoted ? value : value.replace(REFERENCE, replace));
+    return earlier.get(name)!;
+  };
 }
 
 function readBounded(path: string): Buffer {

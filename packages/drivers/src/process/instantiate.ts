@@ -56,8 +56,8 @@ export function instantiate(component: ProcessComponent, { instance, port }: Ins
   };
 }
 
-function optionsOf({ user, group, envFiles, limits, hooks, reload, runs }: ProcessOptions): ProcessOptions {
-  const all: Record<keyof ProcessOptions, unknown> = { user, group, envFiles, limits, hooks, reload, runs };
+function optionsOf({ user, group, envFiles, expandEnv, limits, hooks, reload, runs }: ProcessOptions): ProcessOptions {
+  const all: Record<keyof ProcessOptions, unknown> = { user, group, envFiles, expandEnv, limits, hooks, reload, runs };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }
 

@@ -6,7 +6,7 @@ import type { ProcessExit, Processes, ProcessIdentity, SpawnOptions } from '@rek
 import { resolveAccount } from './accounts.js';
 import { controllersOf, findController, notEnforced } from './cgroup-limits.js';
 import type { Limits } from './component.js';
-import { readEnvFile, type Variables } from './env-file.js';
+import { expanding, hasReference, readEnvFile, type Variables } from './env-file.js';
 import type { ProcessInstance } from './instantiate.js';
 import { readText } from './proc-table.js';
 
@@ -23,7 +23,8 @@ export interface Launch {
 export function prepareLaunch(instance: ProcessInstance, envFiles: 'required' | 'if present' = 'required'): Launch {
   const { ids, env } = resolveAccount(instance);
   const paths = (instance.envFiles ?? []).filter((path) => envFiles === 'required' || existsSync(path));
-  const fromFiles = Object.fromEntries(paths.flatMap((path) => Object.entries(readEnvFile(path))));
+  const convert = conversionOf(instance);
+  const fromFiles = Object.fromEntries(paths.flatMap((path) => Object.entries(readEnvFile(path, convert))));
   return {
     options: { cwd: instance.cwd, env: { ...env, ...fromFiles, ...instance.env }, ...(ids === undefined ? {} : { ids }) },
     fromFiles,
@@ -55,8 +56,23 @@ export function spawnAs(processes: Processes, options: SpawnOptions, onExit: (ex
 }
 
 /** Each name and value in those of its env files that can be read now. */
-export const envFileEntries = ({ envFiles = [] }: Pick<ProcessInstance, 'envFiles'>): readonly (readonly [string, string])[] =>
-  envFiles.flatMap((path) => Object.entries(attempt(() => readEnvFile(path)) ?? {}));
+export function envFileEntries(instance: EnvSources): readonly (readonly [string, string])[] {
+  const convert = conversionOf(instance);
+  // A file that cannot be expanded still holds secrets.
+  const read = (path: string): Variables => attempt(() => readEnvFile(path, convert)) ?? attempt(() => readEnvFile(path)) ?? {};
+  return (instance.envFiles ?? []).flatMap((path) => Object.entries(read(path)));
+}
+
+type EnvSources = Pick<ProcessInstance, 'envFiles' | 'expandEnv'> & { readonly env?: Variables };
+
+const conversionOf = ({ expandEnv, env = {} }: EnvSources): ReturnType<typeof expanding> | undefined =>
+  expandEnv === true ? expanding(env) : undefined;
+
+/** Returns the names of the variables in an env file whose values refer to others. */
+export function namesWithReferences(path: string): readonly string[] {
+  const marked = attempt(() => readEnvFile(path, (assignment) => `${hasReference(assignment)}`)) ?? {};
+  return Object.keys(marked).filter((name) => marked[name] === 'true');
+}
 
 /** One sentence for each limit that this process could not enforce. Changes nothing. */
 export function limitWarnings(limits: Limits = {}): readonly string[] {

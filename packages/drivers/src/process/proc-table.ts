@@ -8,6 +8,8 @@ export interface ProcessEntry extends ProcessIdentity {
   readonly parent: number;
   readonly group: number;
   readonly session: number;
+  /** Its processor time, with that of the children that it has waited for. */
+  readonly cpuTicks: number;
 }
 
 /** Returns undefined for a zombie too, unless one of its threads still runs and keeps its files open. See proc_pid_stat(5). */
@@ -17,7 +19,8 @@ export function entryOf(pid: number): ProcessEntry | undefined {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const field = (number: number): number => Number(fields[number - 3]);
   if (text === '' || ((fields[0] === 'Z' || fields[0] === 'X') && field(20) <= 1)) return undefined;
-  return { pid, parent: field(4), group: field(5), session: field(6), startTime: field(22) };
+  const cpuTicks = field(14) + field(15) + field(16) + field(17);
+  return { pid, parent: field(4), group: field(5), session: field(6), startTime: field(22), cpuTicks };
 }
 
 export const isLiving = ({ pid, startTime }: ProcessIdentity): boolean => entryOf(pid)?.startTime === startTime;

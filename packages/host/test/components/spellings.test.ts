@@ -89,3 +89,29 @@ test('aliases that stand for too much are refused', () => {
 test('nesting that is too deep is told with its line', () => {
   expect(parse(`\n\na: ${'['.repeat(200)}`)).toMatchObject({ problems: [{ line: 3, text: 'is nested deeper than 100 levels' }] });
 });
+
+test.each([
+  [web('depends_on: [db]'), /write {2}recover: \{ dependsOn: \[NAME\] \}/],
+  [web('dependsOn: [db]'), /write {2}recover: \{ dependsOn/],
+  [web('recover: { depends_on: [db] }'), /write {2}dependsOn:/],
+  [web('replicas: 2'), /write {2}instances:/],
+  [web('healthcheck: { test: a }'), /write {2}detect: \[\{ http/],
+  [web('detect: [{ command: a, interval: 1s }]'), /write {2}every:/],
+  ['services: {}', /write {2}components:/],
+  [web('stop: { replicas: 2 }'), /there are signal, grace/],
+])('%j is refused with our spelling', (text, hint) => {
+  expect(parse(text)).toEqual({ ok: false, problems: saying(hint) });
+});
+
+test.each([
+  [web('instances\u200b: 2'), { line: 4, column: 14, text: expect.stringContaining('U+200B') }],
+  [web('stop: { grace: 1\u00ads }'), { line: 4, column: 21, text: expect.stringContaining('U+00AD') }],
+  [web('\ufeffcwd: a'), { line: 4, column: 5, text: expect.stringContaining('U+FEFF') }],
+])('the invisible character in %j is named', (text, problem) => {
+  expect(parse(text)).toEqual({ ok: false, problems: expect.arrayContaining([expect.objectContaining(problem)]) });
+});
+
+test('an invisible character in a line without a mistake is not reported', () => {
+  expect(parse(web('env: { A: "a\u200db" }'))).toMatchObject({ ok: true });
+  expect(parse(`${web('env: { A: "a\u200db" }')}\n    instances: 0`)).toMatchObject({ problems: [{ line: 6 }] });
+});

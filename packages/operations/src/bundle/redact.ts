@@ -57,13 +57,18 @@ const withoutReferences = (name: string, value: unknown): unknown => (/^(?:env|f
 
 /** Returns the current values in the env files of all instances. An instance may have moved to a spare port. */
 export function envFileValues(components: readonly ProcessComponent[]): readonly string[] {
-  const paths = components.flatMap(({ name, instances, ports, envFiles }) => {
+  const sources = components.flatMap(({ name, instances, ports, envFiles, expandEnv = false, env }) => {
     if (envFiles === undefined) return [];
-    return subjectsOf({ name, instances }).flatMap((subject, at) =>
-      [0, ...ports].flatMap((port) => fillIn(envFiles, { component: name, subject, instance: `${at + 1}`, port: `${port}` })),
+    // A component that is scaled to 0 still has its logs.
+    return subjectsOf({ name, instances: Math.max(1, instances) }).flatMap((subject, at) =>
+      [0, ...ports].map((port) => {
+        const source = expandEnv ? { envFiles, expandEnv, env: { PORT: `${port}`, ...env } } : { envFiles };
+        return fillIn(source, { component: name, subject, instance: `${at + 1}`, port: `${port}` });
+      }),
     );
   });
-  return envFileEntries({ envFiles: [...new Set(paths)] }).map(([, value]) => value);
+  const distinct = new Map(sources.map((source) => [JSON.stringify(source), source]));
+  return [...distinct.values()].flatMap(envFileEntries).map(([, value]) => value);
 }
 
 const textsIn = (value: unknown): readonly string[] =>

@@ -18,6 +18,7 @@ import { checkBackupFiles } from './check-backup.js';
 import { requireUsablePages } from './check-pages.js';
 import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
 import { requireExecutables } from './executables.js';
+import { fileWarnings } from './file-warnings.js';
 import { findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, isFixed } from './fleet-host.js';
@@ -167,7 +168,10 @@ async function change(dataDir: string, request: Request, options: ChangeOptions)
   requireStartable(components, preview);
   const { changes, revision, rollout: begun } = dryRun ? preview : await sendDeclaration(dataDir, { ...request, by, dryRun });
   if (changes.length === 0 && begun === undefined && !dryRun) await requireRunning(dataDir, components);
-  options.onPlanned({ dataDir, revision, changes }, changes.length === 0 ? [] : unenforcedLimits(components));
+  options.onPlanned(
+    { dataDir, revision, changes },
+    changes.length === 0 ? [] : [...unenforcedLimits(components), ...fileWarnings(components)],
+  );
   return { dataDir, revision, changes, rollout: begun && (await followRollout(dataDir, begun, options)) };
 }
 

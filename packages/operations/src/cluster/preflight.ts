@@ -20,6 +20,7 @@ import { portIn, requireOwnAddress, sharedPorts, startRefusals } from './check-s
 import { journalledInstances } from './earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
 import { expressionWarnings } from './expression-warnings.js';
+import { fileWarnings } from './file-warnings.js';
 import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from './layout.js';
 import { type PlanOptions, planUp, type UpPlan } from './plan-up.js';
 import { holderOf, inUse, isListenedOn, requireFreeForComponents, requireFreePorts } from './ports.js';
@@ -35,16 +36,18 @@ export interface FileCheck {
   /** They include the obstacles. */
   readonly warnings: readonly string[];
   readonly obstacles: readonly string[];
+  /** Further warnings, which do not fail a strict check. */
+  readonly remarks: readonly string[];
 }
 
 export async function checkFile(path: string, options: Pick<PlanOptions, 'data' | 'host'>): Promise<FileCheck> {
   const read = await readReknit(path);
-  if (!read.ok) return { problems: read.problems, warnings: [], obstacles: [] };
+  if (!read.ok) return { problems: read.problems, warnings: [], obstacles: [], remarks: [] };
   const { file } = read;
   const obstacles = await preflightProblems(file, options);
   const doubts = (read.warnings ?? []).map((each) => lineOf(path, each));
   const warnings = [...doubts, ...expressionWarnings(file.components), ...unenforcedLimits(file.components), ...obstacles];
-  return { file, problems: [], warnings, obstacles };
+  return { file, problems: [], warnings, obstacles, remarks: fileWarnings(file.components) };
 }
 
 /** Each obstacle is a sentence with its cause and its cure. */

@@ -7,6 +7,7 @@ import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { leftInstances } from './earlier-runs.js';
 import { requireExecutables } from './executables.js';
+import { fileWarnings } from './file-warnings.js';
 import { requireFreeForComponents } from './ports.js';
 import { unenforcedLimits } from './unenforced-limits.js';
 
@@ -41,7 +42,7 @@ export async function prepareComponents(preparation: Preparation): Promise<void>
   }
   if (!hasNodes && obstacles.length > 0 && obstacles.length === components.length) throw obstacles[0];
   for (const { message } of obstacles) tell(`${message}. Everything else is started.`);
-  for (const warning of unenforcedLimits(components)) tell(warning);
+  for (const warning of [...unenforcedLimits(components), ...fileWarnings(components)]) tell(warning);
   const declared = new Set(components.flatMap(subjectsOf));
   await stopSurplus(
     running.filter(({ subject }) => !declared.has(subject)),
