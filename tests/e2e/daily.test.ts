@@ -1,8 +1,9 @@
 // The commands of daily operation on real processes. Each test has a directory of its own, and they run side by side.
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { test as base, describe } from 'vitest';
 import { Site, TOKEN } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
+import { LAUNCHER } from '../support/reknit-command.js';
 
 const test = base.extend<{ site: Site }>({
   site: async ({ task: _ }, use) => {
@@ -124,5 +125,86 @@ describe.concurrent('an operator', () => {
     expect(await site.command('status', '--data', 'shop', '--endpoints', '127.0.0.1:1')).toMatchObject({ code: 2 });
     expect(await answer(site, 'down', 'down', '-f', 'reknit.yaml')).toMatchObject({ wasRunning: true });
     expect(subjects((await answer(site, 'why', 'why', 'web', '--data', 'shop')).incidents)).toEqual(both);
+  });
+
+  test('starts in the background, where a dead agent is replaced, until down', async ({ site, expect }) => {
+    site.declare({ web: site.web('v1') });
+    const detach = ['up', '-d', '-f', 'reknit.yaml', '--data', site.path('.reknit')];
+    expect(await site.command(...detach)).toMatchObject({ code: 0, output: expect.stringMatching(/background.*reknit down\n/s) });
+    const served = await site.served();
+    expect(await site.command(...detach)).toMatchObject({ code: 0, output: expect.stringMatching(/was running already/) });
+    expect(site.processes('--in-background')).toHaveLength(1);
+    const agent = site.agent();
+    process.kill(agent, 'SIGKILL');
+    await expect.poll(() => site.agent()).not.toBe(agent);
+    expect([await site.served(), await site.versions()]).toEqual([served, ['v1', 'v1']]);
+    await site.command('down');
+    await expect.poll(() => site.processes()).toEqual([]);
+  });
+
+  test('learns from up -d that a file is wrong, or that a program does not start', async ({ site, expect }) => {
+    const detach = ['up', '-d', '-f', 'reknit.yaml', '--data', site.path('.reknit')];
+    site.declare({ web: site.web('v1', { replicas: 2 }) });
+    expect(await site.command(...detach)).toMatchObject({ code: 2, errors: expect.stringMatching(/write {2}instances:/) });
+    site.declare({ web: site.web('v1'), bad: { driver: 'process', command: './absent' } });
+    expect(await site.command(...detach)).toMatchObject({ code: 1, output: expect.stringMatching(/no program .*absent/) });
+    expect(await site.versions()).toEqual(['v1', 'v1']);
+    await site.command('down');
+  });
+
+  test('gets a user unit that systemd accepts, and whose commands start and stop', async ({ site, expect }) => {
+    site.declare({ web: site.web('v1') }, { data: 'my 100% $data' });
+    const { output: unit } = await site.command('unit');
+    site.write('reknit.service', unit);
+    mkdirSync(site.path('run'));
+    const verify = ['systemd-analyze', '--user', 'verify', site.path('reknit.service')];
+    expect(await site.startProgram('env', `XDG_RUNTIME_DIR=${site.path('run')}`, ...verify).ended()).toMatchObject({ code: 0 });
+    const run = (key: string) => {
+      const words = new RegExp(`^${key}=(.*)$`, 'm').exec(unit)![1]!.match(/"[^"]*"|'[^']*'|\S+/g)!;
+      const unquoted = words.map((word) => word.replace(/^["']|["']$/g, '').replace(/([%$])\1/g, '$1'));
+      return site.startProgram('env', 'MAINPID=1', ...unquoted);
+    };
+    const main = run('ExecStart');
+    await main.said(/Ctrl-C stops/);
+    expect([await site.versions(), existsSync(site.path('my 100% $data/agent'))]).toEqual([['v1', 'v1'], true]);
+    expect([(await run('ExecStop').ended()).code, (await main.ended()).code]).toEqual([0, 0]);
+    expect(await site.versions()).toEqual([undefined, undefined]);
+  });
+
+  test('sees restarts, what the children of an instance use, and a scheme only where HTTP is spoken', async ({
+    site,
+    expect,
+  }) => {
+    const child =
+      'kept = Buffer.alloc(200e6, 1); while (process.cpuUsage().user < 3e5); fs.writeFileSync("used", ""); setInterval(() => {}, 1e6)';
+    const command = ['sh', '-c', '"$0" -e "$1"; exit', process.execPath, child];
+    site.declare({ web: site.web('v1', { instances: 1 }), db: { driver: 'process', command, ports: site.port + 1 } });
+    await site.begin();
+    process.kill((await site.served(1))[0]!.pid, 'SIGKILL');
+    await expect.poll(async () => existsSync(site.path('used')) && (await site.command('status')).code).toBe(0);
+    const [web, db] = (await answer(site, 'status', 'status')).instances;
+    expect([web.restarts, db.restarts, db.uptimeMs > web.uptimeMs]).toEqual([1, 0, true]);
+    expect([db.memoryBytes > 200e6, db.cpuMs >= 290]).toEqual([true, true]);
+    expect((await site.command('status')).output).toMatch(/web-1 +\d+ +living +http:.* MiB\n +db-1 +\d+ +living +127.0.0.1:\d+ /);
+  });
+
+  test('is warned of a reference in an env file, and has it expanded by a restart', async ({ site, expect }) => {
+    site.write('.env', `HOST=db\nURL=\${HOST}:\${PORT}\n`);
+    const app = {
+      driver: 'process',
+      command: ['sh', '-c', 'echo $URL > seen; exec sleep 1000'],
+      envFile: '.env',
+      ports: site.port,
+    };
+    site.declare({ app });
+    expect((await site.begin()).output).toMatch(/in URL, which is passed on as it is/);
+    await expect.poll(() => readFileSync(site.path('seen'), 'utf8')).toBe(`\${HOST}:\${PORT}\n`);
+    expect(await site.apply({ app: { ...app, expandEnv: true } })).toMatchObject({ changes: [{ causes: ['expandEnv'] }] });
+    await expect.poll(() => readFileSync(site.path('seen'), 'utf8')).toBe(`db:${site.port}\n`);
+  });
+
+  test('is asked for an init if Reknit is process 1', async ({ site, expect }) => {
+    const asInit = ['-Urpf', '--kill-child', '--mount-proc', process.execPath, LAUNCHER, 'run', '--', 'sleep', '1000'];
+    expect(await site.startProgram('unshare', ...asInit).said(/(process 1.*)\n/)).toMatch(/docker run --init/);
   });
 });

@@ -5,7 +5,7 @@ import { saveSnapshotStream, verifySnapshotFile } from '@reknit/etcd-snapshot/no
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { killNodeProcesses, NodeProcess } from '../support/node-process.js';
 import { freePortBlock, freePorts } from '../support/ports.js';
-import { Workbench } from '../support/reknit-command.js';
+import { LAUNCHER, Workbench } from '../support/reknit-command.js';
 
 const bench = new Workbench();
 const file = bench.path('saved.db');
@@ -125,4 +125,13 @@ it('a member starts with the old or the new data after its restore was killed', 
     await node.stop();
   }
   expect(keys).toEqual([0, 100]);
+});
+
+it('the printed command starts the cluster, also if a flag has overridden the file', async () => {
+  writeFileSync(bench.path('my file.yaml'), 'cluster: { nodes: 1, clientPort: 1 }');
+  const port = await freePortBlock();
+  const { output } = bench.run('restore', file, '-f', 'my file.yaml', '--data', 'overridden', '--client-port', String(port));
+  const words = /Start it with: {2}reknit (.*)/.exec(output)![1];
+  await bench.startProgram('sh', '-c', `exec "$0" "$1" ${words}`, process.execPath, LAUNCHER).said(/Ctrl-C stops/);
+  expect(await read(port)).toMatchObject({ keys: 100 });
 });

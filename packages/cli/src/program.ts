@@ -167,6 +167,8 @@ function addUp(program: ReknitCommand): void {
       storeList,
     )
     .option('--host <name>', "which host of the file's fleet this machine is (default: the one with its name)")
+    .option('-d, --detach', 'run in the background, and return once everything has started')
+    .addOption(new Option('--in-background').hideHelp())
     .option('--json', 'one JSON object a line')
     .addHelpText(
       'after',
@@ -175,6 +177,7 @@ Examples:
   $ reknit up                            three nodes on 2379, 2389 and 2399, data in .reknit
   $ reknit up --nodes 5 --data /srv/five --client-port 3379
   $ reknit up --protocol zab --data /srv/zab
+  $ reknit up -d -f reknit.yaml          in the background, until  reknit down
   $ reknit up --store etcd-1:2379,etcd-2:2379,etcd-3:2379 --data /srv/other
   $ reknit up -f reknit.yaml --host b    the same file on every host of its fleet
   $ reknit up -f reknit.yaml             with, for example:  cluster: { nodes: 5, clientPort: 3379 }

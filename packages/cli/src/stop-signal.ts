@@ -22,8 +22,11 @@ export interface StopSignal {
 /** npm forwards the Ctrl-C that the terminal has already sent to the whole group. The two count as one signal. */
 const SAME_SIGNAL_MS = 500;
 
-/** @param livesOn describes what keeps running if the user does not wait for the orderly stop */
-export function untilStopped(livesOn: () => string): StopSignal {
+/**
+ * @param livesOn describes what keeps running if the user does not wait for the orderly stop
+ * @param wrappers the pids whose end asks for a stop
+ */
+export function untilStopped(livesOn: () => string, wrappers: readonly number[] = findWrappers()): StopSignal {
   let end: (reason: CommandEnd) => void = () => undefined;
   const ended = new Promise<CommandEnd>((resolve) => {
     end = resolve;
@@ -37,7 +40,7 @@ export function untilStopped(livesOn: () => string): StopSignal {
     process.exit(EXIT.failed);
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => asked(signal));
-  onAbandoned((cause) => end({ kind: 'signal', cause }));
+  onAbandoned(wrappers, (cause) => end({ kind: 'signal', cause }));
   const onFailed = (error: OperationError): void => end({ kind: 'failed', error });
   return { ended, callbacks: { onStoppedElsewhere: () => end({ kind: 'elsewhere' }), onFailed } };
 }
@@ -45,7 +48,7 @@ export function untilStopped(livesOn: () => string): StopSignal {
 /** A wrapper that ends this soon after a hang-up has died of it. */
 const SAME_HANG_UP_MS = 10_000;
 
-function onAbandoned(tell: (cause: 'SIGHUP' | 'wrapper') => void): void {
+function onAbandoned(wrappers: readonly number[], tell: (cause: 'SIGHUP' | 'wrapper') => void): void {
   const ignoresHangUp = isUnderNohup();
   let hungUpAt = Number.NEGATIVE_INFINITY;
   process.on('SIGHUP', () => {
@@ -57,6 +60,6 @@ function onAbandoned(tell: (cause: 'SIGHUP' | 'wrapper') => void): void {
   };
   const processes = createNodeProcesses();
   // A signal that has ended the wrapper may still be on its way here.
-  for (const wrapper of findWrappers().flatMap((pid) => processes.identify(pid) ?? []))
+  for (const wrapper of wrappers.flatMap((pid) => processes.identify(pid) ?? []))
     processes.watch(wrapper, () => setTimeout(wrapperEnded, SAME_SIGNAL_MS));
 }

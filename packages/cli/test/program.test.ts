@@ -25,6 +25,7 @@ test.each([
   'agent',
   'apply',
   'scale',
+  'unit',
   'history',
   'rollback',
   'logs',

@@ -1,5 +1,6 @@
 // `reknit apply`, `scale`, `rollback` and the `restart` of a component: they show the difference of a declaration, and the progress of its rollout.
 import { resolve } from 'node:path';
+import { shellWord } from '@reknit/base';
 import { isUnderWay, type Rollout } from '@reknit/host/agent';
 import {
   applyFile,
@@ -63,7 +64,7 @@ async function show(
     onPlanned(plan, warnings) {
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} runs as declared.`);
-      cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${plan.dataDir}`}`;
+      cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(plan.dataDir)}`}`;
       showChanges(terminal, plan.changes);
       for (const warning of warnings) note(terminal, warning);
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');

@@ -1,7 +1,8 @@
-// Declares `reknit init` and `reknit ports`. What they do is loaded when they run.
+// Declares `reknit init`, `unit` and `reknit ports`. What they do is loaded when they run.
 import { existsSync } from 'node:fs';
 import { INIT_DEFAULTS, parseFleetName, parseMachines, plainPath } from '@reknit/operations/machines';
 import type { ReknitCommand } from '../command.js';
+import { EXIT } from '../exit-codes.js';
 import { whole } from '../flag-values.js';
 
 export function addMachines(program: ReknitCommand): void {
@@ -33,6 +34,20 @@ export function addMachines(program: ReknitCommand): void {
     .json('init')
     .examples('init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3', 'init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4')
     .runs(async (dir, options) => (await import('./init.js')).init(dir, options));
+  program
+    .command('unit')
+    .summary('print a systemd user unit for a reknit.yaml')
+    .description(
+      'Prints a unit that runs "reknit up" for this user, with the current directory, PATH and installation. It needs no root. To start it at boot and keep it after a logout, also run  loginctl enable-linger',
+    )
+    .option('-f, --file <file>', 'the file', 'reknit.yaml')
+    .option('--data <dir>', 'the data directory (default: "data" of the file, else ".reknit")')
+    .option('--host <name>', "which host of the file's fleet this machine is")
+    .examples('unit > reknit.service && systemctl --user enable --now "$PWD/reknit.service"')
+    .runs(async ({ file, ...options }) => {
+      process.stdout.write(await (await import('@reknit/operations/unit')).userUnit(file, options));
+      return EXIT.ok;
+    });
   program
     .command('ports')
     .summary('list the ports for a firewall')

@@ -1,6 +1,7 @@
 // The part that `up` and `run` share: they run everything under one agent in the foreground and print its events, until a signal
 // stops all of it in order.
 import { isDeepStrictEqual } from 'node:util';
+import { shellWord } from '@reknit/base';
 import { componentsDirectory, exposedSecretWarning } from '@reknit/host/agent';
 import { type Systemd, takeSystemd } from '@reknit/host/systemd';
 import {
@@ -15,13 +16,15 @@ import {
   secretPath,
 } from '@reknit/operations/cluster';
 import { reasonOf, sleep } from '@reknit/operations/common';
-import type { EngineEvent } from '@reknit/recovery';
+import type { EngineEvent, SubjectStatus } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
+import { findWrappers } from '../invocation.js';
 import { instanceRows, instanceTable } from '../output/components.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
 import type { Terminal } from '../output/terminal.js';
 import { type CommandEnd, untilStopped } from '../stop-signal.js';
+import { reportReady } from './detach.js';
 import { nodeRows, nodeTable } from './member-table.js';
 
 export interface ForegroundOptions {
@@ -38,6 +41,8 @@ export interface Foreground {
   readonly json: boolean;
   /** A hint to print before anything starts. */
   readonly hint?: string | undefined;
+  /** It has no terminal, and the command that has started it waits until it is ready. */
+  readonly isDetached?: boolean;
 }
 
 /** A service manager signals this command first and all other processes right after it. They must not be signalled twice. */
@@ -45,18 +50,20 @@ const GROUP_SIGNAL_MS = 200;
 /** systemd hears that the service is ready after this time at the latest, because the agent looks after what is still starting. */
 const READY_AFTER_MS_MAX = 15_000;
 
+/** Node.js waits only for its own children. */
+const NEEDS_INIT =
+  'warning: Reknit is process 1 and cannot reap orphaned processes, which stay as zombies; use  docker run --init , or start it through tini';
+
 export async function runInForeground({ dataDir, layout, settings }: ForegroundOptions, show: Foreground): Promise<number> {
   const { terminal, json, command, about } = show;
-  const stop = untilStopped(() => livesOn(dataDir));
+  const stop = untilStopped(() => livesOn(dataDir), show.isDetached === true ? [] : findWrappers());
   const systemd = takeSystemd(process.env);
   systemd?.feedWatchdog();
   const say = (event: EngineEvent): void => (json ? jsonLine({ kind: 'event', event }) : printEvent(terminal, event));
   terminal.line(`${terminal.paint.bold(command)}  ${about}`);
   terminal.line();
   const tell = (text: string): void => (json ? jsonLine({ kind: 'note', at: Date.now(), text }) : note(terminal, text));
-  if (show.hint !== undefined) tell(show.hint);
-  const exposed = exposedSecretWarning(settings.host?.secretFile ?? secretPath(dataDir));
-  if (exposed !== undefined) tell(`warning: ${exposed}`);
+  for (const text of firstNotes(show, settings.host?.secretFile ?? secretPath(dataDir))) tell(text);
   // After a `scale` or an edit of the file, a service that systemd restarts must still take its agent back.
   const onOtherComponents = systemd === undefined ? 'refuse' : 'attach';
   const opening = { ...settings, onOtherComponents } as const;
@@ -79,6 +86,15 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
     const first = await Promise.race([isReady.then(() => undefined), stop.ended]);
     // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
+    if (first === undefined && show.isDetached === true) {
+      const code = await exitCodeOfStart(cluster);
+      // Repeating the command must not leave one more process behind each time.
+      if (agent === 'attached') {
+        cluster.close();
+        return code;
+      }
+      reportReady(code);
+    }
   } catch (error) {
     if (!wasRunning) await cluster.stop(`${command} after a failed start: ${reasonOf(error)}`);
     throw error;
@@ -96,6 +112,20 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
   return code;
 }
 
+function firstNotes({ hint }: Foreground, secretFile: string): readonly string[] {
+  const exposed = exposedSecretWarning(secretFile);
+  return [hint, process.pid === 1 ? NEEDS_INIT : undefined, exposed && `warning: ${exposed}`].filter(
+    (text) => text !== undefined,
+  );
+}
+
+async function exitCodeOfStart(cluster: SupervisedCluster): Promise<number> {
+  const status = await cluster.agentStatus().catch(() => undefined);
+  const hasFailed = ({ state, incident, escalated }: SubjectStatus): boolean =>
+    state === 'halted' || state === 'waiting' || escalated !== undefined || (state !== 'living' && incident !== undefined);
+  return status === undefined || status.subjects.some(hasFailed) ? EXIT.failed : EXIT.ok;
+}
+
 async function announceReady(
   systemd: Systemd,
   settled: Promise<void>,
@@ -111,7 +141,7 @@ async function announceReady(
 async function showReady(
   cluster: SupervisedCluster,
   agent: 'attached' | 'started',
-  { terminal, json, command }: Foreground,
+  { terminal, json, command, isDetached }: Foreground,
 ): Promise<void> {
   const [members, status] = await Promise.all([cluster.members(), cluster.agentStatus()]);
   const nodes = nodeRows(cluster.layout, members, status);
@@ -129,7 +159,7 @@ async function showReady(
   if (agent === 'started') terminal.line();
   const tables = [
     nodes.length === 0 ? [] : nodeTable(terminal.paint, nodes),
-    instances.length === 0 ? [] : instanceTable(terminal.paint, instances),
+    instances.length === 0 ? [] : instanceTable(terminal.paint, instances, readAgentConfig(cluster.dataDir)?.components),
   ];
   for (const table of tables.filter((lines) => lines.length > 0)) {
     for (const line of table) terminal.line(line);
@@ -139,13 +169,18 @@ async function showReady(
   if (runs !== undefined && runs !== cluster.layout.protocol)
     terminal.line(`  The cluster began with ${cluster.layout.protocol} and has been switched to ${runs}.`);
   const how = agent === 'attached' ? 'was running already' : 'watches them';
+  if (isDetached === true) {
+    const data = readLastUp()?.dataDir === cluster.dataDir ? '' : ` --data ${shellWord(cluster.dataDir)}`;
+    terminal.line(`  The agent (pid ${status.process.pid}) ${how}, in the background.`);
+    return terminal.line(`  Next:  reknit status${data}    reknit logs -f${data}    reknit down${data}`);
+  }
   terminal.line(`  The agent (pid ${status.process.pid}) ${how}. What goes wrong is told here.`);
   if (command === 'reknit run') terminal.line(`  What it prints is in ${componentsDirectory(cluster.dataDir)}`);
   const end = cluster.onlyWatches
     ? 'ends the watching, and nothing else'
     : `stops ${nodes.length === 0 ? 'what runs here' : 'the cluster'}`;
   // If another cluster is the default one, the printed commands must name this directory.
-  const where = readLastUp()?.dataDir === cluster.dataDir ? '' : `REKNIT_DATA=${cluster.dataDir} `;
+  const where = readLastUp()?.dataDir === cluster.dataDir ? '' : `REKNIT_DATA=${shellWord(cluster.dataDir)} `;
   terminal.line(`  From another terminal:  ${terminal.paint.cyan(`${where}npx reknit status`)}    Ctrl-C ${end}.`);
   terminal.line();
 }

@@ -15,18 +15,23 @@ import {
 } from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import { terminalFor } from '../output/terminal.js';
+import { runDetached } from './detach.js';
 import { runInForeground } from './foreground.js';
 import { describeLayout } from './member-table.js';
 
 export interface UpOptions extends PlanOptions {
   readonly file?: string;
   readonly json?: boolean;
+  readonly detach?: boolean;
+  /** This process was started by `--detach`. */
+  readonly inBackground?: boolean;
 }
 
 const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 
-export async function up(options: UpOptions): Promise<number> {
-  const { file, json = false, ...rest } = options;
+export async function up({ detach, ...options }: UpOptions): Promise<number> {
+  if (detach === true) return await runDetached(options);
+  const { file, json = false, inBackground = false, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { pages, tls, metricsPort } = read;
   await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
@@ -45,6 +50,7 @@ export async function up(options: UpOptions): Promise<number> {
       terminal: terminalFor({ json }),
       json,
       hint,
+      isDetached: inBackground,
     },
   );
 }

@@ -1,6 +1,7 @@
 // The advice that `reknit status` prints below its tables: why nothing answers, and what to do.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { shellWord } from '@reknit/base';
 import type { AgentStatus } from '@reknit/host/agent';
 import { DATA_DEFAULT, type FoundCluster, type Layout, lastRefusal, type MemberView } from '@reknit/operations/cluster';
 import { formatElapsed, plural } from '@reknit/operations/common';
@@ -52,7 +53,7 @@ export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealt
     return `What ran in ${dataDir} has been stopped: the same  reknit run  or  reknit up -f  starts it again.`;
   const refusal = lastRefusal(dataDir);
   if (refusal !== undefined) return `No agent answers in ${dataDir}, and ${refusal}; then start Reknit again.`;
-  return `No agent answers in ${dataDir}: start one with  reknit up --data ${dataDir}`;
+  return `No agent answers in ${dataDir}: start one with  reknit up --data ${shellWord(dataDir)}`;
 }
 
 /** An election needs a majority that is up. */

@@ -1,4 +1,5 @@
 // Sends a request to the agent of the cluster that a command addresses. Without an agent the command fails.
+import { shellWord } from '@reknit/base';
 import { subjectsOf } from '@reknit/drivers';
 import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
 import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
@@ -56,7 +57,7 @@ export function changeRestraints<Answer>(
 const nobodyToAsk = (dataDir: string | undefined): OperationError =>
   dataDir === undefined
     ? unreachableError('no agent of this cluster is known here', 'run this where "reknit up" runs, or leave --endpoints out')
-    : unreachableError(`no agent answers in ${dataDir}`, `start one with  reknit up --data ${dataDir}`);
+    : unreachableError(`no agent answers in ${dataDir}`, `start one with  reknit up --data ${shellWord(dataDir)}`);
 
 /**
  * Returns the instances of a component, or else the instance or member of that name. If the configuration is unknown here, the agent

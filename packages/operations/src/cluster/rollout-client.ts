@@ -1,4 +1,5 @@
 // Hands a declaration to the agent and follows its rollout to the end, also across the death of that agent.
+import { shellWord } from '@reknit/base';
 import {
   type AgentConnection,
   AgentError,
@@ -33,7 +34,11 @@ export async function requestRollout(
 ): Promise<ApplyAnswer> {
   const agent = await findAgent(dataDir);
   if (agent === undefined)
-    throw new OperationError(`no agent runs in ${dataDir}`, `start one with  reknit up -f FILE --data ${dataDir}`, 'unreachable');
+    throw new OperationError(
+      `no agent runs in ${dataDir}`,
+      `start one with  reknit up -f FILE --data ${shellWord(dataDir)}`,
+      'unreachable',
+    );
   try {
     return await ask(agent);
   } catch (error) {
@@ -105,7 +110,7 @@ async function awaitAgent(dataDir: string, { revision }: Rollout): Promise<Agent
   }
   throw new OperationError(
     `the agent has ended in the middle of revision ${revision}, and no other one has started`,
-    `the next one goes on with it:  reknit up -f FILE --data ${dataDir}`,
+    `the next one goes on with it:  reknit up -f FILE --data ${shellWord(dataDir)}`,
     'unreachable',
   );
 }

@@ -1,6 +1,7 @@
 // Ensures that one name runs one program. A second `reknit run` under the name is refused, because attaching to the first program
 // would look as if the second one ran.
 import { join } from 'node:path';
+import { shellWord } from '@reknit/base';
 import { fillIn, type ProcessComponent } from '@reknit/drivers';
 import type { Disk } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -22,7 +23,7 @@ export async function acquireRunLock(dataDir: string, component: ProcessComponen
   const other = `${component.name} runs already: ${spoken(told)}`;
   const isRunning = await isAgentRunning(dataDir);
   if (isRunning && !areSameComponents([told], [component]))
-    throw invalidError(other, `${otherwise}, or stop that one:  reknit down --data ${dataDir}`);
+    throw invalidError(other, `${otherwise}, or stop that one:  reknit down --data ${shellWord(dataDir)}`);
   const left = !isRunning && wayOf(told) !== wayOf(component) ? leftOf(dataDir) : undefined;
   if (left !== undefined) throw invalidError(other, `${otherwise}, or end that one:  kill ${left}`);
 }

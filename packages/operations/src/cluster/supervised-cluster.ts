@@ -1,6 +1,7 @@
 // Controls a cluster of supervised processes from outside: starts it or attaches to it, keeps its agent alive, and stops it.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { shellWord } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import { createNodeDriver, createNodePlatform, provingPlatform, readRemoval, subjectsOf } from '@reknit/drivers';
 import {
@@ -439,4 +440,4 @@ const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): 
   readLastKnown(dataDir)?.processes.some((process) => processes.state(process) !== 'gone') === true;
 
 export const livesOn = (dataDir: string): string =>
-  `the nodes and their agent live on: to stop them, run  reknit down --data ${dataDir}`;
+  `the nodes and their agent live on: to stop them, run  reknit down --data ${shellWord(dataDir)}`;

@@ -19,6 +19,8 @@ const GRAFANA = new URL('../../../cli/deploy/grafana.json', import.meta.url);
 
 const read = (file: URL): string => readFileSync(file, 'utf8');
 
+export const agentUnit = (): string => read(AGENT_UNIT);
+
 /** Quotes what YAML would not read as this text. */
 const scalar = (text: string): string =>
   /^[a-z/][\w./-]*$/.test(text) && !/^(true|false|null)$/.test(text) ? text : JSON.stringify(text);

@@ -1,5 +1,6 @@
 // Prepares a local cluster or one member from a snapshot file.
 import { resolve } from 'node:path';
+import { shellWord } from '@reknit/base';
 import { finishRestore, parseCluster, type Restored, type RestoreSource, restoreDataDirectory } from '@reknit/host/member';
 import { DATA_DEFAULT } from '../cluster/deployment.js';
 import { NO_FILE, type PlanOptions, planUp } from '../cluster/plan-up.js';
@@ -69,11 +70,15 @@ async function restoreLocalCluster(source: RestoreSource, options: RestoreOption
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   finishRestore(resolve(data ?? read.data ?? DATA_DEFAULT));
   const plan = planUp(read, Object.fromEntries(given));
-  const flags = Object.entries({ '-f': file, '--data': data, '--host': host }).filter(([, value]) => value !== undefined);
+  // The directory remembers these flags, but `up` would hold the file's own values against it.
+  const overrides = given
+    .filter(([name]) => Object.hasOwn(read.cluster ?? {}, name))
+    .map(([name, value]) => [flagOf(name), value]);
+  const flags = [['-f', file], ['--data', data], ['--host', host], ...overrides].filter(([, value]) => value !== undefined);
   return {
     ...(await restoreCluster(source, plan, force)),
     directory: plan.dataDir,
-    next: ['reknit up', ...flags.flat()].join(' '),
+    next: ['reknit up', ...flags.flat().map((word) => shellWord(`${word}`))].join(' '),
   };
 }
 

@@ -2,6 +2,7 @@
 // nodes and the agent's journal describe the old cluster, and are moved aside.
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { shellWord } from '@reknit/base';
 import { agentConfigPath } from '@reknit/host/agent';
 import { copyLoadedMember, loadMember, type Restored, type RestoreSource, replaceDirectory } from '@reknit/host/member';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -43,7 +44,7 @@ export async function restoreCluster(
 /** The next agent would not know programs that have outlived the old one, and would start them a second time. */
 function refuseRunningComponents(dataDir: string): void {
   if (leftInstances(dataDir, createNodeRuntime({ log: { log: () => undefined } })).length === 0) return;
-  throw invalidError(`components still run in ${dataDir}`, `stop them with  reknit down --data ${dataDir}`);
+  throw invalidError(`components still run in ${dataDir}`, `stop them with  reknit down --data ${shellWord(dataDir)}`);
 }
 
 function keepAgentConfig(dataDir: string, staged: string): void {
