@@ -4,10 +4,18 @@ import { directoryOfFile, LAYOUT_DEFAULTS, PROTOCOLS } from '@reknit/operations/
 import { Command, Option } from 'commander';
 import { ENDPOINTS, oneOf, whole } from './flag-values.js';
 
+interface Routing {
+  /** Its first argument names something, and it goes to the hosts that have that. */
+  readonly byTarget?: boolean;
+  /** It takes `--fleet`. */
+  readonly fleet?: boolean;
+}
+
 export class ReknitCommand extends Command {
   readonly #onExit: (code: number) => void;
   /** The options that `locates` has added. */
   readonly #locators: Set<'data' | 'file'> = new Set();
+  #routing: Routing | undefined;
 
   constructor(name: string | undefined, onExit: (code: number) => void) {
     super(name);
@@ -20,7 +28,9 @@ export class ReknitCommand extends Command {
 
   /** Sets an action that returns the exit code. */
   runs(action: (...words: Parameters<Parameters<Command['action']>[0]>) => Promise<number>): this {
-    return this.action(async (...words) => this.#onExit(await this.#inNamedDirectory(() => action(...words))));
+    return this.action(async (...words) =>
+      this.#onExit(await this.#inNamedDirectory(async () => (await this.#runOnHosts()) ?? action(...words))),
+    );
   }
 
   /** Adds `--data` and `--file`, unless the command has its own. Both act as REKNIT_DATA does. Call it after the command's own options. */
@@ -36,6 +46,31 @@ export class ReknitCommand extends Command {
       this.addOption(options[name].conflicts('endpoints'));
     }
     return this;
+  }
+
+  /** Lets the command run on other hosts of a fleet. Their agents must list it too. */
+  routes(routing: Routing = {}): this {
+    this.#routing = routing;
+    const usual = routing.byTarget === true ? 'those that have the target' : 'this one';
+    this.addOption(new Option('--host <name>', `the host of the fleet that runs it (default: ${usual})`).conflicts('endpoints'));
+    return routing.fleet === true
+      ? this.option('--fleet', 'run it on one host after the other, and stop at the first failure')
+      : this;
+  }
+
+  async #runOnHosts(): Promise<number | undefined> {
+    const flags = this.opts();
+    const target = this.#routing?.byTarget === true && flags.endpoints === undefined ? this.args[0] : undefined;
+    if (this.#routing === undefined || (flags.host ?? flags.fleet ?? target) === undefined) return undefined;
+    const isNearest = !this.#locators.has('data');
+    const data = flags.data ?? (flags.file === undefined ? undefined : await directoryOfFile(flags.file));
+    return await (await import('./commands/on-hosts.js')).runOnHosts({
+      words: this.parent!.args,
+      target,
+      data,
+      isNearest,
+      flags,
+    });
   }
 
   async #inNamedDirectory(action: () => Promise<number>): Promise<number> {

@@ -215,6 +215,7 @@ function addQueries(program: ReknitCommand): void {
     .option('--local', 'judge only this host and the store, for scripts that change one host at a time')
     .queries('status')
     .examples('status', 'status --local', 'status --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')
+    .routes()
     .runs(async (options) => (await import('./commands/status.js')).status(options));
   program
     .command('incidents')
@@ -225,6 +226,7 @@ function addQueries(program: ReknitCommand): void {
     .option('--last <n>', 'only so many (default: 20)', whole('--last', 1, 100_000))
     .queries('incidents')
     .examples('incidents', 'incidents --last 3 --json')
+    .routes()
     .runs(async (options) => (await import('./commands/incidents.js')).incidents(options));
   program
     .command('incident')
@@ -234,6 +236,7 @@ function addQueries(program: ReknitCommand): void {
     .option('--evidence', 'in full: for and against each cause, every step, the verification')
     .queries('incident')
     .examples('incident n2-mfx1', 'incident n2-mfx1 --evidence')
+    .routes()
     .runs(async (id, options) => (await import('./commands/incidents.js')).incident(id, options));
   program
     .command('why')
@@ -242,6 +245,7 @@ function addQueries(program: ReknitCommand): void {
     .argument('[component]', 'an instance, a member, a component or a condition, such as web-1, n2, web, store or host/b')
     .queries('why')
     .examples('why', 'why n2 --json')
+    .routes()
     .runs(async (component, options) => (await import('./commands/why.js')).why(component, options));
 }
 
@@ -257,6 +261,7 @@ function addRestart(program: ReknitCommand): void {
     .option('--no-wait', 'end as soon as the restart has begun')
     .queries('restart')
     .examples('restart n2', 'restart web', 'restart n2 --no-wait --json')
+    .routes({ byTarget: true })
     .runs(async (target, options) => (await import('./commands/order.js')).order('restart', target, options));
 }
 
@@ -274,6 +279,7 @@ function addPause(program: ReknitCommand): void {
     .requiredOption('--for <duration>', 'for example 90s, 10m, 1h30m', duration('--for', PAUSE_MS_MAX))
     .queries('pauses')
     .examples('pause --for 10m', 'pause n2 --for 1h30m')
+    .routes({ fleet: true })
     .runs(async (target, options) => (await import('./commands/pause.js')).pause(target, options));
   program
     .command('resume')
@@ -284,6 +290,7 @@ function addPause(program: ReknitCommand): void {
     .argument('[target]', 'for example n2, web-1 or web (default: every pause)')
     .queries('pauses')
     .examples('resume', 'resume n2')
+    .routes({ fleet: true })
     .runs(async (target, options) => (await import('./commands/pause.js')).resume(target, options));
 }
 

@@ -1,7 +1,7 @@
 // `reknit apply`, `scale`, `rollback` and the `restart` of a component: they show the difference of a declaration, and the progress of its rollout.
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
-import { isUnderWay, type Rollout } from '@reknit/host/agent';
+import { isUnderWay, originIn, type Rollout } from '@reknit/host/agent';
 import {
   applyFile,
   type ChangeOptions,
@@ -11,7 +11,8 @@ import {
   rollBack,
   scaleComponent,
 } from '@reknit/operations/apply';
-import { OperationError } from '@reknit/operations/common';
+import { formatElapsed, OperationError, sleep } from '@reknit/operations/common';
+import { digestOfFile, pauseAfter } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
@@ -30,15 +31,25 @@ export function apply({
 }: ChangeFlags & { readonly file?: string; readonly cancel?: boolean }): Promise<number> {
   if (cancel === true) return show(flags, (options) => cancelRollout(file, options), isCancelled);
   if (file === undefined) throw new OperationError('no file is named', 'use  reknit apply -f reknit.yaml', 'invalid');
+  const digest = originIn(process.env)?.digest;
+  if (digest !== undefined && digest !== digestOfFile(file))
+    throw new OperationError(
+      `this host has another ${file}`,
+      'copy the file to every host, and run the command again',
+      'invalid',
+    );
   return show(flags, (options) => applyFile(file, options));
 }
 
-export const restart = (dataDir: string, name: string, flags: ChangeFlags & { readonly wait?: boolean }): Promise<number> =>
-  show(
+export function restart(dataDir: string, name: string, flags: ChangeFlags & { readonly wait?: boolean }): Promise<number> {
+  if (flags.wait === false && originIn(process.env)?.isFollowed === true)
+    throw new OperationError('--no-wait would restart several hosts at once', 'leave it out, or name one with --host', 'invalid');
+  return show(
     flags,
     (options) => restartComponent(dataDir, name, options),
     (rollout) => isApplied(rollout) || isUnderWay(rollout),
   );
+}
 
 export const scale = (name: string, instances: number, flags: ChangeFlags): Promise<number> =>
   show(flags, (options) => scaleComponent(name, instances, options));
@@ -76,5 +87,10 @@ async function show(
   const outcome = rollout?.phase ?? (changes.length === 0 ? 'unchanged' : 'dry-run');
   const { steps = [], cancelledBy } = rollout ?? {};
   if (flags.json === true) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy });
+  const isFollowed = originIn(process.env)?.isFollowed === true && rollout?.phase === 'applied';
+  const pauseMs = isFollowed ? pauseAfter(dataDir, rollout) : 0;
+  if (pauseMs > 0)
+    terminal.line(`  Waiting ${formatElapsed(pauseMs)} before the next host, so that the proxy uses this one again.`);
+  await sleep(pauseMs);
   return rollout === undefined || isSuccess(rollout) ? EXIT.ok : EXIT.failed;
 }

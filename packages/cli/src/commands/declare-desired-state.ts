@@ -41,10 +41,12 @@ function addApply(program: ReknitCommand): void {
 Examples:
   $ reknit apply -f reknit.yaml --dry-run
   $ reknit apply -f reknit.yaml
+  $ reknit apply -f /etc/reknit/reknit.yaml --fleet
   $ reknit apply --cancel
   $ reknit apply -f deploy/reknit.yaml --data /srv/shop --json
 ${CHANGE_EXIT_CODES}`,
     )
+    .routes({ fleet: true })
     .runs(async (options) => (await import('./apply.js')).apply(options));
 }
 
@@ -62,6 +64,7 @@ function addScale(program: ReknitCommand): void {
     .locates()
     .json('apply')
     .addHelpText('after', `\nExamples:\n  $ reknit scale web 5\n  $ reknit scale web 2 --json\n${CHANGE_EXIT_CODES}`)
+    .routes({ fleet: true })
     .runs(async (name, instances, options) => (await import('./apply.js')).scale(name, instances, options));
 }
 
@@ -74,6 +77,7 @@ function addHistory(program: ReknitCommand): void {
     .locates()
     .json('history')
     .examples('history', 'history --json')
+    .routes()
     .runs(async (options) => (await import('./history.js')).history(options));
   program
     .command('rollback')
@@ -87,6 +91,7 @@ function addHistory(program: ReknitCommand): void {
     .locates()
     .json('apply')
     .addHelpText('after', `\nExamples:\n  $ reknit rollback\n  $ reknit rollback 7 --dry-run\n${CHANGE_EXIT_CODES}`)
+    .routes()
     .runs(async (revision, options) => (await import('./apply.js')).rollback(revision, options));
 }
 
@@ -101,6 +106,7 @@ function addReload(program: ReknitCommand): void {
     .option('--no-wait', 'end as soon as it has begun')
     .queries('restart')
     .examples('reload nginx-1', 'reload nginx-1 --json')
+    .routes({ byTarget: true })
     .runs(async (target, options) => (await import('./order.js')).order('reload', target, options));
 }
 

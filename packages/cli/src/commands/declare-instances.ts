@@ -18,6 +18,7 @@ export function addInstances(program: ReknitCommand): void {
     .locates()
     .option('--json', 'one JSON object a line: schemas/logs.schema.json')
     .examples('logs', 'logs -f web', 'logs -n 200 web-1', 'logs --since 10m agent')
+    .routes({ byTarget: true })
     .runs(async (name, options) => (await import('./logs.js')).logs(name, options));
   program
     .command('stop')
@@ -27,6 +28,7 @@ export function addInstances(program: ReknitCommand): void {
     .locates()
     .json('instances')
     .examples('stop web', 'stop web-2 --json')
+    .routes({ byTarget: true })
     .runs(async (name, options) => (await import('./stop-start.js')).stop(name, options));
   program
     .command('start')
@@ -38,5 +40,6 @@ export function addInstances(program: ReknitCommand): void {
     .locates()
     .json('instances')
     .examples('start web', 'start web-2 --json')
+    .routes({ byTarget: true })
     .runs(async (name, options) => (await import('./stop-start.js')).start(name, options));
 }

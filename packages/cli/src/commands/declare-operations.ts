@@ -38,6 +38,7 @@ function addRepairs(program: ReknitCommand): void {
       .option('--no-wait', 'end as soon as it has begun')
       .queries('restart')
       .examples(`${name} n2`, `${name} n2 --no-wait --json`)
+      .routes({ byTarget: true })
       .runs(async (target, options) => (await import('./order.js')).order(action, target, options));
   add(program.command('repair'), 'repair', 'repair');
   add(program.command('recreate'), 'recreate', 'replace');
@@ -57,6 +58,7 @@ function addAnswers(program: ReknitCommand): void {
     .option('--no-wait', 'end as soon as it has begun')
     .queries('restart')
     .examples('approve n2-mfx1 --plan 3f2a91c0', 'approve n2-mfx1 --plan 3f2a91c0 --no-wait')
+    .routes({ byTarget: true })
     .runs(async (id, options) => (await import('./approve.js')).approve(id, options));
   program
     .command('reject')
@@ -66,6 +68,7 @@ function addAnswers(program: ReknitCommand): void {
     .requiredOption('--reason <text>', 'why; kept in the incident')
     .queries('restart')
     .examples('reject n2-mfx1 --reason "the machine is being replaced"')
+    .routes({ byTarget: true })
     .runs(async (id, options) => (await import('./approve.js')).reject(id, options));
   program
     .command('ack')
@@ -74,6 +77,7 @@ function addAnswers(program: ReknitCommand): void {
     .argument('<id>', 'the incident, or the beginning of exactly one')
     .queries('restart')
     .examples('ack n2-mfx1')
+    .routes({ byTarget: true })
     .runs(async (id, options) => (await import('./approve.js')).acknowledge(id, options));
 }
 
@@ -89,6 +93,7 @@ function addMode(program: ReknitCommand): void {
     .option('--for <duration>', 'how long a maintenance lasts, for example 90s, 2h', duration('--for', MAINTENANCE_MS_MAX))
     .queries('modes')
     .examples('mode passive', 'mode maintenance n2 --for 2h', 'mode declared n2')
+    .routes({ fleet: true })
     .runs(async (name, target, options) => {
       const { MODES, mode } = await import('./mode.js');
       return mode(oneOf('the mode', MODES)(name), target, options);

@@ -7,17 +7,22 @@ import { jsonDocument } from '../output/json.js';
 import { terminalFor } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
-export const stop = async (target: string, flags: JsonFlag): Promise<number> =>
+type Flags = JsonFlag & { readonly host?: string };
+
+export const stop = async (target: string, flags: Flags): Promise<number> =>
   show(await stopInstances(target, { by: userName() }), flags);
 
-export async function start(target: string, flags: JsonFlag): Promise<number> {
+export async function start(target: string, flags: Flags): Promise<number> {
   const terminal = terminalFor(flags);
   return show(await startInstances(target, { by: userName(), onEvent: (event) => printEvent(terminal, event) }), flags);
 }
 
 const isDone = ({ outcome }: InstanceOutcome): boolean => outcome !== 'failed' && outcome !== 'elsewhere';
 
-function show(instances: readonly InstanceOutcome[], flags: JsonFlag): number {
+function show(all: readonly InstanceOutcome[], flags: Flags): number {
+  // A command for one host is not about the instances of the others.
+  const here = all.filter(({ outcome }) => outcome !== 'elsewhere');
+  const instances = flags.host === undefined || here.length === 0 ? all : here;
   const { line, paint } = terminalFor(flags);
   if (flags.json === true) jsonDocument({ format: 1, instances });
   for (const each of instances)

@@ -77,6 +77,10 @@ export const fleet = map(
     insecure: field(flag, 'Agents may talk beyond the loopback without `tls`: authenticated, but not encrypted.', {
       default: false,
     }),
+    remoteCommands: field(
+      flag,
+      'Commands such as `restart` and `apply --fleet` reach the other hosts. Whoever has the secret can then change their programs.',
+    ),
   },
   (values, given, { hasTls }) => {
     const outside = Object.entries(values.hosts ?? {}).find(([, address]) => isAddress(address) && !isLoopback(address));

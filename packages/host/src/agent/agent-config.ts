@@ -70,6 +70,8 @@ export interface GossipConfig {
   readonly names?: Readonly<Record<string, string>>;
   /** Without `tls` this is required beyond the loopback, because gossip is then authenticated but not encrypted. */
   readonly insecure?: true;
+  /** Whoever has the secret may run commands here from another host. */
+  readonly remoteCommands?: boolean;
 }
 
 const expected =
@@ -211,6 +213,7 @@ const configuration = object({
       names: maybe(record(text)),
       host: maybe(text),
       insecure: maybe(v.unknown()),
+      remoteCommands: maybe(v.boolean('is neither true nor false')),
     }),
   ),
   tls: maybe(section<CertificateFiles>({ ca: text, cert: text, key: text, crl: maybe(text) })),

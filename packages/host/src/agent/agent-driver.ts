@@ -25,6 +25,7 @@ import { leavingSubjects } from './desired/rollout.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
+import { commandServer } from './remote/serve-commands.js';
 
 export interface AgentDriver {
   readonly driver: Driver;
@@ -107,10 +108,13 @@ export const otherUrlsOf = ({ nodes, clientEndpoints }: AgentConfig): readonly s
 
 type GossipContext = Pick<GossipOptions, 'runtime' | 'instruments' | 'secret' | 'owns' | 'report'>;
 
-function createGossip({ gossip, observer }: AgentConfig, context: GossipContext): Gossip | undefined {
+function createGossip({ gossip, observer, dataDir }: AgentConfig, context: GossipContext): Gossip | undefined {
   if (gossip === undefined) return undefined;
   const { listen, host = hostname(), seeds, names } = gossip;
-  return new Gossip({ ...context, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
+  // The agent is `reknit agent`, so its script is the command's.
+  const reknit = [process.execPath, ...process.argv.slice(1, 2)] as const;
+  const onCommand = gossip.remoteCommands === true ? commandServer({ ...context, dataDir, host, reknit }) : undefined;
+  return new Gossip({ ...context, onCommand, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
 }
 
 async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Promise<void> {

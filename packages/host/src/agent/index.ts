@@ -20,6 +20,8 @@ export { type Revision, readHistory } from './desired/history.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
+export { type Origin, originIn } from './remote/channel.js';
+export { type RemoteCommand, runOnHost } from './remote/run-on-host.js';
 export { type RunningAgent, runAgent } from './run-agent.js';
 export { isStopping, markStopping, type StopRequest, unmarkStopping } from './stop-mark.js';
 export { watchdogEnvironment, watchdogSuccessor } from './watchdog.js';

@@ -23,7 +23,7 @@ const REPLACE_AFTER_MS = 5 * 60_000;
 
 /** @param given the value of --host */
 export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given: string | undefined): FleetHost {
-  const { hosts, secretFile, insecure } = fleet;
+  const { hosts, secretFile, insecure, remoteCommands } = fleet;
   const names = Object.keys(hosts);
   const own = hostname().toLowerCase();
   const host = given ?? names.find((name) => name === own || name === own.split('.')[0]);
@@ -42,6 +42,7 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
       seeds,
       names: Object.fromEntries(Object.entries(hosts).map(([name, address]) => [address, name])),
       ...(insecure ? { insecure } : {}),
+      ...(remoteCommands === true ? { remoteCommands } : {}),
     },
     seat: { host, address: addressIn(listen) },
     spares: cluster === undefined || cluster.perHost ? [] : hostAddressesOf(fleet).slice(cluster.nodes ?? LAYOUT_DEFAULTS.nodes),

@@ -15,3 +15,4 @@ export {
   type RolloutRecord,
   type Step,
 } from './record.js';
+export { pauseOf } from './traffic.js';

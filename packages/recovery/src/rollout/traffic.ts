@@ -15,6 +15,10 @@ const PROXY_PAUSE_MS: Millis = 12_000;
 /** A proxy that was just reloaded may fail a request. It does not fail this many rounds in a row. */
 const BAD_ROUNDS_MAX = 3;
 
+/** The least time from the return of one instance to the stop of the next. */
+export const pauseOf = ({ rollout, policy }: Component, port: number | undefined): Millis =>
+  rollout?.pauseMs ?? (port !== undefined && policy.soakMs === undefined ? PROXY_PAUSE_MS : 0);
+
 export interface TrafficContext extends RolloutRecord {
   readonly rollout: Rollout;
   /** The time at which each instance came back from its last step, also in earlier rollouts of this agent. */
@@ -44,7 +48,6 @@ export class Traffic {
       .instances()
       .drift(own.slice(0, 1))
       .find((each) => each.subject === subject);
-    const needsPause = (port?.port ?? port?.nextPort) !== undefined && own[0]?.policy.soakMs === undefined;
     this.settings = own[0]?.rollout ?? {};
     this.#step = step;
     this.#backAt = backAt;
@@ -53,7 +56,7 @@ export class Traffic {
       (each) =>
         each.outcome === undefined && ['restart', 'remove'].includes(each.action) && this.#siblings.includes(each.subject),
     );
-    this.#pauseMs = this.settings.pauseMs ?? (needsPause ? PROXY_PAUSE_MS : 0);
+    this.#pauseMs = own[0] === undefined ? 0 : pauseOf(own[0], port?.port ?? port?.nextPort);
   }
 
   /** The instance must serve for this long, so that the proxy uses it again before another one stops, or before the proxy is judged. */

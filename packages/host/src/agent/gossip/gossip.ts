@@ -30,10 +30,10 @@ import type { GossipMessage, Owned, Views } from './gossip-message.js';
 import { SUBJECTS_MAX } from './gossip-message.js';
 import { healthIn } from './health-message.js';
 import { OutsideView } from './outside-view.js';
-import { PeerSessions } from './peer-sessions.js';
+import { PeerSessions, type PeerSessionsOptions } from './peer-sessions.js';
 import { RemoteClocks } from './remote-clocks.js';
 
-export interface GossipOptions {
+export interface GossipOptions extends Pick<PeerSessionsOptions, 'onCommand'> {
   readonly runtime: Runtime;
   readonly instruments: Instruments;
   readonly secret: ClusterSecret;
@@ -87,7 +87,7 @@ export class Gossip implements FleetLink {
     const onMessage = (message: GossipMessage): void => this.#receive(message);
     // Both may hold each other for dead, and would not speak for a long while.
     const onReconnected = (other: string): void => this.#swim.join([other]);
-    this.#sessions = new PeerSessions({ runtime, secret, address, onMessage, onReconnected });
+    this.#sessions = new PeerSessions({ runtime, secret, address, onMessage, onReconnected, onCommand: options.onCommand });
   }
 
   /** Rejects when the address cannot be bound. */

@@ -3,7 +3,16 @@
 // those that it has dialled and listens on those that it has accepted. Only a sender's newest session is read, so its
 // messages keep their order.
 import { unreachable } from '@reknit/base';
-import { type Listener, MAX_FRAME_BYTES, type Runtime, type Session, type SessionHandlers, type Timer } from '@reknit/runtime';
+import {
+  type CloseReason,
+  type Listener,
+  MAX_FRAME_BYTES,
+  type Runtime,
+  type Session,
+  type SessionHandlers,
+  type Timer,
+} from '@reknit/runtime';
+import { opensCommand } from '../remote/channel.js';
 import { decodeMessage, encodeMessage, type GossipMessage } from './gossip-message.js';
 import { type OutgoingOptions, OutgoingSession } from './outgoing-session.js';
 import { NONCE_BYTES, Sealer } from './seal.js';
@@ -13,6 +22,8 @@ export interface PeerSessionsOptions extends OutgoingOptions {
   /** The address to listen on, as `host:port`. */
   readonly address: string;
   readonly onMessage: (message: GossipMessage) => void;
+  /** Takes over a session that asks to run a command. Without it, such a session is ended. */
+  readonly onCommand?: ((session: Session, opening: Uint8Array) => SessionHandlers) | undefined;
 }
 
 /** This allows for all agents of a cluster, and as many again that reconnect before their old session has ended. */
@@ -91,6 +102,7 @@ interface AcceptedHandlers {
 type AcceptedState =
   | { readonly kind: 'waiting'; readonly timer: Timer }
   | { readonly kind: 'open'; readonly sealer: Sealer; timer: Timer | undefined }
+  | { readonly kind: 'command'; readonly handlers: SessionHandlers }
   | { readonly kind: 'ended' };
 
 class Accepted implements SessionHandlers {
@@ -119,6 +131,8 @@ class Accepted implements SessionHandlers {
         return this.#meet(state, frame);
       case 'open':
         return this.#hear(state, frame);
+      case 'command':
+        return state.handlers.onFrame(frame);
       case 'ended':
         return;
       default:
@@ -126,13 +140,20 @@ class Accepted implements SessionHandlers {
     }
   }
 
-  onClose(): void {
-    if (this.#state.kind !== 'ended') this.#state.timer?.cancel();
+  onClose(reason: CloseReason): void {
+    if (this.#state.kind === 'command') this.#state.handlers.onClose(reason);
+    else if (this.#state.kind !== 'ended') this.#state.timer?.cancel();
     this.#state = { kind: 'ended' };
     this.#handlers.onClosed();
   }
 
   #meet({ timer }: Extract<AcceptedState, { kind: 'waiting' }>, frame: Uint8Array): void {
+    const { onCommand } = this.#options;
+    if (onCommand !== undefined && opensCommand(frame)) {
+      timer.cancel();
+      this.#state = { kind: 'command', handlers: onCommand(this.#session, frame) };
+      return;
+    }
     if (frame.length !== NONCE_BYTES) return this.close();
     const nonce = this.#options.runtime.random.bytes(NONCE_BYTES);
     this.#session.send([nonce]);

@@ -1,0 +1,102 @@
+// The session on which a command runs on another host. It shares the agents' port, their TLS and their sealed frames.
+//
+//   caller → nonce and MARK    agent → nonce    agent → ready    caller → run    agent → output …, exit
+//
+// An agent that takes no commands ends the session at the first frame, as older versions do, because its length is not a nonce's.
+// The caller sends nothing before `ready` has proved the secret.
+import { type ClusterSecret, parseJson, utf8Encode } from '@reknit/base';
+import { type Clock, MAX_FRAME_BYTES, type Session, type Timer } from '@reknit/runtime';
+import * as v from 'valibot';
+import { type End, NONCE_BYTES, type Nonces, Sealer } from '../gossip/seal.js';
+
+export const MARK = 1;
+
+export const opensCommand = (frame: Uint8Array): boolean => frame.length === NONCE_BYTES + 1 && frame[NONCE_BYTES] === MARK;
+
+const ORIGIN = v.object({
+  by: v.string(),
+  /** The digest of the caller's reknit.yaml. The copy on this host must be equal. */
+  digest: v.optional(v.string()),
+  /** Another host is changed after this one. */
+  isFollowed: v.optional(v.boolean()),
+});
+
+export interface Origin {
+  readonly by: string;
+  readonly digest?: string | undefined;
+  readonly isFollowed?: boolean | undefined;
+}
+
+export type Message =
+  | { readonly kind: 'ready' | 'alive' }
+  | { readonly kind: 'run'; readonly words: readonly string[]; readonly origin: Origin }
+  | { readonly kind: 'output'; readonly stream: 'stdout' | 'stderr'; readonly text: string }
+  | { readonly kind: 'exit'; readonly code: number };
+
+const MESSAGE = v.variant('kind', [
+  v.object({ kind: v.picklist(['ready', 'alive']) }),
+  v.object({ kind: v.literal('run'), words: v.array(v.string()), origin: ORIGIN }),
+  v.object({ kind: v.literal('output'), stream: v.picklist(['stdout', 'stderr']), text: v.string() }),
+  v.object({ kind: v.literal('exit'), code: v.number() }),
+]);
+
+const ALIVE_EVERY_MS = 2000;
+/** A cut connection ends after this many rounds without a frame. Counting rounds lets a stopped process go on when it is continued. */
+const SILENT_ROUNDS_MAX = 10;
+
+export class Channel {
+  readonly #session: Session;
+  readonly #clock: Clock;
+  readonly #sending: Sealer;
+  readonly #receiving: Sealer;
+  #silentRounds = 0;
+  #timer: Timer | undefined;
+
+  constructor(
+    session: Session,
+    { clock, secret }: { readonly clock: Clock; readonly secret: ClusterSecret },
+    nonces: Nonces,
+    own: End,
+  ) {
+    this.#session = session;
+    this.#clock = clock;
+    this.#sending = new Sealer(secret, nonces, own);
+    this.#receiving = new Sealer(secret, nonces, own === 'dialler' ? 'listener' : 'dialler');
+  }
+
+  send(message: Message): void {
+    this.#session.send(this.#sending.seal(utf8Encode(JSON.stringify(message))));
+  }
+
+  /** Returns undefined if the frame is not a message of somebody who knows the secret. The session must then be closed. */
+  open(frame: Uint8Array): Message | undefined {
+    const payload = this.#receiving.open(frame);
+    const message = v.safeParse(MESSAGE, payload && parseJson(Buffer.from(payload).toString()));
+    if (!message.success) return undefined;
+    this.#session.frameBytesMax = MAX_FRAME_BYTES;
+    this.#silentRounds = 0;
+    this.#timer ??= this.#nextRound();
+    return message.output;
+  }
+
+  /** Call it when the session has ended. */
+  end(): void {
+    this.#timer?.cancel();
+  }
+
+  #nextRound(): Timer {
+    return this.#clock.after(ALIVE_EVERY_MS, () => {
+      if (++this.#silentRounds > SILENT_ROUNDS_MAX) return this.#session.close();
+      this.send({ kind: 'alive' });
+      this.#timer = this.#nextRound();
+    });
+  }
+}
+
+/** The command on the other host finds its origin in this variable, as JSON. */
+export const ORIGIN_VARIABLE = 'REKNIT_ORIGIN';
+
+export function originIn(environment: NodeJS.ProcessEnv): Origin | undefined {
+  const origin = v.safeParse(ORIGIN, parseJson(environment[ORIGIN_VARIABLE] ?? ''));
+  return origin.success ? origin.output : undefined;
+}

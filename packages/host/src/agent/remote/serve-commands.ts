@@ -1,0 +1,121 @@
+// Runs `reknit` on this host for an operator on another one, if the fleet has `remoteCommands`. The command is a process of its own, so
+// it behaves as if it was typed here, and checks programs and files on this machine.
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Readable } from 'node:stream';
+import { type ClusterSecret, messageOf } from '@reknit/base';
+import type { Runtime, Session, SessionHandlers, Timer } from '@reknit/runtime';
+import { NONCE_BYTES } from '../gossip/seal.js';
+import { Channel, type Message, ORIGIN_VARIABLE } from './channel.js';
+
+export interface CommandServerOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'random' | 'log'>;
+  readonly secret: ClusterSecret;
+  readonly dataDir: string;
+  readonly host: string;
+  /** The program and the arguments that start `reknit`. */
+  readonly reknit: readonly [string, ...string[]];
+}
+
+/** These ask or direct the agent. Commands that start agents, or that write or restore data, are only run where they are typed. */
+const SERVED: ReadonlySet<string> = new Set([
+  ...['status', 'why', 'incidents', 'incident', 'logs', 'history'],
+  ...['apply', 'scale', 'rollback', 'restart', 'reload', 'repair', 'recreate', 'replace', 'stop', 'start'],
+  ...['pause', 'resume', 'mode', 'approve', 'reject', 'ack'],
+]);
+/** Each is a process, and this is enough for the operators of a fleet. */
+const RUNNING_MAX = 16;
+const REQUEST_WITHIN_MS = 5000;
+/** With more output on its way, the command waits for the caller. */
+const BUFFERED_BYTES_MAX = 1024 * 1024;
+const DRAIN_POLL_MS = 50;
+
+/** @returns what takes a session over after its first frame */
+export function commandServer(options: CommandServerOptions): (session: Session, opening: Uint8Array) => SessionHandlers {
+  const running = new Set<ChildProcess>();
+  return (session, opening) => new CommandSession(options, running, session, opening.slice(0, NONCE_BYTES));
+}
+
+class CommandSession implements SessionHandlers {
+  readonly #options: CommandServerOptions;
+  readonly #running: Set<ChildProcess>;
+  readonly #session: Session;
+  readonly #channel: Channel;
+  readonly #deadline: Timer;
+  #child: ChildProcess | undefined;
+  #isClosed = false;
+
+  constructor(options: CommandServerOptions, running: Set<ChildProcess>, session: Session, dialler: Uint8Array) {
+    const { clock, random } = options.runtime;
+    const listener = random.bytes(NONCE_BYTES);
+    this.#options = options;
+    this.#running = running;
+    this.#session = session;
+    this.#channel = new Channel(session, { clock, secret: options.secret }, { dialler, listener }, 'listener');
+    this.#deadline = clock.after(REQUEST_WITHIN_MS, () => session.close());
+    session.send([listener]);
+    this.#channel.send({ kind: 'ready' });
+  }
+
+  onFrame(frame: Uint8Array): void {
+    const message = this.#channel.open(frame);
+    if (message?.kind === 'run' && this.#child === undefined) this.#run(message);
+    else if (message?.kind !== 'alive') this.#session.close();
+  }
+
+  /** Like Ctrl-C, this ends only the command. The agent goes on with what it was asked to do. */
+  onClose(): void {
+    this.#isClosed = true;
+    this.#deadline.cancel();
+    this.#channel.end();
+    this.#child?.kill();
+  }
+
+  #run({ words, origin }: Extract<Message, { readonly kind: 'run' }>): void {
+    const { runtime, dataDir, host, reknit } = this.#options;
+    const [name = ''] = words;
+    this.#deadline.cancel();
+    if (!SERVED.has(name)) return this.#refuse(`${host} does not run "${name}" for another host; type it there`);
+    if (this.#running.size >= RUNNING_MAX) return this.#refuse(`${host} runs ${RUNNING_MAX} commands already; try again later`);
+    runtime.log.log('info', `runs "reknit ${name}" for ${origin.by}`, { from: this.#session.remoteAddress });
+    try {
+      const env = { ...process.env, [ORIGIN_VARIABLE]: JSON.stringify(origin) };
+      const args = [...reknit.slice(1), ...words, `--data=${dataDir}`, `--host=${host}`];
+      this.#watch(spawn(reknit[0], args, { env, stdio: ['ignore', 'pipe', 'pipe'] }));
+    } catch (error) {
+      this.#refuse(`${host} cannot run the command: ${messageOf(error)}`);
+    }
+  }
+
+  #watch(child: ChildProcess): void {
+    this.#child = child;
+    this.#running.add(child);
+    child.on('error', (error) => this.#refuse(`${this.#options.host} cannot run the command: ${error.message}`));
+    child.once('close', (code) => {
+      this.#running.delete(child);
+      this.#exit(code ?? 1);
+    });
+    for (const name of ['stdout', 'stderr'] as const) if (child[name]) this.#relay(name, child[name]);
+  }
+
+  #relay(name: 'stdout' | 'stderr', stream: Readable): void {
+    const resumeOnceSent = (): void => {
+      if (this.#isClosed || this.#session.bufferedBytes <= BUFFERED_BYTES_MAX) return void stream.resume();
+      stream.pause();
+      this.#options.runtime.clock.after(DRAIN_POLL_MS, resumeOnceSent);
+    };
+    stream.setEncoding('utf8').on('data', (text: string) => {
+      this.#channel.send({ kind: 'output', stream: name, text });
+      resumeOnceSent();
+    });
+  }
+
+  #refuse(reason: string): void {
+    this.#channel.send({ kind: 'output', stream: 'stderr', text: `reknit: ${reason}\n` });
+    this.#exit(1);
+  }
+
+  /** The caller closes the session. Closing it here could reset the connection before the last frames are read. */
+  #exit(code: number): void {
+    this.#channel.send({ kind: 'exit', code });
+  }
+}

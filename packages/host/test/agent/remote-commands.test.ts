@@ -1,0 +1,82 @@
+// The sessions for commands from other hosts, on a real socket. A small script stands for `reknit`.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createNodeRuntime } from '@reknit/runtime/node';
+import { expect, onTestFinished, test } from 'vitest';
+import { PeerSessions } from '../../src/agent/gossip/peer-sessions.js';
+import { callAgent } from '../../src/agent/remote/run-on-host.js';
+import { commandServer } from '../../src/agent/remote/serve-commands.js';
+
+const SCRIPT = `
+const words = process.argv.slice(2);
+console.log(words[1] === 'much' ? 'ä'.repeat(5e6) : JSON.stringify([words, JSON.parse(process.env.REKNIT_ORIGIN)]));
+console.error(process.pid);
+if (words[1] === 'forever') setInterval(() => {}, 1000);
+else process.exitCode = 7;`;
+
+const runtime = createNodeRuntime({ log: { log: () => undefined } });
+const secret = new Uint8Array(32).fill(1);
+
+async function listen(takesCommands = true): Promise<{ readonly address: string; readonly sessions: PeerSessions }> {
+  const directory = mkdtempSync(join(tmpdir(), 'reknit-remote-'));
+  const script = join(directory, 'reknit.cjs');
+  const address = `unix:${directory}/socket`;
+  writeFileSync(script, SCRIPT);
+  const onCommand = commandServer({ runtime, secret, dataDir: '/data', host: 'b', reknit: [process.execPath, script] });
+  const sessions = new PeerSessions({
+    runtime,
+    secret,
+    address,
+    onMessage: () => undefined,
+    ...(takesCommands && { onCommand }),
+  });
+  onTestFinished(() => {
+    sessions.close();
+    rmSync(directory, { recursive: true });
+  });
+  await sessions.listen();
+  return { address, sessions };
+}
+
+function call(address: string, words: readonly string[], known: Uint8Array = secret) {
+  const output = { stdout: '', stderr: '' };
+  const onOutput = (stream: keyof typeof output, text: string): void => {
+    output[stream] += text;
+  };
+  const { clock, random, network } = runtime;
+  return {
+    output,
+    code: callAgent({ clock, random, network, secret: known }, address, { words, origin: { by: 'me@a' }, onOutput }),
+  };
+}
+
+test('a command runs for the directory of the agent, and returns all its output and its exit code', async () => {
+  const { address } = await listen();
+  const small = call(address, ['restart', 'web']);
+  expect(await small.code).toBe(7);
+  expect(JSON.parse(small.output.stdout)).toEqual([['restart', 'web', '--data=/data', '--host=b'], { by: 'me@a' }]);
+  const large = call(address, ['logs', 'much']);
+  expect([await large.code, large.output.stdout === `${'ä'.repeat(5e6)}\n`]).toEqual([7, true]);
+});
+
+test.each([[['run', '--', 'true']], [['restore']], [[]], [['status', 'a\0b']]])('%j is refused', async (words) => {
+  const { code, output } = call((await listen()).address, words);
+  expect([await code, output]).toEqual([1, { stdout: '', stderr: expect.stringMatching(/^reknit: b (does not|cannot) run/) }]);
+});
+
+test('another secret, an agent that takes no commands, and none at all are told apart', async () => {
+  const { address } = await listen();
+  await expect(call(address, ['status'], new Uint8Array(32)).code).rejects.toMatchObject({ code: 'not-authenticated' });
+  await expect(call((await listen(false)).address, ['status']).code).rejects.toMatchObject({ code: 'outdated' });
+  await expect(call(`${address}-absent`, ['status']).code).rejects.toMatchObject({ code: 'not-running' });
+});
+
+test('a command ends with its session', async () => {
+  const { address, sessions } = await listen();
+  const { code, output } = call(address, ['logs', 'forever']);
+  await expect.poll(() => output.stderr).toMatch(/^\d+\n$/);
+  sessions.close();
+  await expect(code).rejects.toMatchObject({ code: 'lost' });
+  await expect.poll(() => runtime.processes.identify(Number(output.stderr))).toBeUndefined();
+});

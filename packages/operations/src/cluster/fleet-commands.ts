@@ -1,0 +1,98 @@
+// Decides on which hosts of a fleet a command runs, and runs it there.
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { subjectsOf } from '@reknit/drivers';
+import { type AgentConfig, AgentError, type RemoteCommand, type Rollout, runOnHost } from '@reknit/host/agent';
+import type { HealthEvidence } from '@reknit/recovery';
+import { pauseOf } from '@reknit/recovery/rollout';
+import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
+import { readAgentConfig } from './agent-config.js';
+import { queryAgent } from './query-agent.js';
+
+export interface Addressee {
+  readonly host?: string | undefined;
+  readonly fleet?: boolean | undefined;
+  /** A component, an instance, a member, or the id of an incident. */
+  readonly target?: string | undefined;
+}
+
+export interface Route {
+  readonly own: string;
+  readonly hosts: readonly string[];
+  /** @returns the exit code @throws OperationError */
+  run(host: string, command: RemoteCommand): Promise<number>;
+}
+
+/** Returns undefined if the command runs only here. @throws OperationError */
+export async function routeOf(dataDir: string | undefined, { host, fleet, target }: Addressee): Promise<Route | undefined> {
+  const config = dataDir === undefined ? undefined : readAgentConfig(dataDir);
+  const { host: own, names = {}, remoteCommands = false } = config?.gossip ?? {};
+  const isAsked = host !== undefined || fleet === true;
+  if (isAsked && own === undefined)
+    throw invalidError('this host is in no fleet', `leave ${host === undefined ? '--fleet' : '--host'} out`);
+  if (config === undefined || own === undefined || host === own || (!isAsked && (target === undefined || !remoteCommands)))
+    return undefined;
+  const addresses = new Map(Object.entries(names).map(([address, name]) => [name, address]));
+  const all = [...addresses.keys()];
+  if (host !== undefined && !addresses.has(host))
+    throw invalidError(`there is no host "${host}" in the fleet`, `there are ${all.join(', ')}`);
+  if (!remoteCommands)
+    throw invalidError(
+      'the hosts of this fleet take no commands from each other',
+      'type it on each, or set  fleet.remoteCommands: true  and restart Reknit on each',
+    );
+  const hosts = host !== undefined ? [host] : isAsked ? all : await hostsOf(config, target!, all);
+  if (hosts.every((each) => each === own)) return undefined;
+  return { own, hosts, run: (name, command) => runOn(config, name, addresses.get(name)!, command) };
+}
+
+async function hostsOf({ dataDir }: AgentConfig, target: string, all: readonly string[]): Promise<readonly string[]> {
+  const { answer } = await queryAgent(dataDir, (agent) => agent.status({ withEvidence: true }));
+  const found = hostsIn(answer?.evidence?.hosts ?? [], target);
+  return all.filter((host) => found.includes(host));
+}
+
+/** A host that has never reported is found by what the others say of the places. */
+export function hostsIn(hosts: HealthEvidence['hosts'], target: string): readonly string[] {
+  const all = hosts.flatMap(({ name, isLocal, report }) =>
+    (report?.subjects ?? []).map((each) => ({ ...each, isLocal, host: each.activity === 'elsewhere' ? each.placedOn : name })),
+  );
+  // The last report of a lost host still claims what has moved since, so this host's own knowledge of a subject comes first.
+  const current = all.filter(
+    (each) => each.isLocal || !all.some((own) => own.isLocal && own.subject === each.subject && own.host),
+  );
+  const named = current.filter(({ subject, component }) => subject === target || component === target);
+  // The id of an incident begins with its subject, and has two more parts.
+  const ofIncident = current.filter(
+    ({ subject }) => target.startsWith(`${subject}-`) && /^[a-z]\w*(-\w*)?$/.test(target.slice(subject.length + 1)),
+  );
+  return (named.length > 0 ? named : ofIncident).flatMap(({ host }) => host ?? []);
+}
+
+async function runOn(config: AgentConfig, host: string, address: string, command: RemoteCommand): Promise<number> {
+  try {
+    return await runOnHost(config, address, command);
+  } catch (error) {
+    if (!(error instanceof AgentError)) throw error;
+    const code = error.code === 'not-running' || error.code === 'lost' ? 'unreachable' : 'failed';
+    throw new OperationError(`host ${host} (${address}): ${error.message}`, `see  reknit why host/${host}`, code);
+  }
+}
+
+/** @throws OperationError */
+export function digestOfFile(path: string): string {
+  try {
+    return createHash('sha256').update(readFileSync(path)).digest('hex');
+  } catch (error) {
+    throw invalidError(`cannot read ${path}: ${systemReason(error)}`, 'every host needs the file at this path');
+  }
+}
+
+/** An agent pauses between its own instances only. This is the time that must pass before the next host stops one. */
+export function pauseAfter(dataDir: string, { steps = [] }: Rollout): number {
+  const started = steps.filter(({ action, outcome }) => outcome === 'done' && (action === 'restart' || action === 'start'));
+  const components = (readAgentConfig(dataDir)?.components ?? []).filter((each) =>
+    started.some(({ subject }) => subjectsOf(each).includes(subject)),
+  );
+  return Math.max(0, ...components.map((each) => pauseOf(each, each.ports[0])));
+}

@@ -1,0 +1,102 @@
+// Commands that reach the other hosts of a fleet. Two agents on this machine stand for two hosts.
+import { randomBytes } from 'node:crypto';
+import { rmSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Site } from '../support/apply-site.js';
+import type { Ended, Running } from '../support/reknit-command.js';
+
+let site: Site;
+let hostB: Running;
+
+function declare(version: string, fleet: object = {}): void {
+  const hosts = { a: `127.0.0.1:${site.port + 4}`, b: `127.0.0.1:${site.port + 5}` };
+  const note = { driver: 'process', command: ['sh', '-c', 'echo only on b; exec sleep 1000'], hosts: ['b'] };
+  site.declare(
+    { web: site.web(version, { rollout: { pause: '1s' } }), note },
+    {
+      tls: 'certs/member',
+      fleet: { hosts, secret: 'secret', store: `127.0.0.1:${site.port + 6}`, remoteCommands: true, ...fleet },
+    },
+  );
+}
+
+const onA = (...words: readonly string[]): Promise<Ended> => site.command(...words, '--data', 'a');
+const apply = (): Promise<Ended> => onA('apply', '-f', 'reknit.yaml', '--fleet');
+const pids = async (): Promise<readonly (number | undefined)[]> => (await site.served()).map((each) => each?.pid);
+
+async function startHost(host: string): Promise<Running> {
+  const running = site.start('up', '-f', 'reknit.yaml', '--host', host, '--data', site.path(host));
+  await running.said(/Ctrl-C stops/);
+  return running;
+}
+
+beforeAll(async () => {
+  site = await Site.create();
+  writeFileSync(site.path('secret'), randomBytes(32), { mode: 0o600 });
+  expect(await site.command('certs', 'init', 'certs')).toMatchObject({ code: 0 });
+  await site.start('up', '--nodes', '1', '--client-port', `${site.port + 6}`, '--data', site.path('store')).said(/Ctrl-C stops/);
+  declare('v1');
+  [, hostB] = await Promise.all([startHost('a'), startHost('b')]);
+});
+afterAll(() => site.close());
+
+test('a command goes to the hosts that have its target', async () => {
+  await expect.poll(async () => (await onA('status')).code).toBe(0);
+  const before = await pids();
+  expect(await onA('restart', 'web-2')).toMatchObject({
+    code: 0,
+    output: expect.stringMatching(/^host b\n.*web-2 is restarted/s),
+  });
+  const between = await pids();
+  expect(between.map((pid, at) => pid === before[at])).toEqual([true, false]);
+  expect(await onA('restart', 'web', '--no-wait')).toMatchObject({ code: 2 });
+  expect(await onA('restart', 'web')).toMatchObject({ code: 0, output: expect.stringMatching(/host a.*Waiting 1 s.*host b/s) });
+  expect((await pids()).map((pid, at) => pid === between[at])).toEqual([false, false]);
+  expect(await onA('stop', 'web')).toMatchObject({ code: 0 });
+  expect(await site.versions()).toEqual([undefined, undefined]);
+  expect(await onA('start', 'web')).toMatchObject({ code: 0 });
+  expect(await site.versions()).toEqual(['v1', 'v1']);
+  expect(await onA('logs', 'note')).toMatchObject({ code: 0, output: 'note-1 | only on b\n' });
+  expect(JSON.parse((await onA('history', '--host', 'b', '--json')).output)).toMatchObject({
+    dataDir: site.path('b'),
+    revisions: [{ by: 'reknit up' }, { by: expect.stringMatching(/@a$/) }],
+  });
+  expect(await onA('status', '--host', 'c')).toMatchObject({ code: 2, errors: expect.stringMatching(/there are a, b/) });
+});
+
+test('apply --fleet goes host by host, and stops at the first failure', async () => {
+  declare('v2');
+  expect(await apply()).toMatchObject({ code: 0 });
+  expect(await site.versions()).toEqual(['v2', 'v2']);
+  const [, second] = await pids();
+  declare('broken');
+  expect(await apply()).toMatchObject({
+    code: 1,
+    output: expect.stringMatching(/is restored.*Stopped at host a. Not changed: b/s),
+  });
+  expect([await site.versions(), (await pids())[1]]).toEqual([['v2', 'v2'], second]);
+});
+
+test('a host refuses a file that differs from that of the caller', async () => {
+  site.write('hold-v3-web-1');
+  declare('v3');
+  const applying = site.start('apply', '-f', 'reknit.yaml', '--fleet', '--data', 'a');
+  await applying.said(/web-1 +restarting/);
+  declare('v4');
+  rmSync(site.path('hold-v3-web-1'));
+  expect(await applying.ended()).toMatchObject({ code: 2, errors: expect.stringMatching(/this host has another .*reknit.yaml/) });
+  expect(await site.versions()).toEqual(['v3', 'v2']);
+});
+
+test('a host that is down, or has not allowed it, takes no command', async () => {
+  hostB.signal('SIGINT');
+  await hostB.ended();
+  expect(await onA('history', '--host', 'b')).toMatchObject({
+    code: 3,
+    errors: expect.stringMatching(/host b .*does not answer/),
+  });
+  declare('v3', { remoteCommands: false });
+  await startHost('b');
+  expect(await onA('history', '--host', 'b')).toMatchObject({ code: 1, errors: expect.stringMatching(/fleet.remoteCommands/) });
+  expect(await site.command('history', '--host', 'a', '--data', 'b')).toMatchObject({ code: 2 });
+});
