@@ -6,7 +6,7 @@
 // `exports`, because with `exports` Node.js would resolve `import 'reknit'` inside a checkout to this build instead of packages/cli.
 // So `reknit/driver` is the file `driver` in the root, and `typesVersions` names its types.
 import { execFileSync } from 'node:child_process';
-import { realpathSync, rmSync } from 'node:fs';
+import { cpSync, realpathSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -30,4 +30,6 @@ if (!isForCheckout(process.env)) {
   rmSync(output, { recursive: true, force: true });
   writeLicenses(await bundleCode(root, output), join(output, 'THIRD-PARTY-LICENSES.txt'));
   copyTypes(root, join(output, 'types'));
+  // Help texts and the manual name this short path.
+  cpSync(join(root, 'packages/cli/schemas'), join(root, 'schemas'), { recursive: true });
 }

@@ -150,7 +150,14 @@ describe('the tarball', () => {
     for (const file of ['kind.cjs', 'kind.mjs']) expect(await run(project, process.execPath, `node16/${file}`)).toBe('3.0\n');
 
     const { resolve } = createRequire(join(project, 'package.json'));
-    const paths = ['package', 'package.json', 'dist/package', 'dist/package/main', 'dist/package/main.js'];
+    const paths = [
+      'package',
+      'package.json',
+      'dist/package',
+      'dist/package/main',
+      'dist/package/main.js',
+      'schemas/reknit.schema.json',
+    ];
     for (const path of [...paths, 'packages/cli/bin/reknit.mjs', 'packages/cli/schemas/reknit.schema', 'docs/drivers.md'])
       expect(resolve(`reknit/${path}`)).toContain(`node_modules/reknit/${path}`);
   });
