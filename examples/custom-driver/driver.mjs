@@ -7,7 +7,9 @@ export default defineKind({
   fields: { maxGarbage: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0)), 1000) },
   process: () => ({ command: ['node', 'server.mjs'] }),
   async probe(instance) {
-    const { garbage } = await (await ask(instance, '/stats')).json();
+    const response = await ask(instance, '/stats');
+    if (!response.ok) return { ok: false, detail: `status ${response.status}` };
+    const { garbage } = await response.json();
     return { ok: garbage <= instance.settings.maxGarbage, detail: `${garbage} old versions` };
   },
   async verify(instance) {

@@ -120,6 +120,28 @@ describe.concurrent('a custom driver', () => {
     expect(readFileSync(site.path('rebuilt'), 'utf8')).toBe('stopped');
   });
 
+  test('does not verify a new version whose answers make its probe throw', async ({ site, expect }) => {
+    site.write(
+      'driver.mjs',
+      REBUILDING.replace(
+        'probe: async (instance) => (',
+        "probe: async (instance) => instance.env.VERSION === 'v2' ? JSON.parse('<html>') : (",
+      ),
+    );
+    const cache = (version: string): object => ({
+      driver: './driver.mjs',
+      version,
+      ports: site.port,
+      verify: [{ soak: '200ms' }],
+      rollout: { failAfter: '2s' },
+    });
+    site.declare({ cache: cache('v1') });
+    await site.begin();
+    const { outcome, steps } = await site.apply({ cache: cache('v2') });
+    expect([outcome, steps[0]!.detail]).toEqual(['restored', expect.stringContaining('the driver failed')]);
+    expect(await site.versions(1)).toEqual(['v1']);
+  });
+
   test('that cannot be used is refused at its line, and nothing changes', async ({ site, expect }) => {
     await site.begin();
     const { pid } = await stats(site);

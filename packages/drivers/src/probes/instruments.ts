@@ -25,9 +25,10 @@ function reportingSkips(log: Logger | undefined): Pick<Instruments, 'ask' | 'why
       const { subject, env = {}, driver } = probe.target ?? {};
       const name = nameOf(probe);
       if (answer.skipped === undefined && failures.delete(name)) log?.log('info', `${name} works again`, { subject });
-      if (answer.skipped === undefined || failures.has(name)) return answer;
+      if (answer.skipped === undefined) return answer;
+      const isNew = !failures.has(name);
       failures.set(name, `${createRedactor(Object.values(env))(answer.detail)}; correct ${driver}`);
-      log?.log('warn', `${name}: ${failures.get(name)}`, { subject });
+      if (isNew) log?.log('warn', `${name}: ${failures.get(name)}`, { subject });
       return answer;
     },
   };

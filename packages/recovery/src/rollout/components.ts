@@ -91,6 +91,7 @@ export interface RolloutDriver extends InstanceFacts {
   forget(subjects: readonly string[]): void;
   identify(subject: string, timeoutMs: Millis): Promise<Boot | undefined>;
   whyNotReady(subject: string): string | undefined;
+  whyUnchecked(subject: string): string | undefined;
   verify(subject: string, timeoutMs: Millis): Promise<Answer>;
   hook(subject: string, hook: 'check', incident: undefined): Promise<HookOutcome>;
   /** Runs one of the commands of these settings for the instance, or asks their probe once. */

@@ -188,7 +188,8 @@ export class RolloutExecutor {
       case 'probe': {
         const isReady = (await driver.identify(command.subject, PROBE_TIMEOUT_MS)) !== undefined;
         const answer = isReady ? await driver.verify(command.subject, PROBE_TIMEOUT_MS) : undefined;
-        if (answer?.kind === 'good') return undefined;
+        const unchecked = driver.whyUnchecked(command.subject);
+        if (answer?.kind === 'good') return unchecked === undefined ? undefined : { failure: unchecked };
         return { failure: answer?.detail ?? driver.whyNotReady(command.subject) ?? 'it is not ready' };
       }
       default:
