@@ -13,6 +13,7 @@ import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
 import { addConfig, addRun } from './commands/declare-components.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
+import { addInstances } from './commands/declare-instances.js';
 import { addKeyspace } from './commands/declare-keyspace.js';
 import { addMachines } from './commands/declare-machines.js';
 import { addMember, addProtocol } from './commands/declare-membership.js';
@@ -78,6 +79,7 @@ function createProgram(onExit: (code: number) => void): ReknitCommand {
   addProcesses(program);
   addDesiredState(program);
   addQueries(program);
+  addInstances(program);
   addRestart(program);
   addOperations(program);
   addMember(program);
@@ -168,6 +170,8 @@ function addUp(program: ReknitCommand): void {
     )
     .option('--keyspaces', 'allow  reknit keyspace create , which is experimental; the directory remembers it')
     .option('--host <name>', "which host of the file's fleet this machine is (default: the one with its name)")
+    .option('-d, --detach', 'run in the background, and return once everything has started')
+    .addOption(new Option('--in-background').hideHelp())
     .option('--json', 'one JSON object a line')
     .addHelpText(
       'after',
@@ -176,6 +180,7 @@ Examples:
   $ reknit up                            three nodes on 2379, 2389 and 2399, data in .reknit
   $ reknit up --nodes 5 --data /srv/five --client-port 3379
   $ reknit up --protocol zab --data /srv/zab
+  $ reknit up -d -f reknit.yaml          in the background, until  reknit down
   $ reknit up --store etcd-1:2379,etcd-2:2379,etcd-3:2379 --data /srv/other
   $ reknit up -f reknit.yaml --host b    the same file on every host of its fleet
   $ reknit up -f reknit.yaml             with, for example:  cluster: { nodes: 5, clientPort: 3379 }
@@ -213,6 +218,7 @@ function addQueries(program: ReknitCommand): void {
     .option('--local', 'judge only this host and the store, for scripts that change one host at a time')
     .queries('status')
     .examples('status', 'status --local', 'status --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')
+    .routes()
     .runs(async (options) => (await import('./commands/status.js')).status(options));
   program
     .command('incidents')
@@ -220,20 +226,20 @@ function addQueries(program: ReknitCommand): void {
     .description(
       'Lists incidents, the newest last. They are read from the store; without a quorum from the agent or its journal.',
     )
-    .option('--endpoints <list>', ENDPOINTS)
     .option('--last <n>', 'only so many (default: 20)', whole('--last', 1, 100_000))
-    .json('incidents')
+    .queries('incidents')
     .examples('incidents', 'incidents --last 3 --json')
+    .routes()
     .runs(async (options) => (await import('./commands/incidents.js')).incidents(options));
   program
     .command('incident')
     .summary('one incident in ten lines, with the next command')
     .description('Tells one incident: what happened, since when, why, what was done, and the next command to type.')
     .argument('<id>', 'its id, or the beginning of exactly one')
-    .option('--endpoints <list>', ENDPOINTS)
     .option('--evidence', 'in full: for and against each cause, every step, the verification')
-    .json('incident')
+    .queries('incident')
     .examples('incident n2-mfx1', 'incident n2-mfx1 --evidence')
+    .routes()
     .runs(async (id, options) => (await import('./commands/incidents.js')).incident(id, options));
   program
     .command('why')
@@ -242,6 +248,7 @@ function addQueries(program: ReknitCommand): void {
     .argument('[component]', 'an instance, a member, a component or a condition, such as web-1, n2, web, store or host/b')
     .queries('why')
     .examples('why', 'why n2 --json')
+    .routes()
     .runs(async (component, options) => (await import('./commands/why.js')).why(component, options));
 }
 
@@ -257,6 +264,7 @@ function addRestart(program: ReknitCommand): void {
     .option('--no-wait', 'end as soon as the restart has begun')
     .queries('restart')
     .examples('restart n2', 'restart web', 'restart n2 --no-wait --json')
+    .routes({ byTarget: true })
     .runs(async (target, options) => (await import('./commands/order.js')).order('restart', target, options));
 }
 
@@ -270,10 +278,11 @@ function addPause(program: ReknitCommand): void {
     .description(
       'For so long the agent detects and diagnoses, and tells what it would do, but does nothing. A pause always has an end. Exit code 3: no agent answers.',
     )
-    .argument('[target]', 'for example n2 (default: everything)')
+    .argument('[target]', 'for example n2, web-1 or web (default: everything)')
     .requiredOption('--for <duration>', 'for example 90s, 10m, 1h30m', duration('--for', PAUSE_MS_MAX))
     .queries('pauses')
     .examples('pause --for 10m', 'pause n2 --for 1h30m')
+    .routes({ fleet: true })
     .runs(async (target, options) => (await import('./commands/pause.js')).pause(target, options));
   program
     .command('resume')
@@ -281,9 +290,10 @@ function addPause(program: ReknitCommand): void {
     .description(
       'Ends a pause or a maintenance before its time: that of one component, or every one. An instance that is named may also be moved from a lost host that was paused.',
     )
-    .argument('[target]', 'for example n2 (default: every pause)')
+    .argument('[target]', 'for example n2, web-1 or web (default: every pause)')
     .queries('pauses')
     .examples('resume', 'resume n2')
+    .routes({ fleet: true })
     .runs(async (target, options) => (await import('./commands/pause.js')).resume(target, options));
 }
 
@@ -297,6 +307,7 @@ function addBundle(program: ReknitCommand): void {
     .option('--output <file>', 'where to (default: reknit-bundle-DATE-TIME.tar.gz here)')
     .option('--data <dir>', 'the directory of the cluster (default: that of the last "reknit up")')
     .option('--endpoints <list>', ENDPOINTS)
+    .locates()
     .option('--json', 'what is inside, as JSON: schemas/bundle.schema.json')
     .examples('bundle', 'bundle --data /srv/five --output /tmp/five.tar.gz')
     .runs(async (options) => (await import('./commands/bundle.js')).bundle(options));

@@ -1,15 +1,18 @@
-// `reknit apply`, `scale` and the `restart` of a component: they show the difference of a declaration, and the progress of its rollout.
+// `reknit apply`, `scale`, `rollback` and the `restart` of a component: they show the difference of a declaration, and the progress of its rollout.
 import { resolve } from 'node:path';
-import { isUnderWay, type Rollout } from '@reknit/host/agent';
+import { shellWord } from '@reknit/base';
+import { isUnderWay, originIn, type Rollout } from '@reknit/host/agent';
 import {
   applyFile,
   type ChangeOptions,
   type ChangeResult,
   cancelRollout,
   restartComponent,
+  rollBack,
   scaleComponent,
 } from '@reknit/operations/apply';
-import { OperationError } from '@reknit/operations/common';
+import { formatElapsed, OperationError, sleep } from '@reknit/operations/common';
+import { digestOfFile, pauseAfter } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
@@ -28,18 +31,31 @@ export function apply({
 }: ChangeFlags & { readonly file?: string; readonly cancel?: boolean }): Promise<number> {
   if (cancel === true) return show(flags, (options) => cancelRollout(file, options), isCancelled);
   if (file === undefined) throw new OperationError('no file is named', 'use  reknit apply -f reknit.yaml', 'invalid');
+  const digest = originIn(process.env)?.digest;
+  if (digest !== undefined && digest !== digestOfFile(file))
+    throw new OperationError(
+      `this host has another ${file}`,
+      'copy the file to every host, and run the command again',
+      'invalid',
+    );
   return show(flags, (options) => applyFile(file, options));
 }
 
-export const restart = (dataDir: string, name: string, flags: ChangeFlags & { readonly wait?: boolean }): Promise<number> =>
-  show(
+export function restart(dataDir: string, name: string, flags: ChangeFlags & { readonly wait?: boolean }): Promise<number> {
+  if (flags.wait === false && originIn(process.env)?.isFollowed === true)
+    throw new OperationError('--no-wait would restart several hosts at once', 'leave it out, or name one with --host', 'invalid');
+  return show(
     flags,
     (options) => restartComponent(dataDir, name, options),
     (rollout) => isApplied(rollout) || isUnderWay(rollout),
   );
+}
 
 export const scale = (name: string, instances: number, flags: ChangeFlags): Promise<number> =>
   show(flags, (options) => scaleComponent(name, instances, options));
+
+export const rollback = (revision: number | undefined, flags: ChangeFlags): Promise<number> =>
+  show(flags, (options) => rollBack(revision, options));
 
 const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
 
@@ -59,7 +75,7 @@ async function show(
     onPlanned(plan, warnings) {
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} runs as declared.`);
-      cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${plan.dataDir}`}`;
+      cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(plan.dataDir)}`}`;
       showChanges(terminal, plan.changes);
       for (const warning of warnings) note(terminal, warning);
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');
@@ -71,5 +87,10 @@ async function show(
   const outcome = rollout?.phase ?? (changes.length === 0 ? 'unchanged' : 'dry-run');
   const { steps = [], cancelledBy } = rollout ?? {};
   if (flags.json === true) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy });
+  const isFollowed = originIn(process.env)?.isFollowed === true && rollout?.phase === 'applied';
+  const pauseMs = isFollowed ? pauseAfter(dataDir, rollout) : 0;
+  if (pauseMs > 0)
+    terminal.line(`  Waiting ${formatElapsed(pauseMs)} before the next host, so that the proxy uses this one again.`);
+  await sleep(pauseMs);
   return rollout === undefined || isSuccess(rollout) ? EXIT.ok : EXIT.failed;
 }

@@ -15,6 +15,7 @@ import {
 } from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import { terminalFor } from '../output/terminal.js';
+import { runDetached } from './detach.js';
 import { runInForeground } from './foreground.js';
 import { describeLayout } from './member-table.js';
 
@@ -22,12 +23,16 @@ export interface UpOptions extends PlanOptions {
   readonly file?: string;
   readonly json?: boolean;
   readonly keyspaces?: boolean;
+  readonly detach?: boolean;
+  /** This process was started by `--detach`. */
+  readonly inBackground?: boolean;
 }
 
 const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 
-export async function up(options: UpOptions): Promise<number> {
-  const { file, json = false, keyspaces, ...rest } = options;
+export async function up({ detach, ...options }: UpOptions): Promise<number> {
+  if (detach === true) return await runDetached(options);
+  const { file, json = false, inBackground = false, keyspaces, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { pages, tls, metricsPort } = read;
   await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
@@ -46,6 +51,7 @@ export async function up(options: UpOptions): Promise<number> {
       terminal: terminalFor({ json }),
       json,
       hint,
+      isDetached: inBackground,
     },
   );
 }

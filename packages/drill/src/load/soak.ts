@@ -73,7 +73,6 @@ export async function openSoak(options: SoakOptions = {}): Promise<Soak> {
 }
 
 class CheckedSoak implements Soak {
-  readonly #dataDir: string;
   readonly #options: SoakOptions;
   readonly #random: () => number;
   readonly #cluster: SupervisedCluster;
@@ -84,8 +83,7 @@ class CheckedSoak implements Soak {
   #load: CheckedLoad;
   #rounds = 0;
 
-  private constructor(dataDir: string, options: SoakOptions, cluster: SupervisedCluster, incidents: IncidentWatch) {
-    this.#dataDir = dataDir;
+  private constructor(options: SoakOptions, cluster: SupervisedCluster, incidents: IncidentWatch) {
     this.#options = options;
     this.#random = options.random ?? Math.random;
     this.#cluster = cluster;
@@ -107,7 +105,7 @@ class CheckedSoak implements Soak {
       },
       options.protocol,
     );
-    const soak = new CheckedSoak(dataDir, options, cluster, incidents);
+    const soak = new CheckedSoak(options, cluster, incidents);
     await cluster.ready();
     soak.#load.start();
     soak.#unique.start();
@@ -134,7 +132,7 @@ class CheckedSoak implements Soak {
   async close(): Promise<void> {
     this.#unique.close();
     await this.#cluster.stop('the soak');
-    rmSync(this.#dataDir, { recursive: true, force: true });
+    rmSync(this.#cluster.dataDir, { recursive: true, force: true });
   }
 
   async #strike(fault: SoakFault): Promise<SoakReport> {
@@ -246,7 +244,7 @@ class CheckedSoak implements Soak {
     const verdict = this.#load.judge();
     const { acknowledged, lost, stale, unknown } = verdict.writes;
     return {
-      lines: [spokenVerdict(verdict)],
+      lines: [describeVerdict(verdict)],
       objections: [...describeViolations(verdict), ...repeated.map((key) => `the write of ${key} was applied more than once`)],
       figures: { operations: verdict.operations, acknowledged, lost, stale, unknown, unique: applied, repeated: repeated.length },
     };
@@ -271,5 +269,5 @@ function formatOutages([fault, times]: readonly [SoakFault, readonly number[]]):
   return `leader: ${fault} → first accepted write: median ${median}, worst ${formatElapsed(sorted.at(-1))}, ${plural(sorted.length, 'time')}`;
 }
 
-const spokenVerdict = ({ operations, writes, linearizability }: LoadVerdict): string =>
+const describeVerdict = ({ operations, writes, linearizability }: LoadVerdict): string =>
   `  judged ${plural(operations, 'operation')}: ${formatCount(writes.acknowledged)} acknowledged, ${writes.lost} lost, ${writes.stale} stale, ${formatCount(writes.unknown)} unknown, ${linearizability.kind}`;

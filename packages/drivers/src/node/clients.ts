@@ -6,19 +6,12 @@ export interface MemberAddress {
   readonly clientUrl: string;
 }
 
-/** The options with which every client of the driver reaches the members. */
-export type ConnectionOptions = Pick<ClientOptions, 'transport' | 'tls' | 'secret'>;
-
 export type WithClient = <Result>(keyspace: string, use: (client: Client) => Promise<Result>) => Promise<Result>;
 
 export const clientsOf =
-  (members: readonly MemberAddress[], connection: ConnectionOptions): WithClient =>
+  (members: readonly MemberAddress[], connection: Pick<ClientOptions, 'transport' | 'tls' | 'secret'>): WithClient =>
   async (keyspace, use) => {
     const endpoints = members.map(({ clientUrl }) => clientUrl);
-    const client = createClient({ endpoints, keyspace, ...connection });
-    try {
-      return await use(client);
-    } finally {
-      client.close();
-    }
+    await using client = createClient({ endpoints, keyspace, ...connection });
+    return await use(client);
   };

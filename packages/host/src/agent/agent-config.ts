@@ -20,8 +20,6 @@ import * as v from 'valibot';
 import { AgentError } from './agent-error.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
 
-export type { CertificateFiles, PageSpec };
-
 export interface AgentConfig {
   /** The agent keeps its lock, journal and control socket in `agent/` below it. */
   readonly dataDir: string;
@@ -72,6 +70,8 @@ export interface GossipConfig {
   readonly names?: Readonly<Record<string, string>>;
   /** Without `tls` this is required beyond the loopback, because gossip is then authenticated but not encrypted. */
   readonly insecure?: true;
+  /** Whoever has the secret may run commands here from another host. */
+  readonly remoteCommands?: boolean;
 }
 
 const expected =
@@ -113,7 +113,15 @@ const driver = v.pipe(
 );
 const timed = object({ command: list(word), timeoutMs: atLeast(1, 'milliseconds, 1 or more') });
 const component = section<ProcessComponent>({
-  ...{ driver, name: text, instances: count, command: list(word), cwd: text, env: anyObject, ports: list(count) },
+  ...{
+    driver,
+    name: text,
+    instances: v.pipe(atLeast(0, 'a whole number'), v.safeInteger(expected('a whole number'))),
+    command: list(word),
+    cwd: text,
+    env: anyObject,
+    ports: list(count),
+  },
   ...{ stop: anyObject, log: anyObject, config: list(word), detect: list(anyObject), verify: anyObject, policy: anyObject },
   ...{ user: maybe(text), group: maybe(text), envFiles: maybe(list(word)), limits: maybe(anyObject) },
   ...{ hooks: maybe(record(timed)), runs: maybe(list(timed)), reload: maybe(v.union([object({ signal: text }), timed])) },
@@ -205,6 +213,7 @@ const configuration = object({
       names: maybe(record(text)),
       host: maybe(text),
       insecure: maybe(v.unknown()),
+      remoteCommands: maybe(v.boolean('is neither true nor false')),
     }),
   ),
   tls: maybe(section<CertificateFiles>({ ca: text, cert: text, key: text, crl: maybe(text) })),

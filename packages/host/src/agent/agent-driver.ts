@@ -23,8 +23,9 @@ import { componentsDirectory } from './agent-files.js';
 import { type AgentTls, askWithCertificate, secureNetwork } from './agent-tls.js';
 import { leavingSubjects } from './desired/rollout.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
-import { Gossip } from './gossip/gossip.js';
+import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
+import { commandServer } from './remote/serve-commands.js';
 
 export interface AgentDriver {
   readonly driver: Driver;
@@ -105,12 +106,15 @@ export async function createAgentDriver(
 export const otherUrlsOf = ({ nodes, clientEndpoints }: AgentConfig): readonly string[] =>
   clientEndpoints.filter((url) => !nodes.some(({ clientUrl }) => clientUrl === url));
 
-type World = Pick<ConstructorParameters<typeof Gossip>[0], 'runtime' | 'instruments' | 'secret' | 'owns' | 'report'>;
+type GossipContext = Pick<GossipOptions, 'runtime' | 'instruments' | 'secret' | 'owns' | 'report'>;
 
-function createGossip({ gossip, observer }: AgentConfig, world: World): Gossip | undefined {
+function createGossip({ gossip, observer, dataDir }: AgentConfig, context: GossipContext): Gossip | undefined {
   if (gossip === undefined) return undefined;
   const { listen, host = hostname(), seeds, names } = gossip;
-  return new Gossip({ ...world, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
+  // The agent is `reknit agent`, so its script is the command's.
+  const reknit = [process.execPath, ...process.argv.slice(1, 2)] as const;
+  const onCommand = gossip.remoteCommands === true ? commandServer({ ...context, dataDir, host, reknit }) : undefined;
+  return new Gossip({ ...context, onCommand, name: observer ?? `agent of ${host}`, host, address: listen, seeds, names });
 }
 
 async function startGossip(gossip: Gossip | undefined, config: AgentConfig): Promise<void> {

@@ -1,0 +1,31 @@
+// `reknit stop` and `reknit start`: they print one line for each instance.
+import { type InstanceOutcome, startInstances, stopInstances } from '@reknit/operations/stop-start';
+import { EXIT } from '../exit-codes.js';
+import type { JsonFlag } from '../flag-values.js';
+import { printEvent } from '../output/events.js';
+import { jsonDocument } from '../output/json.js';
+import { terminalFor } from '../output/terminal.js';
+import { userName } from '../user-name.js';
+
+type Flags = JsonFlag & { readonly host?: string };
+
+export const stop = async (target: string, flags: Flags): Promise<number> =>
+  show(await stopInstances(target, { by: userName() }), flags);
+
+export async function start(target: string, flags: Flags): Promise<number> {
+  const terminal = terminalFor(flags);
+  return show(await startInstances(target, { by: userName(), onEvent: (event) => printEvent(terminal, event) }), flags);
+}
+
+const isDone = ({ outcome }: InstanceOutcome): boolean => outcome !== 'failed' && outcome !== 'elsewhere';
+
+function show(all: readonly InstanceOutcome[], flags: Flags): number {
+  // A command for one host is not about the instances of the others.
+  const here = all.filter(({ outcome }) => outcome !== 'elsewhere');
+  const instances = flags.host === undefined || here.length === 0 ? all : here;
+  const { line, paint } = terminalFor(flags);
+  if (flags.json === true) jsonDocument({ format: 1, instances });
+  for (const each of instances)
+    line(`  ${isDone(each) ? paint.green('✔') : paint.red('✗')} ${each.name}: ${each.detail ?? each.outcome}`);
+  return instances.every(isDone) ? EXIT.ok : EXIT.failed;
+}
