@@ -47,9 +47,17 @@ const SAMPLE = [
  * The seeds after which a search gives up. It is several times what the slowest mutant needs, so that new random draws fail no
  * build.
  */
-const SEEDS_MAX = { walks: 20_000, reconfiguration: 1000, log: 2000, 'key space': 4000, watches: 2000, simulator: 150 };
+const SEEDS_MAX = {
+  walks: 20_000,
+  reconfiguration: 1000,
+  log: 2000,
+  'key space': 4000,
+  watches: 2000,
+  simulator: 150,
+  shards: 3,
+};
 /** The seeds that each search runs on the unchanged sources. */
-const SEEDS_CLEAN = { walks: 1000, reconfiguration: 40, log: 150, 'key space': 100, watches: 300, simulator: 8 };
+const SEEDS_CLEAN = { walks: 1000, reconfiguration: 40, log: 150, 'key space': 100, watches: 300, simulator: 8, shards: 1 };
 
 async function bundle(input, file, plugins = []) {
   await build({

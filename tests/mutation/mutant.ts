@@ -2,6 +2,7 @@
 // need no switch for it and the tree stays unchanged.
 import type { ProtocolName } from '@reknit/consensus';
 import type { FaultKind, WorkloadKind } from '@reknit/simulator';
+import type { SCENARIOS } from '../../packages/store/test/shards/rules.js';
 
 export interface Edit {
   /** The path from the root of the repository. */
@@ -25,9 +26,9 @@ export type Search =
       readonly workloads: readonly WorkloadKind[];
       /** The faults to inject. By default each seed draws its own. */
       readonly faults?: readonly FaultKind[];
-      /** The clients use sharded keyspaces, whose replicas move. */
-      readonly shards?: number;
     }
+  /** Whole members go through one scripted scenario, for races that random faults need too long to meet. */
+  | { readonly kind: 'shards'; readonly scenario: keyof typeof SCENARIOS }
   /** The log alone, against a model, through crashes and rot. */
   | { readonly kind: 'log' }
   /** The key space alone, against a model, through flushes, compactions and crashes. */
@@ -51,7 +52,9 @@ export const describeSearch = (search: Search): string => {
     case 'walks':
       return `walks (${search.protocol})`;
     case 'simulator':
-      return `simulator (${[search.protocol, ...search.workloads, ...(search.faults ?? []), ...(search.shards === undefined ? [] : ['shards'])].join(', ')})`;
+      return `simulator (${[search.protocol, ...search.workloads, ...(search.faults ?? [])].join(', ')})`;
+    case 'shards':
+      return `shards (${search.scenario})`;
     default:
       return search.kind;
   }

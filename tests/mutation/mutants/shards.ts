@@ -3,9 +3,6 @@ import type { Mutant, Search } from '../mutant.js';
 
 const SHARDS = 'packages/store/src/shards';
 
-/** They share one search, so that the unchanged sources are run only once. */
-const search: Search = { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['power-loss', 'outage'], shards: 1 };
-
 const REPLICA_IDS = {
   text: 'the replica ids and tombstones of CockroachDB',
   url: 'https://github.com/cockroachdb/cockroach/blob/master/docs/RFCS/20150729_replica_tombstone.md',
@@ -23,23 +20,31 @@ const RETRIES = {
   url: 'https://github.com/etcd-io/etcd/blob/main/client/v3/retry_interceptor.go',
 };
 
-const mutant = (name: string, why: string, reference: Mutant['reference'], ...edits: Mutant['edits']): Mutant => ({
-  name,
-  why,
-  reference,
-  part: 'shards',
-  search,
-  edits,
-});
+type Scenario = Extract<Search, { kind: 'shards' }>['scenario'];
+
+const mutant = (
+  name: string,
+  scenario: Scenario,
+  why: string,
+  reference: Mutant['reference'],
+  ...edits: Mutant['edits']
+): Mutant => ({ name, why, reference, part: 'shards', search: { kind: 'shards', scenario }, edits });
 
 export const SHARD_MUTANTS: readonly Mutant[] = [
-  mutant('replica-id-reused', 'A member that gets a shard again gets the id of its deleted replica.', REPLICA_IDS, {
-    file: `${SHARDS}/rebalancer.ts`,
-    find: 'member: to, id: this.#nextId++,',
-    replace: 'member: to, id: shard.id,',
-  }),
+  mutant(
+    'replica-id-reused',
+    'a replica that returns has a new id, and marks its writes anew',
+    'A member that gets a shard again gets the id of its deleted replica.',
+    REPLICA_IDS,
+    {
+      file: `${SHARDS}/rebalancer.ts`,
+      find: 'member: to, id: this.#nextId++,',
+      replace: 'member: to, id: shard.id,',
+    },
+  ),
   mutant(
     'replica-from-a-message',
+    'a late message creates no replica',
     'A late message for a shard makes its member open an empty replica.',
     REPLICA_IDS,
     {
@@ -59,13 +64,20 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
   of(shardId: number)`,
     },
   ),
-  mutant('table-from-the-replay', 'A restarted member follows the old tables that `_system` replays.', REPLICA_IDS, {
-    file: `${SHARDS}/shards.ts`,
-    find: 'return tableOf(this.#host.shared.directory.configuration);',
-    replace: 'return tableOf(this.#host.reconfiguration.applied);',
-  }),
+  mutant(
+    'table-from-the-replay',
+    'a restart does not follow the tables that it replays',
+    'A restarted member follows the old tables that `_system` replays.',
+    REPLICA_IDS,
+    {
+      file: `${SHARDS}/shards.ts`,
+      find: 'return tableOf(this.#host.shared.directory.configuration);',
+      replace: 'return tableOf(this.#host.reconfiguration.applied);',
+    },
+  ),
   mutant(
     'new-replica-in-old-epochs',
+    'a founder returns as a learner',
     'A returning founder takes its empty replica for a voter of the first epoch.',
     REPLICA_IDS,
     {
@@ -74,18 +86,31 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
       replace: '',
     },
   ),
-  mutant('cancel-without-stop-sign', 'A move is dropped from the table although its stop-sign may be decided.', STOP_SIGNS, {
-    file: `${SHARDS}/rebalancer.ts`,
-    find: 'const isUnknown = to !== undefined && move.opened !== true;',
-    replace: 'const isUnknown = true;',
-  }),
-  mutant('origin-of-the-process', "An entry of a member's deleted replica can answer a write to its new one.", RETRIES, {
-    file: `${SHARDS}/replicas.ts`,
-    find: 'origin: Math.floor(runtime.random.next() * 2 ** 32),',
-    replace: 'origin: Number.parseInt(self.slice(0, 4), 16) * 2 ** 16 + (runtime.processes.self.pid % 2 ** 16),',
-  }),
+  mutant(
+    'cancel-without-stop-sign',
+    'a cancellation after the stop-sign changes nothing',
+    'A move is dropped from the table although its stop-sign may be decided.',
+    STOP_SIGNS,
+    {
+      file: `${SHARDS}/rebalancer.ts`,
+      find: 'const isUnknown = to !== undefined && move.opened !== true;',
+      replace: 'const isUnknown = true;',
+    },
+  ),
+  mutant(
+    'origin-of-the-process',
+    'a replica that returns has a new id, and marks its writes anew',
+    "An entry of a member's deleted replica can answer a write to its new one.",
+    RETRIES,
+    {
+      file: `${SHARDS}/replicas.ts`,
+      find: 'origin: Math.floor(runtime.random.next() * 2 ** 32),',
+      replace: 'origin: Number.parseInt(self.slice(0, 4), 16) * 2 ** 16 + (runtime.processes.self.pid % 2 ** 16),',
+    },
+  ),
   mutant(
     'deletion-not-completed',
+    'a start completes a deletion',
     'A start leaves the directory of a replica whose log was dropped before a crash.',
     REPLICA_IDS,
     {
@@ -94,20 +119,32 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
       replace: '  #swept = true;',
     },
   ),
-  mutant('damaged-replica-recreated', 'A damaged replica begins again with an empty log, and goes on voting.', RECOVERY, {
-    file: `${SHARDS}/replicas.ts`,
-    find: 'note: (detail) => this.#setAside(placed, replica, detail),',
-    replace: `note: () => runtime.clock.soon(() => {
+  mutant(
+    'damaged-replica-recreated',
+    'a damaged replica is removed and copied again, while its member goes on',
+    'A damaged replica begins again with an empty log, and goes on voting.',
+    RECOVERY,
+    {
+      file: `${SHARDS}/replicas.ts`,
+      find: 'note: (detail) => this.#setAside(placed, replica, detail),',
+      replace: `note: () => runtime.clock.soon(() => {
         const open = this.#open.get(placed.shard.id);
         if (open?.group.id !== replica.id) return;
         this.#close(open);
         this.#delete(open.group.id);
         this.#tryOpen(placed, { ...replica, id: replica.id + 1e6 }, open.group.identity.branch);
       }),`,
-  }),
-  mutant('relay-repeats-write', 'A relayed write whose link is lost is sent to another replica.', RETRIES, {
-    file: 'packages/store/src/api/keyspaces/relayed-call.ts',
-    find: "this.#repeatable = method.kind !== 'unary' || method.undecided === undefined;",
-    replace: 'this.#repeatable = true;',
-  }),
+    },
+  ),
+  mutant(
+    'relay-repeats-write',
+    'a relayed write is not repeated when its server is lost',
+    'A relayed write whose link is lost is sent to another replica.',
+    RETRIES,
+    {
+      file: 'packages/store/src/api/keyspaces/relayed-call.ts',
+      find: "this.#repeatable = method.kind !== 'unary' || method.undecided === undefined;",
+      replace: 'this.#repeatable = true;',
+    },
+  ),
 ];

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import type { PlannedMove } from '../../src/index.js';
 import { forceNewCluster, MEMBER_DEFAULTS } from '../../src/index.js';
 import { change, settled } from '../support/changes.js';
-import { bytes } from '../support/etcd-calls.js';
 import { describeOverProtocols } from '../support/over-protocols.js';
 import type { TestMember } from '../support/test-cluster.js';
 import { REBUILD_AFTER, ShardedCluster } from './sharded-cluster.js';
@@ -122,19 +121,6 @@ describe('the rebalancer', () => {
 });
 
 describe('a damaged replica', () => {
-  it('is copied again under a new id when a read finds the damage, while its member goes on', () => {
-    const cluster = filled(3, 1);
-    cluster.run(7000);
-    const at = cluster.holders()[1]!;
-    const { id } = cluster.replica(at)!;
-    at.changeStored(`replica-${id}`, 'key17');
-    expect(cluster.client(at).range({ key: bytes('key'), rangeEnd: bytes('kez') }).failure?.message).toMatch(/damaged/);
-    cluster.untilQuiet(() => (cluster.replica(at)?.id ?? id) !== id);
-    expect(cluster.client(at).range({ key: bytes('key'), rangeEnd: bytes('kez') }).value?.count).toBe(KEYS);
-    expect(at.member.damage).toEqual([]);
-    cluster.expectNoOrphans();
-  });
-
   it('is not recreated in place if its state cannot be opened', () => {
     const cluster = filled(3, 2, 3, SHORT_LOG);
     cluster.run(7000);

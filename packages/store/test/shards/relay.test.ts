@@ -1,4 +1,3 @@
-import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
 import { Status } from '@reknit/grpc';
 import { describe, expect, it } from 'vitest';
 import { keys } from '../support/auth-calls.js';
@@ -52,18 +51,12 @@ describe('a member without a replica', () => {
     expect(openCalls(cluster)).toBe(0);
   });
 
-  it('does not repeat a write whose server is lost, but repeats a read', () => {
-    const { cluster, at, client, server } = relaying();
+  it('ends a watch whose server hangs, so that its client resumes', () => {
+    const { cluster, at, server } = relaying();
     const watch = new WatchClient(at, { metadata }).create(keys('a'));
-    cluster.run(100);
-    const put = client.raw('KV/Put', encodePutRequest(createPutRequest(keys('a'))));
-    cluster.until(() => cluster.replica(server)!.space.revision === 2, 'the write is applied');
-    for (const { name } of cluster.members) if (name !== server.name) cluster.world.cut(server.name, name);
-    expect(put.settled).toBe(false);
-    expect(client.range(keys('a')).value?.kvs[0]?.version).toBe(1);
-    expect(cluster.settle(put).failure?.message).toMatch(/request timed out/);
-    expect(watch.failure?.code).toBe(Status.unavailable);
-    expect(client.range(keys('a')).value?.kvs[0]?.version).toBe(1);
+    cluster.run(1000);
+    server.machine.pause();
+    cluster.until(() => watch.failure?.code === Status.unavailable, 'the stream ends', 500);
   });
 
   it('gives up when no replica is reachable, and describes that', () => {

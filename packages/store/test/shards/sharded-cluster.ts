@@ -1,7 +1,7 @@
 // A test cluster with sharded keyspaces, and the calls that manage and inspect them.
+import { deepEqual, equal } from 'node:assert/strict';
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import { shardOf } from '@reknit/hashring';
-import { expect } from 'vitest';
 import type { Group, KeyspaceDescription, MemberOptions, ShardTable } from '../../src/index.js';
 import { type ShardRecord, shardsOf } from '../../src/shards/table.js';
 import { bytes, callsOf, type EtcdCalls, type Result } from '../support/etcd-calls.js';
@@ -11,8 +11,8 @@ export const REBUILD_AFTER = 5000;
 
 export class ShardedCluster extends TestCluster {
   /** Starts the members, and waits until the cluster has its level. */
-  constructor(size: number, options: Partial<MemberOptions> = {}) {
-    super(size, { keyspaces: true, rebuildReplicasAfter: REBUILD_AFTER, ...options });
+  constructor(size: number, options: Partial<MemberOptions> = {}, seed = 1) {
+    super(size, { keyspaces: true, rebuildReplicasAfter: REBUILD_AFTER, ...options }, { seed });
     this.started();
     const { level } = this.members[0]!.member;
     this.until(() => this.up.every(({ member }) => member.reconfiguration.applied?.level === level), 'the level has risen');
@@ -39,7 +39,7 @@ export class ShardedCluster extends TestCluster {
 
   must<T>(method: string, request: object, at?: TestMember): T {
     const { value, failure } = this.ask<T>(method, request, at);
-    expect(failure, method).toBeUndefined();
+    equal(failure, undefined);
     return value!;
   }
 
@@ -83,7 +83,7 @@ export class ShardedCluster extends TestCluster {
   fill(count: number): void {
     for (let at = 0; at < count; at++) {
       const key = bytes(`key${at}`);
-      expect(this.client(this.up[at % this.up.length]!).put({ key, value: key }).failure).toBeUndefined();
+      equal(this.client(this.up[at % this.up.length]!).put({ key, value: key }).failure, undefined);
     }
   }
 
@@ -91,7 +91,7 @@ export class ShardedCluster extends TestCluster {
   expectFilled(count: number): void {
     for (let at = 0; at < count; at++) {
       const { value, failure } = this.client(this.up[(at + 1) % this.up.length]!).range({ key: bytes(`key${at}`) });
-      expect(failure ?? value.kvs.map((kv) => `${utf8Decode(kv.value)} v${kv.version}`)).toEqual([`key${at} v1`]);
+      deepEqual(failure ?? value.kvs.map((kv) => `${utf8Decode(kv.value)} v${kv.version}`), [`key${at} v1`]);
     }
   }
 
@@ -111,9 +111,13 @@ export class ShardedCluster extends TestCluster {
       const { self, wal } = each.member;
       const records = [...shardsOf(this.table)].flatMap(({ shard }) => shard.replicas);
       const ids = records.filter(({ member }) => member === self.nodeId).map(({ id }) => id);
-      expect(new Set(wal.groups.keys()), each.name).toEqual(new Set([1, 2, ...ids]));
-      expect(new Set(each.states), each.name).toEqual(new Set(['_system', 'default', ...ids.map((id) => `replica-${id}`)]));
-      expect(each.failures).toEqual([]);
+      deepEqual(new Set(wal.groups.keys()), new Set([1, 2, ...ids]), `${each.name} keeps only its replicas`);
+      deepEqual(
+        new Set(each.states),
+        new Set(['_system', 'default', ...ids.map((id) => `replica-${id}`)]),
+        `${each.name} keeps only its replicas`,
+      );
+      deepEqual(each.failures, []);
     }
   }
 }

@@ -20,8 +20,15 @@ export function newestTable(members: readonly SimulatedMember[]): ShardTable | u
 export const replicasOf = (members: readonly SimulatedMember[], { id }: Shard): readonly Group[] =>
   members.flatMap(({ member }) => member?.shards.replicas.of(id)?.group ?? []);
 
-export const isWhole = (members: readonly SimulatedMember[], { replicas }: Keyspace, shard: Shard): boolean =>
-  shard.move === undefined && replicasOf(members, shard).length === replicas && shard.replicas.every(({ damaged }) => !damaged);
+export function isWhole(members: readonly SimulatedMember[], { replicas }: Keyspace, shard: Shard): boolean {
+  // A member knows of damage a moment before the table does.
+  const isDamaged = (replica: Shard['replicas'][number]): boolean =>
+    replica.damaged === true ||
+    members.some(
+      ({ member }) => member?.self.nodeId === replica.member && member.shards.replicas.damageOf(replica) !== undefined,
+    );
+  return shard.move === undefined && replicasOf(members, shard).length === replicas && !shard.replicas.some(isDamaged);
+}
 
 /** Describes the first thing that is not as it should be at the end, if any. @param members those that are not out for good */
 export function whyUnsettled(members: readonly SimulatedMember[]): string | undefined {
