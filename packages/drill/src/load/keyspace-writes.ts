@@ -44,13 +44,13 @@ export class KeyspaceWrites {
     await Promise.all(this.#writers);
   }
 
-  /** Call this after `stop`. */
-  async judge(): Promise<KeyspaceWritesVerdict> {
+  /** Call this after `stop`. @param withinMs how long the watch may take to catch up */
+  async judge(withinMs: number = DELIVERED_WITHIN_MS): Promise<KeyspaceWritesVerdict> {
     const delivered = [...this.#events.keys()];
     const versions = new Map<string, number>();
     for await (const { key, version } of this.#keyspace.scan(RANGE)) versions.set(utf8Decode(key), version);
     const undelivered = (): string[] => [...versions.keys()].filter((key) => !this.#events.has(key));
-    await poll(DELIVERED_WITHIN_MS, () => undelivered().length === 0 || this.#watchFailure !== undefined);
+    await poll(withinMs, () => undelivered().length === 0 || this.#watchFailure !== undefined);
     this.#watch.close();
     const repeated = (counts: ReadonlyMap<string, number>): string[] => [...counts].filter(([, n]) => n > 1).map(([key]) => key);
     const findings = {
