@@ -57,6 +57,7 @@ npm run bench -- profile FILE.cpuprofile…           where the time of a profil
   loop     pings of members that are kept busy
   scale    what grows with the data: loading, paging, compacting, catching up, large values, leases
   snapshot  save and restore, and the latency of puts meanwhile
+  shards   sharded keyspaces on 3 to 9 members, with --requests keys and ten times as many
 
   --rounds N          rounds, or kills of each system (default: each suite's own)
   --peers A,B         beside Reknit: etcd, etcd-tuned (heartbeat 10 ms, election 100 ms), zookeeper, h2load, or none

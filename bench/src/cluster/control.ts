@@ -91,12 +91,13 @@ export class Control implements MemberControl {
   }
 
   /** Makes a unary call, and resolves to the reply's message. */
-  call(path: string, message: Uint8Array, withinMs: number = DEADLINE_MS): Promise<Uint8Array> {
+  call(path: string, message: Uint8Array, withinMs: number = DEADLINE_MS, keyspace?: string): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const stream = this.#session.request({
         ...GRPC_HEADERS,
         ':path': path,
         'grpc-timeout': `${withinMs}m`,
+        ...(keyspace === undefined ? {} : { 'reknit-keyspace': keyspace }),
       });
       const chunks: Buffer[] = [];
       let status: unknown;

@@ -32,6 +32,7 @@ export interface RequestTarget {
   readonly transport?: Transport | undefined;
   /** The deadline in gRPC's notation. ZooKeeper has none. */
   readonly deadline?: string;
+  readonly keyspace?: string | undefined;
 }
 
 export function connectRequests(target: RequestTarget, events: ConnectionEvents): RequestLink {
@@ -46,12 +47,15 @@ export function connectRequests(target: RequestTarget, events: ConnectionEvents)
 }
 
 function protocolOf(
-  { dialect, kind, port, deadline, transport }: RequestTarget,
+  { dialect, kind, port, deadline, transport, keyspace }: RequestTarget,
   onReply: (sentAt: number, bytes: number) => void,
 ): RequestCalls {
   if (dialect === 'zookeeper') return new Session(onReply, kind === 'range' ? syncRequest(Buffer.from('/bench')) : undefined);
   if (transport === 'gateway') return new GatewayCalls(onReply);
-  const more = deadline === undefined ? {} : { 'grpc-timeout': deadline };
+  const more = {
+    ...(deadline === undefined ? {} : { 'grpc-timeout': deadline }),
+    ...(keyspace === undefined ? {} : { 'reknit-keyspace': keyspace }),
+  };
   return new Calls(requestHeaders(`127.0.0.1:${port}`, METHODS[kind], more), onReply);
 }
 

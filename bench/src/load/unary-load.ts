@@ -13,6 +13,7 @@ export interface UnaryJob {
   readonly dialect: Dialect;
   readonly kind: RequestKind;
   readonly transport?: Transport | undefined;
+  readonly keyspace?: string | undefined;
   /** Connections are assigned to these ports in turn. */
   readonly ports: readonly number[];
   readonly connections: number;
@@ -73,9 +74,9 @@ class UnaryLoad {
 
   #connect(port: number): RequestLink {
     let settled = false;
-    const { dialect, kind, transport } = this.#job;
+    const { dialect, kind, transport, keyspace } = this.#job;
     const link = connectRequests(
-      { dialect, kind, port, transport },
+      { dialect, kind, port, transport, keyspace },
       {
         reply: (sentAt, bytes, now) => this.#reply(sentAt, bytes, now),
         turn: (now) => {

@@ -7,6 +7,7 @@ import {
   type LeaseResult,
   type LoopResult,
   type ScaleResult,
+  type ShardsResult,
   type SnapshotResult,
   type StartResult,
   type ThroughputResult,
@@ -85,3 +86,6 @@ export const snapshotFigures = ({ samples, megabytes }: SnapshotResult): readonl
     { row: 'put p99, ms', system, value: quiet.p99 / 1000 },
     { row: 'put p99 during a save, ms', system, value: duringSnapshot.p99 / 1000 },
   ]);
+
+export const shardsFigures = ({ samples }: ShardsResult): readonly Figure[] =>
+  samples.flatMap(({ system, figures }) => Object.entries(figures).map(([row, value]) => ({ row, system, value })));

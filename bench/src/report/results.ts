@@ -233,6 +233,19 @@ export interface SnapshotResult extends Run {
   readonly samples: readonly SnapshotSample[];
 }
 
+export interface ShardsSample {
+  readonly system: SystemName;
+  readonly round: number;
+  /** The measurements, by the name of their row. */
+  readonly figures: Readonly<Record<string, number>>;
+  readonly fault: string | undefined;
+}
+
+export interface ShardsResult extends Run {
+  readonly kind: 'shards';
+  readonly samples: readonly ShardsSample[];
+}
+
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
@@ -248,6 +261,7 @@ export interface Results {
   readonly loop: LoopResult;
   readonly scale: ScaleResult;
   readonly snapshot: SnapshotResult;
+  readonly shards: ShardsResult;
 }
 
 export type Kind = keyof Results;
@@ -265,6 +279,7 @@ export const KINDS: readonly Kind[] = [
   'loop',
   'scale',
   'snapshot',
+  'shards',
 ];
 export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */

@@ -9,6 +9,7 @@ import {
   outageFigures,
   rateFigures,
   scaleFigures,
+  shardsFigures,
   snapshotFigures,
   startFigures,
   watchFigures,
@@ -19,6 +20,7 @@ import { renderKill } from './render-kill.js';
 import { renderLease } from './render-lease.js';
 import { renderLoop } from './render-loop.js';
 import { renderScale } from './render-scale.js';
+import { renderShards } from './render-shards.js';
 import { renderSnapshot } from './render-snapshot.js';
 import { renderStart } from './render-start.js';
 import { renderThroughput } from './render-throughput.js';
@@ -144,6 +146,14 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     unit: 'case',
     figures: snapshotFigures,
     render: renderSnapshot,
+    isWhole: ({ samples }) => samples.every(({ fault }) => fault === undefined),
+  },
+  shards: {
+    title: 'What do shards cost, and what do more members bring?',
+    how: 'Shards have three replicas, and requests go to all members in turn. Members that share cores cannot show a growing rate.',
+    unit: 'case',
+    figures: shardsFigures,
+    render: renderShards,
     isWhole: ({ samples }) => samples.every(({ fault }) => fault === undefined),
   },
 };

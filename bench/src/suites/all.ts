@@ -8,6 +8,7 @@ import { measureKills } from './kill.js';
 import { measureLeases } from './lease.js';
 import { measureLoops } from './loop.js';
 import { measureScale } from './scale.js';
+import { measureShards } from './shards.js';
 import { measureSnapshots } from './snapshot.js';
 import { measureStarts } from './start.js';
 import { measureThroughput } from './throughput.js';
@@ -136,6 +137,13 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
       const megabytes = options.megabytes ?? (options.quick ? QUICK_MEGABYTES : MEGABYTES);
       return { megabytes, samples: await measureSnapshots({ ...common, megabytes }) };
     },
+  },
+  shards: {
+    peers: [],
+    rounds: 3,
+    quickRounds: 1,
+    dialects: 'etcd',
+    measure: async (common, { requests }) => ({ samples: await measureShards(common, requests) }),
   },
 };
 
