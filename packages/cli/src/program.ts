@@ -393,6 +393,7 @@ function addSimulate(program: ReknitCommand): void {
       'beside registers: watches, leases, locks, compactions, lists, transactions, or none (default: as the seed draws)',
     )
     .option('--members <n>', 'members of each cluster (default: 3)', whole('--members', 1, 9))
+    .option('--shards <n>', 'use sharded keyspaces whose replicas move; the default is then 5 members', whole('--shards', 1, 16))
     .option('--clients <n>', 'that read and write registers (default: 16)', whole('--clients', 1, 1000))
     .option('--keys <n>', 'registers (default: 12)', whole('--keys', 1, 100_000))
     .option(

@@ -75,3 +75,10 @@ test('an unknown fault or workload is an error that names those there are', asyn
   await expect(simulate('--without', '1,x')).rejects.toThrow(/"x".*numbers/);
   await expect(simulate('--faults', 'dragons')).rejects.toThrow(/"dragons".*pause-leader/);
 });
+
+test('--shards changes the run, and needs three members', async () => {
+  const run = ['simulate', '--seed', '1', '--for', '200ms', '--faults', 'none', '--workloads', 'none', '--json', '--shards'];
+  for (const shards of ['1', '2']) expect(await runProgram([...run, shards])).toBe(0);
+  expect(new Set(output.match(/"digest":"\w+"/g)).size).toBe(2);
+  await expect(runProgram([...run, '2', '--members', '2'])).rejects.toThrow('use --members 3 or more');
+});

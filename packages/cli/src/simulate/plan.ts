@@ -9,6 +9,7 @@ export interface SimulateOptions {
   readonly seed?: number;
   readonly seeds?: number;
   readonly members?: number;
+  readonly shards?: number;
   readonly clients?: number;
   readonly keys?: number;
   /** The milliseconds of virtual time under faults. */
@@ -46,7 +47,9 @@ export interface RunPlan {
 }
 
 export function planOf(options: SimulateOptions): RunPlan {
-  const { protocol = 'raft', members, clients, keys, thinkTime } = options;
+  const { protocol = 'raft', members, shards, clients, keys, thinkTime } = options;
+  if (shards !== undefined && members !== undefined && members < 3)
+    throw invalidError('each simulated shard has three replicas', 'with --shards, use --members 3 or more');
   const protocols = protocol === 'all' ? PROTOCOLS : [protocol];
   const seeds = options.seeds ?? 1;
   return {
@@ -60,6 +63,7 @@ export function planOf(options: SimulateOptions): RunPlan {
       ...(options.workloads === undefined ? {} : { workloads: workloadKinds(options.workloads) }),
       ...(options.for === undefined ? {} : { duration: options.for }),
       ...(members === undefined ? {} : { members }),
+      ...(shards === undefined ? {} : { shards }),
       ...(clients === undefined ? {} : { clients }),
       ...(keys === undefined ? {} : { keys }),
       ...(thinkTime === undefined ? {} : { thinkTime }),
