@@ -14,6 +14,7 @@ import { type KeyspaceList, type KeyspaceSummary, keyspaceServices, servicesOf }
 import { AuthClient, keys } from '../support/auth-calls.js';
 import { ALL, bytes, callsOf } from '../support/etcd-calls.js';
 import { describeOverProtocols } from '../support/over-protocols.js';
+import { TestCluster } from '../support/test-cluster.js';
 import { WatchClient } from '../support/watch-client.js';
 import { keyIn, ShardedCluster } from './sharded-cluster.js';
 
@@ -66,6 +67,14 @@ describe('managing keyspaces', () => {
     const create = (options: object) => new ShardedCluster(1, options).ask('Create', { name: 'a', replicas: 1 }).failure?.message;
     expect(create({ keyspaces: false })).toMatch(/--feature-gates Keyspaces=true/);
     expect(create({ level: 4 })).toMatch(/need cluster level 5, and this cluster uses 4/);
+  });
+
+  it('can be created as soon as a new cluster serves, before that has its level', () => {
+    const cluster = new TestCluster(1, { keyspaces: true }).started();
+    const [only] = cluster.members;
+    expect(only!.member.reconfiguration.applied?.level).toBeUndefined();
+    const request = bytes(JSON.stringify({ name: 'a', shards: 1, replicas: 1 }));
+    expect(cluster.settle(only!.call('/reknit.v1.Keyspaces/Create', request)).failure).toBeUndefined();
   });
 
   it('makes one change of two requests with the same id', () => {

@@ -6,9 +6,10 @@
 //   Delete    { name, id? }                       → {}
 //   Drain     { member, cancel?, dryRun? }        → { moves: PlannedMove[] }, once the drain is recorded
 //   Hold      { held }                            → {}
-import { EMPTY_BYTES, MalformedBytesError, type Millis, utf8Decode, utf8Encode } from '@reknit/base';
+import { EMPTY_BYTES, FEATURES, MalformedBytesError, type Millis, utf8Decode, utf8Encode } from '@reknit/base';
 import { type CallContext, type Failure, Status, type UnaryHandler } from '@reknit/grpc';
 import type { Configuration } from '../../configuration/record.js';
+import type { UpgradeParticipant } from '../../configuration/upgrade.js';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { usableMembers, wantedRepairs } from '../../shards/rebalancer.js';
@@ -81,11 +82,23 @@ function create(call: Call): void {
   if (typeof shards !== 'number' || !Number.isInteger(shards) || shards < 1 || shards > SHARDS_MAX)
     return call.fail(invalid(`shards must be a whole number from 1 to ${SHARDS_MAX}`));
   if (typeof replicas !== 'number' || !REPLICA_COUNTS.includes(replicas)) return call.fail(invalid('replicas must be 1, 3 or 5'));
-  change(call, { kind: 'create', name, shards, replicas }, (now) => {
-    const keyspace = keyspaceNamed(tableOf(now), name);
-    if (keyspace === undefined) call.fail(noKeyspace(tableOf(now), name));
-    else call.ok(summaryOf(keyspace));
-  });
+  whenLevelIsKnown(call, call.system.requestTimeout, () =>
+    change(call, { kind: 'create', name, shards, replicas }, (now) => {
+      const keyspace = keyspaceNamed(tableOf(now), name);
+      if (keyspace === undefined) call.fail(noKeyspace(tableOf(now), name));
+      else call.ok(summaryOf(keyspace));
+    }),
+  );
+}
+
+/** A new cluster gets its level a moment after it begins to serve. Unless a participant is older, that is no reason to refuse. */
+function whenLevelIsKnown(call: Call, left: Millis, then: () => void): void {
+  const { reconfiguration, runtime, closed } = call.member;
+  if (closed || !call.context.open) return call.fail(EtcdErrors.noLeader);
+  const now = reconfiguration.applied;
+  const isOlder = ({ level }: UpgradeParticipant): boolean => level !== undefined && level < FEATURES.keyspaces;
+  if (left <= 0 || now === undefined || now.level !== undefined || reconfiguration.participants(now).some(isOlder)) then();
+  else runtime.clock.after(LOOK_EVERY, () => whenLevelIsKnown(call, left - LOOK_EVERY, then));
 }
 
 function listOf(member: ApiMember, now: Configuration): KeyspaceList {
