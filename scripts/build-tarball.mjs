@@ -18,6 +18,7 @@ const COPIES = {
   LICENSE: 'LICENSE',
   'dist/package': 'dist/package',
   'docs/drivers.md': 'docs/drivers.md',
+  'docs/keyspaces.md': 'docs/keyspaces.md',
   'docs/runbooks': 'docs/runbooks',
   'packages/cli/deploy': 'deploy',
   'packages/cli/schemas': 'schemas',
