@@ -143,11 +143,14 @@ export {
   type HealthEvidence,
   type HostEvidence,
   type HostReport,
+  type KeyspaceReport,
   type MemberEvidence,
   type Problem,
+  type ShardsReport,
   type StoreReport,
   type SubjectReport,
 } from './health/evidence.js';
+export { reportOfLayout } from './health/keyspaces.js';
 export { lastWordsOf, nextCommand } from './incidents/advice.js';
 export * from './incidents/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incidents/incident-id.js';
@@ -197,6 +200,7 @@ export {
   type WhyNotQuestion,
   whyNot,
 } from './recover/why-not.js';
+export { type ShardedStore, type ShardHolder, type ShardLayout, shardRiskWithout, shardsIn } from './shards/layout.js';
 export {
   type CallOptions,
   type Committed,
@@ -217,4 +221,5 @@ export {
 } from './store-client.js';
 export { type Answer, type Check, FULL_VERIFICATION } from './verify/check.js';
 export { type ComparisonRequest, compareReplicas, type ReplicaComparison, type ReplicaHash } from './verify/compare.js';
+export { compareShards } from './verify/compare-shards.js';
 export { VERIFICATION_DEFAULTS, type VerificationOptions } from './verify/verification.js';

@@ -96,6 +96,8 @@ export interface KeyspacesClient {
   delete(name: string, options?: KeyspaceChangeOptions): Promise<void>;
   /** Moves all replicas away from a member, which is given by its name or id. Returns the moves as soon as they are planned. */
   drain(member: string, options?: DrainOptions): Promise<readonly ReplicaMove[]>;
+  /** Holds rebalancing back, or lets it go on. Where agents run, they set this from their pauses and modes. */
+  hold(held: boolean, options?: CallOptions): Promise<void>;
 }
 
 const operation = (method: string, effect: Operation['effect']): Operation => ({
@@ -108,6 +110,7 @@ const LIST = operation('List', 'read');
 const DESCRIBE = operation('Describe', 'read');
 const DELETE = operation('Delete', 'idempotent-write');
 const DRAIN = operation('Drain', 'idempotent-write');
+const HOLD = operation('Hold', 'idempotent-write');
 const PLAN_DRAIN = operation('Drain', 'read');
 
 const CALL_RULES = { endpoint: optionRule.text, timeoutMs: optionRule.milliseconds, signal: optionRule.object };
@@ -136,6 +139,9 @@ export function keyspacesClient(caller: Caller): KeyspacesClient {
     describe: (name, options = {}) => call(DESCRIBE, { name }, options),
     async delete(name, { id = randomUUID(), ...options } = {}) {
       await call(DELETE, { name, id }, options);
+    },
+    async hold(held, options = {}) {
+      await call(HOLD, { held }, options);
     },
     async drain(member, given = {}) {
       checkOptions('keyspaces.drain', given, DRAIN_RULES);

@@ -15,6 +15,7 @@ import {
   type FenceOutcome,
   type Probe,
   type StopOutcome,
+  shardRiskWithout,
 } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
@@ -31,6 +32,7 @@ import { NodeSignals } from './node-signals.js';
 import { type NodeVitals, parseVitals } from './node-vitals.js';
 import { proofRefusal, provingPlatform } from './proving-platform.js';
 import { lackWithout } from './remaining-majority.js';
+import { readShardLayout } from './sharded-store.js';
 import { type LastResort, UnsafeRecovery } from './unsafe-recovery.js';
 
 export interface NodeSpec {
@@ -67,11 +69,16 @@ const CHECKS: ReadonlySet<Check> = new Set<Check>(['identity', 'probe', 'canary'
 /** This route answers from local state only, so that a healthy follower still answers while its leader is silent. */
 const VITALS = '/reknit/vitals';
 const ROOM_ASK_MS: Millis = 500;
+/** A shard without a majority answers after an election time-out. */
+const SHARDS_ASK_MS: Millis = 4000;
 /** A killed process that still exists after this time is stuck in the kernel, which needs a human. */
 const KILL_GRACE_MS: Millis = 5000;
 
 type NodeDriver = Driver &
-  Pick<DriverAbilities, 'findLaunched' | 'identifyAt' | 'exitMark' | 'retired' | 'lastWords' | 'effort' | 'look'>;
+  Pick<DriverAbilities, 'findLaunched' | 'identifyAt' | 'exitMark' | 'retired' | 'lastWords' | 'effort' | 'look'> & {
+    /** The sharded keyspaces that its members have named in their last answers. */
+    keyspaces(): readonly string[];
+  };
 
 export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
   const {
@@ -114,7 +121,15 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
   });
   const { locks } = clusterFacts;
   const acts = new NodeActions({ disk, wall: () => runtime.clock.wall(), members, isGone, withClient, locks, unsafeRecovery });
+  const keyspacesOf = new Map<string, readonly string[]>();
+  const keyspaces = (): readonly string[] => [...new Set([...keyspacesOf.values()].flat())].sort();
+  const shardRisk = async (subject: string): Promise<string | undefined> => {
+    if (members.length === 1 || keyspaces().length === 0) return undefined;
+    const layout = await withClient('default', (client) => readShardLayout(client, { timeoutMs: SHARDS_ASK_MS }));
+    return shardRiskWithout(layout, subject);
+  };
   return {
+    keyspaces,
     subjects: [...specs.keys()],
     endpoint: (subject) => specOf(subject).clientUrl,
     state: (process) => runtime.processes.state(process),
@@ -150,6 +165,7 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
       const said = outcome.kind === 'answered' ? parseVitals(outcome.body) : undefined;
       if (said !== undefined) signs.note(subject, said, askedAt);
       if (said !== undefined) clusterFacts.note(subject, said);
+      if (said !== undefined) keyspacesOf.set(subject, said.keyspaces ?? []);
       const tlsFailure = outcome.kind === 'silent' ? outcome.tlsFailure : undefined;
       if (tlsFailure !== undefined && tlsFailure !== tlsFailures.get(subject))
         runtime.log.log('error', 'TLS to a member fails; it runs, but its state cannot be read', { subject, error: tlsFailure });
@@ -167,8 +183,11 @@ export function createNodeDriver(options: NodeDriverOptions): NodeDriver {
     actions: () => acts.actions(),
     act: (subject, action, order) => acts.act(specOf(subject), action, order),
     settle: (subject, order) => replaceLostMember(disk, withClient, specOf(subject), order),
-    lackWithout: async (subject) =>
-      otherUrls.length === 0 ? undefined : await withClient('default', (client) => lackWithout(client, specOf(subject))),
+    lackWithout: async (subject) => {
+      const lack =
+        otherUrls.length === 0 ? undefined : await withClient('default', (client) => lackWithout(client, specOf(subject)));
+      return lack ?? (await shardRisk(subject));
+    },
     // Two voters on one machine would be lost together.
     roomFor: async (subject) => {
       const others = nodes.filter(({ name }) => name !== subject);

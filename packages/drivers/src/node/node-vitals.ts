@@ -17,6 +17,8 @@ export interface NodeVitals {
   readonly tornAtStart: string | undefined;
   /** The voters of its cluster, or undefined before the cluster has formed. */
   readonly voters: { readonly all: number; readonly reached: number } | undefined;
+  /** The sharded keyspaces in the table that it has stored, if there are any. */
+  readonly keyspaces?: readonly string[] | undefined;
 }
 
 export interface NodeAlarm {
@@ -46,6 +48,7 @@ const VITALS = v.object({
   store: lenient(v.array(lenient(ALARM))),
   tornAtStart: lenient(v.string()),
   voters: lenient(v.object({ all: v.number(), reached: v.number() })),
+  keyspaces: lenient(v.array(v.string())),
 });
 
 /** Returns undefined if the answer does not come from a member. */
@@ -72,5 +75,5 @@ export function parseVitals(body: string): NodeVitals | undefined {
       detail: String(detail),
       ...(refusesWrites && { refusesWrites }),
     }));
-  return { vitals, logSyncP99Ms, logPendingMs, wall, alarms, tornAtStart, voters };
+  return { vitals, logSyncP99Ms, logPendingMs, wall, alarms, tornAtStart, voters, keyspaces: output.keyspaces };
 }

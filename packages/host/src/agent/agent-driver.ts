@@ -31,6 +31,8 @@ export interface AgentDriver {
   readonly driver: Driver;
   /** The part of `driver` that runs components. */
   readonly processDriver: () => ProcessDriver;
+  /** The sharded keyspaces that this host's members know. */
+  readonly keyspaces: () => readonly string[];
   /** This is undefined if the agent is the only one. */
   readonly gossip: Gossip | undefined;
   /** Ends the singletons if this agent is unable to. */
@@ -92,6 +94,7 @@ export async function createAgentDriver(
   return {
     driver: gossip === undefined ? own : combineDrivers([own], gossip),
     processDriver,
+    keyspaces: () => nodeDrivers[0]?.keyspaces() ?? [],
     gossip,
     fencingWatchdog: createFencingWatchdog({ runtime, directory, markOf: (subject) => ownerMark(subject, directory) }),
     end: () => {

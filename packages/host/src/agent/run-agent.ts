@@ -6,7 +6,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterSecret } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
-import { createEtcdStoreClient, createExistingEtcdClient, type EtcdStoreClient } from '@reknit/drivers';
+import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type EtcdStoreClient } from '@reknit/drivers';
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
 import { componentsInEffect, RolloutExecutor, reportingExits } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
@@ -83,13 +83,14 @@ export async function runAgent(
   const etcd = store === undefined ? openStore(config, secret) : undefined;
   const specification = new Specification(config, ownFile(config, configFile));
   const inEffect = { ...config, components: componentsInEffect(COMPONENT_RULES, specification.record) };
-  const { driver, processDriver, gossip, fencingWatchdog, ...instruments } = await createAgentDriver(inEffect, {
+  const { driver, processDriver, gossip, fencingWatchdog, keyspaces, ...instruments } = await createAgentDriver(inEffect, {
     runtime,
     secret,
     tls,
     runsHere: (subject) => running.engine?.runsHere(subject) ?? false,
     report: () => running.engine?.hostReport(),
   });
+  const shards = { store: openShards(config, secret), names: keyspaces };
   const channels = new AgentChannels(runtime, config.pages ?? []);
   const engine = new Engine({
     runtime,
@@ -105,7 +106,7 @@ export async function runAgent(
     settings: settingsOf(config),
     hostName: hostname(),
     pages: channels.list,
-    health: healthOptionsOf(config, { clock: runtime.clock, fleet: gossip, backup: () => running.backup?.() }),
+    health: { ...healthOptionsOf(config, { clock: runtime.clock, fleet: gossip, backup: () => running.backup?.() }), shards },
     onEvent: (event) => {
       runtime.log.log(levelOf(event), event.text, fieldsOf(event));
       events.add(event);
@@ -210,6 +211,7 @@ export async function runAgent(
       journal.close();
       void Promise.all([told, observation.end(), backup.end()]).then(() => {
         etcd?.close();
+        shards.store[Symbol.dispose]();
         end();
       });
     },
@@ -239,6 +241,9 @@ function openStore({ store, clientEndpoints, tls }: AgentConfig, secret: Cluster
   if (store !== undefined) return createExistingEtcdClient(store, clientEndpoints, over);
   return clientEndpoints.length === 0 ? undefined : createEtcdStoreClient(clientEndpoints, over);
 }
+
+const openShards = ({ clientEndpoints: endpoints, tls }: AgentConfig, secret: ClusterSecret) =>
+  createShardedStore({ endpoints, tls: tls && clientFiles(tls), secret });
 
 /** The port that the last agent had is the one that scrapers know. */
 function metricsAddresses({ dataDir, metricsListen, tls, gossip }: AgentConfig): readonly string[] {

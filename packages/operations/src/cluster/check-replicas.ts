@@ -1,4 +1,4 @@
-// Compares the members' hashes at one revision, in both keyspaces. Then each member reads and checks all that it has stored.
+// Compares the members' hashes at one revision, in both keyspaces and in each shard. Then each member reads and checks all that it has stored.
 import { createEtcdStoreClient } from '@reknit/drivers';
 import { compareReplicas, type ReplicaComparison } from '@reknit/recovery';
 import { createNodeClock } from '@reknit/runtime/node';
@@ -7,6 +7,7 @@ import { connectionOptions } from './connections.js';
 import { findCluster } from './find-cluster.js';
 import { currentEndpoints } from './members.js';
 import { type MemberScrub, scrubMember } from './scrub.js';
+import { compareAllShards } from './shards.js';
 
 const TIMEOUT_MS = 3000;
 
@@ -22,8 +23,10 @@ export async function checkReplicas(options: { readonly endpoints?: string }): P
     throw invalidError('this agent has no nodes, and so no replicas', 'name the members with  --endpoints');
   const endpoints = options.endpoints === undefined ? await currentEndpoints(found) : found.endpoints;
   const store = createEtcdStoreClient(endpoints, connectionOptions(found));
-  const comparisons = await compareReplicas({ store, clock: createNodeClock(), endpoints, timeoutMs: TIMEOUT_MS });
+  const core = await compareReplicas({ store, clock: createNodeClock(), endpoints, timeoutMs: TIMEOUT_MS });
   store.close();
+  const isAnswered = core.some(({ revision }) => revision !== undefined);
+  const comparisons = [...core, ...(isAnswered ? await compareAllShards({ ...found, endpoints }, TIMEOUT_MS) : [])];
   const scrubs = await Promise.all(endpoints.map((endpoint) => scrubMember(found, endpoint, TIMEOUT_MS)));
   const isWhole = scrubs.every(({ state }) => state === 'whole' || state === 'unsupported');
   const compared = verdictOf(comparisons);

@@ -1,14 +1,22 @@
 // Asks the members and the agent of a cluster, and derives its conditions.
 import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
-import { deriveConditions, type Health, type HealthCondition, healthOf, localEvidence } from '@reknit/recovery';
+import {
+  deriveConditions,
+  type Health,
+  type HealthCondition,
+  healthOf,
+  localEvidence,
+  type ShardsReport,
+} from '@reknit/recovery';
 import { connectTo } from './connections.js';
 import { readExternalAgents, type Upgrade } from './external-agents.js';
 import type { FoundCluster } from './find-cluster.js';
 import { evidenceOf } from './health-evidence.js';
 import { clientUrl, isSpread, type Layout, readLayout } from './layout.js';
-import { type MemberView, readMembers, roleOf } from './members.js';
+import { isLed, type MemberView, readMembers, roleOf } from './members.js';
 import { queryAgent } from './query-agent.js';
+import { askShards, keyspacesKnownAt } from './shards.js';
 
 export interface ClusterStatus {
   readonly health: Health;
@@ -26,7 +34,7 @@ export interface ClusterStatus {
 
 /** @param scope `local` judges this host and the store only */
 export async function readStatus(cluster: FoundCluster, scope: 'fleet' | 'local'): Promise<ClusterStatus> {
-  const [{ answers, configuration }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
+  const [{ answers, configuration, shards }, elsewhere, { answer: agent, silentPid }] = await Promise.all([
     askMembers(cluster),
     // The agent itself reports an outage of an external etcd.
     readExternalAgents(cluster).catch(() => undefined),
@@ -39,7 +47,7 @@ export async function readStatus(cluster: FoundCluster, scope: 'fleet' | 'local'
   }));
   const upgrade = combinedUpgrade(configuration?.upgrade, elsewhere?.upgrade);
   const dataDir = layoutIn(cluster) === undefined ? undefined : cluster.dataDir;
-  const evidence = evidenceOf({ dataDir, members, agent, silentPid }, Date.now());
+  const evidence = { ...evidenceOf({ dataDir, members, agent, silentPid }, Date.now()), shards };
   const conditions = deriveConditions(scope === 'local' ? localEvidence(evidence) : evidence);
   const isAnswered = agent !== undefined || members.some(({ role }) => role !== 'unreachable');
   const health = isAnswered ? healthOf(conditions) : 'unreachable';
@@ -49,22 +57,31 @@ export async function readStatus(cluster: FoundCluster, scope: 'fleet' | 'local'
 /** A deployment of components alone has no members to ask. */
 async function askMembers(
   cluster: FoundCluster,
-): Promise<{ answers: readonly MemberView[]; configuration: ClusterConfiguration | undefined }> {
+): Promise<{ answers: readonly MemberView[]; configuration: ClusterConfiguration | undefined; shards?: ShardsReport }> {
   const { endpoints } = cluster;
   if (endpoints.length === 0) return { answers: [], configuration: undefined };
   const client = connectTo(cluster);
   const layout = layoutIn(cluster);
   const areSpread = layout === undefined || isSpread(layout);
+  const asked = askShards(client, SHARDS_TIMEOUT_MS);
   const [answers, configuration] = await Promise.all([
     readMembers(client, cluster, { areSpread, withOthers: true }),
     // A failure is ignored, because silent members are reported anyway.
     client.configuration.show({ timeoutMs: CONFIGURATION_TIMEOUT_MS }).catch(() => undefined),
   ]);
+  // Without a quorum the question about the shards only waits for its time-out. Closing the client ends it.
+  if (!answers.some(isLed)) client.close();
+  const shards = await asked;
   client.close();
-  return { answers, configuration };
+  if (shards.failure === undefined) return { answers, configuration, shards };
+  const answering = answers.filter(({ role }) => role !== 'unreachable').map(({ endpoint }) => endpoint);
+  const keyspaces = (await keyspacesKnownAt(cluster, answering)).map((name) => ({ name }));
+  return { answers, configuration, shards: { ...shards, keyspaces } };
 }
 
 const CONFIGURATION_TIMEOUT_MS = 1500;
+/** A shard without a majority answers after an election time-out. */
+const SHARDS_TIMEOUT_MS = 3000;
 
 /** Combines the upgrade of the members with that of agents whose records are in an external etcd. */
 function combinedUpgrade(members: Upgrade | undefined, agents: Upgrade | undefined): Upgrade | undefined {

@@ -8,6 +8,7 @@ import { createNodeClock } from '@reknit/runtime/node';
 import { connectionOptions, getFrom } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { readLayout } from '../cluster/layout.js';
+import { compareAllShards } from '../cluster/shards.js';
 import { reasonOf } from '../common/operation-error.js';
 import type { Host, HostMember, ProgramVersion } from './order.js';
 
@@ -102,13 +103,14 @@ function groupByHost({ dataDir }: FoundCluster, members: readonly HostMember[], 
   return [...withMembers, ...[...others].map((name) => ({ name, address: name, members: [], agentLevels: levelsOn(name) }))];
 }
 
-/** Rejects, with the reason, unless all voters have the same hash at one revision in both keyspaces. */
+/** Rejects, with the reason, unless all voters have the same hash at one revision in both keyspaces, and every shard has all its replicas with the same hash. */
 export async function requireEqualData({ cluster }: UpgradeAccess, { hosts }: Survey): Promise<void> {
   const endpoints = hosts.flatMap(({ members }) => members.filter(({ votes }) => votes).map(({ endpoint }) => endpoint));
   const store = createEtcdStoreClient(endpoints, connectionOptions(cluster));
   try {
     const comparisons = await compareReplicas({ store, clock: createNodeClock(), endpoints, timeoutMs: CALL_TIMEOUT_MS });
-    const wrong = comparisons.find(({ verdict }) => verdict !== 'equal');
+    const shards = await compareAllShards({ ...cluster, endpoints }, CALL_TIMEOUT_MS);
+    const wrong = [...comparisons, ...shards].find(({ verdict }) => verdict !== 'equal');
     if (wrong === undefined) return;
     const what = wrong.verdict === 'different' ? 'differ' : 'cannot all be compared';
     throw new Error(`the members ${what} in keyspace ${wrong.keyspace}, as  reknit check  shows`);

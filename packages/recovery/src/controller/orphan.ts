@@ -15,6 +15,7 @@ import {
   isClosed,
   type Mender,
   type Reading,
+  SHARDS_SUBJECT,
   sameBoot,
   sameProcess,
 } from '../incidents/incident.js';
@@ -76,6 +77,8 @@ export class Orphan {
       return this.#close('expired', 'its agent is gone;  reknit status  shows whether the condition lasts');
     if (subject === BACKUP_SUBJECT)
       return this.#close('expired', 'its agent is gone, and the one that runs the backup now reports what is still wrong');
+    if (subject === SHARDS_SUBJECT)
+      return this.#close('expired', 'its agent is gone; the store goes on rebuilding, and  reknit check  compares the shards');
     const boot = await this.#identify();
     if (boot === undefined) return this.#close('escalated', `its agent is gone, and ${subject} does not prove that it serves`);
     if (isToBeDone(this.#incident, boot))

@@ -9,7 +9,7 @@ import type { StopOutcome } from '../driver.js';
 import type { HealthCondition } from '../health/condition.js';
 import { deriveConditions } from '../health/derive.js';
 import type { HealthEvidence, HostReport } from '../health/evidence.js';
-import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFinal } from '../incidents/incident.js';
+import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFinal, SHARDS_SUBJECT } from '../incidents/incident.js';
 import { onWallClock } from '../incidents/wall-time.js';
 import { EVERYTHING } from '../journal/entries.js';
 import { NO_STORE } from '../no-store.js';
@@ -352,6 +352,8 @@ export class Engine {
   /** @throws RequestRefused */
   #subjectOfIncident(id: string): string {
     const { subject = '' } = this.incident(id) ?? {};
+    if (subject === SHARDS_SUBJECT)
+      throw new RequestRefused(`incident ${id} pages nobody and needs no answer: the store repairs it`);
     if (!this.#host.supervisors.has(subject)) throw new RequestRefused(`no incident ${id} of this agent is known`);
     return subject;
   }

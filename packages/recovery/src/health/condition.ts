@@ -1,7 +1,7 @@
-// The result of the model of health: one condition for each host, component and member, for the store, the backup and each host's
-// certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
+// The result of the model of health: one condition for each host, component, member and sharded keyspace, for the store, the backup
+// and each host's certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
 
-export type ConditionKind = 'host' | 'component' | 'member' | 'store' | 'backup' | 'certificates';
+export type ConditionKind = 'host' | 'component' | 'member' | 'store' | 'keyspace' | 'backup' | 'certificates';
 
 /** `unknown` means that the evidence is missing or old. */
 export type ConditionState = 'ok' | 'degraded' | 'down' | 'unknown';
@@ -107,6 +107,7 @@ const NOUNS: Readonly<Record<ConditionKind, (name: string) => string>> = {
   component: (name) => name,
   member: (name) => `member ${name}`,
   store: () => 'the store',
+  keyspace: (name) => `keyspace ${name}`,
   backup: () => 'the backup',
   certificates: (name) => `TLS on ${name}`,
 };

@@ -4,6 +4,7 @@ import { componentConditions } from './components.js';
 import type { HealthCondition } from './condition.js';
 import type { HealthEvidence } from './evidence.js';
 import { certificateConditions, hostCondition } from './hosts.js';
+import { keyspaceConditions } from './keyspaces.js';
 import { storeConditions } from './store.js';
 import { knownSubjects } from './subjects.js';
 
@@ -12,7 +13,8 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
   const machines = [...hosts, ...evidence.hosts.flatMap((host) => certificateConditions(host, evidence))];
   const subjects = knownSubjects(evidence, hosts);
   const base = [...machines, ...storeConditions(evidence, subjects, machines)];
-  return [...base, ...componentConditions(subjects, base), ...backupConditions(evidence, base)];
+  const stored = [...base, ...keyspaceConditions(evidence, base)];
+  return [...stored, ...componentConditions(subjects, base), ...backupConditions(evidence, stored)];
 }
 
 /** Keeps what concerns the local host alone: its own subjects, the store with all members, and the backup if it runs there. */

@@ -56,6 +56,38 @@ export interface StoreReport {
   readonly external?: readonly string[] | undefined;
 }
 
+/** The lists of numbers name shards. Without a look at the shards only the name is known. */
+export interface KeyspaceReport {
+  readonly name: string;
+  readonly shards?: number | undefined;
+  /** A linearizable read has failed. */
+  readonly down?: readonly number[] | undefined;
+  /** Fewer replicas are available than the keyspace asks for. */
+  readonly short?: readonly number[] | undefined;
+  /** An alarm makes them refuse writes. */
+  readonly refusing?: readonly number[] | undefined;
+  readonly moving?: readonly number[] | undefined;
+  /** The members that are unreachable, or have a damaged replica. */
+  readonly unavailable?: readonly string[] | undefined;
+  readonly error?: string | undefined;
+}
+
+/** The outcome of the last look at the sharded keyspaces. */
+export interface ShardsReport {
+  readonly keyspaces: readonly KeyspaceReport[];
+  /** It is absent if the look has failed, or was left to another host. */
+  readonly ageMs?: Millis | undefined;
+  readonly failure?: string | undefined;
+  /** The store begins no move. */
+  readonly held?: boolean | undefined;
+  /** For this long the host wants no move to begin. */
+  readonly holdMs?: Millis | undefined;
+  /** The host has an open incident about lost replicas. */
+  readonly hasIncident?: boolean | undefined;
+  /** The shards in which its verification has found different hashes. */
+  readonly differing?: readonly string[] | undefined;
+}
+
 export interface BackupEvidence {
   readonly runsHere: boolean;
   readonly hasRunner: boolean;
@@ -88,6 +120,8 @@ export interface HostReport {
   readonly subjects: readonly SubjectReport[];
   /** This is absent if the agent uses no store. */
   readonly store?: StoreReport | undefined;
+  /** This is absent in a cluster without sharded keyspaces. */
+  readonly shards?: ShardsReport | undefined;
   readonly backup?: BackupEvidence | undefined;
   readonly certificates?: CertificateEvidence | undefined;
   /** The time that is left of a maintenance of the whole host. */
@@ -130,6 +164,8 @@ export interface HealthEvidence {
   readonly hosts: readonly HostEvidence[];
   /** All members that the cluster lists. The agent leaves this out, and `reknit status` adds it. */
   readonly members?: readonly MemberEvidence[] | undefined;
+  /** What the cluster has just said of its shards. Only `reknit status` adds it. */
+  readonly shards?: ShardsReport | undefined;
 }
 
 export const isFresh = ({ ageMs, hasLeft }: HostEvidence): boolean =>

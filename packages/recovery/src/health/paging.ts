@@ -14,6 +14,7 @@ const GRACE_MS: Readonly<Record<ConditionKind, Millis>> = {
   component: 300_000,
   member: 300_000,
   store: 300_000,
+  keyspace: 300_000,
   backup: 300_000,
 };
 

@@ -1,10 +1,11 @@
 // Extracts the most useful parts of an incident, for pages and for `reknit incident`.
-import { BACKUP_SUBJECT, type Incident, isAboutCondition } from './incident.js';
+import { BACKUP_SUBJECT, type Incident, isAboutCondition, SHARDS_SUBJECT } from './incident.js';
 
 /** The command that takes the incident further, as far as its record tells; undefined once it is over. */
 export function nextCommand(incident: Incident): string | undefined {
   const { id, subject, phase } = incident;
   if (phase.kind === 'resolved' || phase.kind === 'expired') return undefined;
+  if (subject === SHARDS_SUBJECT) return phase.kind === 'verifying' ? 'reknit check' : 'reknit status';
   if (phase.kind === 'awaiting-approval') return `reknit approve ${id} --plan ${phase.fingerprint}`;
   return phase.kind === 'escalated' || phase.kind === 'rejected' ? commandByHand(incident) : `reknit why ${subject}`;
 }

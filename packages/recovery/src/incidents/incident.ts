@@ -17,6 +17,8 @@ export const SUPERSEDED = 'a new incident of the same subject takes its place';
 
 /** The subject of the incidents about the backup. No instance has this name, because theirs end with a number. */
 export const BACKUP_SUBJECT = 'backup';
+/** The subject of the incidents about the lost replicas of sharded keyspaces. */
+export const SHARDS_SUBJECT = 'shards';
 
 /** One run of a component's process, from its start to its exit. */
 export interface Boot {

@@ -16,7 +16,8 @@ export interface ReplicaHash {
 }
 
 export interface ReplicaComparison {
-  readonly keyspace: Keyspace;
+  /** `_system`, `default`, or a shard such as `orders/7`. */
+  readonly keyspace: string;
   /** This is undefined if no replica answers. */
   readonly revision: number | undefined;
   readonly replicas: readonly ReplicaHash[];
@@ -44,7 +45,7 @@ export async function compareReplicas(request: ComparisonRequest): Promise<reado
   return comparisons;
 }
 
-async function compareUntilSettled(request: ComparisonRequest, keyspace: Keyspace): Promise<ReplicaComparison> {
+export async function compareUntilSettled(request: ComparisonRequest, keyspace: Keyspace): Promise<ReplicaComparison> {
   for (let tries = 1; ; tries++) {
     const { comparison, settled } = await compareOnce(request, keyspace);
     if (settled || tries >= TRIES) return comparison;

@@ -147,6 +147,7 @@ function vitals(member: HttpMember): unknown {
     logSyncP99Ms: Math.round(logSyncP99),
     logPendingMs: Math.round(member.wal.statistics().pendingSince),
     suspectedPeers: suspected.map((peer) => member.cluster.members.find(({ nodeId }) => nodeId === peer)?.name ?? peer),
+    keyspaces: member.shards.table.keyspaces[0] && member.shards.table.keyspaces.map(({ name }) => name),
     wall: member.runtime.clock.wall(),
     logRoomBytes: member.wal.statistics().room,
     store: storeSignals(member),

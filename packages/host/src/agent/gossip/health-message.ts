@@ -5,6 +5,8 @@ import {
   type Alarm,
   type BackupEvidence,
   type HostReport,
+  type KeyspaceReport,
+  type ShardsReport,
   type StoreReport,
   type SubjectReport,
 } from '@reknit/recovery';
@@ -42,6 +44,26 @@ const STORE: Fields<StoreReport> = {
   isStarting: v.optional(v.boolean()),
   external: v.optional(texts),
 };
+const indexes = v.optional(list(v.number(), ITEMS_MAX));
+const KEYSPACE: Fields<KeyspaceReport> = {
+  name: text,
+  shards: v.optional(v.number()),
+  down: indexes,
+  short: indexes,
+  refusing: indexes,
+  moving: indexes,
+  unavailable: v.optional(texts),
+  error: v.optional(v.string()),
+};
+const SHARDS: Fields<ShardsReport> = {
+  keyspaces: list(v.object(KEYSPACE), ITEMS_MAX),
+  ageMs: v.optional(time),
+  failure: v.optional(v.string()),
+  held: v.optional(v.boolean()),
+  holdMs: v.optional(time),
+  hasIncident: v.optional(v.boolean()),
+  differing: v.optional(texts),
+};
 const BACKUP: Fields<BackupEvidence> = {
   runsHere: v.boolean(),
   hasRunner: v.boolean(),
@@ -60,6 +82,7 @@ const ALARM: Fields<Alarm> = {
 const REPORT: Fields<HostReport> = {
   subjects: list(v.object(SUBJECT), ITEMS_MAX),
   store: v.optional(v.object(STORE)),
+  shards: v.optional(v.object(SHARDS)),
   backup: v.optional(v.object(BACKUP)),
   certificates: v.optional(
     v.object({ expiresInMs: v.optional(time), problem: v.optional(v.object({ ...PROBLEM, kind: text })) }),

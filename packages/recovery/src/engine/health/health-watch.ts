@@ -10,6 +10,7 @@ import type { ProblemIncidents } from '../problem-incidents.js';
 import type { Reporter } from '../reporter.js';
 import { Alarms } from './alarms.js';
 import type { HealthOptions } from './options.js';
+import { ShardWatch } from './shard-watch.js';
 import { StoreProbe } from './store-probe.js';
 import { maintenanceLeft, subjectReport } from './subject-report.js';
 
@@ -30,6 +31,7 @@ export interface HealthWatchOptions extends HealthOptions {
 export class HealthWatch {
   readonly #options: HealthWatchOptions;
   readonly #probe: StoreProbe;
+  readonly #shards: ShardWatch | undefined;
   readonly #alarms: Alarms;
   readonly #beganAt: Millis;
   #timer: Timer | undefined;
@@ -37,15 +39,17 @@ export class HealthWatch {
   #last: HostReport | undefined;
 
   constructor(options: HealthWatchOptions) {
-    const { host, externalStore } = options;
+    const { host, externalStore, shards, name, reporter, fleet } = options;
     this.#options = options;
     this.#probe = new StoreProbe(host, externalStore);
+    this.#shards = shards && new ShardWatch({ ...shards, host, name, reporter, fleet });
     this.#alarms = new Alarms({ ...options, evidence: () => this.evidence() });
     this.#beganAt = host.runtime.clock.now();
   }
 
   begin(): void {
     this.#probe.readIfDue();
+    this.#shards?.lookIfDue();
     const isWell = this.#alarms.review().every(({ state }) => state === 'ok');
     this.#timer = this.#options.host.runtime.clock.after(isWell ? REVIEW_EVERY_MS : URGENT_EVERY_MS, () => this.begin());
   }
@@ -87,6 +91,7 @@ export class HealthWatch {
         (supervisor) => subjectReport({ host, supervisor, view: executor.viewOf(supervisor.subject), probe: this.#probe }) ?? [],
       ),
       store: this.#probe.report(),
+      shards: this.#shards?.report(),
       backup: backup?.(),
       certificates: certificates?.(),
       maintenanceMs: maintenanceLeft(host, [EVERYTHING]),

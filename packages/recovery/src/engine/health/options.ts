@@ -1,5 +1,6 @@
 // The evidence that the model of health needs from outside the engine.
 import type { BackupEvidence, CertificateEvidence, HostEvidence } from '../../health/evidence.js';
+import type { ShardedStore } from '../../shards/layout.js';
 
 /** The exchange of reports with the agents of other hosts. It takes this host's report from `Engine.hostReport`. */
 export interface FleetLink {
@@ -9,9 +10,16 @@ export interface FleetLink {
   announce(): void;
 }
 
+export interface ShardOptions {
+  readonly store: ShardedStore;
+  /** The sharded keyspaces that this host's members have stored. It makes no call. */
+  readonly names: () => readonly string[];
+}
+
 export interface HealthOptions {
   /** This is absent if the agent is the only one. */
   readonly fleet?: FleetLink | undefined;
+  readonly shards?: ShardOptions | undefined;
   readonly backup?: (() => BackupEvidence | undefined) | undefined;
   readonly certificates?: (() => CertificateEvidence | undefined) | undefined;
   /** The endpoints of the store, if it is an external etcd. */

@@ -1,0 +1,44 @@
+// Implements the engine's `ShardedStore` over the members' service reknit.v1.Keyspaces.
+import { type Client, type ClientOptions, Code, createClient, EtcdError } from '@reknit/client';
+import type { CallOptions, ShardedStore, ShardHolder, ShardLayout } from '@reknit/recovery';
+import { storeClientOver } from '../etcd/store-client.js';
+
+const NO_KEYSPACES: ShardLayout = { keyspaces: [], members: [], held: false };
+
+/** It connects at its first call, so it costs a cluster without keyspaces nothing. */
+export function createShardedStore(options: Omit<ClientOptions, 'keyspace'>): ShardedStore & Disposable {
+  let opened: Client | undefined;
+  const client = (): Client => (opened ??= createClient(options));
+  return {
+    // An agent of components alone may know no member.
+    layout: async (call) => (options.endpoints?.length === 0 ? NO_KEYSPACES : await readShardLayout(client(), call)),
+    hold: (held, call) => client().keyspaces.hold(held, call),
+    async withShard(keyspace, use) {
+      await using shard = createClient({ ...options, keyspace });
+      return await use(storeClientOver({ default: shard, _system: shard }));
+    },
+    [Symbol.dispose]: () => opened?.close(),
+  };
+}
+
+/** etcd and older members do not have the service, and a keyspace may be deleted between two calls. */
+export async function readShardLayout({ keyspaces, cluster }: Client, options: CallOptions): Promise<ShardLayout> {
+  const overview = await keyspaces.overview(options).catch(ignoring(Code.unimplemented));
+  if (overview === undefined || overview.keyspaces.length === 0) return { ...NO_KEYSPACES, held: overview?.held ?? false };
+  const [{ members }, described] = await Promise.all([
+    cluster.memberList(options),
+    Promise.all(overview.keyspaces.map(({ name }) => keyspaces.describe(name, options).catch(ignoring(Code.notFound)))),
+  ]);
+  const holders = members.map(({ ID, name, clientURLs }): ShardHolder => {
+    const id = ID.toString(16);
+    return { id, name: name || id.padStart(16, '0'), endpoint: clientURLs[0] };
+  });
+  return { keyspaces: described.filter((keyspace) => keyspace !== undefined), members: holders, held: overview.held };
+}
+
+const ignoring =
+  (code: number) =>
+  (error: unknown): undefined => {
+    if (error instanceof EtcdError && error.code === code) return undefined;
+    throw error;
+  };

@@ -1,0 +1,84 @@
+// What the engine knows of the store's sharded keyspaces, and how it asks for that. Only Reknit's own members have any.
+import type { CallOptions, StoreClient } from '../store-client.js';
+
+/** Members are given by their names. One that the cluster no longer lists is given by its id. */
+export interface ShardState {
+  readonly index: number;
+  readonly members: readonly string[];
+  /** Those of the members that are unreachable, or whose replica is damaged. */
+  readonly unavailable: readonly string[];
+  readonly move?: { readonly from?: string | undefined; readonly to?: string | undefined } | undefined;
+  /** Why a linearizable read of the shard has failed. If it begins with `alarm`, the shard serves reads and refuses writes. */
+  readonly error?: string | undefined;
+}
+
+export interface KeyspaceLayout {
+  readonly name: string;
+  readonly id: number;
+  /** The number of replicas that each shard should have. */
+  readonly replicas: number;
+  readonly shards: readonly ShardState[];
+}
+
+export interface ShardHolder {
+  /** Hex digits, as in `MemberStatus`. */
+  readonly id: string;
+  readonly name: string;
+  /** It is absent until the member has started once. */
+  readonly endpoint: string | undefined;
+}
+
+export interface ShardLayout {
+  readonly keyspaces: readonly KeyspaceLayout[];
+  /** The list is empty while there is no keyspace. */
+  readonly members: readonly ShardHolder[];
+  /** While this is set, no move begins. */
+  readonly held: boolean;
+}
+
+export interface PlacedShard extends ShardState {
+  /** For example `orders/7`. */
+  readonly name: string;
+  /** It also has the keyspace's id, so it never names a shard of a later keyspace with the same name. */
+  readonly address: string;
+  readonly replicas: number;
+}
+
+export type ShardClient = Pick<StoreClient, 'status' | 'hashKV'>;
+
+export interface ShardedStore {
+  /** Makes a linearizable read of every shard. A store that knows no keyspaces has an empty layout. */
+  layout(options: CallOptions): Promise<ShardLayout>;
+  hold(held: boolean, options: CallOptions): Promise<void>;
+  /** Lends a client whose keyspace `default` is the shard. */
+  withShard<Result>(address: string, use: (shard: ShardClient) => Promise<Result>): Promise<Result>;
+}
+
+export const shardsIn = ({ keyspaces }: Pick<ShardLayout, 'keyspaces'>): readonly PlacedShard[] =>
+  keyspaces.flatMap(({ name, id, replicas, shards }) =>
+    shards.map((shard) => ({ ...shard, name: `${name}/${shard.index}`, address: `${name}#${id}/${shard.index}`, replicas })),
+  );
+
+export const hasAlarm = ({ error }: ShardState): boolean => error?.startsWith('alarm') === true;
+export const isDown = (shard: ShardState): boolean => shard.error !== undefined && !hasAlarm(shard);
+export const isShort = ({ members, unavailable }: ShardState, replicas: number): boolean =>
+  members.length - unavailable.length < replicas;
+
+/**
+ * Returns why a shard cannot spare the member, before or after its move. A keyspace with one replica has no majority to keep, and
+ * guarding it would forbid every restart.
+ */
+export function shardRiskWithout(layout: ShardLayout, member: string): string | undefined {
+  for (const { name, replicas, members, unavailable, move } of shardsIn(layout)) {
+    if (replicas === 1 || unavailable.includes(member)) continue;
+    const after = [...members.filter((each) => each !== move?.from), ...(move?.to === undefined ? [] : [move.to])];
+    for (const voters of [members, after].filter((each) => each.includes(member))) {
+      const missing = voters.filter((each) => unavailable.includes(each));
+      const left = voters.length - missing.length - 1;
+      if (left * 2 > voters.length) continue;
+      const cause = missing.length === 0 ? 'a replica is being rebuilt' : `${missing.join(', ')} is not available`;
+      return `would leave shard ${name} with ${left} of ${voters.length}, no majority: ${cause}`;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,61 @@
+// Sharded keyspaces under an agent, with real processes.
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { createClient } from '../../packages/client/src/index.js';
+import type { HealthCondition, Incident, ReplicaComparison } from '../../packages/recovery/src/index.js';
+import { requireShape } from '../support/json-shapes.js';
+import { freePortBlock } from '../support/ports.js';
+import { Workbench } from '../support/reknit-command.js';
+
+let bench: Workbench;
+beforeEach(() => {
+  bench = new Workbench();
+  bench.environment = { TMPDIR: bench.directory };
+});
+afterEach(() => bench.close());
+
+const PATIENTLY = { timeout: 120_000, interval: 1000 };
+
+function conditionOf(id: string): HealthCondition | undefined {
+  const status = bench.json<{ conditions: HealthCondition[] }>('status');
+  requireShape('status', status);
+  return status.conditions.find((each) => each.id === id);
+}
+
+test('a lost member degrades its keyspace, guards the other replicas, and is rebuilt and verified after a pause', async () => {
+  const port = await freePortBlock();
+  const running = bench.start('up', '--data', 'c', '--nodes', '5', '--keyspaces', '--client-port', `${port}`);
+  await running.said(/Ctrl-C stops the cluster/);
+  await using client = createClient({ endpoints: `http://127.0.0.1:${port}`, timeoutMs: 60_000 });
+  await client.keyspaces.create('orders', { shards: 3 });
+  for (let key = 0; key < 20; key++) await client.keyspace('orders').put(`key/${key}`, 'value');
+  await expect.poll(() => conditionOf('keyspace/orders'), PATIENTLY).toMatchObject({ state: 'ok' });
+  const [lost, other] = (await client.keyspaces.describe('orders')).shards[0].members.filter((name) => name !== 'n1');
+
+  expect(bench.run('pause', lost, '--for', '10m')).toMatchObject({ code: 0 });
+  await running.said(/rebalancing of shards is held back/);
+  const [pid] = bench.processes(`/c/${lost}`);
+  process.kill(pid, 'SIGKILL');
+  await expect
+    .poll(() => conditionOf('keyspace/orders'), PATIENTLY)
+    .toMatchObject({ state: 'degraded', causedBy: `member/${lost}`, expected: true });
+  expect(bench.run('restart', other).errors).toMatch(/would leave shard orders\/\d with 1 of 3/);
+
+  expect(bench.run('member', 'remove', lost)).toMatchObject({ code: 0 });
+  await running.said(/the store copies the replicas/);
+  expect(conditionOf('keyspace/orders').reason).toMatch(/replicas are missing.*held back/);
+  const incomplete = bench.json<{ comparisons: ReplicaComparison[] }>('check');
+  expect(incomplete.comparisons).toContainEqual(expect.objectContaining({ keyspace: 'orders/0', verdict: 'incomplete' }));
+
+  expect(running.output).not.toContain('are being copied');
+  expect(bench.run('resume')).toMatchObject({ code: 0 });
+  await running.said(/resolved +shards +equal hashes/);
+  const { incidents } = bench.json<{ incidents: Incident[] }>('incidents');
+  const { id, history } = incidents.find(({ subject }) => subject === 'shards');
+  expect(history.map(({ phase }) => phase)).toEqual(['detected', 'diagnosed', 'planned', 'recovering', 'verifying', 'resolved']);
+  expect(bench.run('incident', id, '--evidence')).toMatchObject({ code: 0, output: expect.stringContaining('equal hashes') });
+  const checked = bench.json<{ comparisons: ReplicaComparison[] }>('check');
+  requireShape('check', checked);
+  expect(checked.comparisons.map(({ keyspace, verdict }) => `${keyspace} ${verdict}`)).toEqual(
+    ['_system', 'default', 'orders/0', 'orders/1', 'orders/2'].map((name) => `${name} equal`),
+  );
+});
