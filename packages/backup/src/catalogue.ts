@@ -94,6 +94,8 @@ export const lateNameOf = (branch: string, { after, revision, time, until }: Lat
   `${branch}/late-${revisionText(after)}-${revisionText(revision)}-${timeText(time)}-to-${timeText(until)}.json`;
 
 const PLACE_NAME = /^place-([0-9a-f]{16})\.json$/;
+/** These files have catalogues of their own; see keyspaces/. */
+const OF_KEYSPACES = /^(?:shard|keyspaces)-[0-9a-f]{16}-\d/;
 const NOTE_NAME = /^([\da-f-]+)\/(?:history-([0-9a-f]{16})|late-(\d{16})-(\d{16}))-(\d{8}T\d{9}Z)(?:-to-(\d{8}T\d{9}Z))?\.json$/;
 const NAME =
   /^(\d{1,9}-([0-9a-f]{16})-[0-9a-f]{8})\/(snapshot|log|verified)-(?:(\d{16})-)?(\d{16})-(\d{8}T\d{9}Z)(?:-[0-9a-f]{8}|-of-(\d{8}T\d{9}Z))?\.(?:rkb|json)(\.[0-9a-f]{8}\.part)?$/;
@@ -104,11 +106,11 @@ interface Files {
   readonly marks: VerifiedMark[];
 }
 
-export async function readCatalogue(storage: Storage, signal?: AbortSignal): Promise<Catalogue> {
+export async function readCatalogue(storage: Pick<Storage, 'list'>, signal?: AbortSignal): Promise<Catalogue> {
   const byBranch = new Map<string, Files>();
   const unfinished: (StoredFile & { time: number })[] = [];
   const strangers: string[] = [];
-  const listed = await storage.list(signal);
+  const listed = (await storage.list(signal)).filter(({ name }) => !OF_KEYSPACES.test(name));
   const places = listed.flatMap(({ name }) => PLACE_NAME.exec(name)?.[1] ?? []).sort();
   const notes = listed.flatMap(noteOf);
   for (const file of listed.filter(({ name }) => !PLACE_NAME.test(name) && !NOTE_NAME.test(name))) {

@@ -37,6 +37,7 @@ export {
 } from './options.js';
 export { loadSnapshot, revisionAfterRestore, writeRestoredRecord } from './restore/load-snapshot.js';
 export type { RestoredRecord } from './restore/restored-record.js';
+export { loadShard } from './restore/restored-shards.js';
 export { commitSwap, finishSwap, stagingOf } from './restore/swap.js';
 export type { ShardHealth } from './shards/health.js';
 export type { ShardTable } from './shards/table.js';

@@ -23,6 +23,7 @@ export interface WriterOptions extends SourceOptions {
   readonly checkEveryMs: number;
   readonly memory: PlaceMemory;
   readonly namesHistory: boolean;
+  readonly ignoresUsers?: boolean | undefined;
   /** It ends all that involves the cluster. */
   readonly signal: AbortSignal;
   /** It aborts a little later, and ends the attempts to store what is buffered. */
@@ -141,7 +142,8 @@ export class BranchWriter {
         problems.clear('follow');
         this.#noteCaughtUp(change.revision, change.atMs);
       }
-      if (change.kind === 'auth') this.#usersChanged = authText(change.enabled, change.authRevision) !== this.#storedAuth;
+      if (change.kind === 'auth' && this.#options.ignoresUsers !== true)
+        this.#usersChanged = authText(change.enabled, change.authRevision) !== this.#storedAuth;
       while (this.#log.isFull && !signal.aborted) await pause(clock, flushMs / 10, signal);
     }
   }

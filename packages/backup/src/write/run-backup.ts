@@ -22,6 +22,8 @@ export interface RunBackupOptions extends SourceOptions {
   readonly checkEveryMs?: number | undefined;
   /** Reads the keys anew. It is called every `flushMs`, and the backup goes on with the keys that it returns. */
   readonly readKeys?: (() => Promise<Keys>) | undefined;
+  /** A shard has no users, so a change of the cluster's users needs no snapshot of it. */
+  readonly ignoresUsers?: boolean | undefined;
   readonly signal: AbortSignal;
   readonly onStatus: (status: BackupStatus) => void;
 }

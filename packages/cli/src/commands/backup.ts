@@ -83,6 +83,12 @@ export const verify = (flags: Flags): Promise<number> =>
     const restored = `revision ${result.revision} was restored with ${plural(result.keys, 'key')}`;
     if (comparison.kind !== 'none') succeed(terminal, `${restored}; they equal the cluster's`);
     else terminal.line(`  ${restored}; they were not compared, because ${comparison.reason}, so the backup is not marked`);
+    for (const { name, keys, notCompared, lost } of result.keyspaces ?? []) {
+      for (const loss of lost) terminal.line(`  warning: keyspace ${name}: ${loss} The moments that need it are lost.`);
+      const whole = `keyspace ${name} was restored with ${plural(keys, 'key')}`;
+      if (notCompared === undefined) succeed(terminal, `${whole}; they equal the cluster's`);
+      else terminal.line(`  ${whole}; they were not all compared, because ${notCompared}`);
+    }
     return { command: 'verify', ...result, snapshot: snapshot.name, comparison };
   });
 

@@ -53,6 +53,17 @@ export function addBackupSource(restore: ReknitCommand): readonly Option[] {
     '--scratch <dir>',
     'where plain data lie meanwhile, twice their size (default: TMPDIR)',
   );
+  restore
+    .option(
+      '--keyspaces-at <time>',
+      'the moment of the sharded keyspaces (default: that of --to, else the newest)',
+      moment('--keyspaces-at'),
+    )
+    .option(
+      '--without-keyspace <name>',
+      'leave out a sharded keyspace (repeatable)',
+      (name: string, names: readonly string[] = []) => [...names, name],
+    );
   return restore.options.slice(before);
 }
 

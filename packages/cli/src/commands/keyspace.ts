@@ -25,7 +25,9 @@ export async function create(name: string, options: QueryOptions & CreateKeyspac
   line(
     `  ${paint.green('✔')} created ${name}: ${plural(keyspace.shards, 'shard')} with ${plural(keyspace.replicas, 'replica')} each`,
   );
-  line(`  ${paint.yellow('experimental')}  snapshots, exports and backups do not hold this keyspace`);
+  line(
+    `  ${paint.yellow('experimental')}  snapshots and exports do not hold this keyspace; the backup that reknit.yaml declares does`,
+  );
   return EXIT.ok;
 }
 

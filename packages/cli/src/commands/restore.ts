@@ -39,19 +39,24 @@ export async function restoreBackup({ json, ...options }: BackupRestoreOptions &
   return EXIT.ok;
 }
 
-const reportAsJson = ({ summary, revision, directory, members, keptAside }: RestoreReport): object => ({
+const reportAsJson = ({ summary, revision, directory, members, keptAside, keyspaces }: RestoreReport): object => ({
   format: 1,
   directory,
   members,
   revision,
   keptAside,
   snapshot: summary,
+  keyspaces,
 });
 
-function describeRestore({ summary, revision, directory, members, keptAside, next }: RestoreReport): readonly string[] {
+function describeRestore(report: RestoreReport): readonly string[] {
+  const { summary, revision, directory, members, keptAside, next, keyspaces = [] } = report;
   const counts = `${plural(summary.keys, 'key')}, ${plural(summary.leases, 'lease')} and ${plural(summary.users, 'user')}`;
   return [
     `Restored ${counts} of revision ${summary.revision} for ${members.join(', ')} in ${directory}.`,
+    ...keyspaces.map(
+      ({ name, shards, keys }) => `Restored the keyspace ${name}: ${plural(keys, 'key')} in ${plural(shards, 'shard')}.`,
+    ),
     revision === summary.revision
       ? 'The revisions go on from there.'
       : `The cluster begins at revision ${revision} or above, and earlier revisions count as compacted.`,

@@ -40,6 +40,7 @@ function backupEvidence(report: BackupReport | undefined, now: number): BackupEv
   return {
     runsHere,
     hasRunner: runner !== null,
+    keyspaces: report.keyspaces,
     atRiskMs: lostSeconds === null ? undefined : Math.ceil(lostSeconds * 1000),
     confirmedAgoMs: confirmedAt === null ? undefined : Math.max(0, Math.round(now - confirmedAt)),
     problem: problem && { text: `${problem.kind}: ${problem.text}`, next: problem.next },

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { openStorage, systemClock } from '@reknit/backup';
-import { createClient } from '@reknit/client';
+import { type Client, createClient } from '@reknit/client';
 import { readSecret } from '../agent/agent-files.js';
 import type { Job, Message } from '../agent/backup/messages.js';
 import { followSecretFile } from '../secret-file.js';
@@ -14,13 +14,16 @@ const END_WITHIN_MS = 7000;
 /** The members come first, but a busy host must not starve the verification. */
 const VERIFYING_NICENESS = 5;
 
+const connect = ({ endpoints, tls, secretFile }: Job, keyspace: string): Client =>
+  createClient({ endpoints, tls, keyspace, secret: followSecretFile(secretFile, readSecret(secretFile)) });
+
 const PLATFORM: JobPlatform = {
   clock: systemClock,
   tell: (message: Message) =>
     new Promise((resolve) => (process.connected ? process.send?.(message, undefined, {}, () => resolve()) : resolve())),
   openStorage: (settings) => openStorage(settings),
-  connect: ({ endpoints, tls, secretFile }, keyspace) =>
-    createClient({ endpoints, tls, keyspace, secret: followSecretFile(secretFile, readSecret(secretFile)) }),
+  connect,
+  connectShard: connect,
 };
 
 async function main(): Promise<void> {

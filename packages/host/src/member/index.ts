@@ -1,6 +1,7 @@
 export { finishRestore, replaceDirectory } from '../restore/replace-directory.js';
 export {
   copyLoadedMember,
+  type KeyspaceFiles,
   loadMember,
   type Restored,
   type RestoreMemberOptions,

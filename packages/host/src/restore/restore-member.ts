@@ -1,4 +1,5 @@
 // Makes a member's data directory from a snapshot file.
+import { createHash } from 'node:crypto';
 import { constants, copyFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkHash, type SnapshotSummary, summaryOf, type Version } from '@reknit/etcd-snapshot';
@@ -7,6 +8,7 @@ import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
 import { createNodeDisk } from '@reknit/runtime/node';
 import {
   type InitialMember,
+  loadShard,
   loadSnapshot,
   MEMBER_DEFAULTS,
   type RestoredRecord,
@@ -17,8 +19,17 @@ import {
 import { loadNativeChecksum } from '../native-checksum.js';
 import { replaceDirectory } from './replace-directory.js';
 
+/** A sharded keyspace, with one snapshot file for each shard. */
+export interface KeyspaceFiles {
+  readonly name: string;
+  readonly replicas: number;
+  readonly hash: number;
+  readonly files: readonly string[];
+}
+
 export interface RestoreSource {
   readonly file: string;
+  readonly keyspaces?: readonly KeyspaceFiles[] | undefined;
   /** With `keep`, the revisions and the history stay as they are in the file. The default is `jump`. */
   readonly revisions?: 'jump' | 'keep' | undefined;
   /** The highest revision that the caller knows to have been issued. The jump goes past it. */
@@ -40,6 +51,8 @@ export interface RestoreMemberOptions extends RestoreSource {
 
 export interface LoadedMember {
   readonly summary: SnapshotSummary;
+  /** It is absent unless sharded keyspaces were restored. */
+  readonly keyspaces?: readonly { readonly name: string; readonly shards: number; readonly keys: number }[] | undefined;
   /** The cluster begins at this revision, or at a higher one that another member proposes. */
   readonly revision: number;
 }
@@ -93,16 +106,47 @@ export async function loadMember(
     const counts = await load(snapshot, source, staged);
     const sha256 = await hashed;
     if (source.skipHashCheck !== true) checkHash(snapshot, sha256);
+    const shards = (source.keyspaces?.length ?? 0) === 0 ? undefined : await loadShards(source, staged, sha256);
     source.signal?.throwIfAborted();
-    const jumpTo = revisionAfterRestore(Math.max(snapshot.revision, issuedRevision), Date.now());
-    writeRestoredRecord(createNodeDisk(), staged, { sha256, revisions, jumpTo, revision: snapshot.revision, bootstrap });
+    const jumpTo = revisionAfterRestore(Math.max(snapshot.revision, shards?.revision ?? 0, issuedRevision), Date.now());
+    const record = { sha256, revisions, jumpTo, revision: snapshot.revision, bootstrap, ...shards?.record };
+    writeRestoredRecord(createNodeDisk(), staged, record);
     source.onProgress?.(snapshot.bytes, snapshot.bytes);
     const summary = summaryOf(snapshot, { ...counts, bytes: snapshot.bytes, sha256 });
-    return { summary, revision: revisions === 'jump' ? jumpTo : snapshot.revision };
+    return { summary, revision: revisions === 'jump' ? jumpTo : snapshot.revision, ...(shards && { keyspaces: shards.counts }) };
   } finally {
     failure.abort();
     snapshot.close();
   }
+}
+
+/** The hash in the record covers all files, so members form a cluster only if they have the same shards too. */
+async function loadShards(source: RestoreSource, staged: string, ofDefault: string) {
+  const given = source.keyspaces ?? [];
+  const keyspaces = given.map(({ name, replicas, hash, files }) => ({ name, shards: files.length, replicas, hash }));
+  const digest = createHash('sha256').update(JSON.stringify([ofDefault, keyspaces]));
+  const pagesHome = (_: string, directory: string, keyspace = '') => lmdbPagesHome({ directory, keyspace });
+  const counts = keyspaces.map(({ name, shards }) => ({ name, shards, keys: 0 }));
+  let revision = 0;
+  for (const [at, { name, files }] of given.entries())
+    for (const [index, file] of files.entries()) {
+      const snapshot = openSnapshotFile(file);
+      try {
+        const sha256 = await hashSnapshotFile(file, snapshot.databaseBytes, source.signal);
+        checkHash(snapshot, sha256);
+        digest.update(sha256);
+        const shard = { keyspaces, name, index, content: { ...snapshot, versions: () => reported(snapshot, source) } };
+        counts[at]!.keys += await new Promise<number>((resolve, reject) =>
+          loadShard({ dataDirectory: staged, pagesHome }, shard, (loaded) =>
+            loaded.ok ? resolve(loaded.keys) : reject(loaded.error),
+          ),
+        );
+        revision = Math.max(revision, snapshot.revision);
+      } finally {
+        snapshot.close();
+      }
+    }
+  return { record: { sha256: digest.digest('hex'), keyspaces }, counts, revision };
 }
 
 function load(snapshot: OpenSnapshotFile, source: RestoreSource, staged: string): Promise<{ keys: number; versions: number }> {

@@ -5,6 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import {
   BackupError,
   backupNow,
+  backupShardsNow,
   type Materialized,
   materialize,
   type PlaceMemory,
@@ -82,13 +83,17 @@ export async function storeBackup(
   const declared = await findPlace(options);
   const repository = await openRepository(declared, options);
   const scratchDirectory = scratchOf(options, cluster);
-  const store = (memory?: PlaceMemory): ReturnType<typeof backupNow> =>
-    backupNow({ ...repository, client, memory, scratchDirectory, newBranch, newPlace, onProgress });
+  const store = async (memory?: PlaceMemory): ReturnType<typeof backupNow> => {
+    const work = { ...repository, client, scratchDirectory, newBranch, newPlace, onProgress };
+    const stored = await backupNow({ ...work, memory });
+    if (memory === undefined) await warnOfLeftOut(client, 'a backup in a place that is not declared');
+    else await backupShardsNow({ ...work, memory, connectShard: (keyspace) => connectTo(cluster, { keyspace }) });
+    return stored;
+  };
   if (newPlace === true && cluster.dataDir === undefined)
     throw invalidError('--new-place needs the directory of the cluster', 'run it on one of its hosts, with REKNIT_DATA set');
   const remembers = newPlace === true || declaresPlace(cluster, declared);
   const { name, branch, revision, bytes, time } = await (remembers ? withPlaceMemory(cluster, declared, store) : store());
-  await warnOfLeftOut(client, 'the backup');
   return { place: repository.storage.place, file: name, branch, revision, time, bytes, encrypted: repository.key !== undefined };
 }
 
@@ -149,23 +154,32 @@ async function clusterToCompare(
 
 export type Verified = Awaited<ReturnType<typeof import('@reknit/host/backup').verifyBackup>> & {
   readonly ok: boolean;
+  /** It is absent unless the backup holds sharded keyspaces. */
+  readonly keyspaces?: Awaited<ReturnType<typeof import('@reknit/host/backup').verifyKeyspaces>>;
   readonly place: string;
 };
 
 /** It is not `ok` if a cluster was to be compared and was not. Without any cluster, a restore is all that can be asked for. */
 export async function verifyNewest(options: BackupOptions & { readonly acceptLoss?: boolean }): Promise<Verified> {
-  const { verifyBackup } = await import('@reknit/host/backup');
+  const { verifyBackup, verifyKeyspaces } = await import('@reknit/host/backup');
   const [place, cluster] = [await findPlace(options), knownCluster(options)];
   const repository = await openRepository(place, options);
-  const live = await clusterToCompare(options, cluster, place);
-  const result = await verifyBackup({
+  await using live = await clusterToCompare(options, cluster, place);
+  const work = {
     ...repository,
     live,
     acceptsLoss: options.acceptLoss,
     scratchDirectory: scratchOf(options, cluster),
     onProgress: options.onProgress,
-  }).finally(() => live?.close());
-  return { ok: result.verified || live === undefined, place: repository.storage.place, ...result };
+  };
+  const result = await verifyBackup(work);
+  const keyspaces = await verifyKeyspaces(
+    { ...work, connectShard: (keyspace) => connectTo(cluster!, { keyspace }) },
+    result.branch,
+  );
+  const verified = result.verified && keyspaces.every(({ notCompared }) => notCompared === undefined);
+  const sharded = keyspaces.length === 0 ? {} : { keyspaces };
+  return { ok: verified || live === undefined, place: repository.storage.place, ...result, verified, ...sharded };
 }
 
 export interface PruneFlags {

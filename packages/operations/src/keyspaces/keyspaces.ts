@@ -51,7 +51,7 @@ export async function deleteKeyspace(name: string, { confirm, ...access }: Delet
   const keys = shards.reduce((sum, shard) => sum + (shard.keys ?? 0), 0);
   const atLeast = shards.some((shard) => shard.keys === undefined) ? 'at least ' : '';
   throw new OperationError(
-    `deleting ${name} destroys ${atLeast}${keys} ${keys === 1 ? 'key' : 'keys'} for good, and no backup holds them`,
+    `deleting ${name} destroys ${atLeast}${keys} ${keys === 1 ? 'key' : 'keys'} for good`,
     `to go on, run  reknit keyspace delete ${name} --confirm ${name}`,
     'invalid',
   );

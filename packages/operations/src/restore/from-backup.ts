@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findNewest, type Materialized, type MaterializeOptions, materialize } from '@reknit/backup';
+import { findKeyspaces, findNewest, type Materialized, type MaterializeOptions, materialize } from '@reknit/backup';
 import { shellWord } from '@reknit/base';
 import {
   type AccessFlags,
@@ -16,8 +16,9 @@ import {
 import { readSettingsFile } from '../cluster/settings.js';
 import { invalidError, systemReason } from '../common/operation-error.js';
 import { flagOf, type RestoreOptions, type RestoreReport, restoreFromFile } from './from-file.js';
+import { type KeyspaceFlags, materializeKeyspaces } from './keyspaces-from-backup.js';
 
-export interface BackupRestoreOptions extends RestoreOptions, AccessFlags, TargetFlags {
+export interface BackupRestoreOptions extends RestoreOptions, AccessFlags, TargetFlags, KeyspaceFlags {
   readonly from?: string;
   readonly scratch?: string;
 }
@@ -46,15 +47,18 @@ export async function restoreFromBackup(
   const isShared = await spansMachines(options);
   return await inScratchFolder(options.scratch ?? tmpdir(), exiting, async (folder) => {
     const file = join(folder, 'snapshot.db');
-    const { branch, revision, time, highestRevision, ...made } = await withBackupErrors(async () => {
+    const { branch, revision, time, highestRevision, shards, ...made } = await withBackupErrors(async () => {
       const asked = { ...(await openRepository(place, options)), ...targetOf(options), file, onProgress };
-      return materialize(isShared ? await pinned(asked, options) : asked);
+      const own = await materialize(isShared ? await pinned(asked, options) : asked);
+      return { ...own, shards: await materializeKeyspaces({ ...options, asked, branch: own.branch, folder, isShared }) };
     });
     const issuedRevision =
-      options.keepRevisions === true ? options.issuedRevision : Math.max(highestRevision, options.issuedRevision ?? 0);
-    const report = await restoreFromFile(file, { ...options, issuedRevision }, onProgress);
-    const warnings = made.warnings.map(({ message }) => message);
-    const othersCommand = isShared ? commandFor({ branch, revision }, options) : undefined;
+      options.keepRevisions === true
+        ? options.issuedRevision
+        : Math.max(highestRevision, shards.highestRevision, options.issuedRevision ?? 0);
+    const report = await restoreFromFile(file, { ...options, issuedRevision }, onProgress, shards.keyspaces);
+    const warnings = [...made.warnings.map(({ message }) => message), ...shards.warnings];
+    const othersCommand = isShared ? commandFor({ branch, revision }, { ...options, keyspacesAt: shards.at }) : undefined;
     return { ...report, backup: { place: place.to, branch, revision, time, highestRevision, warnings, othersCommand } };
   });
 }
@@ -73,17 +77,20 @@ async function pinned(asked: MaterializeOptions, options: BackupRestoreOptions):
   if (asked.revision !== undefined) return asked;
   const { branch, revision } = await (asked.to === undefined ? findNewest(asked) : materialize(asked));
   if (options.to?.isRelative !== true) return { ...asked, to: undefined, branch, revision };
+  const { lastTime } = await findKeyspaces({ storage: asked.storage, branch, to: asked.to });
+  const same = { ...options, keyspacesAt: options.keyspacesAt ?? (lastTime === undefined ? undefined : asked.to) };
   throw invalidError(
     'a relative --to would mean another moment on each host, and the members could not form a cluster',
-    `that moment is revision ${revision}, so run this on every host:  ${commandFor({ branch, revision }, options)}`,
+    `that moment is revision ${revision}, so run this on every host:  ${commandFor({ branch, revision }, same)}`,
   );
 }
 
 /** Repeats the flags that were given, with the point instead of the time. Capitals stand for what differs between hosts. */
 function commandFor({ branch, revision }: Point, options: BackupRestoreOptions): string {
-  const { to: _, host, name, initialAdvertisePeerUrls, ...same } = options;
+  const { to: _, host, name, initialAdvertisePeerUrls, keyspacesAt: at, ...same } = options;
+  const keyspacesAt = at === undefined ? undefined : new Date(at).toISOString();
   const own = { host: host && 'HOST', name: name && 'NAME', initialAdvertisePeerUrls: initialAdvertisePeerUrls && 'URLS' };
-  const flags = Object.entries({ ...same, ...own, revision, branch }).flatMap(([option, given]) => {
+  const flags = Object.entries({ ...same, ...own, revision, branch, keyspacesAt }).flatMap(([option, given]) => {
     const flag = option === 'file' ? '-f' : flagOf(option);
     return [given ?? []].flat().map((value) => (value === true ? flag : `${flag} ${shellWord(String(value))}`));
   });

@@ -34,11 +34,13 @@ export async function restoreFromFile(
   file: string,
   options: RestoreOptions,
   onProgress: (text: string) => void,
+  keyspaces?: RestoreSource['keyspaces'],
 ): Promise<RestoreReport> {
   refuseMixedFlags(options);
   const { skipHashCheck, issuedRevision, keepRevisions, dataDir } = options;
   const source: RestoreSource = {
     file,
+    keyspaces,
     skipHashCheck,
     issuedRevision,
     revisions: keepRevisions === true ? 'keep' : 'jump',

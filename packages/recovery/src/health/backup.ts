@@ -20,7 +20,9 @@ export function backupConditions(evidence: HealthEvidence, known: readonly Healt
   const { backup } = host.report;
   const confirmedAgoMs = backup.confirmedAgoMs === undefined ? undefined : backup.confirmedAgoMs + host.ageMs;
   const store = known.find(({ id }) => id === STORE_ID);
-  const keyspaces = known.filter(({ kind }) => kind === 'keyspace').map(({ name }) => name);
+  const keyspaces = known
+    .filter(({ kind, name }) => kind === 'keyspace' && !backup.keyspaces?.includes(name))
+    .map(({ name }) => name);
   const judgement = withLeftOut(judgeBackup({ ...backup, confirmedAgoMs }, store), keyspaces);
   return [
     conditionOf('backup', BACKUP_ID, {
@@ -35,9 +37,9 @@ export function backupConditions(evidence: HealthEvidence, known: readonly Healt
 /** A restore would lack these keyspaces, so the backup is not good, however recent it is. */
 function withLeftOut(judgement: Omit<Judgement, 'evidenceAt'>, keyspaces: readonly string[]): Omit<Judgement, 'evidenceAt'> {
   if (keyspaces.length === 0) return judgement;
-  const leftOut = `it holds only the keyspace default, and a restore would lack ${keyspaces.join(', ')}`;
+  const leftOut = `it does not hold the ${keyspaces.length === 1 ? 'keyspace' : 'keyspaces'} ${keyspaces.join(', ')} yet`;
   if (judgement.state !== 'ok') return { ...judgement, reason: `${judgement.reason}; ${leftOut}` };
-  return { state: 'degraded', reason: `${leftOut}; in default, ${judgement.reason}`, next: 'reknit keyspace list' };
+  return { state: 'degraded', reason: leftOut, next: 'reknit backup verify' };
 }
 
 function judgeBackup(backup: BackupEvidence, store: HealthCondition | undefined): Omit<Judgement, 'evidenceAt'> {

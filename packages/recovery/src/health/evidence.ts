@@ -91,6 +91,8 @@ export interface ShardsReport {
 export interface BackupEvidence {
   readonly runsHere: boolean;
   readonly hasRunner: boolean;
+  /** The sharded keyspaces that a restore would return. */
+  readonly keyspaces?: readonly string[] | undefined;
   /** The writes of this long would be lost with all disks. */
   readonly atRiskMs?: Millis | undefined;
   /** The age of the last check that a restore would work. */

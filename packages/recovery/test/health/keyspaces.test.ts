@@ -72,8 +72,9 @@ describe('the condition of a keyspace', () => {
     expect(derive({ backup }).backup.state).toBe('ok');
     expect(derive({ backup, ...seen(WHOLE) }).backup).toMatchObject({
       state: 'degraded',
-      reason: expect.stringContaining('a restore would lack orders'),
+      reason: expect.stringContaining('does not hold the keyspace orders'),
     });
+    expect(derive({ backup: { ...backup, keyspaces: ['orders'] }, ...seen(WHOLE) }).backup.state).toBe('ok');
   });
 });
 

@@ -18,7 +18,17 @@ export interface RestoreOrigin {
   readonly revision?: number | undefined;
 }
 
+export interface RestoredKeyspace {
+  readonly name: string;
+  readonly shards: number;
+  readonly replicas: number;
+  /** The version of the function that maps keys to shards. */
+  readonly hash: number;
+}
+
 export interface RestoredRecord extends RestoreOrigin {
+  /** The sharded keyspaces that were loaded too, if any. `sha256` then covers them. See restored-shards.ts. */
+  readonly keyspaces?: readonly RestoredKeyspace[] | undefined;
   /** If it is given, it takes the place of the --initial-* flags. */
   readonly bootstrap?: Pick<MemberOptions, 'name' | 'initialCluster' | 'token'> | undefined;
 }

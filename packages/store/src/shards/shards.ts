@@ -9,6 +9,7 @@ import type { Group } from '../group/group.js';
 import type { DiskSpace } from '../health/disk-space.js';
 import type { MonitoredGroup, PeerMonitor } from '../health/peer-monitor.js';
 import type { PeerLinks } from '../peers/peer-links.js';
+import { awaitsRestoredTable, restoredTable } from '../restore/restored-shards.js';
 import { logMoves } from './move-log.js';
 import { type RebalancerView, rebalance } from './rebalancer.js';
 import { Relay } from './relay/relay.js';
@@ -60,6 +61,12 @@ export class Shards implements MonitoredGroup {
     return tableOf(this.#host.shared.directory.configuration);
   }
 
+  /** This member was restored with keyspaces, which are not in the table yet. */
+  get isRestoring(): boolean {
+    const { directory } = this.#host.shared;
+    return awaitsRestoredTable(directory, directory.configuration);
+  }
+
   /** Tells whether a member is linked, and not suspected of hanging. */
   answers(member: NodeId): boolean {
     return member === this.#host.shared.self || (this.#host.links.isUp(member) && !this.#suspected.has(member));
@@ -96,7 +103,7 @@ export class Shards implements MonitoredGroup {
   /** Call this about ten times a second, outside a turn. */
   tick(own: Millis): void {
     this.relay.tick(own);
-    if (this.#followed === EMPTY_TABLE) return;
+    if (this.#followed === EMPTY_TABLE) return this.#proposeRestoredTable();
     if (own >= this.#upkeepAt) this.#upkeep(own);
     this.replicas.tick();
     const successors = (): ReadonlySet<NodeId> =>
@@ -145,6 +152,22 @@ export class Shards implements MonitoredGroup {
       if (this.answers(nodeId)) this.#silentSince.delete(nodeId);
       else if (!this.#silentSince.has(nodeId)) this.#silentSince.set(nodeId, own);
     }
+  }
+
+  #proposeRestoredTable(): void {
+    const { reconfiguration, groups, shared } = this.#host;
+    if (shared.directory.restored?.keyspaces === undefined || this.#proposing) return;
+    if (groups.named('_system')?.status.role !== 'leader') return;
+    this.#proposing = true;
+    reconfiguration.propose(
+      (now) => {
+        const shards = restoredTable(shared.directory, now);
+        return shards && { ...now, version: now.version + 1, shards };
+      },
+      () => {
+        this.#proposing = false;
+      },
+    );
   }
 
   /** One compare-and-set carries all that this member has to say. If it fails, a later tick computes it again. */

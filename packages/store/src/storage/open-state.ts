@@ -16,6 +16,7 @@ import type { WalGroupLog } from '@reknit/wal';
 import { levelOf } from '../cluster/level.js';
 import { fits } from '../group/fit-log.js';
 import type { GroupName, MemberOptions } from '../options.js';
+import { isRestoredReplica } from '../restore/restored-shards.js';
 import { adoptLoadedState, type RestoredDirectory } from '../restore/restored-state.js';
 import { CACHED_KEYS_MAX } from '../shards/budget.js';
 import { REPLACE_OR_RESTORE, StartError } from '../start-error.js';
@@ -53,7 +54,7 @@ export function openState({ options, directory, log, name, storageName = name, b
         cause: error.message,
       });
     });
-    if (!isShard) adoptLoadedState(space, name, branch, directory);
+    if (!isShard || isRestoredReplica(directory, storageName)) adoptLoadedState(space, name, branch, directory);
     return space;
   } catch (error) {
     if (!(error instanceof FormatError || isDamaged(error))) throw error;

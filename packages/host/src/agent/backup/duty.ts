@@ -21,6 +21,8 @@ export interface BackupReport {
   readonly snapshot: BackupPoint | null;
   /** The newest revision that was restored into a scratch member, and when. */
   readonly verified: BackupPoint | null;
+  /** The sharded keyspaces that a restore would return. It is absent in a cluster without any. */
+  readonly keyspaces?: readonly string[] | undefined;
   /** The problems that have an incident. */
   readonly problems: readonly BackupProblem[];
   /** All current problems, also those that are too young for an incident. */
@@ -30,7 +32,7 @@ export interface BackupReport {
 }
 
 /** The runner's report to the other agents. It changes seldom, because each change is a write to `_system`. */
-interface SharedReport extends Pick<BackupReport, 'to' | 'encrypted' | 'snapshot' | 'verified'> {
+interface SharedReport extends Pick<BackupReport, 'to' | 'encrypted' | 'snapshot' | 'verified' | 'keyspaces'> {
   /** A wall-clock time, or `now` while the backup is at most `KEEPS_UP_MS` behind. */
   readonly storedUntil: number | 'now' | null;
   readonly isSettled: boolean;
@@ -97,8 +99,8 @@ export class BackupDuty {
     const { clock, agentId } = this.#options;
     const other = this.#term === undefined ? this.#lease?.other() : undefined;
     const shared = other?.report ?? this.#shared();
-    const { to, encrypted, snapshot, verified, storedUntil, confirmedAt = null } = shared;
-    const common = { to, encrypted, snapshot, verified };
+    const { to, encrypted, snapshot, verified, storedUntil, confirmedAt = null, keyspaces } = shared;
+    const common = { to, encrypted, snapshot, verified, ...(keyspaces && { keyspaces }) };
     if (this.#term !== undefined) {
       const { lagMs, confirmedAgoMs, storedRevision = null } = this.#term;
       return {
@@ -212,6 +214,7 @@ export class BackupDuty {
       storedUntil: lagMs === undefined ? null : lagMs <= KEEPS_UP_MS ? 'now' : roundedUntil(lagMs),
       snapshot,
       verified,
+      ...(this.#term?.keyspaces && { keyspaces: this.#term.keyspaces }),
       isSettled,
       suspected: this.#problems.all.map(({ kind }) => kind),
       lasting: this.#problems.lasting.map(({ kind }) => kind),

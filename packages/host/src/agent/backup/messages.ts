@@ -41,6 +41,8 @@ export interface Progress {
   readonly storedRevision?: number | undefined;
   readonly snapshot?: BackupPoint | undefined;
   readonly branch?: string | undefined;
+  /** The sharded keyspaces that a restore would return. */
+  readonly keyspaces?: readonly string[] | undefined;
   /** The wall-clock time of the last check that found the place, the key and the chain in order. */
   readonly confirmedAt?: number | undefined;
   /** Whether a restore is known not to give this cluster's newest data. */

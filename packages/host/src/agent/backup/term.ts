@@ -80,6 +80,8 @@ export class Term {
   #hasVerdict = false;
   storedRevision: number | undefined;
   snapshot: BackupPoint | undefined;
+  /** The sharded keyspaces that a restore would return. */
+  keyspaces: readonly string[] | undefined;
 
   constructor(options: TermOptions) {
     this.#options = options;
@@ -181,6 +183,7 @@ export class Term {
     if (storedUntil !== undefined) this.#storedUntil = monotonic(storedUntil);
     if (confirmedAt !== undefined) this.#confirmedAt = monotonic(confirmedAt);
     this.storedRevision = storedRevision ?? this.storedRevision;
+    this.keyspaces = progress.keyspaces;
     this.snapshot = snapshot ?? this.snapshot;
   }
 

@@ -67,6 +67,7 @@ const SHARDS: Fields<ShardsReport> = {
 const BACKUP: Fields<BackupEvidence> = {
   runsHere: v.boolean(),
   hasRunner: v.boolean(),
+  keyspaces: v.optional(texts),
   atRiskMs: v.optional(time),
   confirmedAgoMs: v.optional(time),
   problem: v.optional(v.object(PROBLEM)),

@@ -17,6 +17,7 @@ import { type KeyspaceRecord, keyspaceNamed, SHARDS_MAX, shardsOf } from '../../
 import { changeTable, noKeyspace, type TableChange, tableOf } from '../../shards/table-changes.js';
 import { systemFor } from '../cluster.js';
 import type { ApiMember } from '../context.js';
+import { awaitRestore } from './await-restore.js';
 import {
   describeShard,
   type KeyspaceList,
@@ -58,7 +59,8 @@ export function keyspaceMethods(member: ApiMember, router: KeyspaceRouter): Reco
       const given = parse(bytes);
       if (given === undefined) return reply.fail(invalid('the request must be a JSON object'));
       const ok = (answer: object): void => reply.ok(utf8Encode(JSON.stringify(answer)));
-      handle({ member, system, context, given, ok, fail: (failure) => reply.fail(failure) });
+      const fail = (failure: Failure): void => reply.fail(failure);
+      awaitRestore(member, context, (failure) => (failure === undefined ? handle({ member, system, context, given, ok, fail }) : fail(failure)));
     };
   return {
     Create: method(create),

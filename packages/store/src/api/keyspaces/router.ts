@@ -19,6 +19,7 @@ import { denial, failWhenEnabled, identify } from '../auth/identify.js';
 import { type ApiMember, headerOf, KEYSPACE_METADATA, leaderRequired, learnersRefusal } from '../context.js';
 import { HeldStream } from '../held-stream.js';
 import { type Address, addressOf, destinationOf, METHOD_RULES, type MethodRule, WATCH } from './addressing.js';
+import { awaitRestore } from './await-restore.js';
 import { REPORT, reportMethod } from './descriptions.js';
 import { type ShardRequest, type Sink, type Source, streamSink, unarySink } from './exchange.js';
 import { withKeyspace } from './listener.js';
@@ -133,6 +134,7 @@ export class KeyspaceRouter {
     const [system, users] = [member.group('_system'), member.group('default')];
     if (member.closed) return sink.end(EtcdErrors.stopped);
     if (system === undefined || users === undefined) return sink.end(EtcdErrors.noLeader);
+    if (member.shards.isRestoring) return this.#afterRestore(routing);
     const address = addressOf(member.shards.table, context.metadata(KEYSPACE_METADATA) ?? '');
     if ('code' in address) {
       // The keyspace may have been created a moment ago, through another member.
@@ -173,6 +175,12 @@ export class KeyspaceRouter {
     if ('code' in caller) return () => caller;
     const known = caller.kind === 'user' ? { ...caller, tokenRevision: 0 } : caller;
     return () => users.auth.access.checkKeyspace(known, use, keyspace.name);
+  }
+
+  #afterRestore(routing: Routing): void {
+    // The request's bytes belong to the connection.
+    const again = { ...routing, request: new Uint8Array(routing.request) };
+    awaitRestore(this.#member, again.context, (failure) => (failure === undefined ? this.#route(again) : again.sink.end(failure)));
   }
 
   /** Routes the call again after a read barrier. */

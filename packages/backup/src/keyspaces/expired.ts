@@ -1,0 +1,41 @@
+// Retention for what no shard's writer prunes: deleted keyspaces, and histories whose branches were removed. The manifests of a history
+// stay, because a restore to an early time would otherwise find no keyspace missing.
+import { readCatalogue } from '../catalogue.js';
+import type { Storage, StoredFile } from '../storage/storage.js';
+import { manifestsAmong, readManifest } from './manifest.js';
+import { ownerOf } from './shard-storage.js';
+
+/** A deleted keyspace stays restorable until its deletion is older than the cutoff. */
+export async function pruneKeyspaces(storage: Storage, history: string, cutoff: number, signal: AbortSignal): Promise<void> {
+  const files = await storage.list(signal);
+  const { branches } = await readCatalogue({ list: async () => files }, signal);
+  const all = manifestsAmong(files);
+  const isGivenUp = (other: string | undefined): boolean =>
+    other !== undefined &&
+    other !== history &&
+    branches.length > 0 &&
+    branches.every((branch) => branch.history !== undefined && branch.history.id !== other) &&
+    all.every((each) => each.history !== other || each.time < cutoff);
+  const givenUp = [...files.filter((file) => isGivenUp(ownerOf(file)?.history)), ...all.filter((each) => isGivenUp(each.history))];
+  for (const { name } of [...givenUp, ...(await ofDeleted(storage, files, { history, cutoff, signal }))])
+    await storage.remove(name, signal);
+}
+
+/** Only a keyspace that an expired manifest names counts as deleted. The listing may have missed the manifest of a new one. */
+async function ofDeleted(
+  storage: Storage,
+  files: readonly StoredFile[],
+  { history, cutoff, signal }: { readonly history: string; readonly cutoff: number; readonly signal: AbortSignal },
+): Promise<readonly StoredFile[]> {
+  const own = manifestsAmong(files).filter((each) => each.history === history);
+  const idsIn = async (manifests: typeof own): Promise<ReadonlySet<number>> => {
+    const ids = new Set<number>();
+    for (const manifest of manifests) for (const { id } of await readManifest(storage, manifest, signal)) ids.add(id);
+    return ids;
+  };
+  const expired = own.filter((_, at) => (own[at + 1]?.time ?? cutoff) < cutoff);
+  const kept = await idsIn(own.slice(expired.length));
+  const unlisted = files.filter((file) => ownerOf(file)?.history === history && !kept.has(ownerOf(file)!.id));
+  const deleted = await idsIn(unlisted.length === 0 ? [] : expired);
+  return unlisted.filter((file) => deleted.has(ownerOf(file)!.id));
+}

@@ -1,0 +1,74 @@
+// The sharded keyspaces of a restored cluster. The restore cannot know where the shards will be placed, so it loads every shard into
+// the directory of every member, under the id that the first table will give it. The leader of `_system` proposes that table. Each
+// member then opens the replicas that it is given, and deletes the others like any leftover.
+import { EMPTY_BYTES } from '@reknit/base';
+import type { SnapshotContent } from '@reknit/etcd-snapshot';
+import { placeEvenly } from '@reknit/hashring';
+import { type LoadOutcome, loadKeySpace } from '@reknit/mvcc';
+import { speaks } from '../cluster/level.js';
+import type { Configuration } from '../configuration/record.js';
+import type { MemberOptions } from '../options.js';
+import { EMPTY_TABLE, FIRST_ID, type KeyspaceRecord, replicaName, type ShardTable } from '../shards/table.js';
+import { ringOf } from '../shards/table-changes.js';
+import type { RestoredKeyspace } from './restored-record.js';
+import { LOADED, type RestoredDirectory } from './restored-state.js';
+
+/** As at a creation, a keyspace takes one id, and its shards take the following ones. */
+const idAfter = (earlier: readonly RestoredKeyspace[]): number => earlier.reduce((id, { shards }) => id + 1 + shards, FIRST_ID);
+
+export interface ShardToLoad {
+  /** All keyspaces of the restore, in the order of its record. */
+  readonly keyspaces: readonly RestoredKeyspace[];
+  readonly name: string;
+  readonly index: number;
+  readonly content: SnapshotContent;
+}
+
+/** Alarms are left out, because they name the old members. @param done called once */
+export function loadShard(
+  { dataDirectory, pagesHome }: Pick<MemberOptions, 'dataDirectory' | 'pagesHome'>,
+  { keyspaces, name, index, content }: ShardToLoad,
+  done: (outcome: LoadOutcome) => void,
+): void {
+  const at = keyspaces.findIndex((keyspace) => keyspace.name === name);
+  const storageName = replicaName(idAfter(keyspaces.slice(0, at)) + 1 + index);
+  const keyspace = `${name}/${index}`;
+  try {
+    const home = pagesHome(storageName, `${dataDirectory}/keyspaces/${storageName}`, keyspace);
+    loadKeySpace(home, { ...content, position: LOADED, configuration: EMPTY_BYTES, keyspace }, done);
+  } catch (error) {
+    done({ ok: false, error });
+  }
+}
+
+/** Tells whether the replica with this name began with a loaded state. A replica that a move adds gets a later id. */
+export const isRestoredReplica = ({ restored }: RestoredDirectory, storageName: string): boolean =>
+  Number(/^replica-(\d+)$/.exec(storageName)?.[1]) < idAfter(restored?.keyspaces ?? []);
+
+/** No other table may come first, because it would give the ids of the loaded shards to others. */
+export const awaitsRestoredTable = ({ restored }: RestoredDirectory, now: Configuration | undefined): boolean =>
+  restored?.keyspaces !== undefined && now?.shards === undefined;
+
+/**
+ * Returns undefined unless the table is due. Only the founders have the loaded shards. If they are fewer than a keyspace asks
+ * for, its shards begin with fewer replicas, and get the others when members are added.
+ */
+export function restoredTable(directory: RestoredDirectory, now: Configuration): ShardTable | undefined {
+  const { restored, genesis } = directory;
+  if (!awaitsRestoredTable(directory, now) || !speaks(now, 'keyspaces')) return undefined;
+  const all = restored?.keyspaces ?? [];
+  const members = now.members.filter(({ id, role }) => role === 'voter' && genesis?.voters[id] !== undefined).map(({ id }) => id);
+  const keyspaces = all.map(({ name, shards: count, replicas, hash }, at): KeyspaceRecord => {
+    const id = idAfter(all.slice(0, at));
+    const names = Array.from({ length: count }, (_, index) => `${name}/${index}`);
+    const placed = placeEvenly(ringOf(members), names, { replicas: Math.min(replicas, members.length) });
+    const shards = [...placed.values()].map((holders, index) => {
+      // The ring returns the ids that it was given.
+      const ids = holders as typeof members;
+      const first = ids.map((member) => ({ member, id: id + 1 + index }));
+      return { id: id + 1 + index, epoch: 1, protocol: now.protocol, founders: [...ids].sort(), replicas: first };
+    });
+    return { name, id, hash, replicas, firstProtocol: now.protocol, balancedOver: members, shards };
+  });
+  return { ...EMPTY_TABLE, nextId: idAfter(all), keyspaces };
+}
