@@ -1,4 +1,5 @@
 // Sharded keyspaces under an agent, with real processes.
+import { rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createClient } from '../../packages/client/src/index.js';
 import type { HealthCondition, Incident, ReplicaComparison } from '../../packages/recovery/src/index.js';
@@ -58,4 +59,51 @@ test('a lost member degrades its keyspace, guards the other replicas, and is reb
   expect(checked.comparisons.map(({ keyspace, verdict }) => `${keyspace} ${verdict}`)).toEqual(
     ['_system', 'default', 'orders/0', 'orders/1', 'orders/2'].map((name) => `${name} equal`),
   );
+});
+
+test('declared keyspaces are created, outlive their declaration, and return from the backup when all disks are lost', async () => {
+  const port = await freePortBlock();
+  const declare = (keyspaces: string): void =>
+    writeFileSync(
+      bench.path('reknit.yaml'),
+      `data: c\ncluster: { nodes: 3, clientPort: ${port}, keyspaces: ${keyspaces} }\nbackup: { to: ${bench.path('backup')} }\n`,
+    );
+  const up = async () => {
+    const started = bench.start('up', '-f', 'reknit.yaml');
+    await started.said(/Ctrl-C stops the cluster/);
+    return started;
+  };
+  declare('{ orders: { shards: 2 } }');
+  const running = await up();
+  await using client = createClient({ endpoints: `http://127.0.0.1:${port}`, timeoutMs: 60_000 });
+  const keys = Array.from({ length: 10 }, (_, at) => `key/${at}`);
+  for (const key of keys) await client.keyspace('orders').put(key, key);
+
+  declare('{ orders: { shards: 4 } }');
+  expect(bench.run('apply', '-f', 'reknit.yaml')).toMatchObject({ code: 2, errors: expect.stringContaining('shards: 2') });
+  declare('{ single: { shards: 2, replicas: 1 } }');
+  expect(bench.json('apply', '-f', 'reknit.yaml', '--dry-run')).toMatchObject({ outcome: 'dry-run', keyspaces: ['single'] });
+  expect(bench.json('apply', '-f', 'reknit.yaml')).toMatchObject({ outcome: 'applied', keyspaces: ['single'] });
+  for (const key of keys) await client.keyspace('single').put(key, key);
+  const writtenAt = Date.now();
+  const isPromised = (): boolean => {
+    const askedAt = Date.now();
+    const { health, backup } = bench.json<{ health: string; backup: { lostSeconds: number; verified: unknown } }>('status');
+    return health === 'healthy' && backup.verified !== null && askedAt - backup.lostSeconds * 1000 > writtenAt;
+  };
+  await expect.poll(isPromised, PATIENTLY).toBe(true);
+  const verified = bench.json('backup', 'verify');
+  requireShape('backup', verified);
+  expect(verified).toMatchObject({ ok: true, keyspaces: ['orders', 'single'].map((name) => ({ name, keys: keys.length })) });
+
+  expect(bench.run('down').code).toBe(0);
+  await running.ended();
+  rmSync(bench.path('c'), { recursive: true });
+  requireShape('restore', bench.json('restore', '-f', 'reknit.yaml'));
+  await up();
+  for (const name of ['orders', 'single'])
+    expect(await Promise.all(keys.map((key) => client.keyspace(name).get(key)))).toEqual(keys);
+  await client.keyspace('orders').put('key/new', 'value');
+  await expect.poll(() => bench.json<{ health: string }>('status').health, PATIENTLY).toBe('healthy');
+  expect(bench.json('check')).toMatchObject({ verdict: 'equal', comparisons: { length: 6 } });
 });

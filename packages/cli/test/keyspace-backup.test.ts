@@ -36,7 +36,8 @@ async function startMember(storage = memoryStorage()) {
     storage,
     keyspaces: true,
   });
-  const connect = (keyspace?: string): Client => createClient({ endpoints: [member.endpoint], timeoutMs: 60_000, keyspace, secret: Buffer.from(SECRET) });
+  const connect = (keyspace?: string): Client =>
+    createClient({ endpoints: [member.endpoint], timeoutMs: 60_000, keyspace, secret: Buffer.from(SECRET) });
   const client = connect();
   const stop = async (): Promise<void> => {
     client.close();
@@ -214,7 +215,8 @@ test('with users on, shards are stored and verified, and a change of users takes
   const backup = await startBackup(member);
   await backup.caughtUp();
   const snapshotsIn = (folders: RegExp): number =>
-    foldersOf(folders).flatMap((folder) => readdirSync(join(place, folder)).filter((name) => /^snapshot.*rkb$/.test(name))).length;
+    foldersOf(folders).flatMap((folder) => readdirSync(join(place, folder)).filter((name) => /^snapshot.*rkb$/.test(name)))
+      .length;
   await auth('RoleAdd', api.encodeAuthRoleAddRequest({ name: 'reader' }));
   await expect.poll(() => snapshotsIn(/^\d/), PATIENTLY).toBe(2);
   expect(await backup.verify()).toEqual([{ name: 'orders', keys: KEYS.length, lost: [] }]);

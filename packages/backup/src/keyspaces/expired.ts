@@ -16,7 +16,10 @@ export async function pruneKeyspaces(storage: Storage, history: string, cutoff: 
     branches.length > 0 &&
     branches.every((branch) => branch.history !== undefined && branch.history.id !== other) &&
     all.every((each) => each.history !== other || each.time < cutoff);
-  const givenUp = [...files.filter((file) => isGivenUp(ownerOf(file)?.history)), ...all.filter((each) => isGivenUp(each.history))];
+  const givenUp = [
+    ...files.filter((file) => isGivenUp(ownerOf(file)?.history)),
+    ...all.filter((each) => isGivenUp(each.history)),
+  ];
   for (const { name } of [...givenUp, ...(await ofDeleted(storage, files, { history, cutoff, signal }))])
     await storage.remove(name, signal);
 }

@@ -50,7 +50,12 @@ export async function findKeyspaces({ storage, branch, to = Infinity, signal }: 
 }
 
 /** A manifest is written before the files of its shards, so shards without an earlier manifest mean that it was lost. */
-async function refuseUnlisted(storage: Storage, files: readonly StoredFile[], { name, history }: Branch, to: number): Promise<void> {
+async function refuseUnlisted(
+  storage: Storage,
+  files: readonly StoredFile[],
+  { name, history }: Branch,
+  to: number,
+): Promise<void> {
   if (history === undefined) return;
   const ofShards = files.flatMap((file) => (ownerOf(file)?.history === history.id ? [{ ...file, name: nameInShard(file) }] : []));
   const { branches } = await readCatalogue({ list: async () => ofShards });

@@ -69,10 +69,13 @@ async function show(
 ): Promise<number> {
   const terminal = terminalFor(flags);
   let cancelCommand: string | undefined;
-  const { dataDir, revision, changes, rollout } = await change({
+  const { dataDir, revision, changes, rollout, keyspaces } = await change({
     ...flags,
     by: userName(),
     onPlanned(plan, warnings) {
+      for (const name of plan.keyspaces ?? [])
+        terminal.line(`  keyspace ${name} ${flags.dryRun === true ? 'would be' : 'was'} created`);
+      if (plan.changes.length === 0 && plan.keyspaces !== undefined) return;
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} runs as declared.`);
       cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(plan.dataDir)}`}`;
@@ -84,9 +87,10 @@ async function show(
     onAgentLost: () => note(terminal, 'the agent has ended; waiting for the next one, which goes on with the change'),
   });
   if (rollout !== undefined) showOutcome(terminal, rollout);
-  const outcome = rollout?.phase ?? (changes.length === 0 ? 'unchanged' : 'dry-run');
+  const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
+  const outcome = rollout?.phase ?? (changes.length === 0 && keyspaces === undefined ? 'unchanged' : withoutRollout);
   const { steps = [], cancelledBy } = rollout ?? {};
-  if (flags.json === true) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy });
+  if (flags.json === true) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy, keyspaces });
   const isFollowed = originIn(process.env)?.isFollowed === true && rollout?.phase === 'applied';
   const pauseMs = isFollowed ? pauseAfter(dataDir, rollout) : 0;
   if (pauseMs > 0)

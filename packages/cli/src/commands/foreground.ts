@@ -3,9 +3,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@reknit/base';
 import { componentsDirectory, exposedSecretWarning } from '@reknit/host/agent';
+import type { ClusterSettings } from '@reknit/host/components';
 import { type Systemd, takeSystemd } from '@reknit/host/systemd';
 import {
   announceStopping,
+  clusterIn,
   type Layout,
   livesOn,
   notesOnPages,
@@ -27,10 +29,14 @@ import { type CommandEnd, untilStopped } from '../stop-signal.js';
 import { reportReady } from './detach.js';
 import { nodeRows, nodeTable } from './member-table.js';
 
+type DeclaredKeyspaces = NonNullable<ClusterSettings['keyspaces']>;
+
 export interface ForegroundOptions {
   readonly dataDir: string;
   readonly layout: Layout;
   readonly settings: OpenSettings;
+  /** The missing ones are created once the cluster serves. */
+  readonly declaredKeyspaces?: DeclaredKeyspaces | undefined;
 }
 
 export interface Foreground {
@@ -54,7 +60,8 @@ const READY_AFTER_MS_MAX = 15_000;
 const NEEDS_INIT =
   'warning: Reknit is process 1 and cannot reap orphaned processes, which stay as zombies; use  docker run --init , or start it through tini';
 
-export async function runInForeground({ dataDir, layout, settings }: ForegroundOptions, show: Foreground): Promise<number> {
+export async function runInForeground(options: ForegroundOptions, show: Foreground): Promise<number> {
+  const { dataDir, layout, settings, declaredKeyspaces = [] } = options;
   const { terminal, json, command, about } = show;
   const stop = untilStopped(() => livesOn(dataDir), show.isDetached === true ? [] : findWrappers());
   const systemd = takeSystemd(process.env);
@@ -83,11 +90,12 @@ export async function runInForeground({ dataDir, layout, settings }: ForegroundO
       tell(reasonOf(error));
     });
     if (systemd !== undefined) void announceReady(systemd, isReady, stop.ended, tell);
-    const first = await Promise.race([isReady.then(() => undefined), stop.ended]);
+    const hasKeyspaces = isReady.then(() => createKeyspaces(dataDir, declaredKeyspaces, tell));
+    const first = await Promise.race([hasKeyspaces.then(() => undefined), stop.ended]);
     // If the agent is lost at this moment, only the table is missing.
     if (first === undefined) await showReady(cluster, agent, show).catch((error: unknown) => tell(reasonOf(error)));
     if (first === undefined && show.isDetached === true) {
-      const code = await exitCodeOfStart(cluster);
+      const code = await exitCodeOfStart(cluster, hasKeyspaces);
       // Repeating the command must not leave one more process behind each time.
       if (agent === 'attached') {
         cluster.close();
@@ -119,11 +127,25 @@ function firstNotes({ hint }: Foreground, secretFile: string): readonly string[]
   );
 }
 
-async function exitCodeOfStart(cluster: SupervisedCluster): Promise<number> {
+async function exitCodeOfStart(cluster: SupervisedCluster, hasKeyspaces: Promise<boolean>): Promise<number> {
+  if (!(await hasKeyspaces)) return EXIT.failed;
   const status = await cluster.agentStatus().catch(() => undefined);
   const hasFailed = ({ state, incident, escalated }: SubjectStatus): boolean =>
     state === 'halted' || state === 'waiting' || escalated !== undefined || (state !== 'living' && incident !== undefined);
   return status === undefined || status.subjects.some(hasFailed) ? EXIT.failed : EXIT.ok;
+}
+
+/** Returns whether they are as declared. A failure is only told, because the members and components that run must not be stopped for it. */
+async function createKeyspaces(dataDir: string, declared: DeclaredKeyspaces, tell: (text: string) => void): Promise<boolean> {
+  if (declared.length === 0 || (readAgentConfig(dataDir)?.nodes.length ?? 0) === 0) return true;
+  const { createDeclaredKeyspaces } = await import('@reknit/operations/keyspaces');
+  try {
+    for (const name of await createDeclaredKeyspaces(clusterIn(dataDir), declared)) tell(`created the keyspace ${name}`);
+    return true;
+  } catch (error) {
+    tell(`warning: the keyspaces are not as declared: ${reasonOf(error)}; then run  reknit apply -f FILE`);
+    return false;
+  }
 }
 
 async function announceReady(

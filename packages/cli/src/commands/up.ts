@@ -32,9 +32,11 @@ const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 
 export async function up({ detach, ...options }: UpOptions): Promise<number> {
   if (detach === true) return await runDetached(options);
-  const { file, json = false, inBackground = false, keyspaces, ...rest } = options;
+  const { file, json = false, inBackground = false, keyspaces: gate, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { pages, tls, metricsPort } = read;
+  const declaredKeyspaces = read.cluster?.keyspaces;
+  const keyspaces = declaredKeyspaces === undefined ? gate : true;
   await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
   const plan = planUp(read, rest);
   const { dataDir, layout, components } = plan;
@@ -44,7 +46,12 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
   const declared =
     file === undefined ? {} : { components, backup: read.backup, storageFlags: read.cluster && storageFlagsOf(read.cluster) };
   return await runInForeground(
-    { dataDir, layout, settings: { ...declared, host, tls, metricsPort, keyspaces, ...(pages === undefined ? {} : { pages }) } },
+    {
+      dataDir,
+      layout,
+      declaredKeyspaces,
+      settings: { ...declared, host, tls, metricsPort, keyspaces, ...(pages === undefined ? {} : { pages }) },
+    },
     {
       command: 'reknit up',
       about: aboutBoth(layout, components, dataDir),

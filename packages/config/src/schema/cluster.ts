@@ -1,5 +1,6 @@
 // `cluster:` declares the store's own nodes. A file without it may have the basic settings at the top level instead.
 import * as v from 'valibot';
+import { keyspaces } from './keyspaces.js';
 import { duration, oneOf, port, size, whole } from './scalars.js';
 import { convert, defined, field, type Group, group, map, type Output, type Schema } from './schema.js';
 import { PORT_MAX } from './units.js';
@@ -78,8 +79,18 @@ const settings = convert(
         "Writes are refused once the clients' data are this large. The default is `off`.",
         { as: 'quotaBytes' },
       ),
+      keyspaces: field(
+        keyspaces,
+        'Sharded keyspaces, which are experimental. Missing ones are created, and none is ever deleted.',
+      ),
     },
-    ({ nodes, state }, given) => {
+    ({ nodes, state, keyspaces: declared = [] }, given) => {
+      const tooWide = declared.find(({ replicas }) => typeof nodes === 'number' && replicas > nodes);
+      if (tooWide !== undefined)
+        given.failAt(
+          'keyspaces',
+          `gives ${tooWide.name} ${tooWide.replicas} replicas: expected at most one for each of the ${nodes} nodes`,
+        );
       if (nodes !== PER_HOST && state !== undefined) given.failAt('state', `applies only to  nodes: ${PER_HOST}`);
       for (const key of ['portStep', 'replaceAfter'])
         if (nodes === PER_HOST && given.has(key)) given.failAt(key, `does not apply to  nodes: ${PER_HOST} : remove it`);

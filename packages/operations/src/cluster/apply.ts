@@ -10,16 +10,17 @@ import {
   type Rollout,
   readHistory,
 } from '@reknit/host/agent';
+import type { ClusterSettings } from '@reknit/host/components';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
-import { configuredSubjects, readAgentConfig } from './agent-config.js';
+import { configuredSubjects, createsKeyspaces, readAgentConfig } from './agent-config.js';
 import { instancesNamed } from './agent-request.js';
 import { checkBackupFiles } from './check-backup.js';
 import { requireUsablePages } from './check-pages.js';
 import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
 import { requireExecutables } from './executables.js';
 import { fileWarnings } from './file-warnings.js';
-import { findCluster } from './find-cluster.js';
+import { clusterIn, findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, isFixed } from './fleet-host.js';
 import { inUse, isListenedOn } from './ports.js';
@@ -37,11 +38,16 @@ export interface ChangeOptions extends RolloutCallbacks {
   readonly onPlanned: (plan: ChangePlan, warnings: readonly string[]) => void;
 }
 
-export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & { readonly dataDir: string };
+export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & {
+  readonly dataDir: string;
+  /** The sharded keyspaces that were created, or would be without the dry run. It is absent if there are none. */
+  readonly keyspaces?: readonly string[];
+};
 
 /** The rollout is absent if there was nothing to do, and after a dry run. */
 export type ChangeResult = ChangePlan & { readonly rollout: Rollout | undefined };
 
+type DeclaredKeyspace = NonNullable<ClusterSettings['keyspaces']>[number];
 type Request = Omit<ApplyRequest, 'by' | 'dryRun'>;
 
 export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
@@ -63,7 +69,32 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
     await tryBackupPlace(dataDir, { next: read.backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
   }
   if (!isDeepStrictEqual(declaration.pages, config.pages ?? [])) await requireUsablePages(dataDir, declaration.pages);
-  return await change(dataDir, { declaration, scope: 'everything' }, options);
+  const request = { declaration, scope: 'everything' } as const;
+  const declared = read.cluster?.keyspaces ?? [];
+  if (declared.length === 0 || config.nodes.length === 0) return await change(dataDir, request, options);
+  // A keyspace is never deleted again, so it is created only once the rest is known to be acceptable, and before a component needs it.
+  requireStartable(components, await sendDeclaration(dataDir, { ...request, by: options.by, dryRun: true }));
+  const keyspaces = await applyKeyspaces(dataDir, declared, options.dryRun === true);
+  const created = keyspaces.length === 0 ? {} : { keyspaces };
+  const onPlanned: ChangeOptions['onPlanned'] = (plan, warnings) => options.onPlanned({ ...plan, ...created }, warnings);
+  return { ...(await change(dataDir, request, { ...options, onPlanned })), ...created };
+}
+
+async function applyKeyspaces(
+  dataDir: string,
+  declared: readonly DeclaredKeyspace[],
+  dryRun: boolean,
+): Promise<readonly string[]> {
+  const { createDeclaredKeyspaces, missingKeyspaces } = await import('../keyspaces/declared.js');
+  const cluster = clusterIn(dataDir);
+  const missing = (await missingKeyspaces(cluster, declared)).map(({ name }) => name);
+  if (missing.length > 0 && !createsKeyspaces(readAgentConfig(dataDir)))
+    throw new OperationError(
+      `the file adds the keyspace ${missing[0]}, and the running members create none`,
+      'stop this host with  reknit down , and start it with  reknit up -f FILE',
+      'invalid',
+    );
+  return dryRun || missing.length === 0 ? missing : await createDeclaredKeyspaces(cluster, declared);
 }
 
 /** An older agent would accept the declaration and leave the backup out. @throws OperationError */

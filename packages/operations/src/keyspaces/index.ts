@@ -1,3 +1,4 @@
+export { createDeclaredKeyspaces } from './declared.js';
 export { type DrainOptions, describeMoves, drainMember } from './drain.js';
 export {
   type CreateKeyspaceOptions,

@@ -8,7 +8,7 @@ import {
   type KeyspacesOverview,
 } from '@reknit/client';
 import { connectTo } from '../cluster/connections.js';
-import { findCluster } from '../cluster/find-cluster.js';
+import { type FoundCluster, findCluster } from '../cluster/find-cluster.js';
 import { OperationError } from '../common/operation-error.js';
 
 export interface KeyspaceAccess {
@@ -57,8 +57,11 @@ export async function deleteKeyspace(name: string, { confirm, ...access }: Delet
   );
 }
 
-export async function withKeyspaces<T>(access: KeyspaceAccess, work: (client: Client) => Promise<T>): Promise<T> {
-  await using client = connectTo(findCluster(access.endpoints), { timeoutMs: TIMEOUT_MS });
+export const withKeyspaces = async <T>(access: KeyspaceAccess, work: (client: Client) => Promise<T>): Promise<T> =>
+  await withKeyspacesOf(findCluster(access.endpoints), work);
+
+export async function withKeyspacesOf<T>(cluster: FoundCluster, work: (client: Client) => Promise<T>): Promise<T> {
+  await using client = connectTo(cluster, { timeoutMs: TIMEOUT_MS });
   try {
     return await work(client);
   } catch (error) {

@@ -60,7 +60,9 @@ export function keyspaceMethods(member: ApiMember, router: KeyspaceRouter): Reco
       if (given === undefined) return reply.fail(invalid('the request must be a JSON object'));
       const ok = (answer: object): void => reply.ok(utf8Encode(JSON.stringify(answer)));
       const fail = (failure: Failure): void => reply.fail(failure);
-      awaitRestore(member, context, (failure) => (failure === undefined ? handle({ member, system, context, given, ok, fail }) : fail(failure)));
+      awaitRestore(member, context, (failure) =>
+        failure === undefined ? handle({ member, system, context, given, ok, fail }) : fail(failure),
+      );
     };
   return {
     Create: method(create),

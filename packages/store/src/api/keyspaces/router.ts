@@ -180,7 +180,9 @@ export class KeyspaceRouter {
   #afterRestore(routing: Routing): void {
     // The request's bytes belong to the connection.
     const again = { ...routing, request: new Uint8Array(routing.request) };
-    awaitRestore(this.#member, again.context, (failure) => (failure === undefined ? this.#route(again) : again.sink.end(failure)));
+    awaitRestore(this.#member, again.context, (failure) =>
+      failure === undefined ? this.#route(again) : again.sink.end(failure),
+    );
   }
 
   /** Routes the call again after a read barrier. */
