@@ -95,7 +95,8 @@ export class ShardDriver {
   #returnLeadership({ replicas }: ShardRecord, now: Millis, successors: () => ReadonlySet<NodeId>): void {
     if (this.#leadsSince === undefined || now < this.#leadsSince + RETURN_AFTER) return;
     this.#leadsSince = now;
-    const { member } = replicas[0]!;
+    const { member, damaged } = replicas[0]!;
+    if (damaged === true) return;
     if (successors().has(member) && transferTarget(this.#group.status, new Set([member])) !== undefined)
       this.#group.transfer(member);
   }

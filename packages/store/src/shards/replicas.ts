@@ -110,6 +110,11 @@ export class Replicas {
     for (const replica of this.#open.values()) if (!isServing(replica)) abortCalls(replica);
   }
 
+  /** A damaged leader cannot send the snapshot that a lagging voter needs before the damaged replica can be removed. */
+  handOverDamaged(successors: ReadonlySet<NodeId>): void {
+    for (const { group } of this.#open.values()) if (this.#damaged.has(group.id)) group.handOver(successors);
+  }
+
   /** A shard without a majority cannot apply its last entries, which would keep every later segment of the shared log. */
   relocatePinnedEntries(): void {
     const { wal } = this.#host.shared;

@@ -137,6 +137,7 @@ export class Shards implements MonitoredGroup {
   #upkeep(own: Millis): void {
     this.#upkeepAt = own + UPKEEP_EVERY;
     if (!this.#allOpen) this.follow();
+    this.replicas.handOverDamaged(this.#host.monitor.peersWith('room', this.#host.shared.runtime.clock.now()));
     if (this.#host.diskSpace.scarcity === undefined) this.replicas.relocatePinnedEntries();
   }
 

@@ -121,6 +121,18 @@ describe('the rebalancer', () => {
 });
 
 describe('a damaged replica', () => {
+  it('gives up leading, because it cannot send a snapshot to a voter that is far behind', () => {
+    const cluster = filled(3, 1);
+    const leader = cluster.holders()[0]!;
+    const replica = cluster.replica(leader)!;
+    cluster.run(7000);
+    cluster.must('Hold', { held: true });
+    expect(replica.status.role).toBe('leader');
+    leader.changeStored(`replica-${replica.id}`, 'key17');
+    leader.member.scrubber.scrubNow(() => undefined);
+    cluster.until(() => replica.status.role === 'follower', 'another replica leads', 3000);
+  });
+
   it('is not recreated in place if its state cannot be opened', () => {
     const cluster = filled(3, 2, 3, SHORT_LOG);
     cluster.run(7000);
