@@ -77,9 +77,10 @@ export class FaultContext {
     return this.members.filter((other) => other !== member);
   }
 
+  /** In a cluster of one, this returns the member itself. */
   anyOtherThan(member: SimulatedMember): SimulatedMember {
     const others = this.othersThan(member);
-    return others[this.prng.below(others.length)]!;
+    return others[this.prng.below(others.length)] ?? member;
   }
 
   /** Schedules an action, which is skipped if the faults have ended by then. */

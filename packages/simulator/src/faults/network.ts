@@ -49,12 +49,15 @@ export const deafLeader: Fault = (context) => {
 
 export const oneWayCut: Fault = (context) => {
   const { victim, prng, world } = context;
+  if (context.members.length === 1) return 'missed';
   world.cut(victim.name, context.anyOtherThan(victim).name, { direction: prng.chance(0.5) ? 'a-to-b' : 'b-to-a' });
-  context.healAfter(context.duration);
+  return context.healAfter(context.duration);
 };
 
 export const clog: Fault = (context) =>
-  context.world.clog(context.victim.name, context.anyOtherThan(context.victim).name, context.duration);
+  context.members.length === 1
+    ? 'missed'
+    : context.world.clog(context.victim.name, context.anyOtherThan(context.victim).name, context.duration);
 
 /** One member is cut off until the base of the others' logs has passed it. Its clients stay, and its watchers wait. */
 export const exile: Fault = (context) => {

@@ -3,7 +3,7 @@
 import { fromBinaryString, type Millis } from '@reknit/base';
 import { decodeStage } from '@reknit/consensus';
 import { shardOf } from '@reknit/hashring';
-import { Envelope, type GroupName, type StoreMember } from '@reknit/store';
+import { Envelope, type GroupName } from '@reknit/store';
 import type { LogEntry } from '@reknit/wal';
 import { appliedOnce } from '../../checkers/applied-once.js';
 import { type Judgement, judgeHistory } from '../../checkers/judge.js';
@@ -44,7 +44,7 @@ export class ShardedRun {
   /** The marks by which members find the client of a write. */
   readonly #marks = new Set<string>();
   readonly #envelope = new Envelope();
-  #scrubbed: StoreMember | undefined;
+  #scrubbed: string | undefined;
 
   constructor(options: ShardedRunOptions) {
     const { shards, violate } = options;
@@ -84,16 +84,23 @@ export class ShardedRun {
     world.after(RELEASE_EVERY, () => this.#release());
   }
 
-  /** Damage that no read has met must be found before the states are compared. A restart forgets what was found. */
+  /** Damage that no read has met must be found before the states are compared. */
   #scrub(): void {
     const { expendable } = this.#options;
     const member = expendable?.member;
-    if (member?.started !== true || member === this.#scrubbed) return;
+    const seen = this.#stored;
+    if (member?.started !== true || seen === this.#scrubbed) return;
     expendable?.machine.arrive(() =>
       member.scrubber.scrubNow(() => {
-        this.#scrubbed = member;
+        this.#scrubbed = seen;
       }),
     );
+  }
+
+  /** A restart forgets what a scrub has found, and simulated damage shows only in the view of a later flush. */
+  get #stored(): string {
+    const member = this.#options.expendable?.member;
+    return [member?.bootId, ...Array.from(member?.replicas ?? [], ({ space }) => space.flushed.index)].join();
   }
 
   onDecided(group: GroupName, entry: LogEntry): void {
@@ -113,7 +120,7 @@ export class ShardedRun {
   /** Returns why the shards have not settled, if they have not. @param members those that are not out for good */
   whyUnsettled(members: readonly SimulatedMember[]): string | undefined {
     const { expendable } = this.#options;
-    const isChecked = expendable === undefined || !members.includes(expendable) || expendable.member === this.#scrubbed;
+    const isChecked = expendable === undefined || !members.includes(expendable) || this.#stored === this.#scrubbed;
     return isChecked ? whyUnsettled(members) : 'a scrub has not ended';
   }
 
