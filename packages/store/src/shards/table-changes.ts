@@ -171,7 +171,7 @@ export const UNSAFE_RECOVERY_CURE: string =
 export const listOf = (keyspaces: readonly Pick<KeyspaceRecord, 'name'>[]): string =>
   keyspaces.map(({ name }) => name).join(', ');
 
-export const namesOf = ({ members }: Configuration, ids: readonly NodeId[]): string =>
+const namesOf = ({ members }: Configuration, ids: readonly NodeId[]): string =>
   ids.map((id) => members.find((member) => member.id === id)?.name || id).join(', ');
 
 export const noKeyspace = (table: ShardTable, name: string): Failure => ({

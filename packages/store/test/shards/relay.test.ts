@@ -1,3 +1,4 @@
+import { createRangeRequest, decodeRangeStreamResponse, encodeRangeRequest } from '@reknit/etcd-api';
 import { Status } from '@reknit/grpc';
 import { describe, expect, it } from 'vitest';
 import { keys } from '../support/auth-calls.js';
@@ -32,6 +33,15 @@ describe('a member without a replica', () => {
     expect(keepAlive.answers).toEqual([{ id: lease, ttl: 60 }]);
     expect(snapshot.answers.reduce((sum, { length }) => sum + length, 0)).toBeGreaterThan(4 * LARGE.length);
     expect(openCalls(cluster)).toBe(0);
+  });
+
+  it('relays a streamed range', () => {
+    const { cluster, at, client } = relaying();
+    for (const key of 'abcd') client.put({ key: bytes(key), value: LARGE });
+    const request = encodeRangeRequest(createRangeRequest({ key: ALL, rangeEnd: ALL }));
+    const stream = new OpenCall(at, '/etcdserverpb.KV/RangeStream', request, metadata);
+    cluster.until(() => stream.ended, 'the stream ends');
+    expect(stream.answers.flatMap((answer) => decodeRangeStreamResponse(answer).rangeResponse!.kvs)).toHaveLength(4);
   });
 
   it('holds events back while the client does not read, and frees the stream when it goes away', () => {
