@@ -82,7 +82,7 @@ class RangeStreamCall {
 
   readOn(): void {
     const job = this.#group.space.rangeJob(this.#rest, (kvs) => this.#add(kvs));
-    const reply = { ok: () => undefined, fail: (failure: Failure) => this.#reply.fail(failure) };
+    const reply = { ok: () => undefined, fail: (failure: Failure) => this.#reply.fail(failure), boundGroup: this.#group };
     servingInSlices(this.#member, { step: () => this.#step(job), cancel: () => job.cancel() }, this.#context, reply);
   }
 

@@ -1,7 +1,10 @@
+import { createRangeRequest, encodeRangeRequest } from '@reknit/etcd-api';
 import { describe, expect, it } from 'vitest';
 import type { PlannedMove } from '../../src/index.js';
 import { forceNewCluster, MEMBER_DEFAULTS } from '../../src/index.js';
 import { change, settled } from '../support/changes.js';
+import { ALL } from '../support/etcd-calls.js';
+import { OpenCall } from '../support/open-call.js';
 import { describeOverProtocols } from '../support/over-protocols.js';
 import type { TestMember } from '../support/test-cluster.js';
 import { REBUILD_AFTER, ShardedCluster } from './sharded-cluster.js';
@@ -131,6 +134,17 @@ describe('a damaged replica', () => {
     leader.changeStored(`replica-${replica.id}`, 'key17');
     leader.member.scrubber.scrubNow(() => undefined);
     cluster.until(() => replica.status.role === 'follower', 'another replica leads', 3000);
+  });
+
+  it('is blamed alone when a streamed range finds the damage', () => {
+    const cluster = filled(3, 1);
+    const at = cluster.holders()[1]!;
+    cluster.run(7000);
+    at.changeStored(`replica-${cluster.replica(at)!.id}`, 'key17');
+    const request = encodeRangeRequest(createRangeRequest({ key: ALL, rangeEnd: ALL }));
+    new OpenCall(at, '/etcdserverpb.KV/RangeStream', request, { 'reknit-keyspace': 'orders' });
+    cluster.until(() => cluster.shard().replicas.some(({ damaged }) => damaged), 'the replica is marked', 1000);
+    expect(at.member.damage).toEqual([]);
   });
 
   it('is not recreated in place if its state cannot be opened', () => {
