@@ -21,8 +21,9 @@ import type { World } from '@reknit/runtime/simulated';
 import type { Job, Message } from '../../../packages/host/src/agent/backup/messages.js';
 import type { Launch, WorkerEvents } from '../../../packages/host/src/agent/backup/term.js';
 import { type JobPlatform, performJob } from '../../../packages/host/src/backup/job.js';
-// A job imports this when it first verifies, which would take virtual time.
+// A job imports these when it first verifies, which would take virtual time.
 import '../../../packages/host/src/backup/verify-backup.js';
+import '../../../packages/host/src/backup/verify-keyspaces.js';
 import { DECLARED, type Restored } from '../world.js';
 import { PLACE, Place } from './place.js';
 import { SoloMember } from './solo-member.js';
