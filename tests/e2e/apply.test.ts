@@ -132,7 +132,7 @@ describe.concurrent('a declaration', () => {
     const before = await site.served();
     expect(await site.command('scale', 'web', '5')).toMatchObject({
       code: 2,
-      errors: expect.stringMatching(/web has 4 ports .* too few for 5 instances; give it more/),
+      errors: expect.stringMatching(/web has 4 ports .* too few for 5 instances; write {2}instances: 5/),
     });
     expect(story((await site.change('scale', 'web', '4')).steps)).toEqual(['start web-3 done', 'start web-4 done']);
     const four = await site.served(4);

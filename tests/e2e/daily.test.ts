@@ -207,4 +207,39 @@ describe.concurrent('an operator', () => {
     const asInit = ['-Urpf', '--kill-child', '--mount-proc', process.execPath, LAUNCHER, 'run', '--', 'sleep', '1000'];
     expect(await site.startProgram('unshare', ...asInit).said(/(process 1.*)\n/)).toMatch(/docker run --init/);
   });
+
+  test('keeps the last instance after applying a broken file twice, and has the other undrained', async ({ site, expect }) => {
+    const note = (word: string): readonly string[] => ['sh', '-c', `echo ${word} $PORT >> proxy`];
+    const components = { web: site.web('v1', { config: 'settings', rollout: { drain: note('out'), undrain: note('in') } }) };
+    const proxy = (): string => readFileSync(site.path('proxy'), 'utf8');
+    site.write('settings', 'good');
+    site.declare(components);
+    await site.begin();
+    const [, second] = await site.served();
+    site.write('settings', 'broken');
+    expect(await site.apply(components)).toMatchObject({ code: 1 });
+    expect((await site.command('status')).output).toMatch(/web-1 is still drained/);
+    site.write('settings', 'good');
+    await site.command('restart', 'web-1');
+    await expect.poll(proxy).toBe(`out ${site.port}\nin ${site.port}\n`);
+
+    site.write('settings', 'broken');
+    expect([(await site.apply(components)).code, (await site.apply(components)).code]).toEqual([1, 1]);
+    expect((await site.served())[1]).toEqual(second);
+  });
+
+  test('is warned of a rollout that protects little, and rolls back without an older job', async ({ site, expect }) => {
+    const components = (version: string): object => ({
+      job: { driver: 'process', oneShot: true, command: ['sh', '-c', `echo ${version} >> ran`] },
+      web: site.web(version, { detect: undefined }),
+    });
+    site.declare(components('v1'));
+    await site.begin();
+    await site.apply(components('v2'));
+    expect(await site.change('rollback')).toMatchObject({ code: 0, changes: [{ component: 'web' }] });
+    expect(readFileSync(site.path('ran'), 'utf8')).toBe('v1\nv2\n');
+    await site.command('stop', 'web-2');
+    expect((await site.command('apply', '-f', 'reknit.yaml', '--dry-run')).output).toMatch(/has no probe.*serves nobody/s);
+    expect(await site.command('logs', '-f', 'reknit.yaml')).toMatchObject({ code: 2, errors: expect.stringMatching(/--file/) });
+  });
 });

@@ -42,6 +42,7 @@ const check = (content: string | Buffer, options: Parameters<typeof configCheck>
 test.each([
   [web('command: no-such-program'), /cannot run web: there is no program/],
   [web('command: ./reknit.yaml'), /chmod \+x/],
+  [web('command: sh, rollout: { undrain: no-such-hook }'), /a command of web/],
   [web('command: sh, cwd: absent'), /working directory of web/],
   [web('command: sh, detect: [{ command: no-such-probe }]'), /a probe of web/],
   [`${web('command: sh')}pages: [{ command: [no-such-pager] }]`, /a page command/],
@@ -157,4 +158,8 @@ test.each([
   writeFileSync(join(directory, 'named'), content);
   expect(await check(web(`command: sh, ${setting}`), { strict: true })).toBe(0);
   expect(errors).toEqual(warnings.map((warning) => expect.stringMatching(warning)));
+});
+
+test('the file may be named with -f', async () => {
+  expect(await runProgram(['config', 'check', '-f', fileOf(web('command: sh')), '--data', join(directory, 'data')])).toBe(0);
 });

@@ -16,13 +16,14 @@ interface CheckOptions {
   readonly json?: boolean;
   /** Whether a warning fails the check. By default it does not, because files are also checked where they do not run. */
   readonly strict?: boolean;
+  readonly file?: string;
   readonly host?: string;
   readonly data?: string;
 }
 
 export async function configCheck(
-  file: string = FILE_DEFAULT,
-  { json = false, strict = false, ...where }: CheckOptions,
+  named: string | undefined,
+  { json = false, strict = false, file = named ?? FILE_DEFAULT, ...where }: CheckOptions,
 ): Promise<number> {
   const { file: read, problems, warnings: doubts, obstacles, remarks } = await checkFile(file, where);
   const ok = read !== undefined && !(strict && doubts.length > 0);

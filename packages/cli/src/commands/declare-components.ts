@@ -64,6 +64,7 @@ export function addConfig(program: ReknitCommand): void {
     .option('--strict', 'exit with 2 after a warning, too')
     .option('--host <name>', 'which host of the fleet this machine is')
     .option('--data <dir>', 'the data directory that "reknit up" will be given')
+    .option('-f, --file <file>', 'the file, as for other commands')
     .json('config')
     .examples('config check', 'config check deploy/reknit.yaml --json')
     .runs(async (file, options) => (await import('./config.js')).configCheck(file, options));

@@ -1,6 +1,6 @@
 // `reknit logs`: the output of instances and members, each line with the name of its source.
 import { deploymentIn, findCluster } from '@reknit/operations/cluster';
-import { orElse, unreachableError } from '@reknit/operations/common';
+import { invalidError, orElse, unreachableError } from '@reknit/operations/common';
 import { type LogSource, logSources, readLogs } from '@reknit/operations/logs';
 import { EXIT } from '../exit-codes.js';
 import type { JsonFlag } from '../flag-values.js';
@@ -16,6 +16,7 @@ export interface LogsFlags extends JsonFlag {
 const LINES_DEFAULT = 50;
 
 export async function logs(name: string | undefined, { follow, since, json, ...flags }: LogsFlags): Promise<number> {
+  if (/\.ya?ml$/.test(name ?? '')) throw invalidError('here -f means --follow', `name the file with  --file ${name}`);
   const found = findCluster(undefined).dataDir;
   if (found === undefined) throw unreachableError('no data directory is known here', 'name it with --data');
   const { dataDir } = deploymentIn(found);

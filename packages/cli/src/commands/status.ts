@@ -21,7 +21,7 @@ import { type InstanceRow, instanceRows, instanceTable, subjectLines, withUsage 
 import { conditionLines } from '../output/conditions.js';
 import { jsonDocument } from '../output/json.js';
 import { killSwitchSentence, modeSentence, pauseSentence } from '../output/restraints.js';
-import { rolloutSentence } from '../output/rollout.js';
+import { drainedSentences, rolloutSentence } from '../output/rollout.js';
 import type { Paint } from '../output/sanitize.js';
 import { adviceOf, noteOnOtherDirectory, whyUnreachable } from '../output/status-advice.js';
 import { titledTable } from '../output/table.js';
@@ -145,6 +145,11 @@ function show(terminal: Terminal, report: ClusterStatus): void {
   terminal.line(`  ${report.silentPid === undefined ? adviceOf(asked, Date.now()) : silentAgentSentence(report.silentPid)}`);
 }
 
+const warningsOf = (agent: AgentStatus | undefined): readonly string[] =>
+  [...drainedSentences(agent?.declaration?.rollout), agent?.unsharedRestraints, agent?.undeliveredPage].filter(
+    (text) => text !== undefined,
+  );
+
 /** Prints what the agent is doing, what restrains it, and which other agents it knows. */
 function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   const { paint } = terminal;
@@ -155,10 +160,9 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
     );
   const change = rolloutSentence(agent?.declaration);
   if (change !== undefined) terminal.line(`  ${paint.yellow('change')}  ${change}`);
+  for (const text of warningsOf(agent)) terminal.line(`  ${paint.red('warning')}  ${text}`);
   for (const pause of agent?.pauses ?? []) terminal.line(`  ${paint.yellow('paused')}  ${pauseSentence(pause, Date.now())}`);
   for (const mark of agent?.modes ?? []) terminal.line(`  ${paint.yellow('mode')}  ${modeSentence(mark)}`);
-  if (agent?.unsharedRestraints !== undefined) terminal.line(`  ${paint.red('warning')}  ${agent.unsharedRestraints}`);
-  if (agent?.undeliveredPage !== undefined) terminal.line(`  ${paint.red('warning')}  ${agent.undeliveredPage}`);
   const thrown = killSwitchSentence(agent?.killSwitch);
   if (thrown !== undefined) terminal.line(`  ${paint.red('kill switch')}  ${thrown}`);
   for (const { name, host, standing } of agent?.otherAgents ?? [])

@@ -1,5 +1,13 @@
 // Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
-import { type Change, currentStep, isUnderWay, type Rollout, type RolloutReport, type Step } from '@reknit/host/agent';
+import {
+  type Change,
+  currentStep,
+  drainedSteps,
+  isUnderWay,
+  type Rollout,
+  type RolloutReport,
+  type Step,
+} from '@reknit/host/agent';
 import { tell } from './events.js';
 import { pad } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -101,9 +109,7 @@ export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
   const mark = phase === 'applied' ? `${paint.green('✔')} ` : phase === 'applying' ? '' : `${paint.red('✗')} `;
   const isRestart = steps.some(({ replaces }) => replaces !== undefined);
   line(`  ${mark}${isRestart ? `The restart of ${changes[0]?.component}` : `Revision ${revision}`} ${endOf(rollout, isRestart)}`);
-  const last = failures.at(-1);
-  if (phase === 'failed' && last?.isDrained === true)
-    line(`    ${last.subject} is still drained: once it is repaired, run  reknit restart ${last.subject.replace(/-\d+$/, '')}`);
+  for (const sentence of drainedSentences(rollout)) line(`    ${sentence}`);
   const files = changes.flatMap(({ causes }) => causes.filter((cause) => cause.startsWith('/')));
   if (failures.length > 0 && files.length > 0) line(`    Reknit does not restore files: check ${files.join(', ')}.`);
 }
@@ -136,3 +142,8 @@ export function rolloutSentence({ rollout, ...progress }: Partial<RolloutReport>
   const what = phase === 'applying' ? 'is being applied' : 'is being undone';
   return `revision ${revision} by ${by} ${what}, step ${steps.indexOf(step) + 1} of ${steps.length}: ${step.subject}, ${doing}`;
 }
+
+export const drainedSentences = (rollout: Rollout | undefined): readonly string[] =>
+  (rollout === undefined || isUnderWay(rollout) ? [] : drainedSteps(rollout)).map(
+    ({ subject }) => `${subject} is still drained; the agent tries its undrain command whenever it is healthy`,
+  );

@@ -25,6 +25,7 @@ import { componentsOn, isFixed } from './fleet-host.js';
 import { inUse, isListenedOn } from './ports.js';
 import { queryAgent } from './query-agent.js';
 import { followRollout, type RolloutCallbacks, requestRollout, sendDeclaration } from './rollout-client.js';
+import { rolloutWarnings } from './rollout-warnings.js';
 import { areSameComponents } from './same-components.js';
 import { readSettingsFile } from './settings.js';
 import { unenforcedLimits } from './unenforced-limits.js';
@@ -109,16 +110,19 @@ export function listRevisions(data: string | undefined): History {
 export async function rollBack(wanted: number | undefined, options: ChangeOptions): Promise<ChangeResult> {
   const { dataDir, config } = deploymentIn(nearestDirectory(options.data));
   const { components = [], pages = [], backup, revision = 1 } = config;
+  // An earlier version of a job, a migration for example, would not undo what the later one has done.
+  const withCurrentJobs = (earlier: Revision): readonly ProcessComponent[] =>
+    earlier.components.map((old) => (old.policy.oneShot === true && components.find(({ name }) => name === old.name)) || old);
   const target = readHistory(agentConfigPath(dataDir)).findLast((each) =>
     wanted === undefined
-      ? each.outcome === 'applied' && !areSameComponents(each.components, components)
+      ? each.outcome === 'applied' && !areSameComponents(withCurrentJobs(each), components)
       : each.revision === wanted,
   );
   if (target === undefined)
     throw wanted === undefined
       ? new OperationError('no earlier revision differs from this one', 'see  reknit history')
       : new OperationError(`revision ${wanted} is not in the history`, 'see  reknit history', 'invalid');
-  const declaration = { components: target.components, pages, backup };
+  const declaration = { components: withCurrentJobs(target), pages, backup };
   const by = `${options.by} (rollback to ${target.revision})`;
   return await change(dataDir, { declaration, scope: 'everything', basedOn: revision }, { ...options, by });
 }
@@ -156,7 +160,7 @@ function requireScalable({ name, ports, observe }: ProcessComponent, instances: 
   if (ports.length === 0 || ports.length >= instances) return;
   throw new OperationError(
     `${name} has ${plural(ports.length, 'port')} (${ports.join(', ')}), too few for ${instances} instances`,
-    `give it more in reknit.yaml, for example with  instances: ${instances}  and  ports: ${ports[0]} , and use  reknit apply -f FILE`,
+    `write  instances: ${instances}  in reknit.yaml, with a first port or a list of ${instances} under  ports: , and use  reknit apply -f FILE`,
     'invalid',
   );
 }
@@ -166,11 +170,12 @@ async function change(dataDir: string, request: Request, options: ChangeOptions)
   const { components } = request.declaration;
   const preview = await sendDeclaration(dataDir, { ...request, by, dryRun: true });
   requireStartable(components, preview);
+  const risks = await rolloutWarnings(dataDir, components, preview.changes);
   const { changes, revision, rollout: begun } = dryRun ? preview : await sendDeclaration(dataDir, { ...request, by, dryRun });
   if (changes.length === 0 && begun === undefined && !dryRun) await requireRunning(dataDir, components);
   options.onPlanned(
     { dataDir, revision, changes },
-    changes.length === 0 ? [] : [...unenforcedLimits(components), ...fileWarnings(components)],
+    changes.length === 0 ? [] : [...unenforcedLimits(components), ...fileWarnings(components), ...risks],
   );
   return { dataDir, revision, changes, rollout: begun && (await followRollout(dataDir, begun, options)) };
 }

@@ -102,7 +102,14 @@ const untrustedFiles = ({ dataDir, layout }: UpPlan): readonly string[] =>
 function programChecks(component: ProcessComponent): readonly Check[] {
   const instance = withEnvFiles(instantiate(component, { instance: 1, port: component.ports[0] }));
   const { detect, verify, hooks = {}, runs = [], reload } = instance;
-  const commands = [...Object.values(hooks), ...runs, ...(reload !== undefined && 'command' in reload ? [reload] : [])];
+  const { drain, undrain } = component.rollout ?? {};
+  const ofRollout = [drain, undrain].flatMap((each) => each ?? []);
+  const commands = [
+    ...Object.values(hooks),
+    ...runs,
+    ...ofRollout,
+    ...(reload !== undefined && 'command' in reload ? [reload] : []),
+  ];
   const probes = [...detect.filter((spec) => spec.kind === 'probe'), ...verify.probes].map(({ probe }) => probe);
   return [
     () => requireExecutables([{ ...component, policy: { ...component.policy, hosts: [] } }]),

@@ -348,7 +348,14 @@ function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Re
   if (action === 'restart' && policy.restart === 'never')
     return [...repairs, { kind: 'restart-budget', text: 'it is declared with restart: never', next }];
   if ((action === 'restart' || action === 'relocate' || action === 'roll-back') && view.isRepeatedJob === true)
-    return [...repairs, { kind: 'repair-budget', text: 'a job that has finished before is not retried', next }];
+    return [
+      ...repairs,
+      {
+        kind: 'repair-budget',
+        text: 'a changed job is not retried; correct it, and apply the file again',
+        next: `reknit logs ${subject}`,
+      },
+    ];
   if (action !== 'restart' || restarts === undefined || !isSpent(restarts.budget, at, restarts.backOff)) return repairs;
   const text = `the budget of ${restarts.backOff.restartsMax} restarts without a healthy soak is spent`;
   return [...repairs, { kind: 'restart-budget', text, next }];

@@ -50,6 +50,7 @@ export class Attempt {
   /** A problem that does not fail the step. */
   #remark: string | undefined;
   #hasPassedCheck = false;
+  #hasUndrainFailed = false;
   #probes: StepView['probes'] = { kind: 'unasked' };
   /** The last round of probes. Only one that began after the soak ends the step. */
   #round: { readonly at: Millis; readonly isAfterSoak: boolean } | undefined;
@@ -193,6 +194,7 @@ export class Attempt {
   #ran(view: RolloutView, { kind, result }: Answered<'drain' | 'undrain'>): Next {
     const bootId = this.#seen?.bootId;
     this.#traffic.ran(kind);
+    this.#hasUndrainFailed = kind === 'undrain' && result !== undefined;
     // The soak begins when it gets requests.
     if (kind === 'undrain' && bootId !== undefined) this.#context.readyAt.set(bootId, view.now);
     if (result === undefined) return this.look(view);
@@ -234,7 +236,8 @@ export class Attempt {
     if (undrain !== undefined) return { command: undrain };
     if (outcome === 'done' && (action === 'start' || action === 'restart'))
       backAt.set(subject, readyAt.get(this.#seen?.bootId ?? '') ?? view.now);
-    const drained = outcome === 'failed' && this.#traffic.isDrained ? { isDrained: true as const } : {};
+    const drained =
+      this.#hasUndrainFailed || (outcome === 'failed' && this.#traffic.isDrained) ? { isDrained: true as const } : {};
     return { finished: { ...this.#step, outcome, ...(detail === undefined ? {} : { detail }), ...this.#failure, ...drained } };
   }
 

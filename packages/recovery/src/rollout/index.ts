@@ -8,6 +8,7 @@ export { findPortConflict, planSteps } from './plan-steps.js';
 export {
   type Change,
   currentStep,
+  drainedSteps,
   isUnderWay,
   leavingSubjects,
   type Rollout,

@@ -15,6 +15,7 @@ import { Attempt, type Next } from './attempt.js';
 import type { Answered, ApplyRequest, Command, Effect, Input, Progress, Response, RolloutView } from './contract.js';
 import { isSame } from './difference.js';
 import { componentsInEffect } from './in-effect.js';
+import { nextLateUndrain, UNDRAIN_RETRY_MS } from './late-undrain.js';
 import { admit, admitRestart, plan, planRestore, type Standing, stillUnderWay } from './plan.js';
 import {
   currentStep,
@@ -55,7 +56,7 @@ export class RolloutMachine {
     const active = isUnderWay(rollout) ? rollout : undefined;
     switch (input.kind) {
       case 'resume':
-        return active === undefined ? [] : this.#resume(view, active);
+        return active === undefined ? this.#undrainLate(view) : this.#resume(view, active);
       case 'apply':
         return this.#apply(view, input.request);
       case 'restart':
@@ -73,6 +74,7 @@ export class RolloutMachine {
         return this.#answered(view, { ...command, result: input.result } as Answered);
       }
       case 'error':
+        if (active === undefined) this.#awaited = undefined;
         return active === undefined || this.#hasEnded ? [] : this.#giveUp(active, input.message);
       case 'interrupt':
       case 'end':
@@ -144,11 +146,15 @@ export class RolloutMachine {
 
   #answered(view: RolloutView, answer: Answered): readonly Effect[] {
     if (answer.kind === 'declare') return this.#attemptStep(view);
-    if (answer.kind !== 'commit') return this.#follow(view, this.#attempt!.answered(view, answer));
+    if (answer.kind !== 'commit')
+      return this.#attempt === undefined
+        ? this.#answeredLate(view, answer)
+        : this.#follow(view, this.#attempt.answered(view, answer));
     if (answer.result !== undefined) {
       const refusal = `the declaration cannot be written (${answer.result.failure}); make room in the data directory`;
       // The commit has taken the place of the question that the current step was waiting for.
-      const goOn = this.#attempt === undefined ? [] : [this.#send({ kind: 'wait', for: 'instance', forMs: 0 })];
+      const goOn =
+        this.#attempt === undefined ? this.#undrainLate(view) : [this.#send({ kind: 'wait', for: 'instance', forMs: 0 })];
       return [{ kind: 'respond', response: { refusal } }, ...goOn];
     }
     this.#dropAttempt();
@@ -176,7 +182,7 @@ export class RolloutMachine {
     const rollout = this.#rollout;
     const step = currentStep(rollout);
     const end = rollout.phase === 'restoring' ? 'restored' : rollout.cancelledBy === undefined ? 'applied' : 'failed';
-    if (step === undefined) return this.#finish(rollout, end);
+    if (step === undefined) return [...this.#finish(rollout, end), ...this.#undrainLate(view)];
     this.#attempt = new Attempt(step, { ...this.#record, rollout, readyAt: this.#readyAt, backAt: this.#backAt }, view);
     return this.#follow(view, this.#attempt.look(view));
   }
@@ -198,12 +204,31 @@ export class RolloutMachine {
     this.#dropAttempt();
     if (outcome !== 'failed') return [log, ...this.#journal(rollout), ...this.#startStep(view)];
     const previous = this.#wayBack(view);
-    if (previous === undefined) return [log, ...this.#finish(rollout, 'failed')];
+    if (previous === undefined) return [log, ...this.#finish(rollout, 'failed'), ...this.#undrainLate(view)];
     const past = (rollout.steps ?? []).filter((each) => each.outcome !== undefined);
     const steps = [...past, ...planRestore(view, declaration, previous, step)];
     const restoring: Rollout = { ...rollout, phase: 'restoring', steps };
     this.#record = revised(this.#record, previous, restoring);
     return [log, ...this.#journal(restoring), ...this.#startStep(view)];
+  }
+
+  #undrainLate(view: RolloutView): readonly Effect[] {
+    const command = nextLateUndrain(view, this.#record);
+    return command === undefined ? [] : [this.#send(command)];
+  }
+
+  #answeredLate(view: RolloutView, answer: Answered): readonly Effect[] {
+    if (answer.kind !== 'undrain') return this.#undrainLate(view);
+    const { subject, result } = answer;
+    if (result !== undefined)
+      return [
+        { kind: 'log', level: 'warn', subject, text: `${subject} is still drained: ${result.failure}` },
+        this.#send({ kind: 'wait', for: 'instance', forMs: UNDRAIN_RETRY_MS }),
+      ];
+    const cleared = ({ isDrained: _, ...step }: Step): Step => step;
+    const steps = (this.#rollout.steps ?? []).map((step) => (step.subject === subject ? cleared(step) : step));
+    const log: Effect = { kind: 'log', level: 'info', subject, text: `${subject} serves again, and is undrained` };
+    return [log, ...this.#journal({ ...this.#rollout, steps }), ...this.#undrainLate(view)];
   }
 
   #giveUp(rollout: Rollout, message: string): readonly Effect[] {

@@ -38,7 +38,7 @@ export function plan(
   const unwell = subjects.filter(({ state, incident }) => state !== 'living' || incident !== undefined);
   const unverified = new Set([
     ...leftOver.filter(({ action }, at) => at === 0 || action === 'start' || action === 'probe').map(({ subject }) => subject),
-    ...(scope === 'everything' ? unfinishedJobs(view, after, changes) : []),
+    ...(scope === 'everything' ? [...unfinishedJobs(view, after, changes), ...failingSiblings(unwell, changes, drift)] : []),
   ]);
   const interrupted = leftOver[0]?.subject;
   const situation = { before: before.components, after: after.components, changes, drift, interrupted, unverified };
@@ -47,6 +47,22 @@ export function plan(
     drift,
     steps: planSteps(view.rules, { ...situation, unwell: new Set(unwell.map(({ subject }) => subject)) }),
   };
+}
+
+/**
+ * An instance that has taken a changed file already gets no restart, although that file may be why it fails. It must serve again before
+ * another instance of its component is stopped.
+ */
+function failingSiblings(
+  unwell: readonly SubjectStatus[],
+  changes: readonly Change[],
+  drift: readonly InstanceDrift[],
+): readonly string[] {
+  const touched = changes.filter(({ kind }) => kind === 'restarted' || kind === 'reloaded').map(({ component }) => component);
+  return unwell
+    .filter(({ state }) => state !== 'elsewhere' && state !== 'finished' && state !== 'parked')
+    .map(({ subject }) => subject)
+    .filter((subject) => drift.some((each) => each.subject === subject && touched.includes(each.component)));
 }
 
 /** Returns the jobs that the changed components need, and whose last run has failed or is not over. */

@@ -38,7 +38,7 @@ export interface Step {
   readonly detail?: string;
   /** The program's last output, without secrets, if the step failed. */
   readonly lastWords?: readonly string[];
-  /** The step failed while the instance was drained. */
+  /** The step has ended while the instance was drained, and it has not been undrained since. */
   readonly isDrained?: true;
 }
 
@@ -72,6 +72,13 @@ export const isUnderWay = (rollout: Rollout | undefined): boolean =>
 export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.find(({ outcome }) => outcome === undefined);
 
 export const processName = ({ pid, startTime }: ProcessIdentity): string => `${pid}.${startTime}`;
+
+/** Returns the last steps of the instances that it has left out of their proxy. */
+export const drainedSteps = ({ steps = [] }: Rollout): readonly Step[] =>
+  steps.filter(
+    (step) =>
+      step.isDrained === true && steps.findLast((each) => each.subject === step.subject && each.outcome !== 'skipped') === step,
+  );
 
 export const isRemoval = ({ action }: Step): boolean => action === 'remove' || action === 'make-room';
 

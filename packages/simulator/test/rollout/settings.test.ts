@@ -94,7 +94,8 @@ describe('an instance is drained', () => {
     expect(await run(web('v2', DRAINED), () => true)).toMatchObject({
       phase: 'restored',
       failure: 'its drain command failed: 502',
-      events: ['drain web-1', 'undrain web-1', 'undrain web-1'],
+      // The last one is the retry after the rollout has ended.
+      events: ['drain web-1', 'undrain web-1', 'undrain web-1', 'undrain web-1'],
     });
   });
 

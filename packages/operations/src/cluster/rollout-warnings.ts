@@ -1,0 +1,29 @@
+// Tells where a rollout will protect a service less than its operator may expect.
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import type { Change } from '@reknit/host/agent';
+import { queryAgent } from './query-agent.js';
+
+export async function rolloutWarnings(
+  dataDir: string,
+  components: readonly ProcessComponent[],
+  changes: readonly Change[],
+): Promise<readonly string[]> {
+  const restarted = components.filter(({ name }) =>
+    changes.some(({ kind, component }) => kind === 'restarted' && component === name),
+  );
+  if (restarted.length === 0) return [];
+  const { answer: status } = await queryAgent(dataDir, (agent) => agent.status());
+  return restarted.flatMap((component) => {
+    const { name, ports, detect, verify } = component;
+    const own = status?.subjects.filter(({ subject }) => subjectsOf(component).includes(subject)) ?? [];
+    const stopped = own.filter(({ state }) => state === 'parked').map(({ subject }) => subject);
+    const isUnprobed = ports.length > 0 && verify.probes.length === 0 && !detect.some(({ kind }) => kind === 'probe');
+    const probe = `detect: [{ tcp: "127.0.0.1:\${port}" }]`;
+    return [
+      ...(isUnprobed ? [`warning: ${name} has no probe, so a version that never listens passes too; add  ${probe}`] : []),
+      ...(stopped.length > 0 && own.length - stopped.length === 1
+        ? [`warning: ${name} serves nobody during this restart, because of the stop of ${stopped.join(', ')}`]
+        : []),
+    ];
+  });
+}
