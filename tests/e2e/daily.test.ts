@@ -1,5 +1,5 @@
 // The commands of daily operation on real processes. Each test has a directory of its own, and they run side by side.
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { test as base, describe } from 'vitest';
 import { Site, TOKEN } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
@@ -226,6 +226,20 @@ describe.concurrent('an operator', () => {
     site.write('settings', 'broken');
     expect([(await site.apply(components)).code, (await site.apply(components)).code]).toEqual([1, 1]);
     expect((await site.served())[1]).toEqual(second);
+  });
+
+  test('is not called healthy while an instance that serves cannot be undrained', async ({ site, expect }) => {
+    const rollout = { drain: ['true'], undrain: ['sh', '-c', 'test ! -e refuse'] };
+    site.declare({ web: site.web('v1', { rollout }) });
+    await site.begin();
+    site.write('refuse');
+    expect(await site.apply({ web: site.web('v2', { rollout }) })).toMatchObject({ code: 1 });
+    expect(await site.command('status')).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('its proxy sends it nothing'),
+    });
+    rmSync(site.path('refuse'));
+    await expect.poll(async () => (await site.command('status')).code, { timeout: 90_000, interval: 1000 }).toBe(0);
   });
 
   test('is warned of a rollout that protects little, and rolls back without an older job', async ({ site, expect }) => {

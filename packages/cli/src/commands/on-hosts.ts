@@ -26,8 +26,7 @@ export interface Typed {
 
 /** @returns the exit code, or undefined if the command is for this host alone */
 export async function runOnHosts({ words, target, data, isNearest, flags }: Typed): Promise<number | undefined> {
-  const dataDir =
-    data ?? (isNearest ? nearestDirectory(undefined) : orElse(() => findCluster(undefined).dataDir, undefined));
+  const dataDir = data ?? (isNearest ? nearestDirectory(undefined) : orElse(() => findCluster(undefined).dataDir, undefined));
   const route = await routeOf(dataDir, { ...flags, target });
   if (route === undefined) return undefined;
   // Each host reads its own copy, which `reknit up` reads again at its next start.

@@ -106,7 +106,11 @@ export async function runAgent(
     settings: settingsOf(config),
     hostName: hostname(),
     pages: channels.list,
-    health: { ...healthOptionsOf(config, { clock: runtime.clock, fleet: gossip, backup: () => running.backup?.() }), shards },
+    health: {
+      ...healthOptionsOf(config, { clock: runtime.clock, fleet: gossip, backup: () => running.backup?.() }),
+      shards,
+      isDrained: (subject) => running.rollouts?.leftDrained(subject) === true,
+    },
     onEvent: (event) => {
       runtime.log.log(levelOf(event), event.text, fieldsOf(event));
       events.add(event);

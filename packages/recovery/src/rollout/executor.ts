@@ -60,6 +60,10 @@ export class RolloutExecutor {
     this.#send({ kind: 'resume' });
   }
 
+  leftDrained(subject: string): boolean {
+    return this.#machine.leftDrained(subject);
+  }
+
   /** Answers as soon as the declaration is durable. Rejects with RequestRefused, and then nothing has changed. */
   apply(request: ApplyRequest): Promise<ApplyAnswer> {
     return this.#request({ kind: 'apply', request });

@@ -6,7 +6,9 @@ import { drainedSteps, type RolloutRecord } from './record.js';
 import { restraintOn } from './restraint.js';
 
 const LOOK_EVERY_MS: Millis = 1000;
-export const UNDRAIN_RETRY_MS: Millis = 10_000;
+
+/** The retries have no end, because the instance is degraded meanwhile, and so somebody is paged. */
+export const undrainPause = (failures: number): Millis => Math.min(10_000 * 2 ** failures, 300_000);
 
 /** Returns undefined if no instance is left that could be undrained. */
 export function nextLateUndrain(view: RolloutView, { declaration, previous, rollout }: RolloutRecord): Command | undefined {

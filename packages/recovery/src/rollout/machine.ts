@@ -15,10 +15,11 @@ import { Attempt, type Next } from './attempt.js';
 import type { Answered, ApplyRequest, Command, Effect, Input, Progress, Response, RolloutView } from './contract.js';
 import { isSame } from './difference.js';
 import { componentsInEffect } from './in-effect.js';
-import { nextLateUndrain, UNDRAIN_RETRY_MS } from './late-undrain.js';
+import { nextLateUndrain, undrainPause } from './late-undrain.js';
 import { admit, admitRestart, plan, planRestore, type Standing, stillUnderWay } from './plan.js';
 import {
   currentStep,
+  drainedSteps,
   isRemoval,
   isUnderWay,
   type Rollout,
@@ -42,6 +43,7 @@ export class RolloutMachine {
   #declared: string | undefined;
   #progress: Progress = {};
   #hasEnded = false;
+  #failedUndrains = 0;
 
   constructor(record: RolloutRecord) {
     this.#record = record;
@@ -212,6 +214,12 @@ export class RolloutMachine {
     return [log, ...this.#journal(restoring), ...this.#startStep(view)];
   }
 
+  /** Tells whether the last rollout has ended and left this instance out of its proxy. */
+  leftDrained(subject: string): boolean {
+    const { rollout } = this.#record;
+    return rollout !== undefined && !isUnderWay(rollout) && drainedSteps(rollout).some((step) => step.subject === subject);
+  }
+
   #undrainLate(view: RolloutView): readonly Effect[] {
     const command = nextLateUndrain(view, this.#record);
     return command === undefined ? [] : [this.#send(command)];
@@ -223,8 +231,9 @@ export class RolloutMachine {
     if (result !== undefined)
       return [
         { kind: 'log', level: 'warn', subject, text: `${subject} is still drained: ${result.failure}` },
-        this.#send({ kind: 'wait', for: 'instance', forMs: UNDRAIN_RETRY_MS }),
+        this.#send({ kind: 'wait', for: 'instance', forMs: undrainPause(this.#failedUndrains++) }),
       ];
+    this.#failedUndrains = 0;
     const cleared = ({ isDrained: _, ...step }: Step): Step => step;
     const steps = (this.#rollout.steps ?? []).map((step) => (step.subject === subject ? cleared(step) : step));
     const log: Effect = { kind: 'log', level: 'info', subject, text: `${subject} serves again, and is undrained` };

@@ -83,12 +83,13 @@ export class HealthWatch {
 
   report(): HostReport {
     if (this.#last !== undefined) return this.#last;
-    const { host, executor, reporter, backup, certificates } = this.#options;
+    const { host, executor, reporter, backup, certificates, isDrained } = this.#options;
     const supervisors = [...host.supervisors.values()];
     const isStopped = (subject: string): boolean => host.recall(subject).mark?.endsWithAgent === true;
     return {
       subjects: supervisors.flatMap(
-        (supervisor) => subjectReport({ host, supervisor, view: executor.viewOf(supervisor.subject), probe: this.#probe }) ?? [],
+        (supervisor) =>
+          subjectReport({ host, supervisor, view: executor.viewOf(supervisor.subject), probe: this.#probe, isDrained }) ?? [],
       ),
       store: this.#probe.report(),
       shards: this.#shards?.report(),

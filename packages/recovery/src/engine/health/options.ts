@@ -20,6 +20,8 @@ export interface HealthOptions {
   /** This is absent if the agent is the only one. */
   readonly fleet?: FleetLink | undefined;
   readonly shards?: ShardOptions | undefined;
+  /** Tells whether a rollout has left an instance out of its proxy. */
+  readonly isDrained?: ((subject: string) => boolean) | undefined;
   readonly backup?: (() => BackupEvidence | undefined) | undefined;
   readonly certificates?: (() => CertificateEvidence | undefined) | undefined;
   /** The endpoints of the store, if it is an external etcd. */

@@ -11,6 +11,7 @@ import type { HostContext } from '../host-context.js';
 import { subjectStatus } from '../status.js';
 import type { Living, SubjectView } from '../supervisor/contract.js';
 import type { Supervisor } from '../supervisor.js';
+import type { HealthOptions } from './options.js';
 import type { StoreProbe } from './store-probe.js';
 
 /** A report goes to every host each second, so a long error is cut. The incident has all of it. */
@@ -21,6 +22,7 @@ export interface SubjectSources {
   readonly supervisor: Supervisor;
   readonly view: SubjectView;
   readonly probe: StoreProbe;
+  readonly isDrained: HealthOptions['isDrained'];
 }
 
 type Finding = Pick<SubjectReport, 'activity' | 'problem' | 'needs' | 'placedOn' | 'refusesWrites'>;
@@ -78,6 +80,11 @@ function whileLiving(sources: SubjectSources, { boot, since, isUnwell }: Living)
   const isRetry = record !== undefined && record.attempt > 1 && record.phase.kind === 'verifying';
   if (isRetry && view.checks()?.has('probe') === false)
     return { activity: 'failing', problem: advised(sources, describeIncident(record)), needs };
+  if (sources.isDrained?.(subject) === true)
+    return {
+      activity: 'impaired',
+      problem: { text: 'it is still drained, so its proxy sends it nothing', next: 'reknit logs agent' },
+    };
   const unchecked = host.driver.whyUnchecked(subject);
   if (unchecked !== undefined) return { activity: 'impaired', problem: advised(sources, unchecked) };
   const [complaint] = badAmong(signals);
