@@ -111,6 +111,23 @@ async function valuesIn({ client }: Member, keyspace: string): Promise<readonly 
 
 const foldersOf = (pattern: RegExp): readonly string[] => readdirSync(place).filter((name) => pattern.test(name));
 
+test('the shards take their snapshots in turn, because a member serves only a few at a time', async () => {
+  const member = await memberWithOrders();
+  const counts: number[] = [];
+  let open = 0;
+  const connect = (keyspace?: string): Client => {
+    const client = member.connect(keyspace);
+    async function* snapshot(options) {
+      counts.push(++open);
+      yield* client.snapshot(options);
+      open--;
+    }
+    return { ...client, snapshot };
+  };
+  await (await startBackup({ ...member, connect })).caughtUp();
+  expect(counts).toEqual([1, 1, 1]);
+});
+
 test('a cluster without keyspaces stores no file and no status field for them', async () => {
   const backup = await startBackup(await startMember());
   await backup.caughtUp();

@@ -10,6 +10,7 @@ import { type BackupNowOptions, backupNow, explainCluster } from '../write/take-
 import { pruneKeyspaces } from './expired.js';
 import { keepManifest, manifestsAmong } from './manifest.js';
 import { type Shard, shardStorage, shardsOf, withSharedListing } from './shard-storage.js';
+import { SnapshotTurns } from './snapshot-turns.js';
 
 export interface ShardAccess {
   readonly memory: PlaceMemory;
@@ -69,6 +70,7 @@ class KeyspaceBackups {
   readonly #clock: BackupClock;
   readonly #storage: Storage;
   readonly #problems: Problems;
+  readonly #snapshots = new SnapshotTurns();
   /** By the history and the shard's address. */
   readonly #runs = new Map<string, ShardRun>();
   /** The cluster's last answer, and the time at which it was asked. */
@@ -198,7 +200,7 @@ class KeyspaceBackups {
     const run: ShardRun = { shard, stop: new AbortController(), status: {}, ended: Promise.resolve() };
     run.ended = runBackup({
       ...options,
-      client,
+      client: { ...client, snapshot: (call) => this.#snapshots.inTurn(() => client.snapshot(call)) },
       storage: shardStorage(this.#storage, history, shard),
       ignoresUsers: true,
       signal: AbortSignal.any([options.signal, run.stop.signal]),
