@@ -4,10 +4,10 @@ import type { Method, Services, UnaryHandler } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
 import { authMethods } from './auth/auth-service.js';
 import { guarded } from './auth/guards.js';
+import type { GuardedMember } from './auth/missed-enabling.js';
 import { clusterMethods } from './cluster.js';
 import { OpenCalls } from './concurrency/open-calls.js';
 import { configurationMethods } from './configuration.js';
-import type { ApiMember } from './context.js';
 import { electionMethods, observeHandler } from './election.js';
 import { FormingGate } from './forming-gate.js';
 import { healthMethods } from './health-service.js';
@@ -49,7 +49,7 @@ const READS: ReadonlySet<string> = new Set([
 /** These report on the member itself, so they do not wait for the cluster to form. */
 const ANSWERED_WHILE_FORMING = /^\/(reknit\.|etcdserverpb\.Maintenance\/Status$)/;
 
-export function servicesOf(member: ApiMember & { readonly isReady: boolean }): Services {
+export function servicesOf(member: GuardedMember & { readonly isReady: boolean }): Services {
   const services = new Map<string, Method>();
   const add = (service: string, methods: Readonly<Record<string, UnaryHandler>>): void => {
     for (const [name, handle] of Object.entries(methods)) {

@@ -166,7 +166,7 @@ export function whyNoUnsafeRecovery(configuration: Configuration | undefined): s
 }
 
 export const UNSAFE_RECOVERY_CURE: string =
-  'bring back a majority of the members, or save a snapshot of default and of each shard, and load them into a new cluster';
+  'bring back a majority of the members, or make a new cluster from the backup with  reknit restore -f FILE';
 
 export const listOf = (keyspaces: readonly Pick<KeyspaceRecord, 'name'>[]): string =>
   keyspaces.map(({ name }) => name).join(', ');

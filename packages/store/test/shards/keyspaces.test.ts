@@ -1,5 +1,6 @@
 import { utf8Decode } from '@reknit/base';
 import {
+  createCompare,
   createMemberListRequest,
   createPutRequest,
   createRequestOp,
@@ -60,6 +61,10 @@ describe('managing keyspaces', () => {
     expect(refusal({ name: 'default' }, 'Delete')).toMatch(/belong to the cluster/);
     expect(refusal({ name: 'a' }, 'Describe')).toBe('reknit: no keyspace a; there are _system, default, orders');
     expect(refusal({ member: 'n9' }, 'Drain')).toBe('reknit: no member n9; there are n1, n2, n3');
+    for (const method of ['Create', 'Describe', 'Delete', 'Drain', 'Hold']) {
+      const odd = { toString: 0, valueOf: 0 };
+      expect(refusal({ name: odd, member: odd, held: odd, id: odd }, method), method).toMatch(/must/);
+    }
     expect(refusal({ member: 'n1' }, 'Drain')).toMatch(/needs 3 members.*add a member first/);
   });
 
@@ -140,6 +145,9 @@ describe('routing', () => {
     expect(client.try('KV/Put', { key: bytes(own), lease })).toBe('ok');
     expect(client.try('KV/Put', { key: foreign })).toMatch(/belongs to shard 2, not 1/);
     expect(client.try('KV/Txn', { failure: [putOf(utf8Decode(foreign))] })).toMatch(/belongs to shard 2/);
+    expect(client.try('KV/DeleteRange', { key: foreign })).toMatch(/belongs to shard 2/);
+    const compare = [createCompare({ key: foreign })];
+    expect(client.try('KV/Txn', { compare, success: [putOf(own)] })).toMatch(/belongs to shard 2/);
     expect(client.try('Election/Proclaim', { leader: { name: ALL, key: foreign, rev: 0, lease } })).toMatch(/belongs to shard 2/);
     expect(client.try('Lock/Lock', { name: bytes(own), lease })).toMatch(/give its name a tag/);
     expect(client.try('Lock/Lock', { name: bytes(`{${own}}`), lease })).toBe('ok');
@@ -166,6 +174,21 @@ describe('routing', () => {
     cluster.run(100);
     expect(watch.news()).toEqual([`0 put ${utf8Decode(far)}=v@2`, `1 put ${utf8Decode(near)}=v@2`, '1 canceled', '1 created']);
     expect(watch.progress().failure?.message).toMatch(/a progress request concerns only one/);
+  });
+
+  it('bounds the requests that wait in all watch streams of a member', () => {
+    const at = new ShardedCluster(3).create(2).up[0]!;
+    const { handle } = servicesOf(at.member).get('/etcdserverpb.Watch/Watch');
+    const key = new Uint8Array(1_000_000);
+    const flood = (streams: number) =>
+      Array.from({ length: streams }, () => {
+        const watch = new WatchClient(at, { metadata: { 'reknit-keyspace': 'orders' }, handler: handle });
+        watch.reads = false;
+        watch.create(keys('a', 'b'));
+        for (let count = 0; count < 8; count++) watch.create({ key });
+        return watch.failure?.code;
+      });
+    expect(flood(10)).toEqual([...Array(8).fill(undefined), Status.resourceExhausted, Status.resourceExhausted]);
   });
 
   it("gives a keyspace's listener only that keyspace, and its own URLs", () => {
@@ -234,6 +257,21 @@ describe('keyspaces with users', () => {
     cluster.run(100);
     watch.create(keys('b'));
     expect([watch.news(), watch.failure?.code]).toEqual([['0 created'], Status.permissionDenied]);
+  });
+
+  it('serves nobody at a member that may have missed the enabling of users', () => {
+    const cluster = new ShardedCluster(4).create(1);
+    const holder = cluster.holders()[0]!;
+    const nobody = new AuthClient(cluster, holder);
+    const tries = () => [
+      nobody.with(ORDERS).try('KV/Range', { ...keys('a'), serializable: true }),
+      nobody.with(ORDERS).try('Maintenance/HashKV'),
+    ];
+    nobody.addUser('root', 'root');
+    expect(tries()).toEqual(['ok', 'ok']);
+    for (const each of cluster.members) if (each !== holder) each.machine.kill();
+    cluster.run(5000);
+    expect(tries()).not.toContain('ok');
   });
 
   it('stops trusting the roles at a member that is cut off, even for serializable reads', () => {

@@ -35,6 +35,18 @@ describe('a member without a replica', () => {
     expect(openCalls(cluster)).toBe(0);
   });
 
+  it('is refused large answers while too many wait for the link, and gets small ones', () => {
+    const { cluster, at, client } = relaying();
+    for (const key of 'abcd') client.put({ key: bytes(key), value: LARGE });
+    const ask = (range: object) => at.call('/etcdserverpb.KV/Range', encodeRangeRequest(createRangeRequest(range)), { metadata });
+    const large = Array.from({ length: 100 }, () => ask({ key: ALL, rangeEnd: ALL }));
+    const small = ask({ key: bytes('absent') });
+    cluster.until(() => [...large, small].every(({ settled }) => settled), 'all are answered');
+    expect(new Set(large.map(({ failure }) => failure?.code))).toEqual(new Set([undefined, Status.resourceExhausted]));
+    expect(small.failure).toBeUndefined();
+    expect(cluster.up.map(({ member }) => member.shards.relay.queuedBytes)).toEqual([0, 0, 0, 0, 0]);
+  });
+
   it('relays a streamed range', () => {
     const { cluster, at, client } = relaying();
     for (const key of 'abcd') client.put({ key: bytes(key), value: LARGE });

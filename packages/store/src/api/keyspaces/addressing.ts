@@ -126,7 +126,7 @@ export function destinationOf({ keyspace, index }: Address, rule: MethodRule, re
   const keys = keysOf(rule, request);
   if (keys !== undefined && 'code' in keys) return keys;
   const use = keys?.use ?? rule.use;
-  if (index !== undefined) return foreignKey(keyspace, index, keys?.created ?? []) ?? { index, use };
+  if (index !== undefined) return (keys && foreignKey(keyspace, index, keys)) ?? { index, use };
   const [first = 0, ...others] = (keys?.touched ?? []).map((range) => shardOfKeys(keyspace, range) ?? -1);
   return first >= 0 && others.every((other) => other === first) ? { index: first, use } : acrossShards(keyspace);
 }
@@ -144,11 +144,12 @@ function keysOf(rule: MethodRule, request: Uint8Array): Keys | Failure | undefin
 export const shardOfKeys = ({ shards }: KeyspaceRecord, { key, rangeEnd }: KeyRange): number | undefined =>
   rangeEnd === undefined ? shardOf(key, shards.length) : shardOfRange(key, rangeEnd, shards.length);
 
-function foreignKey(keyspace: KeyspaceRecord, index: number, created: readonly KeyRange[]): Failure | undefined {
-  for (const range of created) {
-    const home = shardOfKeys(keyspace, range);
-    if (home === undefined)
-      return invalid(keyspace, 'the keys of a lock or election must share one; give its name a tag, as in {name}');
+/** A write must not compare or delete a key of another shard either, because that key would seem not to exist. */
+function foreignKey(keyspace: KeyspaceRecord, index: number, { touched, created, use }: Keys): Failure | undefined {
+  if (created.some((range) => shardOfKeys(keyspace, range) === undefined))
+    return invalid(keyspace, 'the keys of a lock or election must share one; give its name a tag, as in {name}');
+  for (const range of use === 'write' ? touched : []) {
+    const home = shardOfKeys(keyspace, range) ?? index;
     if (home !== index)
       return invalid(keyspace, `this key belongs to shard ${home}, not ${index}; name ${keyspace.name}/${home}, or no shard`);
   }

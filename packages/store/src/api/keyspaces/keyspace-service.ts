@@ -159,8 +159,9 @@ function remove(call: Call): void {
 
 function drain(call: Call): void {
   const { member, given } = call;
+  const wanted = given.member;
+  if (typeof wanted !== 'string') return call.fail(invalid("member must be a member's name or id"));
   whenCurrent(call, (now) => {
-    const wanted = String(given.member);
     const id = now.members.find(({ id, name }) => name === wanted || id === wanted.padStart(16, '0'))?.id;
     const names = now.members.map(({ id, name }) => name || id).sort();
     if (id === undefined)

@@ -14,6 +14,9 @@ import { LocalCall } from './local-call.js';
 
 /** A client that sends requests faster than the link carries them loses its stream. */
 const QUEUED_REQUEST_BYTES_MAX = 8 * 1024 * 1024;
+/** While more than this waits for the links, a large answer is refused. A stream needs no limit, because it waits for its queue. */
+const QUEUED_ANSWER_BYTES_MAX = 128 * 1024 * 1024;
+const SMALL_ANSWER_BYTES_MAX = 64 * 1024;
 
 export interface RelayOutcomes {
   /** A bidirectional call may send its requests from now on. */
@@ -84,14 +87,16 @@ export class OutgoingCall implements ChannelHandlers, Source {
 
 export class IncomingCall implements ChannelHandlers, Sink {
   readonly #replicas: Pick<Replicas, 'of'>;
+  readonly #relay: Pick<Relay, 'queuedBytes'>;
   readonly #methods: Services;
   readonly #channel: () => Channel;
   /** A call that waits for its request. */
   #opened: ShardRequest | undefined;
   #local: LocalCall | undefined;
 
-  constructor(replicas: Pick<Replicas, 'of'>, methods: Services, channel: () => Channel) {
+  constructor(replicas: Pick<Replicas, 'of'>, relay: Pick<Relay, 'queuedBytes'>, methods: Services, channel: () => Channel) {
     this.#replicas = replicas;
+    this.#relay = relay;
     this.#methods = methods;
     this.#channel = channel;
   }
@@ -113,13 +118,23 @@ export class IncomingCall implements ChannelHandlers, Sink {
 
   send(response: Uint8Array, more: readonly Uint8Array[] = []): boolean {
     const channel = this.#channel();
-    channel.sendMessage([response, ...more]);
+    const parts = [response, ...more];
+    const refusal = this.#relay.queuedBytes > QUEUED_ANSWER_BYTES_MAX ? this.#refusalOf(parts) : undefined;
+    if (refusal === undefined) channel.sendMessage(parts);
+    else this.end(refusal);
     return channel.queuedBytes === 0;
   }
 
   end(failure: Failure | undefined): void {
     const payload = new ByteWriter().u8(failure?.code ?? Status.ok).string(failure?.message ?? '');
     this.#finish(Signal.end, payload.view());
+  }
+
+  /** A write has been applied, so its failure must not invite a retry. */
+  #refusalOf(answer: readonly Uint8Array[]): Failure | undefined {
+    const method = this.#methods.get(this.#opened?.path ?? '');
+    const isLarge = answer.reduce((sum, { length }) => sum + length, 0) > SMALL_ANSWER_BYTES_MAX;
+    return method?.kind === 'unary' && isLarge ? (method.undecided ?? EtcdErrors.tooManyRequests) : undefined;
   }
 
   #onOpen(reader: ByteReader): void {

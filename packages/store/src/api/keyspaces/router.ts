@@ -16,7 +16,8 @@ import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { EMPTY_TABLE } from '../../shards/table.js';
 import { denial, failWhenEnabled, identify } from '../auth/identify.js';
-import { type ApiMember, headerOf, KEYSPACE_METADATA, leaderRequired, learnersRefusal } from '../context.js';
+import { type GuardedMember, mayHaveMissedEnabling } from '../auth/missed-enabling.js';
+import { headerOf, KEYSPACE_METADATA, leaderRequired, learnersRefusal } from '../context.js';
 import { HeldStream } from '../held-stream.js';
 import { type Address, addressOf, destinationOf, METHOD_RULES, type MethodRule, WATCH } from './addressing.js';
 import { awaitRestore } from './await-restore.js';
@@ -27,7 +28,7 @@ import { IncomingCall } from './relayed-call.js';
 import { ShardCall } from './shard-call.js';
 import { SpreadWatch } from './spread-watch.js';
 
-/** With users on, a member serves shards for this long after a read barrier of `default`. So a revoked role ends within it. */
+/** With users on, a member serves shards for this long after a read barrier of `default`. So a revoked role admits no request after it. */
 const ROLES_TRUSTED_FOR: Millis = 5000;
 
 type Begun = Source & { abort(failure: Failure): void };
@@ -48,17 +49,18 @@ interface Routing {
 }
 
 export class KeyspaceRouter {
-  readonly #member: ApiMember;
+  readonly #member: GuardedMember;
   readonly #methods: Services;
+  readonly #watchRequests = { bytes: 0 };
   #rolesTrustedUntil: Millis = Number.NEGATIVE_INFINITY;
 
   /** @param services the methods without any guard, which serve the calls of this member's replicas */
-  constructor(member: ApiMember, services: Services) {
+  constructor(member: GuardedMember, services: Services) {
     const { relay, replicas } = member.shards;
     const methods = new Map([...services].filter(([path]) => path in METHOD_RULES)).set(REPORT, reportMethod(member));
     this.#member = member;
     this.#methods = methods;
-    relay.acceptor = (channel) => new IncomingCall(replicas, methods, channel);
+    relay.acceptor = (channel) => new IncomingCall(replicas, relay, methods, channel);
   }
 
   /** Returns a call that has not begun yet. */
@@ -160,15 +162,19 @@ export class KeyspaceRouter {
 
   /** A refusal is final only after a barrier, because the role may have been granted a moment ago. */
   #checkRoles(users: Group, routing: Routing, { keyspace }: Address, use: KeyUse | undefined): Failure | 'unsure' | undefined {
-    if (use === undefined) return undefined;
     const member = this.#member;
+    const isConfirmed = routing.confirmed.includes(users);
+    if (!isConfirmed && !member.authEnabled && mayHaveMissedEnabling(member)) return 'unsure';
+    // The guard has checked such a call, unless it has let it pass before this member learnt that users are on.
+    if (use === undefined)
+      return isConfirmed ? denial(member, users, routing.context, (access, caller) => access.checkRoot(caller)) : undefined;
     const denied = denial(member, users, routing.context, (access, caller) => access.checkKeyspace(caller, use, keyspace.name));
-    if (routing.confirmed.includes(users)) return denied;
+    if (isConfirmed) return denied;
     const isCurrent = users.caughtUpOnce && (!member.authEnabled || member.runtime.clock.now() < this.#rolesTrustedUntil);
     return isCurrent && denied === undefined ? undefined : 'unsure';
   }
 
-  /** A stream outlives its token, but not its user's role. */
+  /** A stream outlives its token. Each of its requests needs the role, but watchers that exist go on, as in etcd. */
   #roleCheck(context: CallContext, { keyspace }: Address, use: KeyUse): () => Failure | undefined {
     const users = this.#member.group('default')!;
     const caller = identify(this.#member, users, context);
@@ -204,7 +210,10 @@ export class KeyspaceRouter {
 
   #spreadWatch(routing: Routing, address: Address, users: Group): SpreadWatch {
     const streamOn = (index: number, sink: Sink): ShardCall => this.#callOn(routing, address, index, sink);
-    return new SpreadWatch({ keyspace: address.keyspace, header: headerOf(this.#member, users, 0), streamOn }, routing.sink);
+    return new SpreadWatch(
+      { keyspace: address.keyspace, header: headerOf(this.#member, users, 0), streamOn, allWaiting: this.#watchRequests },
+      routing.sink,
+    );
   }
 
   #callOn({ path, context, request }: Routing, { keyspace }: Address, index: number, sink: Sink): ShardCall {

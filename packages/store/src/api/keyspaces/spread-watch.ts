@@ -20,12 +20,15 @@ import type { Sink, Source } from './exchange.js';
 const NOTICE_BYTES_MAX = 1024;
 /** Bounds the requests that wait, where each counts 100 bytes more than its length. */
 const WAITING_BYTES_MAX = 8 * 1024 * 1024;
+const ALL_WAITING_BYTES_MAX = 64 * 1024 * 1024;
 const WAITING_OVERHEAD_BYTES = 100;
 
 export interface SpreadWatchHost {
   readonly keyspace: KeyspaceRecord;
   /** The header of a refusal, which no shard has seen. */
   readonly header: ResponseHeader;
+  /** The requests that wait in all such streams of this member. */
+  readonly allWaiting: { bytes: number };
   /** Returns a watch stream on one shard that has not begun yet. */
   streamOn(index: number, sink: Sink): Source & { begin(): void };
 }
@@ -53,8 +56,9 @@ export class SpreadWatch implements Source {
 
   onMessage(request: Uint8Array): void {
     if (!this.#open) return;
-    this.#waitingBytes += request.length + WAITING_OVERHEAD_BYTES;
-    if (this.#waitingBytes > WAITING_BYTES_MAX) return this.abort(EtcdErrors.tooManyRequests);
+    this.#count(request.length + WAITING_OVERHEAD_BYTES);
+    if (this.#waitingBytes > WAITING_BYTES_MAX || this.#host.allWaiting.bytes > ALL_WAITING_BYTES_MAX)
+      return this.abort(EtcdErrors.tooManyRequests);
     this.#waiting.push(new Uint8Array(request));
     this.#work();
   }
@@ -69,6 +73,8 @@ export class SpreadWatch implements Source {
 
   cancel(): void {
     this.#open = false;
+    this.#waiting.length = 0;
+    this.#count(-this.#waitingBytes);
     for (const stream of this.#streams.values()) stream.cancel();
   }
 
@@ -78,12 +84,17 @@ export class SpreadWatch implements Source {
     this.#sink.end(failure);
   }
 
+  #count(bytes: number): void {
+    this.#waitingBytes += bytes;
+    this.#host.allWaiting.bytes += bytes;
+  }
+
   #work(): void {
     if (this.#working) return;
     this.#working = true;
     while (this.#open && !this.#full && this.#awaited === undefined && this.#waiting.length > 0) {
       const bytes = this.#waiting.shift()!;
-      this.#waitingBytes -= bytes.length + WAITING_OVERHEAD_BYTES;
+      this.#count(-bytes.length - WAITING_OVERHEAD_BYTES);
       this.#handle(bytes);
     }
     this.#working = false;

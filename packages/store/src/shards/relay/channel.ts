@@ -43,6 +43,8 @@ export interface ChannelHost {
   /** The channel waits for its link, and wants `pump` to be called soon. */
   blocked(channel: Channel): void;
   forget(channel: Channel): void;
+  /** Reports by how much the channel's queue has grown or shrunk. */
+  queued(bytes: number): void;
 }
 
 export interface ChannelHandlers {
@@ -98,7 +100,7 @@ export class Channel {
     if (this.#queue.length === 0 && this.#trySend(signal, payload)) return;
     if (this.#queue.length === 0) this.#host.blocked(this);
     this.#queue.push({ signal, payload });
-    this.#queuedBytes += costOf(payload);
+    this.#count(costOf(payload));
   }
 
   sendMessage(parts: readonly Uint8Array[]): void {
@@ -127,6 +129,7 @@ export class Channel {
   close(): void {
     this.#phase = 'closed';
     this.#queue = [];
+    this.#count(-this.#queuedBytes);
     this.#host.forget(this);
   }
 
@@ -151,7 +154,7 @@ export class Channel {
     let count = 0;
     for (const { signal, payload } of this.#queue) {
       if (!this.#trySend(signal, payload)) break;
-      this.#queuedBytes -= costOf(payload);
+      this.#count(-costOf(payload));
       count++;
     }
     if (count > 0) this.#queue = this.#queue.slice(count);
@@ -186,6 +189,11 @@ export class Channel {
     this.#repay();
     // A ping must not overtake the part that opens the call.
     if (own - this.#sentAt >= PING_AFTER && (this.#sent > 0 || this.side === Side.server)) this.#write(Signal.ping, EMPTY_BYTES);
+  }
+
+  #count(bytes: number): void {
+    this.#queuedBytes += bytes;
+    this.#host.queued(bytes);
   }
 
   #joined(last: Uint8Array): Uint8Array {

@@ -24,6 +24,8 @@ type PeerChannels = readonly [Map<number, Channel>, Map<number, Channel>];
 export class Relay {
   /** A member without client services leaves this unset, and its peers' calls time out. */
   acceptor: Acceptor | undefined;
+  /** The bytes that wait in all channels. */
+  queuedBytes = 0;
   readonly #host: RelayHost;
   readonly #channelHost: ChannelHost;
   readonly #peers = new Map<NodeId, PeerChannels>();
@@ -38,6 +40,9 @@ export class Relay {
     this.#channelHost = {
       ...host,
       blocked: (channel) => this.#onBlocked(channel),
+      queued: (bytes) => {
+        this.queuedBytes += bytes;
+      },
       forget: (channel) => {
         this.#channelsOf(channel.peer)[channel.side]!.delete(channel.id);
         this.#impatient.delete(channel);
