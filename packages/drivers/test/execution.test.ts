@@ -1,6 +1,6 @@
 // Users, env files and limits, against the kernel. What needs root or a cgroup controller is tested where there is one; elsewhere
 // the refusal or the warning is.
-import { chmodSync, existsSync, readFileSync, statSync, symlinkSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { describeExit, type ProcessEnd } from '@reknit/recovery';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -163,7 +163,11 @@ describe('limits', () => {
     bench.write('go');
     expect((await ended).exit).toEqual({ oomKilled: true });
     expect(existsSync(cgroup)).toBe(false);
-    expect(describeExit((await bench.start(driver).ended).exit)).toBe('killed by the kernel: out of memory');
+    // The limit is written a moment after the start, so the program must not take its memory before that.
+    rmSync(bench.path('go'));
+    const own = bench.start(driver);
+    bench.write('go');
+    expect(describeExit((await own.ended).exit)).toBe('killed by the kernel: out of memory');
     const killed = bench.start(bench.driver({ limits: MEMORY }));
     process.kill(killed.process.pid, 'SIGKILL');
     expect((await killed.ended).exit).toEqual({ signal: 'SIGKILL' });

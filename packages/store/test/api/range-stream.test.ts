@@ -22,6 +22,12 @@ const begin = (member: TestMember, request: Partial<RangeRequest>, metadata = {}
 
 const messagesOf = ({ answers }: OpenCall) => answers.map((answer) => decodeRangeStreamResponse(answer).rangeResponse!);
 
+/** Texts are compared much faster than arrays of bytes. */
+const comparable = ({ kvs, ...rest }) => ({
+  ...rest,
+  kvs: kvs.map((kv) => ({ ...kv, value: Buffer.from(kv.value).toString('hex') })),
+});
+
 /** Reads as a client whose buffer is full after every message. */
 function finish(cluster: TestCluster, call: OpenCall) {
   for (let round = 0; round < 10_000 && !call.ended && call.failure === undefined; round++) {
@@ -40,7 +46,7 @@ it('gives a slow client what Range gives, with the header and the count in the l
   const others = [all, keys('k007'), keys('x', 'y'), keys('k390', '\0'), { ...all, revision: 250 }];
   for (const request of [...limits, ...others, { ...all, keysOnly: true }, { ...all, countOnly: true }]) {
     const call = begin(cluster.leader(), request);
-    expect(finish(cluster, call)).toEqual(client.range(request).value);
+    expect(comparable(finish(cluster, call))).toEqual(comparable(client.range(request).value));
     expect(call.ended).toBe(true);
     for (const message of messagesOf(call).slice(0, -1))
       expect(message).toMatchObject({ header: undefined, count: 0, more: false });
@@ -58,7 +64,7 @@ it('stops reading while the client does not read, and still shows the revision o
   expect(sent).toBeLessThanOrEqual(100);
   client.put({ key: bytes(keyOf(KEYS - 1)), value: bytes('new') });
   client.put({ key: bytes('k999') });
-  expect(finish(cluster, call)).toEqual(before);
+  expect(comparable(finish(cluster, call))).toEqual(comparable(before));
 });
 
 it('ends with the usual error when a compaction passes its revision', () => {
