@@ -26,6 +26,7 @@ import { addTrust } from './commands/declare-trust.js';
 import { addUpgrade } from './commands/declare-upgrade.js';
 import { EXIT } from './exit-codes.js';
 import { duration, durationFrom, ENDPOINTS, notOneOf, oneOf, whole } from './flag-values.js';
+import { groupCommands } from './help-groups.js';
 import { sanitize } from './output/sanitize.js';
 import { ownVersion } from './version.js';
 
@@ -68,7 +69,7 @@ function createProgram(onExit: (code: number) => void): ReknitCommand {
   program
     .allowExcessArguments(true)
     .argument('[command]')
-    .configureHelp({ visibleArguments: () => [] });
+    .configureHelp({ visibleArguments: () => [], subcommandTerm: (command) => command.name() });
   program.action((command?: string) => {
     if (command === undefined) return program.help();
     return unknownCommand(program, command);
@@ -101,6 +102,7 @@ function createProgram(onExit: (code: number) => void): ReknitCommand {
   addRing(program);
   addCompletion(program);
   addHelp(program);
+  groupCommands(program);
   configureErrors(program, 'reknit');
   return program;
 }

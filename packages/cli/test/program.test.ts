@@ -50,6 +50,13 @@ test.each([
   expect(output).toMatch(/Examples?:\n {2}\$ reknit /);
 });
 
+test('the help lists every command in a group, the daily ones first', async () => {
+  expect(await runProgram(['--help'])).toBe(0);
+  expect(output).toMatch(/--help .*\n\nDaily commands:\n {2}up /);
+  // Commander uses this heading for a command that help-groups.ts does not list.
+  expect(output).not.toContain('\nCommands:');
+});
+
 test('the exit codes are documented', async () => {
   expect(await runProgram(['--help'])).toBe(0);
   expect(output).toMatch(/Exit codes:\n {2}0 .*\n {2}1 .*\n {2}2 .*\n {2}3 /);
@@ -61,7 +68,7 @@ test('an unknown command is a usage error with a suggestion where one is near', 
   expect(errors).toBe('reknit: unknown command "incidnts"; did you mean "incidents"?\n');
   errors = '';
   expect(await runProgram(['xyzzy'])).toBe(2);
-  expect(errors).toMatch(/^reknit: unknown command "xyzzy"; there are up, run, config, node, .*\n$/);
+  expect(errors).toMatch(/^reknit: unknown command "xyzzy"; there are up, down, status, logs, .*\n$/);
 });
 
 test.each([
