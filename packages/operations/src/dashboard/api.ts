@@ -1,0 +1,327 @@
+// The contract between the dashboard's server and its page: routes, server-sent events and actions. It holds only types, and
+// docs/dashboard.md describes the same for people. Times are wall-clock milliseconds.
+//
+// A log-in link is `ADDRESS/#token=TOKEN`. The page takes the token out of the address, keeps it in `localStorage`, and sends it as
+// `Authorization: Bearer TOKEN` with every request below `/api/`, so it reads streams with `fetch`. There are no cookies, because
+// browsers send those to every port of a host. The server has files at `/` and below it, so the page's own routes are fragments.
+import type { Activity, EngineEvent, Health, HealthCondition, Incident, Pause, SubjectStatus } from '@reknit/recovery';
+import type { Change, Progress, Rollout, RolloutPhase } from '@reknit/recovery/rollout';
+
+export type { Activity, Change, Health, HealthCondition, Incident, Pause, Rollout };
+
+/** A `GET` takes `request` as its query, and a `POST` as a JSON body. Any status but 200 comes with a `Refusal`. */
+export interface Routes {
+  'GET /api/session': { request: Empty; response: Session };
+  'GET /api/overview': { request: Empty; response: Overview };
+  'GET /api/incidents': { request: IncidentQuery; response: IncidentPage };
+  'GET /api/incident': { request: { id: string }; response: IncidentDetail };
+  /** `name` is that of a component, an instance or a member. */
+  'GET /api/component': { request: { name: string }; response: ComponentDetail };
+  'GET /api/store/charts': { request: { after?: number }; response: Charts };
+  'GET /api/store/shards': { request: Empty; response: Shards };
+  /** The page sends the result as the header `X-Reknit-Store` with the routes and the stream of keys. */
+  'POST /api/store/login': { request: { user: string; password: string }; response: { storeToken: string } };
+  'GET /api/keys': { request: KeyQuery; response: KeyPage };
+  'GET /api/key': { request: { keyspace?: string; id: string; before?: number }; response: KeyHistory };
+  'POST /api/actions': { request: Action; response: ActionResult };
+  /** The newest comes first. */
+  'GET /api/actions': { request: Empty; response: { actions: readonly RecordedAction[] } };
+}
+
+/**
+ * Each name under `events` is an SSE `event:`, and its type is the JSON in `data:`. Every stream also has the `CommonEvents`. A
+ * browser opens six connections to one address, so a page holds at most two streams, and none while it is hidden.
+ */
+export interface Streams {
+  /** `overview` comes at once and after each change. `event` is a line of this agent's engine, without the incident's record. */
+  'GET /api/events': { request: Empty; events: { overview: Overview; event: EventLine } };
+  /** The last `lines` lines (200 by default), and then the new ones. Only this host's logs are served. */
+  'GET /api/logs': { request: { name: string; lines?: number }; events: { lines: readonly LogLine[] } };
+  /** `from` is the first revision to send. Sharded keyspaces ignore it. */
+  'GET /api/keys/watch': { request: { keyspace?: string; prefix?: string; from?: number }; events: { change: KeyChange } };
+}
+
+export interface CommonEvents {
+  /** It comes every 2 s. A stream that is silent for 5 s is lost. */
+  readonly beat: { readonly now: number };
+  /** The stream ends after it. */
+  readonly refusal: Refusal;
+}
+
+type Empty = Record<string, never>;
+
+export interface Refusal {
+  readonly code: RefusalCode;
+  readonly message: string;
+}
+
+export type RefusalCode =
+  /** 401: the token is missing or has expired. `reknit dashboard` prints a new link. */
+  | 'login'
+  /** 403: the token cannot act. */
+  | 'read-only'
+  /** 403: the `Host` or the `Origin` is not the dashboard's own. */
+  | 'foreign'
+  /** 403: the store has users, and the viewer has not logged in as one. */
+  | 'store-login'
+  /** 403: the store's user may not read these keys. */
+  | 'store-permission'
+  /** 400, 404 and 413. */
+  | 'invalid'
+  | 'not-found'
+  | 'too-large'
+  /** 409: the agent refuses the action. */
+  | 'refused'
+  /** 429: too many streams are open. */
+  | 'busy'
+  /** 503: the store does not answer. */
+  | 'unavailable'
+  /** 500. */
+  | 'failed';
+
+export interface Session {
+  readonly user: string;
+  readonly canAct: boolean;
+  readonly expiresAt: number;
+  /** The host whose agent answers. */
+  readonly host: string;
+  readonly version: string;
+  /** Only the demo takes the action `fault`. */
+  readonly isDemo: boolean;
+}
+
+export interface Overview {
+  readonly now: number;
+  readonly health: Health;
+  /** One English sentence, as in `reknit status`. */
+  readonly summary: string;
+  /** All conditions of the fleet, including those of the store, the backup and the certificates. */
+  readonly conditions: readonly HealthCondition[];
+  /** The ids of the conditions that are not `ok`: outages first, then causes before their effects. */
+  readonly problems: readonly string[];
+  /** Since when each of the problems has lasted, by its id, as far as this agent knows. */
+  readonly since: Readonly<Record<string, number>>;
+  readonly hosts: readonly HostView[];
+  /** The incidents that are not final, the newest first. Those in the phase `awaiting-approval` are the approvals. */
+  readonly open: readonly IncidentRow[];
+  /** The pauses and the latest rollout of this host. */
+  readonly pauses: readonly Pause[];
+  readonly rollout?: RolloutView | undefined;
+  /** What holds back repairs or pages here, such as the kill switch. */
+  readonly warnings: readonly string[];
+}
+
+export interface HostView {
+  readonly name: string;
+  readonly isLocal: boolean;
+  /** If this is false, `subjects` is only its last report. */
+  readonly isReporting: boolean;
+  readonly subjects: readonly SubjectView[];
+}
+
+export interface SubjectView {
+  readonly subject: string;
+  /** It is absent for a member of the store. */
+  readonly component?: string | undefined;
+  readonly activity: Activity;
+  readonly problem?: string | undefined;
+  readonly next?: string | undefined;
+  readonly isPaused: boolean;
+  /** This member leads the keyspace `default`. */
+  readonly isLeader?: boolean | undefined;
+  /** Only the subjects of this host have it. */
+  readonly status?: SubjectStatus | undefined;
+}
+
+export interface RolloutView extends Progress {
+  readonly rollout: Rollout;
+}
+
+export type EventLine = Omit<EngineEvent, 'about'> & { readonly incident?: string | undefined };
+
+export interface IncidentRow extends Pick<Incident, 'id' | 'subject' | 'change' | 'phase' | 'times' | 'request'> {
+  readonly onset: number;
+  readonly verdict?: string | undefined;
+  /** The evidence that opened it. */
+  readonly evidence: string;
+  /** It records an order, and nothing has gone wrong with it. */
+  readonly isPlannedChange: boolean;
+  readonly next?: string | undefined;
+}
+
+export interface IncidentQuery {
+  /** The `next` of the previous page. */
+  readonly before?: string;
+  /** From 1 to 100. The default is 50. */
+  readonly limit?: number;
+  /** A component, an instance or a member. */
+  readonly subject?: string;
+}
+
+export interface IncidentPage {
+  /** With `agent` the store does not answer, and only this host's incidents are listed. */
+  readonly source: 'store' | 'agent';
+  readonly total: number;
+  /** The newest comes first. */
+  readonly incidents: readonly IncidentRow[];
+  readonly next?: string | undefined;
+}
+
+export interface IncidentDetail {
+  /** It holds the history, the hypotheses with their evidence, the plan with its `expectedLoss`, and the four `times`. */
+  readonly incident: Incident;
+  readonly next?: string | undefined;
+  /** The subject's lines around the onset. There are none if its log is on another host. */
+  readonly logs: readonly LogLine[];
+}
+
+export interface LogLine {
+  readonly subject: string;
+  readonly at?: number | undefined;
+  readonly text: string;
+}
+
+/** Its live state is in the `Overview`. */
+export interface ComponentDetail {
+  readonly name: string;
+  readonly kind: 'component' | 'instance' | 'member';
+  /** Its subjects on this host. Only they have logs here. */
+  readonly localSubjects: readonly string[];
+  /** The revision of this host's declaration that is in force. */
+  readonly revision: number;
+  /** The newest comes first. A rollback applies all components of a revision. */
+  readonly revisions: readonly RevisionRow[];
+}
+
+export interface RevisionRow {
+  readonly revision: number;
+  readonly at: number;
+  readonly by: string;
+  readonly outcome: RolloutPhase | 'replaced';
+  readonly changes: readonly Change[];
+}
+
+/** At most an hour, in columns as uPlot takes them. `null` is a gap. */
+export interface Charts {
+  readonly stepMs: number;
+  readonly at: readonly number[];
+  readonly members: readonly MemberSeries[];
+}
+
+export interface MemberSeries {
+  readonly name: string;
+  readonly requestsPerSecond: readonly (number | null)[];
+  /** The time that the member took for the agent's linearizable read. */
+  readonly latencyMs: readonly (number | null)[];
+  /** The entries by which it is behind the most advanced member. */
+  readonly lagEntries: readonly (number | null)[];
+  /** The size of its database. */
+  readonly diskBytes: readonly (number | null)[];
+}
+
+/** A page asks again every 2 s while it shows them. */
+export interface Shards {
+  readonly keyspaces: readonly KeyspaceView[];
+  readonly draining: readonly string[];
+  /** No move begins while this is set. */
+  readonly held: boolean;
+}
+
+export interface KeyspaceView {
+  readonly name: string;
+  readonly replicas: number;
+  readonly shards: readonly ShardView[];
+}
+
+export interface ShardView {
+  readonly index: number;
+  /** Its place on the hash ring, from 0 to 1. Members have thousands of places each, so theirs are left out. */
+  readonly position: number;
+  readonly members: readonly string[];
+  readonly unavailable: readonly string[];
+  readonly leader?: string | undefined;
+  readonly keys?: number | undefined;
+  readonly bytes?: number | undefined;
+  readonly move?: { readonly from?: string | undefined; readonly to?: string | undefined } | undefined;
+  readonly error?: string | undefined;
+}
+
+export interface KeyQuery {
+  /** The default is `default`. */
+  readonly keyspace?: string;
+  readonly prefix?: string;
+  /** The `next` of the previous page. */
+  readonly after?: string;
+  /** From 1 to 100. The default is 50. */
+  readonly limit?: number;
+}
+
+/** Bytes that are not UTF-8 are given as hex digits. `text` is cut if they are long, and `size` is their whole number. */
+export interface Bytes {
+  readonly text: string;
+  readonly encoding: 'utf8' | 'hex';
+  readonly size: number;
+  readonly isCut: boolean;
+}
+
+export interface KeyRow {
+  /** The key in base64url. */
+  readonly id: string;
+  readonly key: Bytes;
+  readonly version: number;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  /** The id of its lease, in hex digits. */
+  readonly lease?: string | undefined;
+}
+
+export interface KeyPage {
+  /** It is absent in a sharded keyspace, where each shard has its own. */
+  readonly revision?: number | undefined;
+  readonly keys: readonly KeyRow[];
+  readonly next?: string | undefined;
+}
+
+export interface KeyHistory {
+  /** At most 10, the newest first. It is empty if the key does not exist. */
+  readonly versions: readonly (KeyRow & { readonly value: Bytes })[];
+  /** The `before` of the next page. */
+  readonly next?: number | undefined;
+  /** Older versions have existed, but are compacted. */
+  readonly isCompacted: boolean;
+}
+
+export interface KeyChange extends KeyRow {
+  readonly kind: 'put' | 'delete';
+  /** The changes before this one that were left out, because more came than a person can read. */
+  readonly skipped: number;
+}
+
+export type Action =
+  | { readonly kind: 'approve'; readonly id: string; readonly fingerprint: string }
+  | { readonly kind: 'reject'; readonly id: string; readonly reason: string }
+  | { readonly kind: 'acknowledge'; readonly id: string }
+  /** A component is restarted instance by instance, as a rollout. */
+  | { readonly kind: 'restart'; readonly target: string }
+  | { readonly kind: 'pause'; readonly target?: string; readonly forMs: number }
+  | { readonly kind: 'resume'; readonly target?: string }
+  /** Without a revision it goes to the last one that differs. */
+  | { readonly kind: 'rollback'; readonly revision?: number }
+  | { readonly kind: 'cancel-rollout' }
+  /** A cut ends by itself after 15 s. */
+  | { readonly kind: 'fault'; readonly fault: 'kill' | 'freeze' | 'cut-off'; readonly member: string };
+
+/** It comes as soon as the work has begun. */
+export interface ActionResult {
+  readonly message: string;
+  /** The id of the incident that carries it out. */
+  readonly incident?: string | undefined;
+}
+
+export interface RecordedAction {
+  readonly at: number;
+  readonly by: string;
+  readonly action: Action;
+  readonly outcome: 'accepted' | 'refused';
+  readonly message: string;
+}
