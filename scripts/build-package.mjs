@@ -26,9 +26,11 @@ if (!isForCheckout(process.env)) {
   execFileSync(process.execPath, [tsc, '-b', root], { stdio: ['ignore', 2, 2] });
   const { bundleCode } = await import('./package/code.mjs');
   const { writeLicenses } = await import('./package/licenses.mjs');
+  const { buildSites } = await import('./package/sites.mjs');
   const { copyTypes } = await import('./package/types.mjs');
   rmSync(output, { recursive: true, force: true });
-  writeLicenses(await bundleCode(root, output), join(output, 'THIRD-PARTY-LICENSES.txt'));
+  const inSites = await buildSites();
+  writeLicenses([...inSites, ...(await bundleCode(root, output))], join(output, 'THIRD-PARTY-LICENSES.txt'));
   copyTypes(root, join(output, 'types'));
   // Help texts and the manual name this short path.
   cpSync(join(root, 'packages/cli/schemas'), join(root, 'schemas'), { recursive: true });

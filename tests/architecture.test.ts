@@ -79,12 +79,14 @@ const escapes = (path: string, target: string): boolean =>
 
 /** Returns a path for each import that closes a cycle. Imports of types count too. */
 function cycles(files: readonly Source[]): readonly string[] {
+  const paths = new Set(files.map(({ path }) => path));
+  const sourceOf = (module: string): string => module.replace(/\.js$/, paths.has(module.replace(/js$/, 'tsx')) ? '.tsx' : '.ts');
   const targets = new Map(
     files.map(({ path, text }) => [
       path,
       importsOf(text)
         .filter((target) => target.startsWith('.'))
-        .map((target) => join(path, '..', target).replace(/\.js$/, '.ts')),
+        .map((target) => sourceOf(join(path, '..', target))),
     ]),
   );
   const finished = new Set<string>();
@@ -127,7 +129,7 @@ const packages: readonly Package[] = folders.map((name) => {
 
 const sources: readonly Source[] = folders.flatMap((name, at) =>
   readdirSync(join(root, 'packages', name, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter((file) => file.endsWith('.ts'))
+    .filter((file) => /\.tsx?$/.test(file))
     .map((file) => join('packages', name, 'src', file))
     .map((path) => ({ package: packages[at]!.name, path, text: readFileSync(join(root, path), 'utf8') })),
 );

@@ -41,6 +41,8 @@ test.each([
   ['a changed source', () => write('packages/base/src/index.ts', 'export const a = 1;')],
   ['a source restored to an older time', () => utimesSync(join(root, 'packages/base/src/index.ts'), 1, 1)],
   ['a new source', () => write('packages/base/src/deep/new.ts', '')],
+  ['a new view of a page', () => write('packages/base/src/view.tsx', '')],
+  ['a new style sheet', () => write('packages/base/src/style.css', '')],
   ['a deleted source', () => rmSync(join(root, 'packages/base/src/index.ts'))],
   ['a removed build', () => rmSync(join(root, 'packages/base/dist'), { recursive: true })],
   ['a new package', writePackage],

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { build } from 'rolldown';
 
-/** This is how a module names a worker thread, a program or a data file. */
+/** This is how a module names a worker thread, a program, a data file or a site's directory. */
 const FILE_URL = /new URL\((['"])([^'"]+)\1, import\.meta\.url\)/g;
 
 /** These modules of packages/cli are what users import. Each but `index` has a file of its name in the root. */
@@ -46,9 +46,16 @@ const isOurs = (root, id) => id.startsWith(join(root, 'packages/')) && !relative
 function filesByUrl(root, output) {
   const main = join(root, 'packages/cli/dist/main.js');
   const shipped = new Map([[join(root, 'packages/cli/package.json'), relative(output, join(root, 'package.json'))]]);
+  const shipSite = (context, directory, name) => {
+    shipped.set(directory, name);
+    for (const file of readdirSync(directory))
+      context.emitFile({ type: 'asset', source: readFileSync(join(directory, file)), fileName: name + file });
+    return name;
+  };
   const ship = (context, file) => {
     if (shipped.has(file)) return shipped.get(file);
     const path = relative(join(root, 'packages'), file);
+    if (path.endsWith('/dist/site')) return shipSite(context, file, `${path.replace('/dist/', '-')}/`);
     const fileName = file === main ? 'main.js' : path.replace('/dist/', '/').replaceAll('/', '-');
     shipped.set(file, fileName);
     if (file.endsWith('.js')) context.emitFile({ type: 'chunk', id: file, fileName });

@@ -54,6 +54,8 @@ function build(root) {
   const tsc = join(manifest, '../bin/tsc');
   const { status } = spawnSync(process.execPath, [tsc, '-b', root], { stdio: ['ignore', 2, 2] });
   if (status !== 0) return status ?? 1;
+  const sites = spawnSync(process.execPath, [join(root, 'scripts/build-sites.mjs')], { stdio: ['ignore', 2, 2] });
+  if (sites.status !== 0) return sites.status ?? 1;
   // If bundling fails, the modules run instead and only start more slowly.
   spawnSync(process.execPath, [join(root, 'scripts/pack.mjs')], { stdio: 'ignore' });
   writeFileSync(digestPath(root), digest);
@@ -84,7 +86,7 @@ export function digestSources(root) {
     const home = join('packages', name);
     files.push(join(home, 'tsconfig.json'), join(home, 'package.json'));
     const found = readdirSync(join(root, home, 'src'), { recursive: true, encoding: 'utf8' });
-    for (const file of found.sort()) if (/\.(ts|json)$/.test(file)) files.push(join(home, 'src', file));
+    for (const file of found.sort()) if (/\.(tsx?|json|css|html|svg)$/.test(file)) files.push(join(home, 'src', file));
   }
   for (const file of files) {
     const stat = statSync(join(root, file), { throwIfNoEntry: false });
