@@ -4,7 +4,7 @@
 // For a git URL, npm reads the root package.json before anything is built. So the root is the package, and all code is bundled
 // except what that file lists: libraries with a binary, and OpenTelemetry, which is optional. The root has `main` instead of
 // `exports`, because with `exports` Node.js would resolve `import 'reknit'` inside a checkout to this build instead of packages/cli.
-// So `reknit/driver` is the file `driver` in the root, and `typesVersions` names its types; so are `client` and `hashring`.
+// So `reknit/driver` is the file `driver` in the root, and `typesVersions` names its types; so are `client`, `concepts` and `hashring`.
 import { execFileSync } from 'node:child_process';
 import { cpSync, realpathSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -16,10 +16,9 @@ const NODE = {
 /** The targets of the copies, by their sources. The program finds package.json two folders above itself. */
 const COPIES = {
   LICENSE: 'LICENSE',
+  'SECURITY.md': 'SECURITY.md',
   'dist/package': 'dist/package',
-  'docs/drivers.md': 'docs/drivers.md',
-  'docs/keyspaces.md': 'docs/keyspaces.md',
-  'docs/runbooks': 'docs/runbooks',
+  docs: 'docs',
   'packages/cli/deploy': 'deploy',
   'packages/cli/schemas': 'schemas',
 };

@@ -1,7 +1,8 @@
-// node main.mjs: three web servers under `reknit up`, clients that count what fails, and three faults, one after the other. Tells
-// the story, and ends with 0 if each fault was named and mended, and no request failed but those under way.
+// node main.mjs: three web servers under `reknit up`, clients that count what fails, and three faults, one after the other. It exits
+// with 0 if each fault was diagnosed and repaired, and only requests in flight failed.
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -9,7 +10,11 @@ import { fileURLToPath } from 'node:url';
 import { Clients, get } from './client.mjs';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
-const REKNIT = fileURLToPath(new URL('../bin/reknit.mjs', import.meta.resolve('reknit')));
+/** The command that `npx reknit` would run. */
+const REKNIT = createRequire(import.meta.url)
+  .resolve.paths('reknit')
+  .map((folder) => join(folder, '.bin/reknit'))
+  .find(existsSync);
 const WORKERS = 4;
 /** A fault is mended within seconds; a machine with other work may need longer. */
 const MENDED_WITHIN_MS = 60_000;
@@ -114,5 +119,5 @@ try {
   rmSync(dataDir, { recursive: true, force: true });
 }
 console.log(`\n${clients?.sent ?? 0} requests were sent, ${clients?.failed ?? 0} failed.`);
-console.log(isRight ? 'Each fault was named and mended.' : 'Not every fault was named and mended as it should.');
+console.log(isRight ? 'Each fault was diagnosed and repaired.' : 'Not every fault was diagnosed and repaired.');
 process.exitCode = isRight ? 0 : 1;

@@ -6,7 +6,7 @@ components:
     command: node server.mjs
     instances: 3
     ports: 7801                      # web-1 here, web-2 on 7802, web-3 on 7803; each finds its own in PORT
-    # Ten bad answers in a row, or a silence as long as ten of them (3 s), are an illness.
+    # Ten bad answers in a row, or a silence as long as ten of them (3 s), count as a failure.
     detect:
       - { http: "http://127.0.0.1:${port}/health", every: 200ms, timeout: 300ms, failures: 10 }
       - { log: "heap is nearly full" }

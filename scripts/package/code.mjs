@@ -8,7 +8,7 @@ import { build } from 'rolldown';
 const FILE_URL = /new URL\((['"])([^'"]+)\1, import\.meta\.url\)/g;
 
 /** These modules of packages/cli are what users import. Each but `index` has a file of its name in the root. */
-export const ENTRY_POINTS = ['index', 'client', 'driver', 'hashring'];
+export const ENTRY_POINTS = ['index', 'client', 'concepts', 'driver', 'hashring'];
 
 /** @returns the paths of all bundled modules */
 export async function bundleCode(root, output) {

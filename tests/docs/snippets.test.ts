@@ -1,6 +1,19 @@
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { allPages, compile, examplesOfSources, extract, home, inPages, scriptOf, snippetsOf } from './snippets.js';
+import {
+  allPages,
+  compile,
+  examplesOfSources,
+  extract,
+  home,
+  inPages,
+  manualPages,
+  root,
+  scriptOf,
+  snippetsOf,
+} from './snippets.js';
 
 const RUN_MS_MAX = 180_000;
 
@@ -18,6 +31,15 @@ test('the TypeScript blocks of a page are found with their places', () => {
     { page: 'a.md', line: 4, code: 'const a = 1;\n', use: 'run' },
     { page: 'a.md', line: 10, code: 'b();\n', use: 'check' },
   ]);
+});
+
+test('the manual imports only what the installed package offers', () => {
+  const found = manualPages().flatMap((page) =>
+    [...readFileSync(join(root, page), 'utf8').matchAll(/(?:from|import|require)[ (]+['"](@reknit\/[^'"]*)/g)].map(
+      ([, name]) => `${page}: ${name}`,
+    ),
+  );
+  expect(found).toEqual([]);
 });
 
 test.each(titled)('%s compiles', (_title, { page, line, code }) => {

@@ -28,6 +28,15 @@ const markdownBelow = (folder: string): readonly string[] =>
 
 export const conceptPages = (): readonly string[] => markdownBelow('docs/concepts');
 
+/** The pages that the package ships. */
+export const manualPages = (): readonly string[] => [
+  ...['README.md', 'README.zh-CN.md', 'SECURITY.md', 'packages/client/README.md', 'packages/hashring/README.md'],
+  ...markdownBelow('docs'),
+  ...readdirSync(join(root, 'examples'))
+    .map((name) => `examples/${name}/README.md`)
+    .filter((page) => existsSync(join(root, page))),
+];
+
 export function allPages(): readonly string[] {
   const readmes = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/README.md`);
   const pages = ['README.md', 'README.zh-CN.md', 'docs/library.md', 'docs/keyspaces.md', ...readmes, ...conceptPages()];

@@ -12,7 +12,7 @@ import { serveMember } from './serve-member.js';
  * Runs a member until a signal stops it or it cannot go on, and resolves to the exit code.
  * @param release the version of the program that contains the member
  */
-export async function runMember(words: readonly string[], release: string = '0.2.0'): Promise<number> {
+export async function runMember(words: readonly string[], release: string = 'unknown'): Promise<number> {
   try {
     const command = await readMemberCommand(words, process.env);
     switch (command.kind) {

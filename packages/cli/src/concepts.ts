@@ -1,0 +1,29 @@
+// The entry point `reknit/concepts`: the algorithms that the pages in docs/concepts explain, to try them without a cluster.
+export { MemoryGroup, paxos, raft, zab } from '@reknit/consensus';
+export { overrides, PhiAccrual, VoteBox } from '@reknit/failure-detector';
+export {
+  afterFutile,
+  afterSuccess,
+  type BrakeQuestion,
+  bareFacts,
+  brakesOn,
+  DEFAULT_POLICY,
+  diagnose,
+  effectiveMode,
+  type Facts,
+  firstMove,
+  MetricJudge,
+  parseThreshold,
+  planFor,
+} from '@reknit/recovery';
+export { createWorld } from '@reknit/runtime/simulated';
+export {
+  availabilityOf,
+  checkLinearizability,
+  faultTolerance,
+  History,
+  majorityAvailability,
+  type OperationRequest,
+  quorumSize,
+} from '@reknit/simulator';
+export { type GroupId, openWal } from '@reknit/wal';
