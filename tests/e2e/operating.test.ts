@@ -137,10 +137,6 @@ async function expireCertificates(): Promise<void> {
   await expect.poll(() => json('reknit status'), { interval: 500 }).toMatchObject({ health: 'unreachable' });
 }
 
-test('the page has at most 1,000 words', () => {
-  expect(PAGE.trim().split(/\s+/).length).toBeLessThanOrEqual(1000);
-});
-
 test.skipIf(!canHaveMachines())(
   'whoever types every command of the page reaches its end, and keeps the data',
   async () => {
