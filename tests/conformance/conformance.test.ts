@@ -66,7 +66,7 @@ const OWN_TARGETS: readonly Target[] = [
   })),
   {
     name: 'reknit-keyspace',
-    command: [process.execPath, LAUNCHER, 'node', '--feature-gates=Keyspaces=true'],
+    command: [process.execPath, LAUNCHER, 'node'],
     hasEveryFeature: true,
     isRelayed: true,
   },

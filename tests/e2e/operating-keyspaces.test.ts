@@ -24,7 +24,7 @@ function conditionOf(id: string): HealthCondition | undefined {
 
 test('a lost member degrades its keyspace, guards the other replicas, and is rebuilt and verified after a pause', async () => {
   const port = await freePortBlock();
-  const running = bench.start('up', '--data', 'c', '--nodes', '5', '--keyspaces', '--client-port', `${port}`);
+  const running = bench.start('up', '--data', 'c', '--nodes', '5', '--client-port', `${port}`);
   await running.said(/Ctrl-C stops the cluster/);
   await using client = createClient({ endpoints: `http://127.0.0.1:${port}`, timeoutMs: 60_000 });
   await client.keyspaces.create('orders', { shards: 3 });

@@ -32,11 +32,11 @@ test.each((process.env.PROTOCOLS ?? 'raft').split(','))(
   },
 );
 
-test('up --keyspaces opens the gate for good, and a keyspace is in the gateway and the metrics after a restart', async () => {
+test('a keyspace is in the gateway and the metrics after a restart', async () => {
   const port = await freePortBlock();
   const url = `http://127.0.0.1:${port}`;
-  const during = async (flags: readonly string[], work: () => Promise<void> | void): Promise<void> => {
-    const running = bench.start('up', '--data', 'c', '--nodes', '1', '--client-port', `${port}`, ...flags);
+  const during = async (work: () => Promise<void> | void): Promise<void> => {
+    const running = bench.start('up', '--data', 'c', '--nodes', '1', '--client-port', `${port}`);
     await running.said(/Ctrl-C stops the cluster/);
     await work();
     expect(bench.run('down').code).toBe(0);
@@ -44,13 +44,12 @@ test('up --keyspaces opens the gate for good, and a keyspace is in the gateway a
   };
   const create = (name: string) => bench.run('keyspace', 'create', name, '--shards', '2', '--replicas', '1');
 
-  await during([], () => expect(create('orders')).toMatchObject({ code: 1, errors: expect.stringContaining('Keyspaces=true') }));
-  await during(['--keyspaces'], async () => {
+  await during(async () => {
     expect(create('orders').code).toBe(0);
     await using client = createClient({ endpoints: url, timeoutMs: 60_000 });
     await client.keyspace('orders').put('tea', 'green');
   });
-  await during([], async () => {
+  await during(async () => {
     expect(create('more').code).toBe(0);
     const body = JSON.stringify({ key: btoa('tea') });
     const range = async (headers = {}) => (await fetch(`${url}/v3/kv/range`, { method: 'POST', headers, body })).text();
@@ -63,7 +62,7 @@ test('up --keyspaces opens the gate for good, and a keyspace is in the gateway a
 test("a keyspace's own listener serves only that keyspace, advertises itself, and counts in the metrics", async () => {
   const [main, peer, own] = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
   const urls = [`--listen-client-urls=${main}`, `--listen-peer-urls=${peer}`, `--listen-keyspace=orders=${own}`];
-  bench.start('node', `--data-dir=${bench.path('n')}`, '--feature-gates=Keyspaces=true', ...urls);
+  bench.start('node', `--data-dir=${bench.path('n')}`, ...urls);
   await using client = createClient({ endpoints: main!, timeoutMs: 60_000 });
   await client.keyspaces.create('orders', { shards: 2, replicas: 1 });
   await using unchanged = createClient({ endpoints: own!, timeoutMs: 60_000 });

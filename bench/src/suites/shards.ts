@@ -29,7 +29,6 @@ const warmUpFor = (keys: number): number => Math.min(keys, 20_000);
 const IDLE_SECONDS = 15;
 const HANGS = 5;
 const WITHIN_MS = 600_000;
-const FLAGS = ['--feature-gates=Keyspaces=true'];
 
 export async function measureShards({ systems, rounds, directory, report }: Common, keys: number): Promise<ShardsSample[]> {
   const parts: readonly (readonly [members: number, measure: Measure, flags?: string[]])[] = [
@@ -44,7 +43,7 @@ export async function measureShards({ systems, rounds, directory, report }: Comm
   for (let round = 1; round <= rounds; round++) {
     for (const system of systems.filter(({ name }) => name.startsWith('reknit'))) {
       for (const [members, measure, flags = []] of parts) {
-        const gated: System = { ...system, words: (self, all) => [...system.words(self, all), ...FLAGS, ...flags] };
+        const gated: System = { ...system, words: (self, all) => [...system.words(self, all), ...flags] };
         const sample = await samplePart(await Cluster.start(gated, join(directory, system.name), members), measure);
         const lines = Object.entries(sample.figures).map(([row, value]) => `${row}: ${value.toFixed(2)}`);
         for (const line of sample.fault === undefined ? lines : [sample.fault]) report(`round ${round}  ${system.name}  ${line}`);

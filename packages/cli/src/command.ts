@@ -120,7 +120,7 @@ export class ReknitCommand extends Command {
   }
 
   nodes(): this {
-    return this.option('--nodes <n>', `how many nodes (default: ${LAYOUT_DEFAULTS.nodes})`, whole('--nodes', 1, 9)).protocol();
+    return this.option('--nodes <n>', `how many nodes (default: ${LAYOUT_DEFAULTS.nodes})`, whole('--nodes', 1, 15)).protocol();
   }
 
   protocol(): this {

@@ -170,7 +170,6 @@ function addUp(program: ReknitCommand): void {
       'an etcd that keeps incidents and elects the controller, HOST:PORT,… (default: the cluster itself)',
       storeList,
     )
-    .option('--keyspaces', 'allow  reknit keyspace create , which is experimental; the directory remembers it')
     .option('--host <name>', "which host of the file's fleet this machine is (default: the one with its name)")
     .option('-d, --detach', 'run in the background, and return once everything has started')
     .addOption(new Option('--in-background').hideHelp())

@@ -34,7 +34,6 @@ async function startMember(storage = memoryStorage()) {
     clientAddress: '127.0.0.1:0',
     secret: SECRET,
     storage,
-    keyspaces: true,
   });
   const connect = (keyspace?: string): Client =>
     createClient({ endpoints: [member.endpoint], timeoutMs: 60_000, keyspace, secret: Buffer.from(SECRET) });

@@ -157,7 +157,7 @@ export interface Client extends KeyClient, AsyncDisposable {
   readonly configuration: ConfigurationClient;
   readonly keyspaces: KeyspacesClient;
   /**
-   * Returns a sharded keyspace, which is experimental. It shares this client's connections and log-in.
+   * Returns a sharded keyspace. It shares this client's connections and log-in.
    *
    * @example
    * ```ts

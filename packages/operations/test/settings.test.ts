@@ -30,7 +30,7 @@ test.each([
   ['- a', /reknit\.yaml:1:1 {2}it is a list: expected a map/],
   ['components: []', /1:13 {2}components is a list: expected a map of components by their names/],
   ['node: 3', /1:1 {2}node is not known here: did you mean "nodes"\?; nothing was started/],
-  ['nodes: 0', /1:8 {2}nodes is 0: expected a whole number from 1 to 9/],
+  ['nodes: 0', /1:8 {2}nodes is 0: expected a whole number from 1 to 15/],
   ['nodes: "three"', /nodes is "three": expected a whole number/],
   ['protocol: pbft\nnodes: 0', /has 2 mistakes\n.*1:11 {2}protocol is "pbft": expected raft, paxos, zab.*\n.*2:8 {2}nodes/],
   ['data: []', /data is a list: expected a directory/],

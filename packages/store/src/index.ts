@@ -39,7 +39,6 @@ export { loadSnapshot, revisionAfterRestore, writeRestoredRecord } from './resto
 export type { RestoredRecord } from './restore/restored-record.js';
 export { loadShard } from './restore/restored-shards.js';
 export { commitSwap, finishSwap, stagingOf } from './restore/swap.js';
-export type { ShardHealth } from './shards/health.js';
 export type { ShardTable } from './shards/table.js';
 export { StartError, type StartErrorCode } from './start-error.js';
 export { carryOutRecovery } from './unsafe-recovery/carry-out.js';

@@ -120,8 +120,6 @@ export interface MemberOptions {
   readonly processorTime?: () => Millis;
   /** Hashes a snapshot of about this size. The default is written in JavaScript, and several times slower than the platform's. */
   readonly createSha256?: (bytes: number) => Sha256;
-  /** Whether this member takes requests to create sharded keyspaces, which are experimental. Every member serves existing ones. */
-  readonly keyspaces?: boolean | undefined;
   /** The URLs of the listeners that serve one keyspace each, by keyspace. */
   readonly advertiseKeyspaceUrls?: Readonly<Record<string, readonly string[]>> | undefined;
   /** The replicas of a member that has been unreachable for this long are rebuilt on others. The default is five minutes. */

@@ -7,16 +7,16 @@ const WEEK_MS = 7 * 24 * 3_600_000;
 export function addKeyspace(program: ReknitCommand): void {
   const keyspace = program
     .command('keyspace')
-    .summary('spread data over the members (experimental)')
+    .summary('Spread data over the members')
     .description(
-      'A keyspace hashes its keys to shards, and each shard is replicated on some of the members. Keyspaces are experimental; docs/keyspaces.md has their limits.',
+      'A keyspace hashes its keys to shards, and each shard is replicated on some of the members. See docs/keyspaces.md.',
     )
     .examples('keyspace create orders --shards 16 --replicas 3', 'keyspace describe orders');
   keyspace
     .command('create')
-    .summary('create a keyspace')
+    .summary('Create a keyspace')
     .description(
-      'Places the shards of a new keyspace on the members. Start them with  reknit up --keyspaces , or with  reknit node --feature-gates Keyspaces=true',
+      'Places the shards of a new keyspace on the members, by their weights. The replicas of a shard go to different failure domains.',
     )
     .argument('<name>', 'a letter, then letters, digits, _ and -')
     .option('--shards <n>', 'from 1 to 64; it cannot be changed later (default: 16)', whole('--shards', 1, 64))
@@ -28,14 +28,14 @@ export function addKeyspace(program: ReknitCommand): void {
     .runs(async (name, options) => (await import('./keyspace.js')).create(name, options));
   keyspace
     .command('list')
-    .summary('list the keyspaces')
+    .summary('List the keyspaces')
     .description('Lists the sharded keyspaces. The keyspace default is not among them.')
     .queries('keyspace')
     .examples('keyspace list', 'keyspace list --json')
     .runs(async (options) => (await import('./keyspace.js')).list(options));
   keyspace
     .command('describe')
-    .summary("show each shard's members, leader and size")
+    .summary("Show each shard's members, leader and size")
     .description(
       "Shows each shard's members, leader, keys, size and move. Exit code 1: a shard does not answer, or refuses writes.",
     )
@@ -45,7 +45,7 @@ export function addKeyspace(program: ReknitCommand): void {
     .runs(async (name, options) => (await import('./keyspace.js')).describe(name, options));
   keyspace
     .command('delete')
-    .summary('delete a keyspace and all its data')
+    .summary('Delete a keyspace and all its data')
     .description('Deletes a keyspace for good. Without --confirm it only says how many keys would be lost, and exits with 2.')
     .argument('<name>', 'the keyspace')
     .option('--confirm <name>', 'the name again')
@@ -57,7 +57,7 @@ export function addKeyspace(program: ReknitCommand): void {
 export function addDrain(member: ReknitCommand): void {
   member
     .command('drain')
-    .summary("move a member's shards to the others")
+    .summary("Move a member's shards to the others")
     .description(
       'Moves the replicas of sharded keyspaces away from a member, and follows the moves. The member goes on voting and serving clients, and gets no replicas until --cancel.',
     )

@@ -25,9 +25,7 @@ export async function create(name: string, options: QueryOptions & CreateKeyspac
   line(
     `  ${paint.green('✔')} created ${name}: ${plural(keyspace.shards, 'shard')} with ${plural(keyspace.replicas, 'replica')} each`,
   );
-  line(
-    `  ${paint.yellow('experimental')}  snapshots and exports do not hold this keyspace; the backup that reknit.yaml declares does`,
-  );
+  line('  snapshots and exports do not hold this keyspace; the backup that reknit.yaml declares does');
   return EXIT.ok;
 }
 

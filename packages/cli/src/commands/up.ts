@@ -22,7 +22,6 @@ import { describeLayout } from './member-table.js';
 export interface UpOptions extends PlanOptions {
   readonly file?: string;
   readonly json?: boolean;
-  readonly keyspaces?: boolean;
   readonly detach?: boolean;
   /** This process was started by `--detach`. */
   readonly inBackground?: boolean;
@@ -32,11 +31,10 @@ const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 
 export async function up({ detach, ...options }: UpOptions): Promise<number> {
   if (detach === true) return await runDetached(options);
-  const { file, json = false, inBackground = false, keyspaces: gate, ...rest } = options;
+  const { file, json = false, inBackground = false, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { pages, tls, metricsPort } = read;
   const declaredKeyspaces = read.cluster?.keyspaces;
-  const keyspaces = declaredKeyspaces === undefined ? gate : true;
   await finishInterruptedRestore(resolve(rest.data ?? read.data ?? DATA_DEFAULT));
   const plan = planUp(read, rest);
   const { dataDir, layout, components } = plan;
@@ -50,7 +48,7 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
       dataDir,
       layout,
       declaredKeyspaces,
-      settings: { ...declared, host, tls, metricsPort, keyspaces, ...(pages === undefined ? {} : { pages }) },
+      settings: { ...declared, host, tls, metricsPort, ...(pages === undefined ? {} : { pages }) },
     },
     {
       command: 'reknit up',

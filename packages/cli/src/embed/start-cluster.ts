@@ -21,7 +21,7 @@ import type { Logger } from '@reknit/runtime';
 import { freeLoopbackPorts } from './free-ports.js';
 
 /** All nodes share one thread, so more would only slow each other down. */
-const NODES_MAX = 9;
+const NODES_MAX = 15;
 /** Somebody else may take a port between its choice and its use. */
 const START_ATTEMPTS = 5;
 
@@ -38,7 +38,7 @@ export interface ClusterOptions {
    */
   readonly electionTimeoutMs?: number;
   /**
-   * Sharded keyspaces to create, by name. They are experimental. The default is 16 shards, with 3 replicas or, on fewer nodes, 1.
+   * Sharded keyspaces to create, by name. The default is 16 shards, with 3 replicas or, on fewer nodes, 1.
    * Clients can create more with `client.keyspaces`.
    */
   readonly keyspaces?: Readonly<Record<string, { readonly shards?: number; readonly replicas?: number }>>;
@@ -132,7 +132,6 @@ class EmbeddedCluster implements LocalCluster {
       secret: randomBytes(32),
       protocol,
       electionTimeoutMs,
-      keyspaces: true,
       ...(log === undefined ? {} : { log }),
     };
     const directory = storage === 'disk' ? mkdtempSync(join(tmpdir(), 'reknit-')) : undefined;

@@ -103,8 +103,8 @@ test('a node that is about to start when its cluster is stopped stays down', asy
   await expect(fetch(`http://${node.endpoint}/health`)).rejects.toThrow();
 });
 
-test.each([0, 2.5, 10, Number.NaN])('a cluster of %s nodes is refused', async (nodes) => {
-  await expect(startCluster({ nodes })).rejects.toThrow(/nodes: .* whole number from 1 to 9/);
+test.each([0, 2.5, 16, Number.NaN])('a cluster of %s nodes is refused', async (nodes) => {
+  await expect(startCluster({ nodes })).rejects.toThrow(/nodes: .* whole number from 1 to 15/);
 });
 
 test.each([

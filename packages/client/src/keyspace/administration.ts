@@ -74,7 +74,7 @@ export interface CreateKeyspaceOptions extends KeyspaceChangeOptions {
 }
 
 /**
- * The cluster's sharded keyspaces, which are experimental. `default` and `_system` are not among them.
+ * The cluster's sharded keyspaces. `default` and `_system` are not among them.
  *
  * @example
  * ```ts

@@ -6,7 +6,7 @@ import { convert, defined, field, type Group, group, map, type Output, type Sche
 import { PORT_MAX } from './units.js';
 
 const PER_HOST = 'per-host';
-export const NODES_MAX = 9;
+export const NODES_MAX = 15;
 export const NODES_DEFAULT = 3;
 /** A smaller quota is more likely a number whose unit was forgotten. */
 const QUOTA_BYTES_MIN = 1_000_000;
@@ -79,10 +79,7 @@ const settings = convert(
         "Writes are refused once the clients' data are this large. The default is `off`.",
         { as: 'quotaBytes' },
       ),
-      keyspaces: field(
-        keyspaces,
-        'Sharded keyspaces, which are experimental. Missing ones are created, and none is ever deleted.',
-      ),
+      keyspaces: field(keyspaces, 'Sharded keyspaces. Missing ones are created, and none is ever deleted.'),
     },
     ({ nodes, state, keyspaces: declared = [] }, given) => {
       const tooWide = declared.find(({ replicas }) => typeof nodes === 'number' && replicas > nodes);

@@ -133,7 +133,7 @@ export class ShardsDemo {
 
   #start(node: Node, nodes: readonly Node[], state: 'new' | 'existing' = 'new'): BareMember {
     if (this.#isClosed) throw new OperationError('the demo was stopped', 'run it again');
-    const flags = { 'feature-gates': 'Keyspaces=true', 'initial-cluster-state': state };
+    const flags = { 'initial-cluster-state': state };
     const member = spawnMember({ ...this.#layout, nodes, launcher: MAIN, directory: this.directory, flags }, node);
     this.#running.set(node.name, member);
     return member;

@@ -56,8 +56,6 @@ export interface EmbeddedMemberOptions {
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
   /** Allows addresses beyond loopback, although the member does not use TLS. */
   readonly insecure?: boolean;
-  /** Lets clients create sharded keyspaces through this member. They are experimental, so the default is false. */
-  readonly keyspaces?: boolean;
   /** By default nothing is logged. */
   readonly log?: Logger;
 }
@@ -100,7 +98,6 @@ const RULES: OptionRules<EmbeddedMemberOptions> = {
   heartbeatIntervalMs: optionRule.milliseconds,
   tls: optionRule.object,
   insecure: optionRule.boolean,
-  keyspaces: optionRule.boolean,
   log: optionRule.withMethods('an object with a method log(level, message, fields)', ['log']),
 };
 
@@ -200,7 +197,6 @@ function memberOptions(options: EmbeddedMemberOptions, writes: PendingWrites): S
     passwords: new BcryptHasher(),
     createSha256: () => createHash('sha256'),
     pagesHome: (name, directory, salt) => trackedHome(options.storage.pagesHome(name, directory, salt), writes),
-    keyspaces: options.keyspaces ?? false,
     forgetPages: (replica) => options.storage.forgetPages?.(replica),
   };
 }

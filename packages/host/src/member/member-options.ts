@@ -20,7 +20,6 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     listenPeers: membership.listenPeerUrls.map(addressOfUrl),
     advertiseClientUrls: settings.advertiseClientUrls,
     advertiseKeyspaceUrls: settings.advertiseKeyspaceUrls,
-    keyspaces: settings.createsKeyspaces,
     rebuildReplicasAfter: settings.rebuildReplicasAfter,
     ...(membership.protocol === undefined ? {} : { protocol: membership.protocol }),
     ...(quota.bytes === undefined ? {} : { quotaBytes: quota.bytes }),

@@ -203,7 +203,7 @@ describe('a file that is wrong', () => {
     ['settings in two places', 'nodes: 3\ncluster: { nodes: 3 }', /stands beside cluster/],
     ['a unit that every object has', web('command: ./a', 'log: { maxSize: 5 constructor }'), /maxSize is "5 constructor"/],
     ['a variable that every object has', web('command: "./a ${toString}"'), /uses \$\{toString\}, which is no variable/],
-    ['a range', 'cluster: { nodes: 12 }', /2?\d*1:\d+ cluster\.nodes is 12: expected a whole number from 1 to 9/],
+    ['a range', 'cluster: { nodes: 16 }', /2?\d*1:\d+ cluster\.nodes is 16: expected a whole number from 1 to 15/],
     ['something else', '- a\n- b', /is a list: expected a map with cluster: and components:/],
     ['two of a name', web('command: ./a', 'command: ./b'), /is not YAML: .*unique/],
     ['an indentation', 'components:\n  web:\n driver: process', /is not YAML/],

@@ -65,7 +65,7 @@ const RIGHT: readonly string[] = [
 
 const WRONG: readonly string[] = [
   '- a',
-  'nodes: 10',
+  'nodes: 16',
   'tls: { ca: a, cert: b, key: c, crl: [d] }',
   'pages: [{ webhook: { env: A, file: b } }]',
   'pages: [{ command: [a], headers: { B: c } }]',

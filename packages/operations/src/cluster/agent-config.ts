@@ -34,8 +34,6 @@ export interface AgentSettings {
   readonly backup?: AgentConfig['backup'];
   /** The members' flags for compaction and quota. Settings without them keep those that the directory has. */
   readonly storageFlags?: readonly string[] | undefined;
-  /** Lets the members create sharded keyspaces. Settings without it keep what the directory has. */
-  readonly keyspaces?: boolean | undefined;
   readonly metricsPort?: number | undefined;
   /** This machine's place in a fleet. It is absent if the machine runs alone. */
   readonly host?: FleetHost | undefined;
@@ -43,17 +41,11 @@ export interface AgentSettings {
   readonly faultSwitches?: boolean;
 }
 
-const KEYSPACES_GATE = '--feature-gates=Keyspaces=true';
-
-export const createsKeyspaces = (config: AgentConfig | undefined): boolean =>
-  config?.nodes[0]?.args.includes(KEYSPACES_GATE) === true;
-
 /** No agent may be running in the directory. */
 export function writeAgentConfig(dataDir: string, layout: Layout, settings: AgentSettings): void {
   const last = readAgentConfig(dataDir);
   const storageFlags = settings.storageFlags ?? configuredStorageFlags(last);
-  const keyspaces = settings.keyspaces ?? createsKeyspaces(last);
-  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings, storageFlags, keyspaces });
+  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings, storageFlags });
   const next = { ...config, ...revisionAfter(last, config) };
   // An unchanged cluster starts on a full disk too.
   if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
@@ -125,7 +117,7 @@ export function specOf(
   root: string,
   layout: Layout,
   planned: LayoutNode,
-  { faultSwitches = false, host, tls, storageFlags = [], keyspaces = false }: AgentSettings = {},
+  { faultSwitches = false, host, tls, storageFlags = [] }: AgentSettings = {},
 ): AgentConfig['nodes'][number] {
   const isAway = planned.home !== undefined && planned.home.host !== host?.seat.host;
   const node = isAway && host !== undefined ? { ...planned, home: host.seat } : planned;
@@ -149,13 +141,7 @@ export function specOf(
   return {
     name: node.name,
     command: process.execPath,
-    args: [
-      MAIN,
-      'node',
-      ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
-      ...storageFlags,
-      ...(keyspaces ? [KEYSPACES_GATE] : []),
-    ],
+    args: [MAIN, 'node', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`), ...storageFlags],
     env: {},
     clientUrl: clientUrl(node),
     dataDir: nodeDirectory(root, node.name),

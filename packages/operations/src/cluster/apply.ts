@@ -13,7 +13,7 @@ import {
 import type { ClusterSettings } from '@reknit/host/components';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
-import { configuredSubjects, createsKeyspaces, readAgentConfig } from './agent-config.js';
+import { configuredSubjects, readAgentConfig } from './agent-config.js';
 import { instancesNamed } from './agent-request.js';
 import { checkBackupFiles } from './check-backup.js';
 import { requireUsablePages } from './check-pages.js';
@@ -88,14 +88,8 @@ async function applyKeyspaces(
 ): Promise<readonly string[]> {
   const { createDeclaredKeyspaces, missingKeyspaces } = await import('../keyspaces/declared.js');
   const cluster = clusterIn(dataDir);
-  const missing = (await missingKeyspaces(cluster, declared)).map(({ name }) => name);
-  if (missing.length > 0 && !createsKeyspaces(readAgentConfig(dataDir)))
-    throw new OperationError(
-      `the file adds the keyspace ${missing[0]}, and the running members create none`,
-      'stop this host with  reknit down , and start it with  reknit up -f FILE',
-      'invalid',
-    );
-  return dryRun || missing.length === 0 ? missing : await createDeclaredKeyspaces(cluster, declared);
+  if (dryRun) return (await missingKeyspaces(cluster, declared)).map(({ name }) => name);
+  return await createDeclaredKeyspaces(cluster, declared);
 }
 
 /** An older agent would accept the declaration and leave the backup out. @throws OperationError */

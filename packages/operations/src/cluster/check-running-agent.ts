@@ -1,25 +1,18 @@
 // Compares what a command wants to run with what the directory's running agent was configured with.
 
 import { invalidError } from '../common/operation-error.js';
-import { type AgentSettings, configuredComponents, createsKeyspaces, readAgentConfig } from './agent-config.js';
+import { type AgentSettings, configuredComponents, readAgentConfig } from './agent-config.js';
 import { areSameComponents } from './same-components.js';
 import { changesStorageFlags } from './storage-flags.js';
 
 /** A command that declares no components attaches to those that run. */
 export function checkRunningAgent(
   dataDir: string,
-  {
-    components = [],
-    onOtherComponents,
-    storageFlags,
-    keyspaces,
-  }: AgentSettings & { readonly onOtherComponents?: string | undefined },
+  { components = [], onOtherComponents, storageFlags }: AgentSettings & { readonly onOtherComponents?: string | undefined },
   tell: (text: string) => void,
 ): void {
   if (changesStorageFlags(readAgentConfig(dataDir), storageFlags))
     tell('the running members keep their autoCompaction and quota until  reknit down  and  reknit up -f FILE');
-  if (keyspaces === true && !createsKeyspaces(readAgentConfig(dataDir)))
-    tell('the running members create no keyspaces until  reknit down  and  reknit up --keyspaces');
   if (components.length === 0 || areSameComponents(configuredComponents(dataDir), components)) return;
   if (onOtherComponents === 'attach')
     return tell('the running agent keeps its components; change them with  reknit apply -f FILE');

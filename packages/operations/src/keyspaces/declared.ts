@@ -3,14 +3,9 @@ import { type Client, Code, EtcdError, type KeyspaceSummary } from '@reknit/clie
 import type { ClusterSettings } from '@reknit/host/components';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { invalidError } from '../common/operation-error.js';
-import { sleep } from '../common/sleep.js';
 import { withKeyspacesOf } from './keyspaces.js';
 
 type Declared = NonNullable<ClusterSettings['keyspaces']>;
-
-/** A new cluster reaches the level of keyspaces moments after its first election. */
-const LEVEL_WITHIN_MS = 10_000;
-const PAUSE_MS = 100;
 
 /** Returns the declared keyspaces that do not exist. Rejects with an OperationError if one exists with other settings. */
 export const missingKeyspaces = (cluster: FoundCluster, declared: Declared): Promise<Declared> =>
@@ -37,13 +32,10 @@ export const createDeclaredKeyspaces = (cluster: FoundCluster, declared: Declare
 
 async function create({ keyspaces }: Client, keyspace: Declared[number]): Promise<void> {
   const { name, shards, replicas } = keyspace;
-  for (const deadline = performance.now() + LEVEL_WITHIN_MS; ; await sleep(PAUSE_MS)) {
-    try {
-      return void (await keyspaces.create(name, { shards, replicas }));
-    } catch (error) {
-      if (!(error instanceof EtcdError)) throw error;
-      if (error.code === Code.alreadyExists && missingAmong([keyspace], await keyspaces.list()).length === 0) return;
-      if (!error.message.includes('need cluster level') || performance.now() > deadline) throw error;
-    }
+  try {
+    await keyspaces.create(name, { shards, replicas });
+  } catch (error) {
+    const exists = error instanceof EtcdError && error.code === Code.alreadyExists;
+    if (!exists || missingAmong([keyspace], await keyspaces.list()).length > 0) throw error;
   }
 }

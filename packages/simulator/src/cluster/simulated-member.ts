@@ -364,7 +364,6 @@ export class SimulatedMember {
       advertiseClientUrls: [`http://${this.name}:2379`],
       observer: this.#options.observer,
       scrubEvery: this.#options.scrubEvery,
-      keyspaces: this.#options.rebuildReplicasAfter !== undefined,
       rebuildReplicasAfter: this.#options.rebuildReplicasAfter,
       pagesHome: (name, directory) => {
         if (name.startsWith('replica-')) this.#runtime?.disk.makeDirectory(directory);

@@ -21,7 +21,6 @@ import type { Scrubber } from '../health/scrubber.js';
 import type { SignalSources } from '../health/signals.js';
 import { storeSignals } from '../health/signals.js';
 import { identityProof } from '../peers/handshake.js';
-import { shardHealth } from '../shards/health.js';
 import { decodeRecoveryOrder, takeRecoveryOrder } from '../unsafe-recovery/order.js';
 import type { RecoveryMember } from '../unsafe-recovery/report.js';
 import { holdingsOf } from '../unsafe-recovery/report.js';
@@ -153,7 +152,6 @@ function vitals(member: HttpMember): unknown {
     store: storeSignals(member),
     tornAtStart: member.scrubber.tornAtStart ?? null,
     voters: votersOf(member),
-    shards: shardHealth(member.shards.table, member.self.nodeId, (node) => member.shards.answers(node)),
     leads: [...member.groups].filter(({ status }) => status.role === 'leader').map(({ name }) => name),
   };
 }

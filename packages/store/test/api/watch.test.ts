@@ -120,7 +120,9 @@ describe.each([1, 3])('Watch on a cluster of %i', (size) => {
       settle();
       expect(client.news()).toEqual(['0 created', '0 put a=mine@2']);
       expect(system.news()).toEqual(['0 created', expect.stringMatching(/^0 put a=system@/)]);
-      expect(new WatchClient(member, { metadata: { 'reknit-keyspace': 'other' } }).failure?.code).toBe(5);
+      const unknown = new WatchClient(member, { metadata: { 'reknit-keyspace': 'other' } });
+      settle();
+      expect(unknown.failure?.code).toBe(5);
     });
   });
 

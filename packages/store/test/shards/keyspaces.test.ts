@@ -68,14 +68,13 @@ describe('managing keyspaces', () => {
     expect(refusal({ member: 'n1' }, 'Drain')).toMatch(/needs 3 members.*add a member first/);
   });
 
-  it('needs the feature gate and level 5', () => {
+  it('needs level 5', () => {
     const create = (options: object) => new ShardedCluster(1, options).ask('Create', { name: 'a', replicas: 1 }).failure?.message;
-    expect(create({ keyspaces: false })).toMatch(/--feature-gates Keyspaces=true/);
     expect(create({ level: 4 })).toMatch(/need cluster level 5, and this cluster uses 4/);
   });
 
   it('can be created as soon as a new cluster serves, before that has its level', () => {
-    const cluster = new TestCluster(1, { keyspaces: true }).started();
+    const cluster = new TestCluster(1).started();
     const [only] = cluster.members;
     expect(only!.member.reconfiguration.applied?.level).toBeUndefined();
     const request = bytes(JSON.stringify({ name: 'a', shards: 1, replicas: 1 }));

@@ -183,21 +183,6 @@ describe('guards', () => {
     cluster.expectFilled(KEYS);
   });
 
-  it('tells agents which shards lack a replica, and which would lose their majority with this member', () => {
-    const cluster = filled(5, 1, 3, { rebuildReplicasAfter: 300_000 });
-    const [holder, down] = cluster.holders() as [TestMember, TestMember];
-    const outsider = cluster.outsider();
-    const health = (at: TestMember): unknown => JSON.parse(String(at.get('/reknit/vitals').response?.body)).shards;
-    expect(health(holder)).toEqual({ all: 1, degraded: [], withoutMajority: [], needThisMember: [], moving: 0 });
-    down.machine.kill();
-    cluster.run(1000);
-    expect(health(holder)).toMatchObject({ degraded: ['orders/0'], withoutMajority: [], needThisMember: ['orders/0'] });
-    expect(health(outsider)).toMatchObject({ degraded: ['orders/0'], needThisMember: [] });
-    holder.machine.kill();
-    cluster.run(1000);
-    expect(health(outsider)).toMatchObject({ withoutMajority: ['orders/0'] });
-  });
-
   it('refuses an unsafe recovery, which would lose the shards', () => {
     const cluster = filled(3, 1);
     const [{ machine, member }] = cluster.members as [TestMember];

@@ -12,7 +12,7 @@ export const REBUILD_AFTER = 5000;
 export class ShardedCluster extends TestCluster {
   /** Starts the members, and waits until the cluster has its level. */
   constructor(size: number, options: Partial<MemberOptions> = {}, seed = 1) {
-    super(size, { keyspaces: true, rebuildReplicasAfter: REBUILD_AFTER, ...options }, { seed });
+    super(size, { rebuildReplicasAfter: REBUILD_AFTER, ...options }, { seed });
     this.started();
     const { level } = this.members[0]!.member;
     this.until(() => this.up.every(({ member }) => member.reconfiguration.applied?.level === level), 'the level has risen');

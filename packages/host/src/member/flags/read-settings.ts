@@ -27,8 +27,6 @@ const GATES: Readonly<Record<string, string>> = {
   CompactHashCheck: 'experimental-compact-hash-check-enabled',
   StopGRPCServiceOnDefrag: 'experimental-stop-grpc-service-on-defrag',
 };
-/** This gate is Reknit's own, so etcd's `AllAlpha` does not turn it on. */
-const KEYSPACES_GATE = 'Keyspaces';
 const IGNORED_GATES: ReadonlyMap<string, string> = new Map([
   ['LeaseCheckpoint', 'a new leader restarts the time of each lease'],
   ['LeaseCheckpointPersist', 'a new leader restarts the time of each lease'],
@@ -86,7 +84,6 @@ export function readSettings(flags: Flags, warnings: FlagWarning[]): MemberSetti
       compactHashInterval: gates.has('CompactHashCheck') ? compactHashInterval : undefined,
     },
     defragmentation: { stopsServing: gates.has('StopGRPCServiceOnDefrag') },
-    createsKeyspaces: gates.has(KEYSPACES_GATE),
     rebuildReplicasAfter: readRebuildDelay(flags),
     log: readLog(flags, warnings),
     moveToTls: readMoveToTls(flags),
@@ -135,11 +132,8 @@ function readGates(flags: Flags, warnings: FlagWarning[]): ReadonlySet<string> {
     const [gate = '', text = ''] = item.split('=', 2).map((part) => part.trim());
     const value = parseBoolean(text);
     const reason = IGNORED_GATES.get(gate);
-    if (
-      value === undefined ||
-      !(Object.hasOwn(GATES, gate) || gate === 'AllAlpha' || gate === KEYSPACES_GATE || reason !== undefined)
-    ) {
-      const cure = `use NAME=true or NAME=false with ${KEYSPACES_GATE}, ${Object.keys(GATES).join(', ')} or another gate of etcd 3.7`;
+    if (value === undefined || !(Object.hasOwn(GATES, gate) || gate === 'AllAlpha' || reason !== undefined)) {
+      const cure = `use NAME=true or NAME=false with ${Object.keys(GATES).join(', ')} or another gate of etcd 3.7`;
       throw new FlagError(`invalid value ${JSON.stringify(item)} for ${origin}: ${cure}`);
     }
     if (reason !== undefined && value) warnings.push(ignoredSetting(`${gate} in ${origin}`, reason));
@@ -147,10 +141,8 @@ function readGates(flags: Flags, warnings: FlagWarning[]): ReadonlySet<string> {
   }
   const isOn = ([gate, flag]: [string, string]): boolean =>
     given.get(gate) ?? (flags.boolean(flag) || (!flags.has(flag) && given.get('AllAlpha') === true));
-  const on = Object.entries(GATES)
-    .filter(isOn)
-    .map(([gate]) => gate);
-  return new Set(given.get(KEYSPACES_GATE) === true ? [...on, KEYSPACES_GATE] : on);
+  const on = Object.entries(GATES).filter(isOn);
+  return new Set(on.map(([gate]) => gate));
 }
 
 function readCompaction(flags: Flags): CompactionSettings | undefined {

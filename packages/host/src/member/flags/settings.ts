@@ -21,8 +21,6 @@ export interface MemberSettings {
   readonly listeners: ListenerSettings;
   readonly advertiseClientUrls: readonly string[];
   readonly advertiseKeyspaceUrls: KeyspaceUrls;
-  /** Whether this member creates sharded keyspaces. It serves those that exist in any case. */
-  readonly createsKeyspaces: boolean;
   readonly rebuildReplicasAfter: number;
   readonly membership: MembershipSettings;
   readonly tls: MemberTlsSettings;

@@ -1,12 +1,6 @@
 import { expect, it } from 'vitest';
 import { read, refusal } from './support.js';
 
-it('only its own gate lets a member create keyspaces', async () => {
-  const creates = async (gates: string): Promise<boolean> => (await read([`--feature-gates=${gates}`])).createsKeyspaces;
-  const gates = ['', 'AllAlpha=true', 'Keyspaces=false', 'Keyspaces=true'];
-  expect(await Promise.all(gates.map(creates))).toEqual([false, false, false, true]);
-});
-
 it('a keyspace may have several URLs, and advertises them unless it is given others', async () => {
   const { listeners, advertiseKeyspaceUrls } = await read([
     '--listen-keyspace=orders=http://127.0.0.1:1,constructor=http://127.0.0.1:2/,orders=unix:///run/o.sock',

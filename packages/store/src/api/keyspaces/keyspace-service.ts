@@ -36,11 +36,6 @@ const REQUEST_ID_MAX = 64;
 const CLOSING_WAIT: Millis = 3000;
 const LOOK_EVERY: Millis = 20;
 
-const GATE_CLOSED: Failure = {
-  code: Status.failedPrecondition,
-  message: 'reknit: sharded keyspaces are experimental; start the members with  --feature-gates Keyspaces=true',
-};
-
 interface Call {
   readonly member: ApiMember;
   readonly system: Group;
@@ -80,7 +75,6 @@ export function keyspaceMethods(member: ApiMember, router: KeyspaceRouter): Reco
 
 function create(call: Call): void {
   const { name, shards = 16, replicas = 3 } = call.given;
-  if (call.member.options.keyspaces !== true) return call.fail(GATE_CLOSED);
   if (typeof name !== 'string' || !NAME.test(name))
     return call.fail(invalid("a keyspace's name must begin with a letter, and have at most 63 letters, digits, - and _"));
   if (typeof shards !== 'number' || !Number.isInteger(shards) || shards < 1 || shards > SHARDS_MAX)

@@ -14,7 +14,6 @@ import {
 import type { KeyUse } from '../../auth/access.js';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
-import { EMPTY_TABLE } from '../../shards/table.js';
 import { denial, failWhenEnabled, identify } from '../auth/identify.js';
 import { type GuardedMember, mayHaveMissedEnabling } from '../auth/missed-enabling.js';
 import { headerOf, KEYSPACE_METADATA, leaderRequired, learnersRefusal } from '../context.js';
@@ -140,9 +139,7 @@ export class KeyspaceRouter {
     const address = addressOf(member.shards.table, context.metadata(KEYSPACE_METADATA) ?? '');
     if ('code' in address) {
       // The keyspace may have been created a moment ago, through another member.
-      const usesKeyspaces = member.options.keyspaces === true || member.shards.table !== EMPTY_TABLE;
-      const mayBeNew =
-        usesKeyspaces && address.code === Status.notFound && !routing.confirmed.includes(system) && !member.isLearner;
+      const mayBeNew = address.code === Status.notFound && !routing.confirmed.includes(system) && !member.isLearner;
       return mayBeNew ? this.#confirm(system, routing) : sink.end(address);
     }
     if (address.index === undefined && rule.unaddressed === 'default') return routing.toDefault();
