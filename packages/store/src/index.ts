@@ -26,6 +26,7 @@ export type { Vitals } from './health/peer-monitor.js';
 export { type StoreAlarm, type StoreSignal, storeSignals } from './health/signals.js';
 export { type MemberEvents, StoreMember } from './member.js';
 export {
+  DEFAULT_COPY_BYTES_PER_SECOND,
   type GroupName,
   KEYSPACES,
   type KeyspaceName,
@@ -39,7 +40,7 @@ export { loadSnapshot, revisionAfterRestore, writeRestoredRecord } from './resto
 export type { RestoredRecord } from './restore/restored-record.js';
 export { loadShard } from './restore/restored-shards.js';
 export { commitSwap, finishSwap, stagingOf } from './restore/swap.js';
-export type { ShardTable } from './shards/table.js';
+export type { Placement, ShardTable } from './shards/table.js';
 export { StartError, type StartErrorCode } from './start-error.js';
 export { carryOutRecovery } from './unsafe-recovery/carry-out.js';
 export { forceNewCluster } from './unsafe-recovery/force-new-cluster.js';

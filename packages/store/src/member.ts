@@ -119,8 +119,8 @@ export class StoreMember {
       quotaBytes: options.quotaBytes,
     });
     this.diskSpace = diskSpace;
-    const { electionTimeout, heartbeatInterval, processorTime, meters } = options;
-    const timings = { electionTimeout, heartbeatInterval, tickEvery: TICK, processorTime, level, meters };
+    const { electionTimeout, heartbeatInterval, processorTime, meters, placement } = options;
+    const timings = { electionTimeout, heartbeatInterval, tickEvery: TICK, processorTime, level, meters, placement };
     const monitored = { [Symbol.iterator]: () => [...groups, this.shards].values() };
     const monitor = new PeerMonitor(timings, runtime.log, { groups: monitored, links, diskSpace }, runtime.clock.now());
     this.#monitor = monitor;
@@ -130,6 +130,7 @@ export class StoreMember {
       self,
       links,
       levelOf: (node) => (node === self.nodeId ? level : monitor.levelOf(node)),
+      reportOf: (node) => this.shards.reportOf(node),
       ownTime: () => this.#clock.own,
       wake: () => this.#scheduleTurn(),
       startGroups: (branch) => this.#startGroups(branch),

@@ -7,6 +7,7 @@ import type { PagesHome } from '@reknit/mvcc';
 import type { LogEntry, WalGroupLog } from '@reknit/wal';
 import type { PasswordHasher, TokenOptions } from './auth/adapters.js';
 import type { InitialMember } from './cluster/identity.js';
+import type { Placement } from './shards/table.js';
 
 /** Keyspaces that every member hosts. Numbers are part of the log's format. */
 export const KEYSPACES = [
@@ -124,6 +125,10 @@ export interface MemberOptions {
   readonly advertiseKeyspaceUrls?: Readonly<Record<string, readonly string[]>> | undefined;
   /** The replicas of a member that has been unreachable for this long are rebuilt on others. The default is five minutes. */
   readonly rebuildReplicasAfter?: Millis | undefined;
+  /** The weight is a whole number from 1 to 100, and the domain has no space. By default: 1, and a domain of its own. */
+  readonly placement?: Placement | undefined;
+  /** The limit for the snapshots that this member sends to new replicas of shards. */
+  readonly copyBytesPerSecond?: number | undefined;
   /**
    * Returns the storage for one group's durable tables; `directory` lies within the data directory.
    * @param name `default`, `_system`, or for a shard's replica a name such as `replica-17`, which is never used again
@@ -137,6 +142,8 @@ export interface MemberOptions {
 export const DEFAULT_SCRUB_EVERY: Millis = 12 * 3600 * 1000;
 
 export const DEFAULT_SEGMENT_BYTES: number = 64 * 1024 * 1024;
+
+export const DEFAULT_COPY_BYTES_PER_SECOND: number = 64 * 1024 * 1024;
 
 export const MEMBER_DEFAULTS = {
   token: 'etcd-cluster',

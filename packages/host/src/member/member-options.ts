@@ -21,6 +21,8 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     advertiseClientUrls: settings.advertiseClientUrls,
     advertiseKeyspaceUrls: settings.advertiseKeyspaceUrls,
     rebuildReplicasAfter: settings.rebuildReplicasAfter,
+    placement: settings.placement,
+    copyBytesPerSecond: settings.copyBytesPerSecond,
     ...(membership.protocol === undefined ? {} : { protocol: membership.protocol }),
     ...(quota.bytes === undefined ? {} : { quotaBytes: quota.bytes }),
     ...authOptions(settings.auth),

@@ -12,6 +12,7 @@ import { beginPart, endPart, PartKind } from '../peers/frames.js';
 import type { News, RefusalReason } from '../peers/handshake.js';
 import type { AdmissionAnswer, Applicant } from '../peers/incoming-link.js';
 import type { PeerLinks } from '../peers/peer-links.js';
+import type { ReportOf } from '../shards/placement.js';
 import type { StartError } from '../start-error.js';
 import { type DataDirectory, removedError, type Tombstone } from '../storage/data-directory.js';
 import { type AdmissionContext, admit } from './admission.js';
@@ -30,6 +31,7 @@ export interface CoordinatorHost {
   readonly links: PeerLinks;
   /** Returns the level that a member speaks, or undefined while it is not linked. */
   levelOf(node: NodeId): number | undefined;
+  readonly reportOf: ReportOf;
   ownTime(): Millis;
   closed(): boolean;
   /** Asks for a turn, at whose end the parts written for peers are sent. */
@@ -65,6 +67,7 @@ export class ClusterCoordinator {
       group: (keyspace) => groups.named(keyspace),
       known: () => membership.configuration,
       levelOf: host.levelOf,
+      reportOf: host.reportOf,
       reaches: (node) => node === self.nodeId || links.isUp(node),
       writer,
       upPeers: () => links.upPeers,

@@ -5,6 +5,7 @@ import type { NodeId, ProtocolName } from '@reknit/consensus';
 import { type Failure, Status } from '@reknit/grpc';
 import { speaks } from '../cluster/level.js';
 import { EtcdErrors } from '../errors.js';
+import type { ReportOf } from '../shards/placement.js';
 import { changeTable, removalFailure, type TableChange, tableOf } from '../shards/table-changes.js';
 import { describePlan, newcomer, voterIds } from './plans.js';
 import type { Configuration, MemberRecord, MemberRole, Plan, PlannedChange } from './record.js';
@@ -49,6 +50,7 @@ export interface ClusterView {
   readonly learnersMax?: number | undefined;
   /** Tells whether the link to that member is up. A member always reaches itself. */
   reaches(member: NodeId): boolean;
+  readonly reportOf?: ReportOf | undefined;
   /** A learner has nearly all of the log, and said so lately. */
   inSync(member: NodeId): boolean;
   /** Returns the members and agents that must speak a level before the cluster uses it. */
@@ -202,7 +204,7 @@ function switchProtocol(now: Configuration, request: string, protocol: ProtocolN
 
 /** The table changes beside a plan, and keeps the ids of its own requests, so that the flags go on describing the members. */
 function changeShards(now: Configuration, request: string, change: TableChange, view: ClusterView): Decision {
-  const shards = changeTable(now, request, change, (node) => view.reaches(node));
+  const shards = changeTable(now, request, change, { reaches: (node) => view.reaches(node), reportOf: view.reportOf });
   if ('code' in shards) return refused(shards);
   return shards === tableOf(now) ? SETTLED : next({ ...now, version: now.version + 1, shards });
 }

@@ -9,6 +9,7 @@ import { levelOf } from '../cluster/level.js';
 import type { Group } from '../group/group.js';
 import { mostUpToDate } from '../group/leadership.js';
 import { KEYSPACES, type KeyspaceName } from '../options.js';
+import type { ReportOf } from '../shards/placement.js';
 import { ChangeRequests, type ChangeWaiter } from './change-requests.js';
 import { closed, closedUnchanged, type Request, resumed, stopping } from './changes.js';
 import { learnersOf } from './epoch-at-start.js';
@@ -31,6 +32,7 @@ export interface ReconfigurationHost {
   reaches(node: NodeId): boolean;
   /** Returns the level that the member reports, or undefined while it is not linked. */
   levelOf(node: NodeId): number | undefined;
+  readonly reportOf: ReportOf;
   writer(peer: NodeId): ByteWriter | undefined;
   upPeers(): Iterable<NodeId>;
   /** Returns this member's own time. */
@@ -54,6 +56,7 @@ export class Reconfiguration {
       system: () => host.group('_system'),
       applied: () => this.applied,
       reaches: (node) => host.reaches(node),
+      reportOf: host.reportOf,
       inSync: (node) => this.#progress.inSync(node),
       participants: (now) => this.participants(now),
       now: () => host.now(),

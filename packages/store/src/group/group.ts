@@ -37,7 +37,7 @@ import { GroupLeases } from './leases/leases.js';
 import { LogWriter } from './log-writer.js';
 import { Quota } from './quota.js';
 import { Reads, type ReadWaiter } from './reads.js';
-import { isTransfer } from './snapshots.js';
+import { isTransfer, type Snapshots } from './snapshots.js';
 import type { DamageReports } from './state-damage.js';
 import { StateMachine } from './state-machine.js';
 import type { CompactionWaiter, StateSize } from './storage-maintenance.js';
@@ -187,7 +187,7 @@ export class Group implements Timed {
     if (kind === PartKind.message) this.#onMessage(from, epoch as Epoch, reader);
     else if (kind === PartKind.control) this.#replica.step({ kind: 'control', from, message: decodeControl(reader) });
     // Snapshots belong to no epoch.
-    else if (fresh && isTransfer(kind)) this.#machine.installer.snapshots.onPart(from, kind, reader, this.#host.ownTime());
+    else if (fresh && isTransfer(kind)) this.snapshots.onPart(from, kind, reader, this.#host.ownTime());
     // A request from another epoch is not answered. Its sender will learn of the change and ask again.
     else if (fresh && epoch === this.#replica.epoch) takeRequest(this.#writes, this.leases, { from, kind, reader });
     this.#host.wake();
@@ -294,7 +294,7 @@ export class Group implements Timed {
     this.#writes.tick();
     this.leases.tick(now);
     this.#machine.maintenance.tick(now);
-    this.#machine.installer.snapshots.tick(own);
+    this.snapshots.tick(own);
     return this.hasWork() ? 'stirred' : 'at rest';
   }
 
@@ -326,7 +326,7 @@ export class Group implements Timed {
 
   onPeerUp(peer: NodeId): void {
     this.#replica.step({ kind: 'peer-connected', peer });
-    this.#machine.installer.snapshots.onPeerUp(peer, this.#host.ownTime());
+    this.snapshots.onPeerUp(peer, this.#host.ownTime());
     this.#host.wake();
   }
 
@@ -446,6 +446,10 @@ export class Group implements Timed {
 
   get size(): StateSize {
     return this.#machine.maintenance.size;
+  }
+
+  get snapshots(): Snapshots {
+    return this.#machine.installer.snapshots;
   }
 
   get fetchesSnapshot(): boolean {

@@ -42,6 +42,7 @@ interface Sending {
   /** These are in order, and at most WINDOW. */
   unacknowledged: Piece[];
   finished: boolean;
+  sentBytes: number;
   readonly beganAt: Millis;
   progressAt: Millis;
 }
@@ -92,6 +93,11 @@ export interface SnapshotCallbacks {
   sent?(took: Millis): void;
 }
 
+export interface SendRate {
+  allows(): boolean;
+  spend(bytes: number): void;
+}
+
 export const isTransfer = (kind: number): boolean =>
   kind === PartKind.snapshotRequest || kind === PartKind.snapshotPiece || kind === PartKind.snapshotAck;
 
@@ -102,6 +108,8 @@ export class Snapshots {
   readonly #kept = new KeptLog();
   #receiving: Receiving | undefined;
   #nextTransfer = 1;
+  /** Snapshots for this peer keep to the rate. */
+  limit: { readonly peer: NodeId; readonly rate: SendRate } | undefined;
 
   constructor(space: KeySpace, callbacks: SnapshotCallbacks) {
     this.#space = space;
@@ -116,6 +124,12 @@ export class Snapshots {
   /** The loaded state is about to become current. Until that has succeeded or failed, anything applied would be lost. */
   get replacing(): boolean {
     return this.#receiving?.finishing === true;
+  }
+
+  /** Returns the approximate share, from 0 to 1, of the snapshot on its way to this peer that has been sent. */
+  sentShare(peer: NodeId): number {
+    const sending = this.#sending.get(peer);
+    return sending === undefined ? 0 : Math.min(1, sending.sentBytes / Math.max(1, sending.source.bytes));
   }
 
   /** @param least the offered index */
@@ -165,6 +179,7 @@ export class Snapshots {
       next: 0,
       unacknowledged: [],
       finished: false,
+      sentBytes: 0,
       beganAt: now,
       progressAt: now,
     };
@@ -219,6 +234,8 @@ export class Snapshots {
   tick(now: Millis): void {
     for (const sending of this.#sending.values()) {
       if (now - sending.progressAt > LOG_KEPT_FOR) this.#stopSending(sending.to);
+      // No acknowledgement is due if the rate has held the next piece back.
+      else this.#pump(sending);
     }
     this.#kept.tick(now, this.#space.applied.index, this.#callbacks.matched);
     const receiving = this.#receiving;
@@ -246,11 +263,14 @@ export class Snapshots {
   }
 
   #pump(sending: Sending): void {
-    while (!sending.finished && sending.unacknowledged.length < WINDOW) {
+    const rate = this.limit?.peer === sending.to ? this.limit.rate : undefined;
+    while (!sending.finished && sending.unacknowledged.length < WINDOW && rate?.allows() !== false) {
       const next = (): Piece => ({ number: sending.next++, bytes: sending.source.next(PIECE_BYTES) });
       const piece = unlessDamaged(next, this.#callbacks.damaged);
       if (piece === undefined) return this.#stopSending(sending.to);
       sending.finished = piece.bytes === undefined;
+      sending.sentBytes += piece.bytes?.length ?? 0;
+      rate?.spend(piece.bytes?.length ?? 0);
       sending.unacknowledged.push(piece);
       this.#send(sending, piece);
     }

@@ -10,6 +10,8 @@ import type { Logger } from '@reknit/runtime';
 import type { MemberMeters } from '../options.js';
 import { beginPart, endPart, PartKind } from '../peers/frames.js';
 import type { PeerLinks } from '../peers/peer-links.js';
+import type { MemberReport } from '../shards/placement.js';
+import { DEFAULT_PLACEMENT, type Placement } from '../shards/table.js';
 import type { DiskSpace } from './disk-space.js';
 import { LoopDelay } from './loop-delay.js';
 
@@ -21,6 +23,8 @@ export interface PeerMonitorOptions {
   readonly processorTime: (() => Millis) | undefined;
   /** The level that this member speaks. */
   readonly level: number;
+  /** The pulses carry it to whichever member places replicas. */
+  readonly placement?: Placement | undefined;
   readonly meters?: Pick<MemberMeters, 'peerRoundTrip'> | undefined;
 }
 
@@ -81,11 +85,9 @@ const LOG_SYNC_HALF_LIFE: Millis = 5000;
 const LOG_SYNCS_MAX = 256;
 const LOG_SYNCS_WINDOW: Millis = 10_000;
 
-interface Pulse {
+interface Pulse extends MemberReport {
   readonly at: Millis;
   readonly lostShare: number;
-  /** The sender's disk has enough free space. */
-  readonly hasRoom: boolean;
   /** The level that the sender speaks; see configuration/upgrade.ts. */
   readonly level: number;
   /** The sender's clock, as `timestamp` encodes it, or 0 if it sent none. */
@@ -158,7 +160,9 @@ export class PeerMonitor {
     const level = reader.remaining === 0 ? FIRST_LEVEL : reader.u32();
     const sentAt = reader.remaining === 0 ? 0 : reader.u32();
     const echo = reader.remaining === 0 ? 0 : reader.u32();
-    this.#pulses.set(peer, { at: now, lostShare, hasRoom, level, sentAt });
+    const placement =
+      reader.remaining === 0 ? DEFAULT_PLACEMENT : { weight: Math.max(1, reader.u32()), domain: reader.string() || undefined };
+    this.#pulses.set(peer, { at: now, lostShare, hasRoom, level, sentAt, placement });
     if (echo !== 0) this.#options.meters?.peerRoundTrip?.(peer, Math.max(0, (timestamp(now) - echo) | 0) / 1000);
   }
 
@@ -217,6 +221,11 @@ export class PeerMonitor {
     return this.#pulses.get(peer)?.level;
   }
 
+  /** Returns undefined while the peer is not linked. */
+  reportOf(peer: NodeId): MemberReport | undefined {
+    return this.#pulses.get(peer);
+  }
+
   /** Returns the recently heard peers whose disks have, or lack, free space. */
   peersWith(room: 'room' | 'no room', now: Millis): ReadonlySet<NodeId> {
     const peers = new Set<NodeId>();
@@ -234,8 +243,11 @@ export class PeerMonitor {
       .u32(Math.round(this.#lateness.value(now)))
       .bool(this.#host.diskSpace.scarcity === undefined)
       .u32(this.#options.level);
-    // Only a member that measures round trips sends these two fields. A field that is added after them needs them always.
-    if (this.#options.meters?.peerRoundTrip !== undefined) writer.u32(timestamp(now)).u32(this.#echo(peer, now));
+    // Each of these pairs is sent only if it is used, or if a later one follows.
+    const { meters, placement } = this.#options;
+    if (meters?.peerRoundTrip !== undefined) writer.u32(timestamp(now)).u32(this.#echo(peer, now));
+    else if (placement !== undefined) writer.u32(0).u32(0);
+    if (placement !== undefined) writer.u32(placement.weight).string(placement.domain ?? '');
     endPart(writer, lengthAt);
   }
 

@@ -8,8 +8,8 @@ import { type LoadOutcome, loadKeySpace } from '@reknit/mvcc';
 import { speaks } from '../cluster/level.js';
 import type { Configuration } from '../configuration/record.js';
 import type { MemberOptions } from '../options.js';
+import { type ReportOf, ringOf, withPlacements } from '../shards/placement.js';
 import { EMPTY_TABLE, FIRST_ID, type KeyspaceRecord, replicaName, type ShardTable } from '../shards/table.js';
-import { ringOf } from '../shards/table-changes.js';
 import type { RestoredKeyspace } from './restored-record.js';
 import { LOADED, type RestoredDirectory } from './restored-state.js';
 
@@ -51,17 +51,19 @@ export const awaitsRestoredTable = ({ restored }: RestoredDirectory, now: Config
 
 /**
  * Returns undefined unless the table is due. Only the founders have the loaded shards. If they are fewer than a keyspace asks
- * for, its shards begin with fewer replicas, and get the others when members are added.
+ * for, its shards begin with fewer replicas, and get the others when members are added. With too few failure domains, replicas
+ * share one until there are more.
  */
-export function restoredTable(directory: RestoredDirectory, now: Configuration): ShardTable | undefined {
+export function restoredTable(directory: RestoredDirectory, now: Configuration, reportOf: ReportOf): ShardTable | undefined {
   const { restored, genesis } = directory;
   if (!awaitsRestoredTable(directory, now) || !speaks(now, 'keyspaces')) return undefined;
   const all = restored?.keyspaces ?? [];
   const members = now.members.filter(({ id, role }) => role === 'voter' && genesis?.voters[id] !== undefined).map(({ id }) => id);
+  const table = withPlacements(EMPTY_TABLE, members, reportOf);
   const keyspaces = all.map(({ name, shards: count, replicas, hash }, at): KeyspaceRecord => {
     const id = idAfter(all.slice(0, at));
     const names = Array.from({ length: count }, (_, index) => `${name}/${index}`);
-    const placed = placeEvenly(ringOf(members), names, { replicas: Math.min(replicas, members.length) });
+    const placed = placeEvenly(ringOf(table, members), names, { replicas: Math.min(replicas, members.length), spread: 'prefer' });
     const shards = [...placed.values()].map((holders, index) => {
       // The ring returns the ids that it was given.
       const ids = holders as typeof members;
@@ -70,5 +72,5 @@ export function restoredTable(directory: RestoredDirectory, now: Configuration):
     });
     return { name, id, hash, replicas, firstProtocol: now.protocol, balancedOver: members, shards };
   });
-  return { ...EMPTY_TABLE, nextId: idAfter(all), keyspaces };
+  return { ...table, nextId: idAfter(all), keyspaces };
 }

@@ -6,10 +6,27 @@ import type { Millis } from '@reknit/base';
 import type { ConfigurationEpoch, Epoch, NodeId } from '@reknit/consensus';
 import type { Group } from '../group/group.js';
 import { mostUpToDate, transferTarget } from '../group/leadership.js';
+import type { SendRate } from '../group/snapshots.js';
 import { type Move, membersOf, replicasAfter, type ShardRecord } from './table.js';
 
 /** A leader hands over to the preferred replica after this long, and tries again at the same interval. */
 const RETURN_AFTER: Millis = 15_000;
+
+/** A copy that makes no progress for this long goes on, but no longer keeps the member from sending another. */
+const STALLED_AFTER: Millis = 10_000;
+
+/** The copy that this leader sends for a move. */
+interface Copy {
+  readonly move: number;
+  readonly target: NodeId;
+  /** The last decided index when the copy began. Later entries reach the target as they reach any follower. */
+  readonly through: number;
+  /** From 0 to 1. A snapshot that is sent again begins at 0, but `reached` never falls. */
+  share: number;
+  reached: number;
+  progressAt: Millis;
+  isDone: boolean;
+}
 
 export class ShardDriver {
   readonly #self: NodeId;
@@ -18,10 +35,37 @@ export class ShardDriver {
   /** An epoch that has answered a read, which proves that a majority has begun it and decided an entry. */
   #proven: ConfigurationEpoch | undefined;
   #leadsSince: Millis | undefined;
+  #copy: Copy | undefined;
 
   constructor(self: NodeId, group: Group) {
     this.#self = self;
     this.#group = group;
+  }
+
+  /** How much of the shard the target of its move has, from 0 to 1. Only the leader knows, once it has begun the copy. */
+  get copiedShare(): number | undefined {
+    return this.#copy?.reached;
+  }
+
+  /** Tells whether this leader is sending the bulk of a copy. */
+  isCopying(now: Millis): boolean {
+    const copy = this.#copy;
+    return copy !== undefined && !copy.isDone && now - copy.progressAt < STALLED_AFTER;
+  }
+
+  /** Tells whether the shard's move waits for `beginCopy`. */
+  awaitsCopy({ epoch, move }: ShardRecord): boolean {
+    const { status } = this.#group;
+    const isDue = move?.opened === true && move.cancelled !== true && status.epoch === epoch && status.role === 'leader';
+    return isDue && this.#copy?.move !== move.id;
+  }
+
+  /** @param move of a shard for which `awaitsCopy` holds */
+  beginCopy({ id, to }: Move, rate: SendRate, now: Millis): void {
+    const target = to!.member;
+    const through = Math.max(1, this.#group.status.commit);
+    this.#copy = { move: id, target, through, share: 0, reached: 0, progressAt: now, isDone: false };
+    this.#group.snapshots.limit = { peer: target, rate };
   }
 
   /** @param successors returns the peers that may be given the leadership */
@@ -29,6 +73,7 @@ export class ShardDriver {
     const { epoch, role } = this.#group.status;
     const isPreferred = shard.replicas[0]!.member === this.#self;
     this.#leadsSince = role === 'leader' ? (this.#leadsSince ?? now) : undefined;
+    this.#followCopy(shard, now);
     if (shard.move === undefined) {
       if (!isPreferred) this.#returnLeadership(shard, now, successors);
     } else if (epoch === shard.epoch) this.#move(shard, shard.move);
@@ -43,13 +88,31 @@ export class ShardDriver {
     return { ...shard, epoch: stage.epoch, protocol: stage.protocol, replicas, move: undefined };
   }
 
+  #followCopy({ epoch, move }: ShardRecord, now: Millis): void {
+    const { status, snapshots } = this.#group;
+    const copy = this.#copy;
+    if (copy === undefined) return;
+    if (move?.id !== copy.move || move.cancelled === true || status.role !== 'leader' || status.epoch !== epoch) {
+      this.#copy = undefined;
+      snapshots.limit = undefined;
+      return;
+    }
+    const matched = status.progress.find(({ id }) => id === copy.target)?.match ?? 0;
+    const share = Math.max(snapshots.sentShare(copy.target), Math.min(1, matched / copy.through));
+    if (share !== copy.share) copy.progressAt = now;
+    copy.share = share;
+    copy.reached = Math.max(copy.reached, share);
+    copy.isDone = matched >= copy.through;
+  }
+
   #move(shard: ShardRecord, move: Move): void {
     const group = this.#group;
     const target = move.to?.member;
     // Until then an earlier replica on the target could answer in place of the new one.
     if (target !== undefined && move.opened !== true) return;
-    if (group.status.role !== 'leader') return;
-    if (target !== undefined && !group.status.stage.learners.includes(target)) group.setLearners(shard.epoch, [target]);
+    if (group.status.role !== 'leader' || this.awaitsCopy(shard)) return;
+    if (target !== undefined && move.cancelled !== true && !group.status.stage.learners.includes(target))
+      group.setLearners(shard.epoch, [target]);
     const stage = this.#nextEpoch(shard, move);
     group.prepare(stage);
     if (move.cancelled === true || target === undefined || this.#hasCaughtUp(target, stage)) group.stop(stage);

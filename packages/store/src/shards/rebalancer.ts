@@ -2,21 +2,10 @@
 // a new leader needs nothing from the old one. No decision here can lose data: moves.ts makes each move safe.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
-import { movesAfterJoin, movesAfterLoss } from '@reknit/hashring';
 import type { Configuration } from '../configuration/record.js';
-import {
-  isSame,
-  type KeyspaceRecord,
-  type Move,
-  membersOf,
-  replicasAfter,
-  roomIn,
-  type ShardRecord,
-  type ShardTable,
-  shardsOf,
-  withShards,
-} from './table.js';
-import { eligibleMembers, hasMajority, ringOf, tableOf } from './table-changes.js';
+import { type Candidates, type ReportOf, type WantedMove, wantedRepairs, wantedShares, withPlacements } from './placement.js';
+import { isSame, type Move, replicasAfter, type ShardRecord, type ShardTable, shardsOf, withShards } from './table.js';
+import { eligibleMembers, hasMajority, tableOf } from './table-changes.js';
 
 /** A move is cancelled once its target has been unreachable for this long, because it blocks every other move of its shard. */
 const TARGET_SILENT_MAX: Millis = 30_000;
@@ -26,87 +15,37 @@ export interface RebalancerView {
   readonly rebuildAfter: Millis;
   /** Returns how long a member has been unreachable, or undefined if it is reachable. */
   silentFor(member: NodeId): Millis | undefined;
-  /** Tells whether a member is reachable and has space on its disk. */
-  accepts(member: NodeId): boolean;
-}
-
-export interface WantedMove {
-  readonly keyspace: KeyspaceRecord;
-  readonly index: number;
-  readonly from: NodeId | undefined;
-  readonly to: NodeId;
+  readonly reportOf: ReportOf;
 }
 
 /** Returns the same table if nothing is to be done. */
 export function rebalance(configuration: Configuration, view: RebalancerView): ShardTable {
-  const usable = usableMembers(configuration, view);
-  const table = withShards(forgetRemoved(configuration), (shard) => cancelIfHopeless(shard, usable, view));
+  const candidates = candidatesOf(configuration, view);
+  const { usable } = candidates;
+  const members = configuration.members.map(({ id }) => id);
+  const current = withPlacements(forgetRemoved(configuration), members, view.reportOf);
+  const table = withShards(current, (shard) => cancelIfHopeless(shard, usable, view));
   if (table.held) return table;
-  const repairs = wantedRepairs(table, usable, view);
   const starter = new MoveStarter(configuration, table, view);
   for (const { shard } of shardsOf(table)) starter.dropDamaged(shard);
-  for (const repair of repairs) starter.copy(repair);
-  // Repairs go first, and get all the bandwidth.
-  const shares = starter.isRepairing(usable) ? undefined : wantedShares(table, usable, view);
+  // Lost replicas go first, then those of drained members. New members get their share when both are done.
+  const isDrain = ({ from }: WantedMove): number =>
+    Number(from !== undefined && view.silentFor(from) === undefined && table.draining.includes(from));
+  for (const repair of wantedRepairs(table, candidates).toSorted((left, right) => isDrain(left) - isDrain(right)))
+    starter.copy(repair);
+  const shares = starter.isRepairing(usable) ? undefined : wantedShares(table, candidates);
   for (const share of shares ?? []) starter.copy(share);
   for (const { shard } of shardsOf(table)) starter.switchProtocol(shard);
-  return noteBalance(starter.table(), usable, shares, view);
+  return noteBalance(starter.table(), candidates, shares);
 }
 
-export function usableMembers(configuration: Configuration, view: RebalancerView): readonly NodeId[] {
+export function candidatesOf(configuration: Configuration, view: RebalancerView): Candidates {
   const eligible = eligibleMembers(configuration, tableOf(configuration));
-  return eligible.filter((member) => (view.silentFor(member) ?? 0) < view.rebuildAfter);
+  return {
+    usable: eligible.filter((member) => (view.silentFor(member) ?? 0) < view.rebuildAfter),
+    accepts: (member) => view.silentFor(member) === undefined && view.reportOf(member)?.hasRoom === true,
+  };
 }
-
-/** Returns the moves that replace replicas which are missing, or lie on members that are not usable. */
-export function wantedRepairs(table: ShardTable, usable: readonly NodeId[], view: RebalancerView): readonly WantedMove[] {
-  return table.keyspaces.flatMap((keyspace) => {
-    const placement = placementOf(keyspace);
-    const isWhole = [...placement.values()].flat().every((member) => usable.includes(member));
-    if (isWhole || usable.length === 0) return [];
-    const moves = movesAfterLoss(ringOf(usable), placement, policyOf(table, keyspace, view));
-    return moves.map((move) => wanted(keyspace, move));
-  });
-}
-
-/** Returns the moves that give new and returned members their share. */
-function wantedShares(table: ShardTable, usable: readonly NodeId[], view: RebalancerView): readonly WantedMove[] {
-  return table.keyspaces.flatMap((keyspace) => {
-    const joined = usable.filter((member) => !keyspace.balancedOver.includes(member));
-    if (joined.length === 0) return [];
-    const moves = movesAfterJoin(ringOf(usable), placementOf(keyspace), policyOf(table, keyspace, view), joined);
-    return moves.map((move) => wanted(keyspace, move));
-  });
-}
-
-/** Stands in the placement for a replica that a shard lacks. No ring has this member. */
-const MISSING = '' as NodeId;
-
-/** Moves that are under way count as done. */
-function placementOf({ name, shards, replicas }: KeyspaceRecord): ReadonlyMap<string, readonly NodeId[]> {
-  return new Map(
-    shards.map((shard, index) => {
-      const members = membersOf(shard.move?.cancelled === true ? shard.replicas : replicasAfter(shard));
-      return [`${name}/${index}`, Array.from({ length: replicas }, (_, at) => members[at] ?? MISSING)];
-    }),
-  );
-}
-
-function policyOf(table: ShardTable, { replicas }: KeyspaceRecord, view: RebalancerView) {
-  const room = roomIn(table);
-  return { replicas, room: (member: string): number => (view.accepts(member as NodeId) ? room(member) : 0) };
-}
-
-const wanted = (
-  keyspace: KeyspaceRecord,
-  { key, from, to }: { key: string; from?: string | undefined; to?: string | undefined },
-): WantedMove => ({
-  keyspace,
-  index: Number(key.slice(keyspace.name.length + 1)),
-  // The ring returns the ids that it was given.
-  from: from === MISSING ? undefined : (from as NodeId),
-  to: to as NodeId,
-});
 
 /** A removed member never returns, so nothing waits for it. */
 function forgetRemoved(configuration: Configuration): ShardTable {
@@ -125,7 +64,7 @@ function cancelIfHopeless(shard: ShardRecord, usable: readonly NodeId[], view: R
   const isHopeless =
     to === undefined
       ? !hasMajority(replicasAfter(shard), (member) => !isLost(member))
-      : to.damaged === true || !usable.includes(to.member) || isLost(to.member);
+      : to.damaged === true || !usable.includes(to.member) || isLost(to.member) || view.reportOf(to.member)?.hasRoom === false;
   if (!isHopeless) return shard;
   // No leader acts on a move before its target has opened the replica.
   const isUnknown = to !== undefined && move.opened !== true;
@@ -133,16 +72,11 @@ function cancelIfHopeless(shard: ShardRecord, usable: readonly NodeId[], view: R
 }
 
 /** @param shares the moves that new members still want, or undefined if that was not computed */
-function noteBalance(
-  table: ShardTable,
-  usable: readonly NodeId[],
-  shares: readonly WantedMove[] | undefined,
-  view: RebalancerView,
-): ShardTable {
+function noteBalance(table: ShardTable, { usable, accepts }: Candidates, shares: readonly WantedMove[] | undefined): ShardTable {
   const keyspaces = table.keyspaces.map((keyspace) => {
     const isQuiet = keyspace.shards.every((shard) => shard.move === undefined && isPlacedOn(shard, usable));
     const isSettled = isQuiet && shares?.every((share) => share.keyspace.id !== keyspace.id) === true;
-    const balancedOver = usable.filter((id) => keyspace.balancedOver.includes(id) || (isSettled && view.accepts(id)));
+    const balancedOver = usable.filter((id) => keyspace.balancedOver.includes(id) || (isSettled && accepts(id)));
     return isSame(balancedOver, keyspace.balancedOver) ? keyspace : { ...keyspace, balancedOver };
   });
   return isSame(keyspaces, table.keyspaces) ? table : { ...table, keyspaces };

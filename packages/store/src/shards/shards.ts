@@ -8,13 +8,25 @@ import type { Configuration } from '../configuration/record.js';
 import type { Group } from '../group/group.js';
 import type { DiskSpace } from '../health/disk-space.js';
 import type { MonitoredGroup, PeerMonitor } from '../health/peer-monitor.js';
+import { DEFAULT_COPY_BYTES_PER_SECOND } from '../options.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import { awaitsRestoredTable, restoredTable } from '../restore/restored-shards.js';
+import { CopyRate } from './copy-rate.js';
 import { logMoves } from './move-log.js';
+import type { MemberReport } from './placement.js';
 import { type RebalancerView, rebalance } from './rebalancer.js';
 import { Relay } from './relay/relay.js';
 import { Replicas, type ReplicasHost } from './replicas.js';
-import { EMPTY_TABLE, isSame, type ReplicaRecord, type ShardRecord, type ShardTable, shardsOf, withShards } from './table.js';
+import {
+  DEFAULT_PLACEMENT,
+  EMPTY_TABLE,
+  isSame,
+  type ReplicaRecord,
+  type ShardRecord,
+  type ShardTable,
+  shardsOf,
+  withShards,
+} from './table.js';
 import { tableOf } from './table-changes.js';
 
 const REBUILD_AFTER: Millis = 300_000;
@@ -27,7 +39,7 @@ export interface ShardsHost extends Omit<ReplicasHost, 'introducePeers'> {
   readonly membership: Pick<Membership, 'configuration' | 'cluster'>;
   readonly reconfiguration: Pick<Reconfiguration, 'applied' | 'propose'>;
   readonly links: Pick<PeerLinks, 'isUp' | 'upPeers' | 'writer' | 'unsentTo'>;
-  readonly monitor: Pick<PeerMonitor, 'peersWith'>;
+  readonly monitor: Pick<PeerMonitor, 'peersWith' | 'reportOf'>;
   readonly diskSpace: Pick<DiskSpace, 'scarcity'>;
   /** Advances the groups' time before they get input. */
   advance(): void;
@@ -37,6 +49,7 @@ export class Shards implements MonitoredGroup {
   readonly replicas: Replicas;
   readonly relay: Relay;
   readonly #host: ShardsHost;
+  readonly #copyRate: CopyRate;
   readonly #suspected = new Set<NodeId>();
   /** The own time since which each unreachable member has been so. */
   readonly #silentSince = new Map<NodeId, Millis>();
@@ -52,6 +65,7 @@ export class Shards implements MonitoredGroup {
     const { shared, links } = host;
     this.#host = host;
     this.replicas = new Replicas({ ...host, introducePeers: (group) => this.#introducePeers(group) });
+    this.#copyRate = new CopyRate(shared.options.copyBytesPerSecond ?? DEFAULT_COPY_BYTES_PER_SECOND, shared.ownTime);
     const silentMax = 5000 + 2 * shared.options.electionTimeout;
     this.relay = new Relay({ runtime: shared.runtime, links, silentMax, ownTime: shared.ownTime, wake: host.scheduleTurn });
   }
@@ -72,14 +86,20 @@ export class Shards implements MonitoredGroup {
     return member === this.#host.shared.self || (this.#host.links.isUp(member) && !this.#suspected.has(member));
   }
 
-  get view(): RebalancerView {
+  /** Returns undefined while the member is not linked. */
+  readonly reportOf = (member: NodeId): MemberReport | undefined => {
     const { shared, monitor, diskSpace } = this.#host;
+    if (member !== shared.self) return monitor.reportOf(member);
+    return { placement: shared.options.placement ?? DEFAULT_PLACEMENT, hasRoom: diskSpace.scarcity === undefined };
+  };
+
+  get view(): RebalancerView {
+    const { shared } = this.#host;
     const own = shared.ownTime();
-    const withRoom = monitor.peersWith('room', shared.runtime.clock.now());
     return {
       rebuildAfter: shared.options.rebuildReplicasAfter ?? REBUILD_AFTER,
       silentFor: (member) => (this.answers(member) ? undefined : own - (this.#silentSince.get(member) ?? own)),
-      accepts: (member) => (member === shared.self ? diskSpace.scarcity === undefined : withRoom.has(member)),
+      reportOf: this.reportOf,
     };
   }
 
@@ -108,6 +128,7 @@ export class Shards implements MonitoredGroup {
     this.replicas.tick();
     const successors = (): ReadonlySet<NodeId> =>
       this.#followed.held ? new Set() : this.#host.monitor.peersWith('room', this.#host.shared.runtime.clock.now());
+    this.#beginNextCopy(own);
     for (const { shard } of shardsOf(this.#followed)) this.replicas.of(shard.id)?.driver.drive(shard, own, successors);
     this.#noteSilence(own);
     this.#proposeChanges(own);
@@ -141,6 +162,19 @@ export class Shards implements MonitoredGroup {
     if (this.#host.diskSpace.scarcity === undefined) this.replicas.relocatePinnedEntries();
   }
 
+  /** A member sends one copy at a time, and first those of shards that lack a replica. */
+  #beginNextCopy(own: Millis): void {
+    const moving = [...shardsOf(this.#followed)].flatMap(({ shard }) => {
+      const { move } = shard;
+      const driver = this.replicas.of(shard.id)?.driver;
+      return driver !== undefined && move?.to !== undefined && this.answers(move.to.member) ? [{ shard, move, driver }] : [];
+    });
+    if (moving.some(({ driver }) => driver.isCopying(own))) return;
+    const waiting = moving.filter(({ shard, driver }) => driver.awaitsCopy(shard));
+    const next = waiting.find(({ move: { from } }) => from === undefined || !this.answers(from)) ?? waiting[0];
+    next?.driver.beginCopy(next.move, this.#copyRate, own);
+  }
+
   #introducePeers(group: Group): void {
     for (const peer of this.#host.links.upPeers) {
       group.onPeerUp(peer);
@@ -162,7 +196,7 @@ export class Shards implements MonitoredGroup {
     this.#proposing = true;
     reconfiguration.propose(
       (now) => {
-        const shards = restoredTable(shared.directory, now);
+        const shards = restoredTable(shared.directory, now, this.reportOf);
         return shards && { ...now, version: now.version + 1, shards };
       },
       () => {

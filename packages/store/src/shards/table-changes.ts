@@ -2,16 +2,18 @@
 import { FEATURES, unreachable } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, Status } from '@reknit/grpc';
-import { HashRingError, placeEvenly, type Replicas, Ring, SHARD_HASH_VERSION } from '@reknit/hashring';
+import { HashRingError, placeEvenly, type Replicas, SHARD_HASH_VERSION } from '@reknit/hashring';
 import { levelOf, speaks } from '../cluster/level.js';
 import type { Configuration } from '../configuration/record.js';
 import { KEYSPACES } from '../options.js';
+import { countDomains, type ReportOf, ringOf, wantedRepairs, withPlacements } from './placement.js';
 import {
   allReplicas,
   EMPTY_TABLE,
   type KeyspaceRecord,
   keyspaceNamed,
   membersOf,
+  type PlacedShard,
   REPLICAS_PER_MEMBER_MAX,
   type ReplicaRecord,
   replicasAfter,
@@ -29,29 +31,36 @@ export type TableChange =
 
 type Reaches = (member: NodeId) => boolean;
 
+/** The members, as seen by the one that is asked. */
+export interface MembersView {
+  readonly reaches: Reaches;
+  /** Without it, the members keep their recorded placements, and all have room. */
+  readonly reportOf?: ReportOf | undefined;
+}
+
 export const tableOf = (configuration: Configuration | undefined): ShardTable => configuration?.shards ?? EMPTY_TABLE;
 
 /** A request is asked again within seconds; nobody makes so many changes meanwhile. */
 const REQUESTS_KEPT = 16;
 
 /** Returns the same table if the request was made before, or changes nothing. */
-export function changeTable(now: Configuration, request: string, change: TableChange, reaches: Reaches): ShardTable | Failure {
+export function changeTable(now: Configuration, request: string, change: TableChange, view: MembersView): ShardTable | Failure {
   const table = tableOf(now);
   if (table.requests.includes(request)) return table;
-  const next = changed(now, table, change, reaches);
+  const next = changed(now, table, change, view);
   if (next === table || 'code' in next) return next;
   return { ...next, requests: [...table.requests.slice(1 - REQUESTS_KEPT), request] };
 }
 
-function changed(now: Configuration, table: ShardTable, change: TableChange, reaches: Reaches): ShardTable | Failure {
+function changed(now: Configuration, table: ShardTable, change: TableChange, view: MembersView): ShardTable | Failure {
   if ((change.kind === 'create' || change.kind === 'drain') && !speaks(now, 'keyspaces')) return levelTooLow(now);
   switch (change.kind) {
     case 'create':
-      return create(now, table, change);
+      return create(now, withReported(now, table, view), change, view);
     case 'delete':
       return remove(table, change.name);
     case 'drain':
-      return drain(now, table, change.member, reaches);
+      return table.draining.includes(change.member) ? table : drain(now, withReported(now, table, view), change.member, view);
     case 'undrain':
       if (!table.draining.includes(change.member)) return table;
       return { ...table, draining: table.draining.filter((member) => member !== change.member) };
@@ -69,12 +78,25 @@ export function eligibleMembers({ members, plan }: Configuration, { draining }: 
   return voters.filter((id) => !draining.includes(id) && (plan === undefined || plan.voters.includes(id)));
 }
 
-export const ringOf = (members: readonly NodeId[]): Ring => new Ring(members.map((id) => ({ id })));
+const withReported = ({ members }: Configuration, table: ShardTable, { reportOf }: MembersView): ShardTable =>
+  withPlacements(
+    table,
+    members.map(({ id }) => id),
+    (member) => reportOf?.(member),
+  );
 
-function create(now: Configuration, table: ShardTable, change: TableChange & { kind: 'create' }): ShardTable | Failure {
+const isFull = ({ reportOf }: MembersView, member: NodeId): boolean => reportOf?.(member)?.hasRoom === false;
+
+type Create = TableChange & { kind: 'create' };
+
+function create(now: Configuration, table: ShardTable, change: Create, view: MembersView): ShardTable | Failure {
   const { name, replicas } = change;
-  const members = eligibleMembers(now, table);
-  const placed = nameFailure(now, table, name) ?? place(table, members, change);
+  const eligible = eligibleMembers(now, table);
+  const members = eligible.filter((member) => !isFull(view, member));
+  const failure = nameFailure(now, table, name) ?? spreadFailure(table, eligible, replicas);
+  if (failure !== undefined) return failure;
+  if (countDomains(table, members) < replicas) return diskFull(now, `${replicas} replicas cannot be placed`, eligible, view);
+  const placed = place(table, members, change);
   if ('code' in placed) return placed;
   const id = table.nextId;
   const shards = [...placed.values()].map((holders, index): ShardRecord => {
@@ -99,15 +121,33 @@ function nameFailure(now: Configuration, table: ShardTable, name: string): Failu
   return waited.length === 0 ? undefined : stillDeleting(name, namesOf(now, waited));
 }
 
-function place(table: ShardTable, members: readonly NodeId[], change: TableChange & { kind: 'create' }): Replicas | Failure {
-  const { name, shards, replicas } = change;
+function spreadFailure(table: ShardTable, members: readonly NodeId[], replicas: number): Failure | undefined {
   if (members.length < replicas)
     return precondition(
       `${replicas} replicas need as many voting members, and ${members.length} can take one; add members, or ask for fewer replicas`,
     );
+  const domains = countDomains(table, members);
+  if (domains >= replicas) return undefined;
+  return precondition(
+    `${replicas} replicas need as many failure domains, and the members are in ${domains}; add a member with another --failure-domain, or ask for fewer replicas`,
+  );
+}
+
+function diskFull(now: Configuration, what: string, members: readonly NodeId[], view: MembersView): Failure {
+  const full = namesOf(
+    now,
+    members.filter((member) => isFull(view, member)),
+  );
+  return {
+    code: Status.resourceExhausted,
+    message: `reknit: ${what}, because the disk of ${full} is nearly full; free space there, or add a member`,
+  };
+}
+
+function place(table: ShardTable, members: readonly NodeId[], { name, shards, replicas }: Create): Replicas | Failure {
   const names = Array.from({ length: shards }, (_, index) => `${name}/${index}`);
   try {
-    return placeEvenly(ringOf(members), names, { replicas, room: roomIn(table) });
+    return placeEvenly(ringOf(table, members), names, { replicas, room: roomIn(table) });
   } catch (error) {
     if (!(error instanceof HashRingError)) throw error;
     const cause = `the members have no room for ${shards} shards of ${replicas} replicas, because each holds at most ${REPLICAS_PER_MEMBER_MAX} replicas`;
@@ -123,8 +163,7 @@ function remove(table: ShardTable, name: string): ShardTable | Failure {
   return { ...table, keyspaces, deleted: [...table.deleted, { name, id: keyspace.id, holders }] };
 }
 
-function drain(now: Configuration, table: ShardTable, member: NodeId, reaches: Reaches): ShardTable | Failure {
-  if (table.draining.includes(member)) return table;
+function drain(now: Configuration, table: ShardTable, member: NodeId, view: MembersView): ShardTable | Failure {
   const next = { ...table, draining: [...table.draining, member] };
   const [name, left] = [namesOf(now, [member]), eligibleMembers(now, next)];
   const tight = table.keyspaces.find(({ replicas }) => replicas > left.length);
@@ -132,14 +171,29 @@ function drain(now: Configuration, table: ShardTable, member: NodeId, reaches: R
     return precondition(
       `keyspace ${tight.name} needs ${tight.replicas} members, and without ${name} there are ${left.length}; add a member first`,
     );
+  const domains = countDomains(table, left);
+  const narrow = table.keyspaces.find(({ replicas }) => replicas > domains);
+  if (narrow !== undefined)
+    return precondition(
+      `keyspace ${narrow.name} needs ${narrow.replicas} failure domains, and without ${name} there are ${domains}; add a member in another one first`,
+    );
   const held = [...shardsOf(table)].filter(({ shard }) => membersOf(replicasAfter(shard)).includes(member));
-  const room = left.reduce((sum, id) => sum + roomIn(table)(id), 0);
-  if (room < held.length)
-    return precondition(`${name} holds ${held.length} replicas, and the others have room for ${room}; add a member first`);
-  const stuck = held.find(({ shard }) => !hasMajority(shard.replicas, reaches));
-  return stuck === undefined
-    ? next
-    : precondition(`shard ${stuck.name} has no majority, so it cannot move; bring back its members first`);
+  const stuck = held.find(({ shard }) => !hasMajority(shard.replicas, view.reaches));
+  if (stuck !== undefined)
+    return precondition(`shard ${stuck.name} has no majority, so it cannot move; bring back its members first`);
+  const unmovable = (accepts: (id: NodeId) => boolean): PlacedShard | undefined => {
+    const moves = wantedRepairs(next, { usable: left, accepts }).filter(({ from }) => from === member);
+    // A cancelled move leaves the shard as it was, so its target holds nothing that must move.
+    const stays = held.filter(({ shard }) => shard.move?.cancelled !== true || shard.move.to?.member !== member);
+    return stays.find(({ keyspace, index }) => !moves.some((move) => move.keyspace === keyspace && move.index === index));
+  };
+  const crowded = unmovable(() => true);
+  if (crowded !== undefined)
+    return precondition(
+      `no member that may take shard ${crowded.name} from ${name} has room, because each holds at most ${REPLICAS_PER_MEMBER_MAX} replicas; add a member first`,
+    );
+  const blocked = unmovable((id) => !isFull(view, id));
+  return blocked === undefined ? next : diskFull(now, `shard ${blocked.name} cannot move from ${name}`, left, view);
 }
 
 /** Refuses the removal of a member if a shard would be left without a majority, before or after its move. */

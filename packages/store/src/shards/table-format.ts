@@ -1,14 +1,15 @@
 // Reads the shard table out of the cluster's record. Each function throws MalformedBytesError.
 import { fields, list, nodeOf, protocolOf, text, whole } from '../configuration/record-fields.js';
-import type { DeletedKeyspace, KeyspaceRecord, Move, ReplicaRecord, ShardRecord, ShardTable } from './table.js';
+import type { DeletedKeyspace, KeyspaceRecord, Move, PlacementRecord, ReplicaRecord, ShardRecord, ShardTable } from './table.js';
 
 export function readTable(value: unknown): ShardTable {
-  const { nextId, keyspaces, deleted, draining, held, requests } = fields(value);
+  const { nextId, keyspaces, deleted, draining, placements, held, requests } = fields(value);
   return {
     nextId: whole(nextId),
     keyspaces: list(keyspaces, readKeyspace),
     deleted: list(deleted, readDeleted),
     draining: list(draining, nodeOf),
+    placements: list(placements, readPlacement),
     held: held === true,
     requests: list(requests, text),
   };
@@ -30,6 +31,11 @@ function readKeyspace(value: unknown): KeyspaceRecord {
 function readDeleted(value: unknown): DeletedKeyspace {
   const { name, id, holders } = fields(value);
   return { name: text(name), id: whole(id), holders: list(holders, nodeOf) };
+}
+
+function readPlacement(value: unknown): PlacementRecord {
+  const { member, weight, domain } = fields(value);
+  return { member: nodeOf(member), weight: whole(weight), domain: optional(domain, text) };
 }
 
 function readShard(value: unknown): ShardRecord {

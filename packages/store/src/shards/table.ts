@@ -63,6 +63,20 @@ export interface DeletedKeyspace {
   readonly holders: readonly NodeId[];
 }
 
+/** What a member declares about itself. */
+export interface Placement {
+  /** Its share of the replicas, relative to the other members. */
+  readonly weight: number;
+  /** Members of one failure domain may fail together, so they share no shard. A member without one is a domain of its own. */
+  readonly domain?: string | undefined;
+}
+
+export interface PlacementRecord extends Placement {
+  readonly member: NodeId;
+}
+
+export const DEFAULT_PLACEMENT: Placement = { weight: 1 };
+
 export interface ShardTable {
   /** Keyspaces, shards, replicas and moves take their ids from this one counter. */
   readonly nextId: number;
@@ -70,13 +84,23 @@ export interface ShardTable {
   readonly deleted: readonly DeletedKeyspace[];
   /** These members give their replicas away, and get no new ones. */
   readonly draining: readonly NodeId[];
+  /** The last known declarations, apart from those that equal the default. */
+  readonly placements: readonly PlacementRecord[];
   /** No move begins while this is set. */
   readonly held: boolean;
   /** The ids of the latest requests, newest last. Repeating one changes nothing. */
   readonly requests: readonly string[];
 }
 
-export const EMPTY_TABLE: ShardTable = { nextId: FIRST_ID, keyspaces: [], deleted: [], draining: [], held: false, requests: [] };
+export const EMPTY_TABLE: ShardTable = {
+  nextId: FIRST_ID,
+  keyspaces: [],
+  deleted: [],
+  draining: [],
+  placements: [],
+  held: false,
+  requests: [],
+};
 
 export interface PlacedShard {
   readonly keyspace: KeyspaceRecord;

@@ -1,6 +1,6 @@
 // Every flag of `reknit node`: all those of etcd 3.6, those of older versions that guides still use, and Reknit's own. Each one works,
 // is ignored with a warning, or is refused. The parser, `--help` and the table in docs/from-etcd.md all read this table.
-import { MEMBER_DEFAULTS, PROTOCOL_NAMES } from '@reknit/store';
+import { DEFAULT_COPY_BYTES_PER_SECOND, MEMBER_DEFAULTS, PROTOCOL_NAMES } from '@reknit/store';
 import type { FlagType } from './flag-values.js';
 
 export interface WorkingFlag {
@@ -50,6 +50,14 @@ export const OWN_FLAGS: Readonly<Record<string, WorkingFlag>> = {
   'listen-keyspace': list('serve sharded keyspaces on URLs of their own: NAME=URL,NAME=URL,…'),
   'advertise-keyspace': list('where clients of those keyspaces are told to find this member; default as --listen-keyspace'),
   'rebuild-replicas-after': duration('how long a member may be unreachable before its shards are copied to others', '5m'),
+  weight: number("this member's share of the shards, relative to the others", 1, [1, 100], 'shares'),
+  'failure-domain': text('the zone or rack of this member; the replicas of a shard go to different ones'),
+  'copy-rate-bytes': number(
+    'how fast shards are sent to new replicas',
+    DEFAULT_COPY_BYTES_PER_SECOND,
+    [2 ** 20, ANY],
+    'bytes a second',
+  ),
   json: toggle('print the reason for a failed start as a JSON line, like the log'),
   'fault-switches': toggle('for drills only: let whoever knows the secret inject faults into this member'),
 };

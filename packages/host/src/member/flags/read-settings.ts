@@ -85,6 +85,8 @@ export function readSettings(flags: Flags, warnings: FlagWarning[]): MemberSetti
     },
     defragmentation: { stopsServing: gates.has('StopGRPCServiceOnDefrag') },
     rebuildReplicasAfter: readRebuildDelay(flags),
+    placement: readPlacement(flags),
+    copyBytesPerSecond: flags.number('copy-rate-bytes'),
     log: readLog(flags, warnings),
     moveToTls: readMoveToTls(flags),
     faultSwitches: flags.boolean('fault-switches'),
@@ -122,6 +124,14 @@ function readRebuildDelay(flags: Flags): number {
   const delay = flags.number('rebuild-replicas-after');
   if (delay >= 1000) return delay;
   throw new FlagError(`${flags.origin('rebuild-replicas-after')} would copy shards after every short stall: use 1s or more`);
+}
+
+function readPlacement(flags: Flags): MemberSettings['placement'] {
+  const [weight, domain] = [flags.number('weight'), flags.text('failure-domain')];
+  if (domain === '') return weight === 1 ? undefined : { weight };
+  if (/^[a-z0-9][a-z0-9._-]{0,62}$/.test(domain)) return { weight, domain };
+  const cure = 'use at most 63 lower-case letters, digits, dots, dashes and underscores, as in eu-west-1a';
+  throw new FlagError(`invalid value ${JSON.stringify(domain)} for ${flags.origin('failure-domain')}: ${cure}`);
 }
 
 /** Returns the gates that are on. A gate in --feature-gates wins over its older flag, and that over `AllAlpha`. */

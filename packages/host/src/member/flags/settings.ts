@@ -22,6 +22,9 @@ export interface MemberSettings {
   readonly advertiseClientUrls: readonly string[];
   readonly advertiseKeyspaceUrls: KeyspaceUrls;
   readonly rebuildReplicasAfter: number;
+  /** It is undefined with the default weight and no failure domain. */
+  readonly placement: MemberOptions['placement'];
+  readonly copyBytesPerSecond: number;
   readonly membership: MembershipSettings;
   readonly tls: MemberTlsSettings;
   readonly auth: AuthSettings;

@@ -2,7 +2,10 @@
 import { utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Method } from '@reknit/grpc';
-import type { KeyspaceRecord, ShardRecord } from '../../shards/table.js';
+import type { Configuration } from '../../configuration/record.js';
+import { placementIn } from '../../shards/placement.js';
+import { type KeyspaceRecord, membersOf, type ShardRecord } from '../../shards/table.js';
+import { tableOf } from '../../shards/table-changes.js';
 import { type ApiMember, groupFor } from '../context.js';
 
 export interface KeyspaceSummary {
@@ -24,7 +27,7 @@ export interface KeyspaceList {
 }
 
 /** Members are given by name. */
-export interface ShardDescription extends ShardReport {
+export interface ShardDescription extends Omit<ShardReport, 'copiedBytes'> {
   readonly index: number;
   readonly id: number;
   readonly epoch: number;
@@ -32,7 +35,9 @@ export interface ShardDescription extends ShardReport {
   readonly members: readonly string[];
   /** Those of the members that are unreachable, or whose replica is damaged. */
   readonly unavailable: readonly string[];
-  readonly move?: { readonly from?: string | undefined; readonly to?: string | undefined } | undefined;
+  readonly move?:
+    | { readonly from?: string | undefined; readonly to?: string | undefined; readonly copiedBytes?: number | undefined }
+    | undefined;
 }
 
 /** These fields are absent if no replica has answered. */
@@ -41,12 +46,23 @@ export interface ShardReport {
   readonly keys?: number | undefined;
   readonly bytes?: number;
   readonly revision?: number;
+  /** About this many of the bytes are on the target of the shard's move. It is absent until the leader has begun the copy. */
+  readonly copiedBytes?: number | undefined;
   /** Says why the shard does not answer, or refuses writes. */
   readonly error?: string | undefined;
 }
 
 export interface KeyspaceDescription extends Omit<KeyspaceSummary, 'shards'> {
   readonly shards: readonly ShardDescription[];
+  readonly members: readonly KeyspaceMember[];
+}
+
+export interface KeyspaceMember {
+  readonly name: string;
+  readonly weight: number;
+  readonly domain?: string | undefined;
+  /** The number of this keyspace's replicas that it holds. */
+  readonly replicas: number;
 }
 
 export interface PlannedMove {
@@ -67,15 +83,28 @@ export const summaryOf = ({ name, id, shards, replicas, hash }: KeyspaceRecord):
 export const nameOf = ({ cluster }: ApiMember, id: NodeId): string =>
   cluster.members.find(({ nodeId }) => nodeId === id)?.name || id;
 
+/** Returns the voters in the order of their names. */
+export function describeMembers(now: Configuration, { shards }: KeyspaceRecord): readonly KeyspaceMember[] {
+  const holders = shards.flatMap(({ replicas }) => membersOf(replicas));
+  const described = now.members
+    .filter(({ role }) => role === 'voter')
+    .map(({ id, name }) => {
+      const { weight, domain } = placementIn(tableOf(now), id);
+      return { name: name || id, weight, domain, replicas: holders.filter((holder) => holder === id).length };
+    });
+  return described.sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
 export function describeShard(member: ApiMember, shard: ShardRecord, index: number, report: ShardReport): ShardDescription {
   const { id, epoch, protocol, replicas, move } = shard;
+  const { copiedBytes, ...figures } = report;
   const unavailable = replicas.filter((replica) => replica.damaged === true || !member.shards.answers(replica.member));
   return {
     ...{ index, id, epoch, protocol },
     members: replicas.map((replica) => nameOf(member, replica.member)),
     unavailable: unavailable.map((replica) => nameOf(member, replica.member)),
-    move: move && { from: move.from && nameOf(member, move.from), to: move.to && nameOf(member, move.to.member) },
-    ...report,
+    move: move && { from: move.from && nameOf(member, move.from), to: move.to && nameOf(member, move.to.member), copiedBytes },
+    ...figures,
   };
 }
 
@@ -91,11 +120,13 @@ export const reportMethod = (member: ApiMember): Method => ({
       if (!context.open) return;
       const { status, space, size, alarms } = group;
       const raised = alarms.raised.map(({ kind }) => kind.toUpperCase()).join(', ');
+      const share = member.shards.replicas.of(group.address)?.driver.copiedShare;
       const report: ShardReport = {
         leader: status.leader && nameOf(member, status.leader),
         keys: space.statistics().keys,
         bytes: size.inUseBytes,
         revision: space.revision,
+        copiedBytes: share && Math.round(share * size.inUseBytes),
         error: failure ?? (raised === '' ? undefined : `alarm ${raised}`),
       };
       reply.ok(utf8Encode(JSON.stringify(report)));

@@ -1,5 +1,6 @@
 // One form for calls of all three kinds, so that routing and relaying are written once.
 import { concatBytes } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
 import type { Failure, RequestStream, StreamReply, UnaryReply } from '@reknit/grpc';
 
 /** Takes the answers of a call. */
@@ -28,6 +29,8 @@ export interface ShardRequest {
   readonly peer: string;
   /** It is empty for a bidirectional call. */
   readonly request: Uint8Array;
+  /** This member's replica is asked before any other. */
+  readonly first?: NodeId | undefined;
 }
 
 export function unarySink(reply: UnaryReply): Sink {

@@ -7,18 +7,21 @@
 //   Drain     { member, cancel?, dryRun? }        → { moves: PlannedMove[] }, once the drain is recorded
 //   Hold      { held }                            → {}
 import { EMPTY_BYTES, FEATURES, MalformedBytesError, type Millis, utf8Decode, utf8Encode } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
 import { type CallContext, type Failure, Status, type UnaryHandler } from '@reknit/grpc';
 import type { Configuration } from '../../configuration/record.js';
 import type { UpgradeParticipant } from '../../configuration/upgrade.js';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
-import { usableMembers, wantedRepairs } from '../../shards/rebalancer.js';
-import { type KeyspaceRecord, keyspaceNamed, SHARDS_MAX, shardsOf } from '../../shards/table.js';
+import { wantedRepairs } from '../../shards/placement.js';
+import { candidatesOf } from '../../shards/rebalancer.js';
+import { type KeyspaceRecord, keyspaceNamed, SHARDS_MAX, type ShardRecord, shardsOf } from '../../shards/table.js';
 import { changeTable, noKeyspace, type TableChange, tableOf } from '../../shards/table-changes.js';
 import { systemFor } from '../cluster.js';
 import type { ApiMember } from '../context.js';
 import { awaitRestore } from './await-restore.js';
 import {
+  describeMembers,
   describeShard,
   type KeyspaceList,
   nameOf,
@@ -117,26 +120,38 @@ function describe(call: Call, router: KeyspaceRouter): void {
   whenCurrent(call, (now) => {
     const keyspace = keyspaceNamed(tableOf(now), name);
     if (keyspace === undefined) call.fail(noKeyspace(tableOf(now), name));
-    else gatherReports(call, router, keyspace);
+    else gatherReports(call, router, now, keyspace);
   });
 }
 
-function gatherReports({ member, context, ok }: Call, router: KeyspaceRouter, keyspace: KeyspaceRecord): void {
+function gatherReports(
+  { member, context, ok }: Call,
+  router: KeyspaceRouter,
+  now: Configuration,
+  keyspace: KeyspaceRecord,
+): void {
   const reports = new Map<number, ShardReport>();
   const onReport = (id: number, report: ShardReport): void => {
     if (reports.set(id, report).size < keyspace.shards.length) return;
     const shards = keyspace.shards.map((shard, index) => describeShard(member, shard, index, reports.get(shard.id)!));
-    ok({ ...summaryOf(keyspace), shards });
+    ok({ ...summaryOf(keyspace), shards, members: describeMembers(now, keyspace) });
   };
-  for (const { id } of keyspace.shards) {
-    const request = { shard: id, path: REPORT, requiresLeader: true, peer: context.peer, request: EMPTY_BYTES };
+  const ask = (shard: ShardRecord, first: NodeId | undefined): void => {
+    const request = { shard: shard.id, path: REPORT, requiresLeader: true, peer: context.peer, request: EMPTY_BYTES, first };
     const send = (response: Uint8Array): boolean => {
-      onReport(id, JSON.parse(utf8Decode(response)));
+      const report: ShardReport = JSON.parse(utf8Decode(response));
+      // Only the leader knows how far a copy is.
+      const leader = shard.replicas.find((replica) => nameOf(member, replica.member) === report.leader)?.member;
+      const asksLeader =
+        first === undefined && leader !== undefined && shard.move?.opened === true && report.copiedBytes === undefined;
+      if (asksLeader) ask(shard, leader);
+      else onReport(shard.id, report);
       return true;
     };
-    const end = (failure: Failure | undefined): void => onReport(id, { error: failure?.message.replace(/^\w+: /, '') });
+    const end = (failure: Failure | undefined): void => onReport(shard.id, { error: failure?.message.replace(/^\w+: /, '') });
     router.callOf(request, { send, end }).begin();
-  }
+  };
+  for (const shard of keyspace.shards) ask(shard, undefined);
 }
 
 function remove(call: Call): void {
@@ -166,7 +181,10 @@ function drain(call: Call): void {
         moves: given.cancel === true ? [] : plannedMoves(member, next).filter(({ from }) => from === nameOf(member, id)),
       });
     if (given.dryRun !== true) return change(call, meant, answer);
-    const shards = changeTable(now, member.newRequestId(), meant, (node) => member.shards.answers(node));
+    const shards = changeTable(now, member.newRequestId(), meant, {
+      reaches: (node) => member.shards.answers(node),
+      reportOf: member.shards.view.reportOf,
+    });
     if ('code' in shards) call.fail(shards);
     else answer({ ...now, shards });
   });
@@ -178,7 +196,7 @@ function plannedMoves(member: ApiMember, now: Configuration): readonly PlannedMo
   const begun = [...shardsOf(table)].flatMap(({ keyspace, index, shard: { move } }) =>
     move?.to === undefined || move.cancelled === true ? [] : [{ keyspace, index, from: move.from, to: move.to.member }],
   );
-  return [...begun, ...wantedRepairs(table, usableMembers(now, view), view)].map(({ keyspace, index, from, to }) => ({
+  return [...begun, ...wantedRepairs(table, candidatesOf(now, view))].map(({ keyspace, index, from, to }) => ({
     keyspace: keyspace.name,
     shard: index,
     from: from && nameOf(member, from),

@@ -45,8 +45,9 @@ export class ShardCall implements Source, Sink {
     if (closed || shard === undefined) return this.end(closed ? EtcdErrors.stopped : DELETED);
     const replica = shards.replicas.of(shard.id);
     const local = replica !== undefined && isServing(replica) ? replica : undefined;
+    const { first } = this.#call;
     // A replica that is about to go would end its calls with an unknown outcome.
-    const prefersLocal = local !== undefined && shard.move?.from !== self.nodeId;
+    const prefersLocal = local !== undefined && (first === undefined ? shard.move?.from !== self.nodeId : first === self.nodeId);
     const peer = prefersLocal ? undefined : this.#nextPeer(shard);
     if (peer !== undefined) return this.#relayTo(peer);
     if (local === undefined) return this.#wait();
@@ -102,7 +103,8 @@ export class ShardCall implements Source, Sink {
     const peers = allReplicas(shard).filter(
       ({ member }) => member !== self.nodeId && !this.#asked.includes(member) && shards.answers(member),
     );
-    return (peers.find(({ member, damaged }) => member !== shard.move?.from && damaged !== true) ?? peers[0])?.member;
+    const first = peers.find(({ member }) => member === this.#call.first);
+    return (first ?? peers.find(({ member, damaged }) => member !== shard.move?.from && damaged !== true) ?? peers[0])?.member;
   }
 
   #relayTo(peer: NodeId): void {
