@@ -1,3 +1,5 @@
+// Starts the dashboard in a browser.
 import { render } from 'preact';
+import { App } from './app.js';
 
-render(<h1>Reknit</h1>, document.body);
+render(<App />, document.body.appendChild(document.createElement('div')));

@@ -1,0 +1,29 @@
+// Incidents as rows that lead to their pages.
+import type { IncidentRow } from '@reknit/operations/dashboard-api';
+import type { JSX } from 'preact';
+import { incidentLink } from '../route.js';
+import { duration } from '../text/format.js';
+import { PHASES } from '../text/states.js';
+import { t } from '../text/translate.js';
+import { Ago, Badge, Command } from './basics.js';
+
+export function IncidentList({ incidents }: { incidents: readonly IncidentRow[] }): JSX.Element {
+  return (
+    <ul class="rows incidents">
+      {incidents.map(({ id, subject, phase, verdict, request, evidence, onset, times, next }) => (
+        <li key={id}>
+          <div class="grow">
+            <a href={incidentLink(id)}>{[subject, verdict ?? request?.action].filter(Boolean).join(' · ')}</a>
+            <p class="muted">{evidence}</p>
+            {next !== undefined && phase.kind !== 'resolved' && <Command text={next} />}
+          </div>
+          <div class="when muted">
+            <Ago at={onset} />
+            {times.mttr !== undefined && <p>{t('took {time}', { time: duration(times.mttr) })}</p>}
+          </div>
+          <Badge look={PHASES[phase.kind]} />
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,37 @@
+// The members and instances of one host.
+import type { HostView, SubjectView } from '@reknit/operations/dashboard-api';
+import type { JSX } from 'preact';
+import { componentLink } from '../route.js';
+import { ACTIVITIES, CONDITIONS } from '../text/states.js';
+import { t } from '../text/translate.js';
+import { Badge } from './basics.js';
+
+function details({ component, status }: SubjectView): string {
+  return [
+    component === undefined ? t('Store member') : t('Instance of {name}', { name: component }),
+    status?.process && `pid ${status.process.pid}`,
+    status?.restarts && t('restarts: {n}', { n: status.restarts }),
+  ]
+    .filter(Boolean)
+    .join(' · ');
+}
+
+export function SubjectList({ host }: { host: HostView }): JSX.Element {
+  return (
+    <ul class="rows subjects">
+      {host.subjects.map((one) => (
+        <li key={one.subject}>
+          <div class="grow">
+            <div class="row">
+              <a href={componentLink(one.subject)}>{one.subject}</a>
+              {one.isLeader && host.isReporting && <span class="tag busy">{t('Leader')}</span>}
+              {one.isPaused && <span class="tag warn">{t('Paused')}</span>}
+            </div>
+            <p class="muted">{one.problem ?? details(one)}</p>
+          </div>
+          <Badge look={host.isReporting ? ACTIVITIES[one.activity] : CONDITIONS.unknown} />
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,49 @@
+// Turns the conditions into the page's first answers: is all well, what is wrong, and which incident deals with it.
+import type { HealthCondition, IncidentRow, Overview } from '@reknit/operations/dashboard-api';
+import type { Text } from './text/chinese.js';
+import type { Tone } from './text/states.js';
+import { t } from './text/translate.js';
+
+export const problemsOf = ({ problems, conditions }: Overview): HealthCondition[] =>
+  problems.flatMap((id) => conditions.find((condition) => condition.id === id) ?? []);
+
+export const approvalsOf = ({ open }: Overview): IncidentRow[] => open.filter(({ phase }) => phase.kind === 'awaiting-approval');
+
+const NAMES: Readonly<Record<HealthCondition['kind'], Text>> = {
+  store: 'The store',
+  backup: 'The backup',
+  host: 'Host {name}',
+  member: 'Member {name}',
+  component: 'Component {name}',
+  keyspace: 'Keyspace {name}',
+  certificates: 'TLS on {name}',
+};
+
+const SENTENCES: Readonly<Record<HealthCondition['state'], Text>> = {
+  ok: '{what} is OK',
+  degraded: '{what} is degraded',
+  down: '{what} is down',
+  unknown: '{what} is in an unknown state',
+};
+
+export const nameOf = ({ kind, name }: HealthCondition): string => t(NAMES[kind], { name });
+
+export const sentenceOf = (condition: HealthCondition): string =>
+  condition.refusesWrites ? t('The store refuses writes') : t(SENTENCES[condition.state], { what: nameOf(condition) });
+
+export function verdictOf(overview: Overview): { readonly tone: Tone; readonly title: string } {
+  if (overview.health === 'healthy') return { tone: 'ok', title: t('All is well') };
+  const [first] = problemsOf(overview);
+  const isOutage = overview.health !== 'degraded' || first?.outage || first?.refusesWrites;
+  return { tone: isOutage ? 'bad' : 'warn', title: first === undefined ? t('Degraded') : sentenceOf(first) };
+}
+
+/** The open incident that is about this condition. Those of its processes come first, because they hold the repair. */
+export function incidentOf({ open, hosts }: Overview, { id, kind, name }: HealthCondition): IncidentRow | undefined {
+  const subjects = hosts
+    .flatMap((host) => host.subjects)
+    .filter(({ component }) => (kind === 'store' ? component === undefined : kind === 'component' && component === name))
+    .map(({ subject }) => subject);
+  if (kind === 'member') subjects.push(name);
+  return open.find(({ subject }) => subjects.includes(subject)) ?? open.find(({ subject }) => subject === id);
+}

@@ -1,0 +1,87 @@
+// One incident: its four times, its time line, the evidence, and the log lines around it.
+import type { Incident, IncidentDetail } from '@reknit/operations/dashboard-api';
+import type { JSX } from 'preact';
+import { useAnswer } from '../api/use-answer.js';
+import { useFleet } from '../fleet.js';
+import { ActionButton } from '../parts/action-button.js';
+import { Card, Command, CopyButton, Heading, Loaded, Notice } from '../parts/basics.js';
+import { Log } from '../parts/log.js';
+import { Decision, Plan } from '../parts/plan.js';
+import { incidentLink } from '../route.js';
+import { dateAndClock, duration } from '../text/format.js';
+import { PHASES, WORK } from '../text/states.js';
+import { t } from '../text/translate.js';
+import { Evidence } from './evidence.js';
+import { TimeLine } from './time-line.js';
+
+const TIMES = [
+  ['mttd', 'Detected after'],
+  ['mtta', 'First action after'],
+  ['mttm', 'Serving again after'],
+  ['mttr', 'Fully repaired after'],
+] as const;
+
+export function IncidentView({ id }: { id: string }): JSX.Element {
+  const answer = useAnswer('GET /api/incident', { id }, { version: useFleet().incidentVersion });
+  return <Loaded answer={answer}>{(detail) => <Detail {...detail} />}</Loaded>;
+}
+
+function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
+  const { id, subject, phase, diagnosis, request, moments, times, acknowledged } = incident;
+  const isFinal = phase.kind === 'resolved' || phase.kind === 'expired';
+  return (
+    <>
+      <Heading
+        title={[subject, diagnosis?.verdict ?? request?.action].filter(Boolean).join(' · ')}
+        badge={PHASES[phase.kind]}
+        about={[dateAndClock(moments.onset), id, acknowledged && t('acknowledged by {user}', { user: acknowledged.by })]
+          .filter(Boolean)
+          .join(' · ')}
+      >
+        {!isFinal && !acknowledged && <ActionButton label={t('Acknowledge')} action={{ kind: 'acknowledge', id }} />}
+        <CopyButton text={new URL(incidentLink(id), location.href).href} label={t('Copy link')}>
+          {t('Copy link')}
+        </CopyButton>
+      </Heading>
+      {phase.kind !== 'resolved' && <Now incident={incident} next={next} />}
+      <dl class="tiles figures">
+        {TIMES.map(([name, text]) => (
+          <div key={name} class="card">
+            <dt>
+              {t(text)} <abbr>{name.toUpperCase()}</abbr>
+            </dt>
+            <dd>{times[name] === undefined ? '–' : duration(times[name])}</dd>
+          </div>
+        ))}
+      </dl>
+      <div class="columns">
+        <TimeLine incident={incident} />
+        <div class="stack">
+          {incident.plan && (
+            <Card title={t('Plan')}>
+              <div class="body stack">
+                <Plan incident={incident} />
+                <Decision incident={incident} />
+              </div>
+            </Card>
+          )}
+          <Evidence incident={incident} />
+        </div>
+      </div>
+      <Card title={t('Log lines around the onset')}>
+        <Log lines={logs} />
+      </Card>
+    </>
+  );
+}
+
+function Now({ incident: { phase, subject }, next }: { incident: Incident; next: string | undefined }): JSX.Element {
+  return (
+    <Notice tone={PHASES[phase.kind][0]}>
+      <span>
+        <strong>{t(WORK[phase.kind], { name: subject })}</strong> {'reason' in phase && `· ${phase.reason}`}
+      </span>
+      {next !== undefined && <Command text={next} />}
+    </Notice>
+  );
+}

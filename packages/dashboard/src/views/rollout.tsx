@@ -1,0 +1,58 @@
+// The progress of this host's latest rollout.
+import type { JSX } from 'preact';
+import { useFleet } from '../fleet.js';
+import { ActionButton } from '../parts/action-button.js';
+import { Badge, Card, Notice } from '../parts/basics.js';
+import { type Look, ROLLOUTS } from '../text/states.js';
+import { t } from '../text/translate.js';
+
+const OUTCOMES: Readonly<Record<'done' | 'skipped' | 'failed', Look>> = {
+  done: ['ok', 'Done'],
+  skipped: ['plain', 'Skipped'],
+  failed: ['bad', 'Failed'],
+};
+
+export function Rollout(): JSX.Element | null {
+  const view = useFleet().overview.rollout;
+  if (view === undefined) return null;
+  const { revision, by, phase, steps = [] } = view.rollout;
+  const ended = steps.filter(({ outcome }) => outcome !== undefined).length;
+  const isRunning = phase === 'applying' || phase === 'restoring';
+  const current = isRunning ? steps.findIndex(({ outcome }) => outcome === undefined) : -1;
+  const progress = t('{done} of {all} steps', { done: ended, all: steps.length });
+  return (
+    <Card title={t('Rollout of revision {n}', { n: revision })} aside={<Badge look={ROLLOUTS[phase]} />}>
+      <div class="body stack">
+        <div class="row spread">
+          <span class="muted">
+            {progress} · {t('Requested by {user}', { user: by })}
+          </span>
+          {phase === 'applying' && (
+            <ActionButton
+              label={t('Stop the rollout')}
+              kind="small"
+              question={t('Stop the rollout?')}
+              action={{ kind: 'cancel-rollout' }}
+            />
+          )}
+        </div>
+        {isRunning && <progress max={Math.max(1, steps.length)} value={ended} aria-label={progress} />}
+        {view.restraint !== undefined && <Notice tone="warn">{view.restraint}</Notice>}
+      </div>
+      <ol class="rows">
+        {steps.map(({ action, subject, outcome, detail, lastWords }, index) => (
+          <li key={index}>
+            <div class="grow">
+              {action} <strong>{subject}</strong>
+              <p class="muted">
+                {index === current && view.waitingFor ? t('Waiting for {what}', { what: view.waitingFor }) : detail}
+              </p>
+              {lastWords && <pre>{lastWords.join('\n')}</pre>}
+            </div>
+            <Badge look={outcome ? OUTCOMES[outcome] : index === current ? ['busy', 'Running'] : ['plain', 'Not reached']} />
+          </li>
+        ))}
+      </ol>
+    </Card>
+  );
+}
