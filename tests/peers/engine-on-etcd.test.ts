@@ -70,7 +70,7 @@ describe('the engine over an existing etcd', () => {
     up.signal('SIGINT');
     expect((await up.ended()).code).toBe(0);
     const again = bench.run('up', '--store', '127.0.0.1:1');
-    expect([again.code, again.errors]).toEqual([2, expect.stringContaining('has --store')]);
+    expect([again.code, again.errors]).toEqual([2, expect.stringContaining('other settings for its store')]);
   });
 
   it('keeps those of any program too, where no member of a store runs at all', async () => {

@@ -11,18 +11,35 @@ export class EtcdProcess {
   readonly endpoint: string;
   readonly #directory: string;
   readonly #peerUrl: string;
+  readonly #name: string;
+  /** The value of --initial-cluster. */
+  readonly #peers: string;
   #child: ChildProcess | undefined;
 
-  private constructor(directory: string, endpoint: string, peerUrl: string) {
-    this.#directory = directory;
-    this.endpoint = endpoint;
-    this.#peerUrl = peerUrl;
+  private constructor(member: Readonly<Record<'directory' | 'endpoint' | 'peerUrl' | 'name' | 'peers', string>>) {
+    this.#directory = member.directory;
+    this.endpoint = member.endpoint;
+    this.#peerUrl = member.peerUrl;
+    this.#name = member.name;
+    this.#peers = member.peers;
   }
 
   /** It is not started yet. */
   static async create(directory: string, scheme: 'http' | 'https' = 'http'): Promise<EtcdProcess> {
-    const [client, peer] = await freePorts(2);
-    return new EtcdProcess(directory, `${scheme}://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`);
+    return (await EtcdProcess.createCluster([directory], scheme))[0]!;
+  }
+
+  /** Returns a member for each directory. Start them together, because none is ready without a majority. */
+  static async createCluster(directories: readonly string[], scheme: 'http' | 'https'): Promise<readonly EtcdProcess[]> {
+    const ports = await freePorts(2 * directories.length);
+    const members = directories.map((directory, at) => ({
+      directory,
+      name: `e${at + 1}`,
+      endpoint: `${scheme}://127.0.0.1:${ports[2 * at]}`,
+      peerUrl: `http://127.0.0.1:${ports[2 * at + 1]}`,
+    }));
+    const peers = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
+    return members.map((member) => new EtcdProcess({ ...member, peers }));
   }
 
   async start(...flags: readonly string[]): Promise<void> {
@@ -60,7 +77,7 @@ export class EtcdProcess {
   }
 
   #identity(): readonly string[] {
-    const peers = [`--initial-advertise-peer-urls=${this.#peerUrl}`, `--initial-cluster=e1=${this.#peerUrl}`];
-    return ['--name=e1', `--data-dir=${this.#directory}`, ...peers];
+    const peers = [`--initial-advertise-peer-urls=${this.#peerUrl}`, `--initial-cluster=${this.#peers}`];
+    return [`--name=${this.#name}`, `--data-dir=${this.#directory}`, ...peers];
   }
 }

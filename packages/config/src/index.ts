@@ -20,6 +20,7 @@ export type { Limits, OutputLog } from './schema/execution.js';
 export type { Fleet } from './schema/fleet.js';
 export type { ChannelSpec, HeaderSources, HeartbeatSpec, PageSpec, ValueSource } from './schema/pages.js';
 export type { ReloadSignal, StopSignal } from './schema/signals.js';
+export type { StoreSettings } from './schema/store.js';
 export type { CertificateFiles } from './schema/tls.js';
 export { fillIn, subjectsOf, VARIABLES, variablesIn } from './variables.js';
 export type { Problem } from './yaml/reader.js';

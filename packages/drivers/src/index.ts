@@ -1,7 +1,8 @@
 export { fillIn, variablesIn } from '@reknit/config';
 export type { InstanceDrift } from '@reknit/recovery/rollout';
 export { combineDrivers } from './combine.js';
-export { createExistingEtcdClient, type ExistingEtcd, levelIn } from './etcd/existing-etcd.js';
+export { connectToEtcd, type ExistingEtcd, explainRefusal, readPassword } from './etcd/etcd-access.js';
+export { createExistingEtcdClient, type ExistingEtcdClient, levelIn } from './etcd/existing-etcd.js';
 export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
 export { isLinear } from './expressions/is-linear.js';
 export { KINDS } from './kinds/built-in.js';

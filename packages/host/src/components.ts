@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { type FileOf, type Parsed, parseFile, type Schema, schemaFor } from '@reknit/config/read';
 import { expandKind, KINDS, type ProcessComponent } from '@reknit/drivers';
 
-export type { ClusterSettings, Fleet, Problem } from '@reknit/config';
+export type { ClusterSettings, Fleet, Problem, StoreSettings } from '@reknit/config';
 export { withChangedHosts } from '@reknit/config/read';
 
 export type ReknitFile = FileOf<ProcessComponent>;

@@ -107,7 +107,7 @@ export type {
 export { completeDriver, routeDriver } from './driver-defaults.js';
 export { Engine, type MendRequest, type ModeRequest, type PauseRequest, RequestRefused } from './engine/engine.js';
 export type { EngineEvent, EventAbout } from './engine/events.js';
-export type { FleetLink, HealthOptions } from './engine/health/options.js';
+export type { ExternalStore, FleetLink, HealthOptions } from './engine/health/options.js';
 export type { EngineOptions, StepTrace } from './engine/options.js';
 export type { OngoingProblem } from './engine/problem-incidents.js';
 export { ENGINE_DEFAULTS, type EngineSettings } from './engine/settings.js';

@@ -68,14 +68,15 @@ async function show(
   isSuccess = isApplied,
 ): Promise<number> {
   const terminal = terminalFor(flags);
+  const was = flags.dryRun === true ? 'would be' : 'was';
   let cancelCommand: string | undefined;
-  const { dataDir, revision, changes, rollout, keyspaces } = await change({
+  const { dataDir, revision, changes, rollout, keyspaces, store } = await change({
     ...flags,
     by: userName(),
     onPlanned(plan, warnings) {
-      for (const name of plan.keyspaces ?? [])
-        terminal.line(`  keyspace ${name} ${flags.dryRun === true ? 'would be' : 'was'} created`);
-      if (plan.changes.length === 0 && plan.keyspaces !== undefined) return;
+      for (const name of plan.keyspaces ?? []) terminal.line(`  keyspace ${name} ${was} created`);
+      if (plan.store !== undefined) terminal.line(`  fleet.store ${was} changed: ${plan.store.join(', ')}`);
+      if (plan.changes.length === 0 && (plan.keyspaces ?? plan.store) !== undefined) return;
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} runs as declared.`);
       cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(plan.dataDir)}`}`;
@@ -88,9 +89,9 @@ async function show(
   });
   if (rollout !== undefined) showOutcome(terminal, rollout);
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
-  const outcome = rollout?.phase ?? (changes.length === 0 && keyspaces === undefined ? 'unchanged' : withoutRollout);
+  const outcome = rollout?.phase ?? (changes.length === 0 && (keyspaces ?? store) === undefined ? 'unchanged' : withoutRollout);
   const { steps = [], cancelledBy } = rollout ?? {};
-  if (flags.json === true) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy, keyspaces });
+  if (flags.json === true) jsonDocument({ format: 1, dataDir, outcome, revision, changes, steps, cancelledBy, keyspaces, store });
   const isFollowed = originIn(process.env)?.isFollowed === true && rollout?.phase === 'applied';
   const pauseMs = isFollowed ? pauseAfter(dataDir, rollout) : 0;
   if (pauseMs > 0)

@@ -40,7 +40,7 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
   const { dataDir, layout, components } = plan;
   const host = await withJoining(plan, tls);
   const hint = unreadFileHint(file);
-  if (layout.nodes.length + components.length === 0) await requireAgent(dataDir, hint);
+  if (layout.nodes.length + components.length === 0 && host === undefined) await requireAgent(dataDir, hint);
   const declared =
     file === undefined ? {} : { components, backup: read.backup, storageFlags: read.cluster && storageFlagsOf(read.cluster) };
   return await runInForeground(
@@ -84,6 +84,7 @@ async function requireAgent(dataDir: string, hint: string | undefined): Promise<
 
 function aboutBoth(layout: Layout, components: readonly ProcessComponent[], dataDir: string): string {
   const declared = components.map(({ name, instances }) => `${name} × ${instances}`);
+  if (declared.length + layout.nodes.length === 0) return `no components on this host · ${dataDir}`;
   if (declared.length === 0) return describeLayout(layout, dataDir);
   return [
     ...(layout.nodes.length === 0 ? [] : [describeLayout(layout, dataDir)]),

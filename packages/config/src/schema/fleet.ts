@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { isLoopback, isWildcard } from '../rules.js';
 import { absolute, flag, oneOf, text, textOf } from './scalars.js';
 import { anyMap, convert, field, map, notEmpty, type Output, oneOrMany, type Schema } from './schema.js';
+import { store } from './store.js';
 import { isAddress } from './units.js';
 
 const NAME = v.pipe(v.string(), v.regex(/^[a-z0-9]([a-z0-9.-]{0,62}[a-z0-9])?$/));
@@ -33,22 +34,6 @@ const hosts = anyMap(
   },
 );
 
-const endpoint = convert({ ...text('host:port'), shape: WITH_PORT }, (source, given) => {
-  const address = source.replace(/^(https?|etcd):\/\//, '');
-  return isAddress(address) ? `${source.startsWith('https:') ? 'https' : 'http'}://${address}` : given.wrong('host:port');
-});
-const endpoints = oneOrMany(endpoint, { min: 1 });
-
-const store: Schema<readonly string[]> = {
-  ...endpoints,
-  expected: 'the addresses of an etcd that every host reaches, such as [10.0.0.1:2379, 10.0.0.2:2379]',
-  read(given, scope) {
-    if (given.isList && given.items.length === 0) given.wrong(store.expected);
-    for (const item of given.items) if (!item.isPresent) item.wrong(endpoint.expected);
-    return endpoints.read(given, scope);
-  },
-};
-
 export const fleet = map(
   'a map with hosts, secret, and perhaps a store',
   {
@@ -71,7 +56,7 @@ export const fleet = map(
         required: true,
       },
     ),
-    store: field(store, 'The `host:port` of the members of an existing etcd. Without it `cluster` is the store.', {
+    store: field(store, 'An existing etcd: the `host:port` of its members, or a map. Without it `cluster` is the store.', {
       ifEmpty: 'refuse',
     }),
     insecure: field(flag, 'Agents may talk beyond the loopback without `tls`: authenticated, but not encrypted.', {

@@ -4,33 +4,38 @@
 // A call that names an endpoint is not about records. It asks a supervised member for its state, so it goes to that
 // member.
 import { FIRST_RELEASED_LEVEL } from '@reknit/base';
-import { type ClientOptions, createClient } from '@reknit/client';
-import { type CallOptions, type Condition, LEVEL_KEY, type StoreClient, type Write } from '@reknit/recovery';
+import type { ClientOptions } from '@reknit/client';
+import { type CallOptions, type Condition, type ExternalStore, LEVEL_KEY, type StoreClient, type Write } from '@reknit/recovery';
+import { type ExistingEtcd, etcdctlCheck, explainRefusal } from './etcd-access.js';
+import { EtcdConnection } from './etcd-connection.js';
 import { createEtcdStoreClient, type EtcdStoreClient, storeClientOver } from './store-client.js';
 
-export interface ExistingEtcd {
-  /** The endpoints, each as `http://host:port` or `https://host:port`. */
-  readonly endpoints: readonly string[];
-  /** The prefix of every key, for example `reknit-of-shop/`. Agents that share it share one controller. */
-  readonly prefix: string;
+export interface ExistingEtcdClient extends EtcdStoreClient {
+  readonly external: ExternalStore;
+  /** Takes up other endpoints or credentials. The prefix stays. */
+  change(etcd: ExistingEtcd): void;
 }
 
 /** @param members the client URLs of Reknit's own members, if there are any */
 export function createExistingEtcdClient(
   etcd: ExistingEtcd,
   members: readonly string[],
-  over: Pick<ClientOptions, 'tls' | 'secret'> = {},
-): EtcdStoreClient {
-  // The secret is proven only to the cluster's own members.
-  const client = createClient({ endpoints: etcd.endpoints, tls: over.tls });
-  const existing = storeClientOver({ _system: client, default: client });
-  const records = withPrefix(existing, etcd.prefix);
+  over: Pick<ClientOptions, 'secret'> & { readonly tls?: ExistingEtcd['tls'] } = {},
+): ExistingEtcdClient {
+  const withTls = (given: ExistingEtcd): ExistingEtcd => ({ ...given, tls: given.tls ?? over.tls });
+  const connection = new EtcdConnection(withTls(etcd));
+  const records = withPrefix(connection, etcd.prefix);
   const memberClient = members.length === 0 ? undefined : createEtcdStoreClient(members, over);
   return {
     ...splitByEndpoint(records, memberClient ?? records),
     level: async (options) => levelIn((await records.get('_system', LEVEL_KEY, options))?.value),
+    external: {
+      endpoints: () => connection.etcd.endpoints,
+      explain: (failure) => ({ refusal: explainRefusal(connection.etcd, failure), next: etcdctlCheck(connection.etcd) }),
+    },
+    change: (next) => connection.change(withTls(next)),
     close: () => {
-      existing.close();
+      connection.close();
       memberClient?.close();
     },
   };
@@ -52,19 +57,26 @@ function splitByEndpoint(records: StoreClient, members: StoreClient): StoreClien
   };
 }
 
-function withPrefix(store: StoreClient, prefix: string): StoreClient {
+function withPrefix(connection: EtcdConnection, prefix: string): StoreClient {
   const condition = (each: Condition): Condition => ({ ...each, key: prefix + each.key });
   const write = (each: Write): Write => ({ ...each, key: prefix + each.key });
+  const use = <Result>({ timeoutMs }: CallOptions, call: (store: StoreClient) => Promise<Result>): Promise<Result> =>
+    connection.use(timeoutMs, (client) => call(storeClientOver({ _system: client, default: client })));
   return {
-    ...store,
-    get: (keyspace, key, options) => store.get(keyspace, prefix + key, options),
-    put: (keyspace, key, value, options) => store.put(keyspace, prefix + key, value, options),
-    putIf: (keyspace, key, value, modRevision, options) => store.putIf(keyspace, prefix + key, value, modRevision, options),
+    get: (keyspace, key, options) => use(options, (store) => store.get(keyspace, prefix + key, options)),
+    put: (keyspace, key, value, options) => use(options, (store) => store.put(keyspace, prefix + key, value, options)),
+    putIf: (keyspace, key, value, modRevision, options) =>
+      use(options, (store) => store.putIf(keyspace, prefix + key, value, modRevision, options)),
     listKeys: async (keyspace, start, options) => {
-      const marks = await store.listKeys(keyspace, prefix + start, options);
+      const marks = await use(options, (store) => store.listKeys(keyspace, prefix + start, options));
       return marks.map((mark) => ({ ...mark, key: mark.key.slice(prefix.length) }));
     },
     transact: (keyspace, { when, writes }, options) =>
-      store.transact(keyspace, { when: when.map(condition), writes: writes.map(write) }, options),
+      use(options, (store) => store.transact(keyspace, { when: when.map(condition), writes: writes.map(write) }, options)),
+    grantLease: (...call) => use(call[2], (store) => store.grantLease(...call)),
+    keepLease: (...call) => use(call[2], (store) => store.keepLease(...call)),
+    revokeLease: (...call) => use(call[2], (store) => store.revokeLease(...call)),
+    status: (...call) => use(call[2], (store) => store.status(...call)),
+    hashKV: (...call) => use(call[3], (store) => store.hashKV(...call)),
   };
 }

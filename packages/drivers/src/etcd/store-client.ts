@@ -159,7 +159,7 @@ function toOperation(write: Write): OperationInput {
 
 const leaseNumber = (id: LeaseId): bigint => BigInt(`0x${id}`);
 
-function mapped<Result>(call: Promise<Result>): Promise<Result> {
+export function mapped<Result>(call: Promise<Result>): Promise<Result> {
   return call.catch((error: unknown) => {
     throw toStoreError(error);
   });

@@ -192,6 +192,15 @@ const node = object({
   moveAfterMs: maybe(duration),
 });
 
+const store = object({
+  endpoints: v.pipe(list(clientUrl), v.nonEmpty('is empty: name at least one, as http://host:port')),
+  prefix: text,
+  tls: maybe(object({ ca: maybe(text), cert: maybe(text), key: maybe(text) })),
+  user: maybe(text),
+  passwordFile: maybe(text),
+  mayFound: maybe(v.boolean('is neither true nor false')),
+});
+
 const configuration = object({
   dataDir: text,
   nodes: list(node),
@@ -202,9 +211,7 @@ const configuration = object({
   verifyTimeoutMs: maybe(duration),
   probeEveryMs: maybe(duration),
   observer: maybe(text),
-  store: maybe(
-    object({ endpoints: v.pipe(list(clientUrl), v.nonEmpty('is empty: name at least one, as http://host:port')), prefix: text }),
-  ),
+  store: maybe(store),
   pages: maybe(pages),
   gossip: maybe(
     object({
@@ -237,7 +244,8 @@ const configuration = object({
 export function parseAgentConfig(json: string): AgentConfig {
   const { components = [], gossip: given, ...config } = parse(configuration, parseJson(json), 'the configuration');
   const { nodes } = config;
-  if (nodes.length + components.length === 0)
+  // A host of a fleet may only watch the others.
+  if (nodes.length + components.length === 0 && given === undefined)
     throw bad('nodes', 'is empty, and so is components: an agent needs something to look after');
   for (const field of ['name', 'clientUrl', 'dataDir'] as const) {
     const twice = nodes.find((each, at) => nodes.findIndex((other) => other[field] === each[field]) < at);
@@ -258,6 +266,9 @@ export const parseDeclaration = (value: unknown): Declaration => parse(object(de
 
 /** @throws AgentError 'bad-config' */
 export const parsePages = (value: unknown): readonly PageSpec[] => parse(object({ pages }), { pages: value }, 'pages').pages;
+
+/** @throws AgentError 'bad-config' */
+export const parseStore = (value: unknown): ExistingEtcd => parse(store, value, 'the store');
 
 const gossipOf = ({ insecure, ...gossip }: Omit<GossipConfig, 'insecure'> & { readonly insecure?: unknown }): GossipConfig =>
   insecure === true ? { ...gossip, insecure } : gossip;

@@ -1,7 +1,9 @@
 // The command line's client of a running agent. It finds the agent by its data directory, both sides prove the secret,
 // and then each command is one promise.
+
 import { unreachable } from '@reknit/base';
 import type { PageSpec } from '@reknit/config';
+import type { ExistingEtcd } from '@reknit/drivers';
 import type { EngineEvent, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import { type CloseReason, MAX_FRAME_BYTES, type Network, type Session, type SessionHandlers } from '@reknit/runtime';
 import { createNodeNetwork } from '@reknit/runtime/node';
@@ -62,6 +64,8 @@ export interface AgentConnection {
   rollout(after: number): Promise<RolloutReport>;
   /** Returns the rollout that was cancelled. Follow it to see the way back. */
   cancelRollout(by: string): Promise<ApplyAnswer>;
+  /** Changes the endpoints or the credentials of the existing etcd. */
+  useStore(store: ExistingEtcd): Promise<void>;
   /** Begins a rolling restart. */
   restartComponent(component: string, by: string): Promise<ApplyAnswer>;
   /** Returns a sentence for each variable or file that the agent cannot use. @throws AgentError 'outdated' */
@@ -205,6 +209,10 @@ class Connection implements AgentConnection, SessionHandlers {
 
   rollout(after: number): Promise<RolloutReport> {
     return this.#namingOldAgent(this.#call({ kind: 'rollout', after }));
+  }
+
+  async useStore(store: ExistingEtcd): Promise<void> {
+    await this.#namingOldAgent(this.#call({ kind: 'use-store', store }));
   }
 
   cancelRollout(by: string): Promise<ApplyAnswer> {

@@ -6,6 +6,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { PageSpec } from '@reknit/config';
+import type { ExistingEtcd } from '@reknit/drivers';
 import type { Standing } from '@reknit/failure-detector';
 import type { EngineEvent, EngineStatus, HealthEvidence, Incident, Pause, StopOutcome, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -51,6 +52,8 @@ export type Command =
   /** The subject reads its configuration again and is verified. */
   | { readonly kind: 'reload'; readonly subject: string; readonly by: string }
   | ({ readonly kind: 'apply' } & ApplyRequest)
+  /** Changes the endpoints or the credentials of the existing etcd. */
+  | { readonly kind: 'use-store'; readonly store: ExistingEtcd }
   | { readonly kind: 'cancel-rollout'; readonly by: string }
   /** Restarts its instances one by one, as a rollout. */
   | { readonly kind: 'restart-component'; readonly component: string; readonly by: string }
@@ -106,6 +109,7 @@ export interface Results {
   readonly resume: { readonly pauses: readonly Pause[] };
   readonly reload: { readonly incident: Incident };
   readonly apply: ApplyAnswer;
+  readonly 'use-store': { readonly isInUse: true };
   readonly 'cancel-rollout': ApplyAnswer;
   readonly 'restart-component': ApplyAnswer;
   readonly rollout: RolloutReport;
@@ -201,6 +205,7 @@ const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>
     dryRun: isFlag,
     basedOn: isOptionalNumber,
   },
+  'use-store': { store: () => true },
   'cancel-rollout': { by: isText },
   'restart-component': { component: isText, by: isText },
   reload: { subject: isText, by: isText },

@@ -1,10 +1,11 @@
 // Executes the commands of the control socket. A refusal is reported with its reason.
 import { isDeepStrictEqual } from 'node:util';
 import { unreachable } from '@reknit/base';
+import type { ExistingEtcd } from '@reknit/drivers';
 import { BACKUP_SUBJECT, conditionsNamed, type Engine, type Incident, type Mode } from '@reknit/recovery';
 import type { RolloutExecutor } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
-import { parseDeclaration, parsePages } from './agent-config.js';
+import { parseDeclaration, parsePages, parseStore } from './agent-config.js';
 import { AgentError } from './agent-error.js';
 import { testPages } from './channels/test-pages.js';
 import { findPageProblems } from './channels/values.js';
@@ -16,13 +17,14 @@ export interface AgentParts {
   readonly runtime: Runtime;
   readonly rollouts: RolloutExecutor;
   readonly specification: Specification;
+  readonly useStore: (store: ExistingEtcd) => void;
   /** Ends the agent. */
   readonly stop: () => void;
 }
 
 export async function executeCommand(
   command: Exclude<Command, { kind: 'subscribe' }>,
-  { engine, runtime, rollouts, specification, stop }: AgentParts,
+  { engine, runtime, rollouts, specification, useStore, stop }: AgentParts,
 ): Promise<Results[keyof Results]> {
   switch (command.kind) {
     case 'status': {
@@ -71,6 +73,9 @@ export async function executeCommand(
       specification.requireWritable();
       return await rollouts.apply({ ...command, declaration });
     }
+    case 'use-store':
+      useStore(parseStore(command.store));
+      return { isInUse: true };
     case 'cancel-rollout':
       return await rollouts.cancel(command.by);
     case 'restart-component':

@@ -1,6 +1,6 @@
 // Gives the engine's model of health what only the agent's process knows: the other hosts, the backup and the certificates.
 import type { Millis } from '@reknit/base';
-import type { BackupEvidence, CertificateEvidence, FleetLink, HealthOptions } from '@reknit/recovery';
+import type { BackupEvidence, CertificateEvidence, ExternalStore, FleetLink, HealthOptions } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import type { AgentConfig } from './agent-config.js';
 import type { BackupReport } from './backup/duty.js';
@@ -9,20 +9,24 @@ import { checkCertificates } from './certificate-check.js';
 export interface HealthSources {
   readonly clock: Pick<Clock, 'now' | 'wall'>;
   readonly fleet: FleetLink | undefined;
+  /** The client of an existing etcd, which knows more of it than the configuration. */
+  readonly etcd?: ExternalStore | undefined;
   readonly backup: () => BackupReport | undefined;
 }
 
 /** The evidence is asked for several times a second, and unusable files are parsed anew at each check. */
 const CHECK_CERTIFICATES_EVERY_MS: Millis = 2000;
 
-export function healthOptionsOf(config: AgentConfig, { clock, fleet, backup }: HealthSources): HealthOptions {
+export function healthOptionsOf(config: AgentConfig, { clock, fleet, etcd, backup }: HealthSources): HealthOptions {
   let checked: { readonly at: Millis; readonly evidence: CertificateEvidence | undefined } | undefined;
   const certificates = (): CertificateEvidence | undefined => {
     if (checked === undefined || clock.now() - checked.at >= CHECK_CERTIFICATES_EVERY_MS)
       checked = { at: clock.now(), evidence: certificateEvidence(config, clock.wall()) };
     return checked.evidence;
   };
-  return { fleet, externalStore: config.store?.endpoints, backup: () => backupEvidence(backup(), clock.wall()), certificates };
+  const { store } = config;
+  const externalStore = etcd ?? (store && { endpoints: () => store.endpoints });
+  return { fleet, externalStore, backup: () => backupEvidence(backup(), clock.wall()), certificates };
 }
 
 function certificateEvidence(config: AgentConfig, now: number): CertificateEvidence | undefined {

@@ -6,7 +6,14 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterSecret } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
-import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type EtcdStoreClient } from '@reknit/drivers';
+import {
+  createEtcdStoreClient,
+  createExistingEtcdClient,
+  createShardedStore,
+  type EtcdStoreClient,
+  type ExistingEtcd,
+  type ExistingEtcdClient,
+} from '@reknit/drivers';
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
 import { componentsInEffect, RolloutExecutor, reportingExits } from '@reknit/recovery/rollout';
 import type { Runtime } from '@reknit/runtime';
@@ -81,6 +88,7 @@ export async function runAgent(
   const events = new EventLog();
   const running: { engine?: Engine; rollouts?: RolloutExecutor; backup?: () => BackupReport | undefined } = {};
   const etcd = store === undefined ? openStore(config, secret) : undefined;
+  const existing = isExisting(etcd) ? etcd : undefined;
   const specification = new Specification(config, ownFile(config, configFile));
   const inEffect = { ...config, components: componentsInEffect(COMPONENT_RULES, specification.record) };
   const { driver, processDriver, gossip, fencingWatchdog, keyspaces, ...instruments } = await createAgentDriver(inEffect, {
@@ -107,7 +115,12 @@ export async function runAgent(
     hostName: hostname(),
     pages: channels.list,
     health: {
-      ...healthOptionsOf(config, { clock: runtime.clock, fleet: gossip, backup: () => running.backup?.() }),
+      ...healthOptionsOf(config, {
+        clock: runtime.clock,
+        fleet: gossip,
+        etcd: existing?.external,
+        backup: () => running.backup?.(),
+      }),
       shards,
       isDrained: (subject) => running.rollouts?.leftDrained(subject) === true,
     },
@@ -161,7 +174,13 @@ export async function runAgent(
       `cannot listen on ${config.metricsListen}, so the metrics are at ${metricsUrl}; free that port and restart the agent`,
     );
   const found = metricsUrl === undefined ? {} : { metricsUrl };
-  const elsewhere = config.store === undefined ? {} : { store: config.store.endpoints };
+  const elsewhere = () => (config.store === undefined ? {} : { store: existing?.external.endpoints() ?? config.store.endpoints });
+  const useStore = (next: ExistingEtcd): void => {
+    if (existing === undefined || next.prefix !== config.store?.prefix)
+      throw new AgentError('refused', 'a running agent cannot move its records to another prefix or kind of store');
+    specification.writeStore(next);
+    existing.change(next);
+  };
   const address = controlAddress(config.dataDir);
   const server = await startControlServer({
     network: runtime.network,
@@ -170,10 +189,17 @@ export async function runAgent(
     secret,
     events,
     execute: async (command) => {
-      const result = await executeCommand(command, { engine, runtime, rollouts, specification, stop: () => agent.stop() });
+      const result = await executeCommand(command, {
+        engine,
+        runtime,
+        rollouts,
+        specification,
+        useStore,
+        stop: () => agent.stop(),
+      });
       if (command.kind === 'why' && gossip !== undefined) return withVotes(engine.why(command.subject), gossip, driver.subjects);
       return command.kind === 'status'
-        ? { ...result, ...found, ...elsewhere, ...othersOf(gossip), backup: backup.report() }
+        ? { ...result, ...found, ...elsewhere(), ...othersOf(gossip), backup: backup.report() }
         : result;
     },
   });
@@ -245,6 +271,9 @@ function openStore({ store, clientEndpoints, tls }: AgentConfig, secret: Cluster
   if (store !== undefined) return createExistingEtcdClient(store, clientEndpoints, over);
   return clientEndpoints.length === 0 ? undefined : createEtcdStoreClient(clientEndpoints, over);
 }
+
+const isExisting = (client: EtcdStoreClient | undefined): client is ExistingEtcdClient =>
+  client !== undefined && 'external' in client;
 
 const openShards = ({ clientEndpoints: endpoints, tls }: AgentConfig, secret: ClusterSecret) =>
   createShardedStore({ endpoints, tls: tls && clientFiles(tls), secret });

@@ -126,7 +126,7 @@ test('with tls: a fleet beyond the loopback needs no insecure, and may use an et
   expect(parseReknitFile(`${fleet}tls: m`, '/srv')).toMatchObject({
     file: {
       tls: { ca: '/srv/m/ca.pem', cert: '/srv/m/cert.pem', key: '/srv/m/key.pem' },
-      fleet: { store: ['https://192.0.2.1:2379'] },
+      fleet: { store: { endpoints: ['https://192.0.2.1:2379'] } },
     },
   });
   for (const wrong of ['tls:', 'tls: true', 'tls: { ca: a, cert: b }'])

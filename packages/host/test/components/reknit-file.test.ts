@@ -231,7 +231,7 @@ describe('a file that is wrong', () => {
       name: 'reknit',
       hosts: { a: '127.0.0.1:1', b: '127.0.0.1:2', c: '127.0.0.1:3' },
       secretFile: '/srv/shop/key',
-      store: ['http://db:2379'],
+      store: { endpoints: ['http://db:2379'] },
       insecure: false,
     });
     expect(declared.components[0]?.policy).toMatchObject({ hosts: ['c', 'a'], whenCutOff: 'stop' });

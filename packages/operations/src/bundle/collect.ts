@@ -4,6 +4,7 @@
 import { type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
+import { readPassword } from '@reknit/drivers';
 import {
   type AgentConnection,
   type AgentStatus,
@@ -69,9 +70,11 @@ async function redactorFor(dataDir: string | undefined): Promise<Redactor> {
   const token = readLayoutQuietly(dataDir)?.token;
   const environments = [process.env, environmentOfAgent(dataDir)];
   const pages = readAgentConfig(dataDir)?.pages ?? [];
+  const passwordFile = readAgentConfig(dataDir)?.store?.passwordFile;
   return createRedactor([
     ...(secret === undefined ? [] : spellingsOf(secret)),
     ...secretValues(config),
+    ...(passwordFile === undefined ? [] : orElse(() => [readPassword(passwordFile)], [])),
     ...envFileValues(configuredComponents(dataDir)),
     ...backupSecrets(dataDir, environments),
     ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),

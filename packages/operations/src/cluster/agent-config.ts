@@ -74,6 +74,7 @@ function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<A
 export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSettings): AgentConfig {
   const { soakMs, components = [], pages, host, tls, backup, metricsPort } = settings;
   const root = resolve(dataDir);
+  const store = etcdIn(layout);
   return {
     dataDir: root,
     nodes: nodesOn(host, layout).map((node) => specOf(root, layout, node, settings)),
@@ -81,7 +82,7 @@ export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSe
     secretFile: host?.secretFile ?? secretPath(root),
     ...(host === undefined ? {} : { gossip: host.gossip, observer: `agent of ${host.gossip.host}` }),
     clientEndpoints: everyClientUrl(host, layout),
-    ...(layout.store === undefined ? {} : { store: recordsOf(layout.store, layout.token) }),
+    ...(store && { store }),
     ...(tls === undefined ? {} : { tls }),
     ...(metricsPort === undefined ? {} : { metricsListen: `${host?.seat.address ?? '127.0.0.1'}:${metricsPort}` }),
     ...(soakMs === undefined ? {} : { soakMs }),
@@ -107,11 +108,12 @@ export function configuredSubjects(dataDir: string): readonly string[] | undefin
 export const readAgentConfig = (dataDir: string): AgentConfig | undefined =>
   orElse(() => JSON.parse(readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig, undefined);
 
-/** In an etcd that others use too, the token keeps this cluster's records apart from theirs. */
-export const recordsOf = (store: string, token: string): NonNullable<AgentConfig['store']> => ({
-  endpoints: store.split(','),
-  prefix: `${token}/`,
-});
+/** Returns the existing etcd, if there is one. By default the token keeps this cluster's records apart from those of others. */
+export function etcdIn({ store, storeAccess, mayFoundStore, token }: Layout): AgentConfig['store'] {
+  if (store === undefined) return undefined;
+  const prefix = storeAccess?.prefix ?? `${token}/`;
+  return { endpoints: store.split(','), ...storeAccess, prefix, ...(mayFoundStore && { mayFound: true }) };
+}
 
 export function specOf(
   root: string,

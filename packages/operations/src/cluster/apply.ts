@@ -17,12 +17,14 @@ import { configuredSubjects, readAgentConfig } from './agent-config.js';
 import { instancesNamed } from './agent-request.js';
 import { checkBackupFiles } from './check-backup.js';
 import { requireUsablePages } from './check-pages.js';
-import { DATA_DEFAULT, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
+import { DATA_DEFAULT, type Deployment, deploymentIn, namedDirectory, nearestDirectory } from './deployment.js';
 import { requireExecutables } from './executables.js';
+import { prepareStoreChange } from './existing-etcd.js';
 import { fileWarnings } from './file-warnings.js';
 import { clusterIn, findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, isFixed } from './fleet-host.js';
+import { withStore } from './layout.js';
 import { inUse, isListenedOn } from './ports.js';
 import { queryAgent } from './query-agent.js';
 import { followRollout, type RolloutCallbacks, requestRollout, sendDeclaration } from './rollout-client.js';
@@ -43,6 +45,8 @@ export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & {
   readonly dataDir: string;
   /** The sharded keyspaces that were created, or would be without the dry run. It is absent if there are none. */
   readonly keyspaces?: readonly string[];
+  /** The endpoints of the existing etcd. It is absent unless `fleet.store` has changed. */
+  readonly store?: readonly string[];
 };
 
 /** The rollout is absent if there was nothing to do, and after a dry run. */
@@ -60,25 +64,50 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
   refuseOtherCluster(read, layout);
   const host = requireSameFleet(read, layout, config);
   const components = host === undefined ? read.components : componentsOn(host.gossip.host, read.components);
-  if (components.length + config.nodes.length === 0)
+  if (components.length + config.nodes.length === 0 && host === undefined)
     throw new OperationError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down', 'invalid');
   const declaration = { components, pages: read.pages ?? [], backup: read.backup };
-  if (read.backup !== undefined && !isDeepStrictEqual(read.backup, config.backup)) {
-    await checkBackupFiles(read.backup);
-    await requireBackup(dataDir, declaration, options.by);
-    const { tryBackupPlace } = await import('../backup/try-backup-place.js');
-    await tryBackupPlace(dataDir, { next: read.backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
-  }
-  if (!isDeepStrictEqual(declaration.pages, config.pages ?? [])) await requireUsablePages(dataDir, declaration.pages);
+  await checkBackupAndPages({ dataDir, layout, config }, declaration, options);
   const request = { declaration, scope: 'everything' } as const;
+  const store = read.fleet?.store;
+  const changeStore = store && (await prepareStoreChange({ dataDir, layout, config }, withStore(layout, store)));
+  if (store !== undefined && changeStore !== undefined) {
+    requireStartable(components, await sendDeclaration(dataDir, { ...request, by: options.by, dryRun: true }));
+    if (options.dryRun !== true) await changeStore();
+    return await changeAfter({ store: store.endpoints }, dataDir, request, options);
+  }
   const declared = read.cluster?.keyspaces ?? [];
   if (declared.length === 0 || config.nodes.length === 0) return await change(dataDir, request, options);
   // A keyspace is never deleted again, so it is created only once the rest is known to be acceptable, and before a component needs it.
   requireStartable(components, await sendDeclaration(dataDir, { ...request, by: options.by, dryRun: true }));
   const keyspaces = await applyKeyspaces(dataDir, declared, options.dryRun === true);
-  const created = keyspaces.length === 0 ? {} : { keyspaces };
-  const onPlanned: ChangeOptions['onPlanned'] = (plan, warnings) => options.onPlanned({ ...plan, ...created }, warnings);
-  return { ...(await change(dataDir, request, { ...options, onPlanned })), ...created };
+  return await changeAfter(keyspaces.length === 0 ? {} : { keyspaces }, dataDir, request, options);
+}
+
+async function checkBackupAndPages(
+  { dataDir, config }: Deployment,
+  declaration: Declaration,
+  options: ChangeOptions,
+): Promise<void> {
+  const { backup } = declaration;
+  if (backup !== undefined && !isDeepStrictEqual(backup, config.backup)) {
+    await checkBackupFiles(backup);
+    await requireBackup(dataDir, declaration, options.by);
+    const { tryBackupPlace } = await import('../backup/try-backup-place.js');
+    await tryBackupPlace(dataDir, { next: backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
+  }
+  if (!isDeepStrictEqual(declaration.pages, config.pages ?? [])) await requireUsablePages(dataDir, declaration.pages);
+}
+
+/** @param done what was changed before the rollout */
+async function changeAfter(
+  done: Pick<ChangePlan, 'keyspaces' | 'store'>,
+  dataDir: string,
+  request: Request,
+  options: ChangeOptions,
+): Promise<ChangeResult> {
+  const onPlanned: ChangeOptions['onPlanned'] = (plan, warnings) => options.onPlanned({ ...plan, ...done }, warnings);
+  return { ...(await change(dataDir, request, { ...options, onPlanned })), ...done };
 }
 
 async function applyKeyspaces(

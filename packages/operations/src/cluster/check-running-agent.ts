@@ -1,18 +1,34 @@
 // Compares what a command wants to run with what the directory's running agent was configured with.
 
+import { isDeepStrictEqual } from 'node:util';
 import { invalidError } from '../common/operation-error.js';
-import { type AgentSettings, configuredComponents, readAgentConfig } from './agent-config.js';
+import { type AgentSettings, configuredComponents, etcdIn, readAgentConfig } from './agent-config.js';
+import type { Layout } from './layout.js';
 import { areSameComponents } from './same-components.js';
 import { changesStorageFlags } from './storage-flags.js';
 
 /** A command that declares no components attaches to those that run. */
 export function checkRunningAgent(
   dataDir: string,
-  { components = [], onOtherComponents, storageFlags }: AgentSettings & { readonly onOtherComponents?: string | undefined },
+  {
+    components = [],
+    onOtherComponents,
+    storageFlags,
+    layout,
+  }: AgentSettings & { readonly layout: Layout; readonly onOtherComponents?: string | undefined },
   tell: (text: string) => void,
 ): void {
   if (changesStorageFlags(readAgentConfig(dataDir), storageFlags))
     tell('the running members keep their autoCompaction and quota until  reknit down  and  reknit up -f FILE');
+  const store = readAgentConfig(dataDir)?.store;
+  if (store !== undefined && !isDeepStrictEqual(store, etcdIn(layout))) {
+    const [cause, cure] = [
+      `the running agent has other settings for its store, ${store.endpoints.join(',')}`,
+      'change them with  reknit apply -f FILE , or after  reknit down',
+    ];
+    if (onOtherComponents !== 'attach') throw invalidError(cause, cure);
+    tell(`${cause}; ${cure}`);
+  }
   if (components.length === 0 || areSameComponents(configuredComponents(dataDir), components)) return;
   if (onOtherComponents === 'attach')
     return tell('the running agent keeps its components; change them with  reknit apply -f FILE');

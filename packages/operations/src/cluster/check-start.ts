@@ -8,8 +8,8 @@ import type { Layout } from './layout.js';
 
 /** Returns a sentence for each node that would refuse to start. Rejects with AgentError or OperationError if the agent would. */
 export async function startRefusals(config: AgentConfig): Promise<readonly string[]> {
-  if (config.nodes.length + (config.components?.length ?? 0) === 0)
-    throw invalidError('nothing is declared for this host', 'give it a component, or leave it out of the fleet');
+  if (config.nodes.length + (config.components?.length ?? 0) === 0 && config.gossip === undefined)
+    throw invalidError('nothing is declared for this host', 'add a component, or  cluster:');
   const { nodes } = parseAgentConfig(JSON.stringify(config));
   if (nodes.length === 0) return [];
   const { whyStartIsRefused } = await import('@reknit/host/member');

@@ -4,9 +4,8 @@ import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
 import type { ClusterConfiguration } from '@reknit/client';
 import { levelIn } from '@reknit/drivers';
 import { agentKey, LEVEL_KEY } from '@reknit/recovery';
-import { connectTo } from './connections.js';
+import { askEtcd, etcdFailure, existingEtcdOf } from './existing-etcd.js';
 import type { FoundCluster } from './find-cluster.js';
-import { externalRecords } from './incident-source.js';
 
 export type Upgrade = NonNullable<ClusterConfiguration['upgrade']>;
 
@@ -16,17 +15,15 @@ export interface ExternalAgents {
   readonly upgrade: Upgrade | undefined;
 }
 
-const CALL_TIMEOUT_MS = 2000;
-
-/** Returns undefined if there is no external etcd. Rejects with EtcdError if it does not answer. */
+/** Returns undefined if there is no external etcd. Rejects if it cannot be read. */
 export async function readExternalAgents(cluster: FoundCluster): Promise<ExternalAgents | undefined> {
-  const records = externalRecords(cluster);
-  if (records === undefined) return undefined;
-  await using client = connectTo(cluster, { endpoints: records.endpoints, secret: undefined, timeoutMs: CALL_TIMEOUT_MS });
-  const [stored, agents] = await Promise.all([
-    client.kv.range({ key: records.prefix + LEVEL_KEY }),
-    client.kv.range({ key: records.prefix + agentKey(''), prefix: true }),
-  ]);
+  const etcd = existingEtcdOf(cluster);
+  if (etcd === undefined) return undefined;
+  const [stored, agents] = await askEtcd(etcd, ({ kv }) =>
+    Promise.all([kv.range({ key: etcd.prefix + LEVEL_KEY }), kv.range({ key: etcd.prefix + agentKey(''), prefix: true })]),
+  ).catch((cause: unknown) => {
+    throw new Error(etcdFailure(etcd, cause), { cause });
+  });
   const level = levelIn(stored.kvs[0] && utf8Decode(stored.kvs[0].value));
   const speakers = agents.kvs.map(({ value }) => speakerOf(utf8Decode(value)));
   const to = Math.max(level, ...speakers.map((speaker) => speaker.level));
@@ -35,10 +32,8 @@ export async function readExternalAgents(cluster: FoundCluster): Promise<Externa
 }
 
 export async function raiseExternalAgents(cluster: FoundCluster, level: number): Promise<void> {
-  const records = externalRecords(cluster);
-  if (records === undefined) return;
-  await using client = connectTo(cluster, { endpoints: records.endpoints, secret: undefined, timeoutMs: CALL_TIMEOUT_MS });
-  await client.kv.put({ key: records.prefix + LEVEL_KEY, value: String(level) });
+  const etcd = existingEtcdOf(cluster);
+  if (etcd !== undefined) await askEtcd(etcd, ({ kv }) => kv.put({ key: etcd.prefix + LEVEL_KEY, value: String(level) }));
 }
 
 function speakerOf(text: string): Upgrade['waitsFor'][number] & { readonly level: number } {

@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { AgentConfig } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { invalidError, type OperationError } from '../common/operation-error.js';
-import { agentConfigOf } from './agent-config.js';
+import { agentConfigOf, etcdIn } from './agent-config.js';
 import { type FleetHost, hostIn } from './fleet-host.js';
-import { isPerHost, type Layout } from './layout.js';
+import { isPerHost, type Layout, withStore } from './layout.js';
 import { changesStorageFlags, storageFlagsOf } from './storage-flags.js';
 
 const refusal = (what: string, cure: string): OperationError => invalidError(`${what}, which cannot be applied in place`, cure);
@@ -50,8 +50,13 @@ export function requireSameFleet(
     throw refusal(`the file ${fleet === undefined ? 'removes' : 'adds'} the fleet`, DOWN_AND_UP);
   if (!Object.hasOwn(fleet.hosts, name))
     throw refusal(`the file takes this host, ${name}, out of the fleet`, 'stop it with  reknit down');
-  if (fleet.name !== layout.token || (fleet.store !== undefined && fleet.store.join(',') !== layout.store))
-    throw refusal('the file changes fleet.name or fleet.store', NEW_DIRECTORY);
+  if (fleet.name !== layout.token) throw refusal('the file changes fleet.name', NEW_DIRECTORY);
+  if (fleet.store !== undefined && layout.store === undefined) throw refusal('the file adds fleet.store', NEW_DIRECTORY);
+  if (fleet.store !== undefined && etcdIn(withStore(layout, fleet.store))?.prefix !== etcdIn(layout)?.prefix)
+    throw refusal(
+      'the file changes fleet.store.prefix',
+      'stop every host with  reknit down , and then start each with  reknit up -f FILE',
+    );
   const host = hostIn(fleet, cluster, name);
   if (!isDeepStrictEqual(fleetPartOf(agentConfigOf(running.dataDir, layout, { host })), fleetPartOf(running)))
     throw refusal('the file changes the fleet or cluster.replaceAfter', DOWN_AND_UP);

@@ -5,10 +5,9 @@ import type { Client } from '@reknit/client';
 import { readLastKnown } from '@reknit/host/agent';
 import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/recovery';
 import { OperationError, unreachableError } from '../common/operation-error.js';
-import { recordsOf } from './agent-config.js';
 import { connectTo } from './connections.js';
+import { askEtcd, existingEtcdOf } from './existing-etcd.js';
 import type { FoundCluster } from './find-cluster.js';
-import { readLayout } from './layout.js';
 import { queryAgent } from './query-agent.js';
 
 export type Source = 'store' | 'agent' | 'journal';
@@ -48,33 +47,17 @@ export async function readIncidents(cluster: FoundCluster, wanted: WantedInciden
 }
 
 async function fromStore(cluster: FoundCluster, wanted: WantedIncidents): Promise<KnownIncidents | undefined> {
-  const { prefix, ...where } = recordsIn(cluster);
+  const etcd = existingEtcdOf(cluster);
+  const inStore = (listed: Promise<Listed>): Promise<KnownIncidents | undefined> =>
+    listed.then(
+      (found) => ({ source: 'store', ...found }),
+      () => undefined,
+    );
+  if (etcd !== undefined) return await inStore(askEtcd(etcd, (client) => listIncidents(client, etcd.prefix, wanted)));
   // Where only components run, the agent's journal is all there is.
-  if (where.endpoints.length === 0) return undefined;
-  // The secret is proven only to the cluster's own members.
-  const access = where.keyspace === undefined ? { ...cluster, secretFile: undefined } : cluster;
-  await using client = connectTo(access, { ...where, timeoutMs: READ_TIMEOUT_MS });
-  try {
-    return { source: 'store', ...(await listIncidents(client, prefix, wanted)) };
-  } catch {
-    return undefined;
-  }
-}
-
-interface Records {
-  readonly endpoints: readonly string[];
-  readonly keyspace?: string;
-  readonly prefix: string;
-}
-
-/** The layout of a local cluster says whether its records are in an external etcd. */
-const recordsIn = (cluster: FoundCluster): Records =>
-  externalRecords(cluster) ?? { endpoints: cluster.endpoints, keyspace: '_system', prefix: '' };
-
-/** Returns undefined if the records are in the cluster itself. */
-export function externalRecords({ dataDir }: FoundCluster): Omit<Records, 'keyspace'> | undefined {
-  const layout = dataDir === undefined ? undefined : readLayout(dataDir);
-  return layout?.store === undefined ? undefined : recordsOf(layout.store, layout.token);
+  if (cluster.endpoints.length === 0) return undefined;
+  await using client = connectTo(cluster, { keyspace: '_system', timeoutMs: READ_TIMEOUT_MS });
+  return await inStore(listIncidents(client, '', wanted));
 }
 
 type Listed = Omit<KnownIncidents, 'source'>;
@@ -116,12 +99,14 @@ function newest(incidents: readonly Incident[], { last = LAST_DEFAULT, id = '', 
 }
 
 /** Returns a note for the reader if the cluster has a store but the incidents came from elsewhere. */
-export function sourceNote(source: Source, { endpoints }: FoundCluster): string | undefined {
+export function sourceNote(source: Source, cluster: FoundCluster): string | undefined {
   switch (source) {
     case 'store':
       return undefined;
     case 'agent':
-      return endpoints.length === 0 ? undefined : 'No quorum answers: this is what the agent of this machine knows.';
+      return cluster.endpoints.length === 0 && existingEtcdOf(cluster) === undefined
+        ? undefined
+        : 'No quorum answers: this is what the agent of this machine knows.';
     case 'journal':
       return 'No quorum and no agent answers: this is what the last agent wrote down.';
   }

@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { StoreSettings } from '@reknit/host/components';
 import type { ProtocolName } from '@reknit/host/embedded';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import { orElse } from '../common/files.js';
@@ -57,6 +58,10 @@ export interface Layout {
   readonly dashboardPort: number;
   /** Where the engine keeps its records, `http://host:port,…`. Default: in the cluster's own keyspace `_system`. */
   readonly store?: string;
+  /** The other settings of that etcd. They hold the paths of secrets, never a secret. */
+  readonly storeAccess?: Omit<StoreSettings, 'endpoints'>;
+  /** A version that knows levels has created this directory, so an empty store is a new one. */
+  readonly mayFoundStore?: true;
   /** The cluster began without TLS and was moved to it. */
   readonly movedToTls?: true;
 }
@@ -107,6 +112,11 @@ export function planLayout(settings: LayoutSettings, purpose: Layout['purpose'])
   return { format: 1, purpose, nodes, protocol, token, clientPort, portStep, dashboardPort, ...records };
 }
 
+/** Returns the layout with these settings of its existing etcd. */
+export function withStore({ storeAccess: _, ...layout }: Layout, { endpoints, ...access }: StoreSettings): Layout {
+  return { ...layout, store: endpoints.join(','), ...(Object.keys(access).length === 0 ? {} : { storeAccess: access }) };
+}
+
 /** Gives each host one node, with the host's name. */
 export function withNodePerHost(layout: Layout, hosts: readonly HostAddress[]): Layout {
   const { clientPort } = layout;
@@ -142,9 +152,10 @@ export function writeLayout(dataDir: string, layout: Layout): void {
   }
 }
 
-/** Replaces the stored layout atomically if its nodes differ. */
+/** Replaces the stored layout atomically if its nodes or its store differ. */
 export function updateLayout(dataDir: string, layout: Layout): void {
-  if (isDeepStrictEqual(readLayout(dataDir)?.nodes, layout.nodes)) return;
+  const changeable = (each: Layout | undefined): unknown => [each?.nodes, each?.store, each?.storeAccess];
+  if (isDeepStrictEqual(changeable(readLayout(dataDir)), changeable(layout))) return;
   try {
     storeLayout(dataDir, layout);
   } catch (error) {
@@ -239,7 +250,8 @@ export function refuseContradiction(dataDir: string, layout: Layout, given: Give
   const is: LayoutSettings = { ...layout, nodes: layout.nodes.length };
   for (const [name, flag] of FLAGS) {
     const wanted = given[name];
-    if (wanted === undefined || wanted === is[name]) continue;
+    // The endpoints of an existing etcd may change.
+    if (wanted === undefined || wanted === is[name] || (name === 'store' && is.store !== undefined)) continue;
     // The layout records only the initial protocol. The members know the current one.
     const [has, change] =
       name === 'protocol'

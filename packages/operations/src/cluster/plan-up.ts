@@ -15,6 +15,7 @@ import {
   readLayout,
   refuseContradiction,
   withNodePerHost,
+  withStore,
 } from './layout.js';
 import { completeSettings } from './settings.js';
 
@@ -44,7 +45,9 @@ export function planUp(read: ReknitFile, { data, host: hostName, ...flags }: Pla
   const given = cluster === undefined && flags.nodes === undefined ? undefined : { ...cluster, ...flags };
   const records = recordsFor(fleet, flags.store);
   if (cluster !== undefined) refuseOtherPlacement(dataDir, cluster, flags);
-  const planned = layoutFor(dataDir, given, records);
+  const found = layoutFor(dataDir, given, records);
+  const access = fleet?.store ?? found.storeAccess;
+  const planned = records.store === undefined ? found : withStore(found, { ...access, endpoints: records.store.split(',') });
   const layout = cluster?.perHost ? withNodePerHost(planned, records.seats ?? []) : planned;
   return { dataDir, layout: read.tls === undefined ? layout : secured(dataDir, layout), host, components };
 }
@@ -79,7 +82,7 @@ function hostOf({ fleet, cluster }: ReknitFile, name: string | undefined): Fleet
 type Records = Pick<LayoutSettings, 'store'> & { readonly token?: string; readonly seats?: readonly HostAddress[] };
 
 function recordsFor(fleet: Fleet | undefined, store: string | undefined): Records {
-  const kept = store ?? fleet?.store?.join(',');
+  const kept = store ?? fleet?.store?.endpoints.join(',');
   if (fleet !== undefined)
     return { ...(kept === undefined ? {} : { store: kept }), token: fleet.name, seats: hostAddressesOf(fleet) };
   return store === undefined ? {} : { store };
@@ -98,5 +101,5 @@ function layoutFor(dataDir: string, given: Partial<LayoutSettings> | undefined, 
   const layout = planLayout(settings, 'cluster');
   // Every host of a fleet plans the same.
   const nodes = layout.nodes.map((node, at) => (seats[at] === undefined ? node : { ...node, home: seats[at] }));
-  return { ...layout, nodes, ...(token === undefined ? {} : { token }) };
+  return { ...layout, nodes, ...(token === undefined ? {} : { token }), ...(store === undefined ? {} : { mayFoundStore: true }) };
 }

@@ -19,6 +19,7 @@ import { checkCertificate, rememberedTls } from './check-certificate.js';
 import { portIn, requireOwnAddress, sharedPorts, startRefusals } from './check-start.js';
 import { journalledInstances } from './earlier-runs.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
+import { requireEtcdFiles } from './existing-etcd.js';
 import { expressionWarnings } from './expression-warnings.js';
 import { fileWarnings } from './file-warnings.js';
 import { nodeDirectory, readLayout, requireUsableDirectory, secretPath } from './layout.js';
@@ -73,6 +74,7 @@ async function preflightProblems(file: ReknitFile, options: Pick<PlanOptions, 'd
     // A new directory gets a new secret, unless it is that of a fleet.
     () => (host !== undefined || readLayout(dataDir) !== undefined) && readSecret(host?.secretFile ?? secretPath(dataDir)),
     () => checkCertificate(tls, host),
+    () => requireEtcdFiles(layout),
     () => file.backup && checkBackupFiles(file.backup),
     ...components.flatMap(programChecks),
     ...(file.pages ?? []).map(

@@ -26,6 +26,7 @@ import { checkRunningAgent } from './check-running-agent.js';
 import { type ClusterAccess, connectTo, openTls } from './connections.js';
 import type { Deployment } from './deployment.js';
 import { leftInstances, recordEverReady } from './earlier-runs.js';
+import { refuseSplit, requireEtcdFiles } from './existing-etcd.js';
 import { everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
 import { rememberUp } from './last-up.js';
 import {
@@ -140,14 +141,16 @@ export class SupervisedCluster {
     if (movesToTls && (hasAgent || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
     if (!hasAgent) {
       checkCertificate(settings.tls, settings.host);
+      requireEtcdFiles(layout);
+      await refuseSplit(dataDir, layout, settings.tls);
       const ours = isNew ? new Set<string>() : await livingNodes(dataDir, layout, settings, runtime);
       await requireFreePorts(startsOn(settings.host, unremovedNodes(runtime, dataDir, layout)), ours);
       const hasNodes = layout.nodes.length > 0;
       await prepareComponents({ dataDir, runtime, components: settings.components, hasNodes, tell: watcher.onNote });
       if (isNew) writeLayout(dataDir, layout);
-      else if (isPerHost(layout) || movesToTls) updateLayout(dataDir, layout);
+      else if (isPerHost(layout) || movesToTls || layout.store !== undefined) updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
-    } else checkRunningAgent(dataDir, settings, watcher.onNote);
+    } else checkRunningAgent(dataDir, { ...settings, layout }, watcher.onNote);
     const wasRunning = hasAgent || isAnyLeft(dataDir, runtime);
     unmarkStopping(dataDir);
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout }, runtime, watcher);
@@ -177,7 +180,7 @@ export class SupervisedCluster {
 
   /** Whether everything here was started by others and keeps running without this command. */
   get onlyWatches(): boolean {
-    return this.layout.nodes.length === 0 && this.#ownComponents === 0;
+    return this.layout.nodes.length === 0 && this.#ownComponents === 0 && this.#observed.size > 0;
   }
 
   get endpoints(): readonly string[] {

@@ -54,6 +54,10 @@ export interface StoreReport {
   readonly isStarting?: boolean | undefined;
   /** The endpoints, if the store is an external etcd. */
   readonly external?: readonly string[] | undefined;
+  /** The cause and the cure, if that etcd answers but refuses this host. */
+  readonly refusal?: string | undefined;
+  /** A command that checks that etcd from this host. */
+  readonly next?: string | undefined;
 }
 
 /** The lists of numbers name shards. Without a look at the shards only the name is known. */

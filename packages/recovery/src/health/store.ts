@@ -6,6 +6,7 @@ import {
   isInMaintenance,
   isReporting,
   type MemberEvidence,
+  nameIfRemote,
   type ReportingHost,
 } from './evidence.js';
 import type { KnownSubject } from './subjects.js';
@@ -135,6 +136,13 @@ function whileServing({ members, known }: StoreFacts, read: readonly ReportingHo
   }
   const cutOff = read.find(({ report }) => report.store?.failure !== undefined);
   if (cutOff === undefined) return { state: 'ok', reason: 'it serves its clients' };
+  const refused = read.find(isRefused);
+  if (refused !== undefined) {
+    const { name, report } = refused;
+    const reason = `it serves, but not host ${name}: ${report.store?.refusal}`;
+    const causedBy = brokenCertificates(known, name)?.id;
+    return { state: 'degraded', reason, next: report.store?.next, nextOn: nameIfRemote(refused), causedBy };
+  }
   return {
     state: 'degraded',
     reason: `it serves, but host ${cutOff.name} cannot read from it (${cutOff.report.store?.failure}); check the network there`,
@@ -142,6 +150,8 @@ function whileServing({ members, known }: StoreFacts, read: readonly ReportingHo
     causedBy: brokenCertificates(known, cutOff.name)?.id,
   };
 }
+
+const isRefused = ({ report }: ReportingHost): boolean => report.store?.refusal !== undefined;
 
 function lostMajority(facts: StoreFacts): Verdict {
   const { members } = facts;
@@ -164,14 +174,22 @@ function lostMajority(facts: StoreFacts): Verdict {
   };
 }
 
+/** This host's own view comes first, because its files are at hand. A refusal has a cause of its own, whichever hosts are lost. */
 function lostEtcd(facts: StoreFacts): Verdict {
-  const endpoints = facts.hosts.flatMap(({ report }) => report.store?.external?.join(',') ?? [])[0];
-  const cause = outerCause(facts);
-  const reason = `the etcd at ${endpoints} does not serve (${failureOf(facts)}); check that it runs and can be reached`;
+  const hosts = facts.hosts.toSorted((left, right) => Number(right.isLocal === true) - Number(left.isLocal === true));
+  const host = hosts.find(isRefused) ?? hosts[0]!;
+  const { external, refusal, next } = host.report.store ?? {};
+  const endpoints = external?.join(',');
+  const outer = outerCause(facts);
+  const cause = refusal === undefined || outer?.kind === 'certificates' ? outer : undefined;
+  const reason =
+    refusal ?? `the etcd at ${endpoints} does not serve (${failureOf(facts)}); check that it runs and can be reached`;
   return {
     state: 'down',
     reason: cause?.kind === 'certificates' ? cause.reason : reason,
-    next: cause?.kind === 'certificates' ? (cause.next ?? undefined) : `etcdctl --endpoints ${endpoints} endpoint health`,
+    next:
+      cause?.kind === 'certificates' ? (cause.next ?? undefined) : (next ?? `etcdctl --endpoints ${endpoints} endpoint health`),
+    nextOn: refusal === undefined ? undefined : nameIfRemote(host),
     outage: true,
     expected: isExcused(facts),
     causedBy: cause?.id,

@@ -37,7 +37,7 @@ async function linkedFleet(policy: Partial<Policy> = {}, channel: Partial<PageCh
     signals: (subject) => (ill.has(subject) ? [failing(world.clock.wall())] : []),
     health: (name) => ({
       fleet: { hosts: () => hostsFor(name), announce: () => announce(name) },
-      externalStore: ['http://etcd'],
+      externalStore: { endpoints: () => ['http://etcd'] },
     }),
   });
   world = all.world;

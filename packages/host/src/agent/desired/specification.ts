@@ -68,6 +68,12 @@ export class Specification implements RolloutJournal {
     noteInHistory(this.path, record, Date.now());
   }
 
+  /** Records other settings of the existing etcd for the next agent. @throws AgentError 'refused' */
+  writeStore(store: NonNullable<AgentConfig['store']>): void {
+    this.requireWritable();
+    updateConfigFile(this.path!, { store });
+  }
+
   publish(record: RolloutRecord<Declaration>, progress: Progress): void {
     this.record = record;
     this.#progress = progress;

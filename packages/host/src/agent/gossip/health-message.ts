@@ -43,6 +43,8 @@ const STORE: Fields<StoreReport> = {
   failure: v.optional(v.string()),
   isStarting: v.optional(v.boolean()),
   external: v.optional(texts),
+  refusal: v.optional(v.string()),
+  next: v.optional(v.string()),
 };
 const indexes = v.optional(list(v.number(), ITEMS_MAX));
 const KEYSPACE: Fields<KeyspaceReport> = {

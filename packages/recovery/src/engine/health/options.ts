@@ -1,5 +1,5 @@
 // The evidence that the model of health needs from outside the engine.
-import type { BackupEvidence, CertificateEvidence, HostEvidence } from '../../health/evidence.js';
+import type { BackupEvidence, CertificateEvidence, HostEvidence, StoreReport } from '../../health/evidence.js';
 import type { ShardedStore } from '../../shards/layout.js';
 
 /** The exchange of reports with the agents of other hosts. It takes this host's report from `Engine.hostReport`. */
@@ -16,6 +16,13 @@ export interface ShardOptions {
   readonly names: () => readonly string[];
 }
 
+/** An existing etcd that holds the engine's records. */
+export interface ExternalStore {
+  endpoints(): readonly string[];
+  /** Interprets the message of a failed call. */
+  explain?(failure: string): Pick<StoreReport, 'refusal' | 'next'>;
+}
+
 export interface HealthOptions {
   /** This is absent if the agent is the only one. */
   readonly fleet?: FleetLink | undefined;
@@ -24,6 +31,5 @@ export interface HealthOptions {
   readonly isDrained?: ((subject: string) => boolean) | undefined;
   readonly backup?: (() => BackupEvidence | undefined) | undefined;
   readonly certificates?: (() => CertificateEvidence | undefined) | undefined;
-  /** The endpoints of the store, if it is an external etcd. */
-  readonly externalStore?: readonly string[] | undefined;
+  readonly externalStore?: ExternalStore | undefined;
 }

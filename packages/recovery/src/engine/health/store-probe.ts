@@ -1,13 +1,16 @@
 // Finds out whether the store serves, as a client would: by a linearizable read through any member, and by one through each member of
-// this host. It writes nothing.
+// this host. It changes nothing.
 import { type Millis, messageOf } from '@reknit/base';
 import type { StoreReport } from '../../health/evidence.js';
 import { NO_STORE } from '../../no-store.js';
 import type { HostContext } from '../host-context.js';
+import type { ExternalStore } from './options.js';
 
 const READ_EVERY_MS: Millis = 2000;
 /** This is longer than an election. */
 const TIMEOUT_MS: Millis = 2000;
+/** A trial write costs etcd an entry in its log, so it is rarer than a read. */
+const TRY_WRITE_EVERY_MS: Millis = 6000;
 const KEY = 'reknit/canary';
 /** No subject has this name. */
 const ANY_MEMBER = '';
@@ -23,15 +26,16 @@ export interface ReadOutcome {
 
 export class StoreProbe {
   readonly #host: HostContext;
-  readonly #external: readonly string[] | undefined;
+  readonly #external: ExternalStore | undefined;
   readonly #beganAt: Millis;
   /** The newest outcome for each member, and for `ANY_MEMBER`. */
   readonly #outcomes: Map<string, ReadOutcome> = new Map();
   /** The time at which each was last asked. */
   readonly #askedAt: Map<string, Millis> = new Map();
   #hasServed = false;
+  #tryWriteAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(host: HostContext, external: readonly string[] | undefined) {
+  constructor(host: HostContext, external: ExternalStore | undefined) {
     this.#host = host;
     this.#external = external;
     this.#beganAt = host.runtime.clock.now();
@@ -69,11 +73,14 @@ export class StoreProbe {
     const outcomes = asked.flatMap((name) => this.#outcomes.get(name) ?? []);
     const recent = outcomes.filter(({ endedAt }) => now - endedAt <= READ_EVERY_MS + TIMEOUT_MS);
     const best = recent.find(({ failure }) => failure === undefined) ?? outcomes[0];
+    const explained = best?.failure === undefined ? undefined : this.#external?.explain?.(best.failure);
+    const mayBeStarting = !this.#hasServed && explained?.refusal === undefined;
     return {
       ageMs: best === undefined ? undefined : Math.round(now - best.endedAt),
       failure: best?.failure,
-      isStarting: !this.#hasServed && now - this.#beganAt < settings.readyTimeoutMs ? true : undefined,
-      external: this.#external,
+      isStarting: mayBeStarting && now - this.#beganAt < settings.readyTimeoutMs ? true : undefined,
+      external: this.#external?.endpoints(),
+      ...explained,
     };
   }
 
@@ -91,10 +98,27 @@ export class StoreProbe {
     const sentAt = runtime.clock.now();
     this.#askedAt.set(name, sentAt);
     const options = { timeoutMs: TIMEOUT_MS, ...(name === ANY_MEMBER ? {} : { endpoint: driver.endpoint(name) }) };
-    const failure = await store.get('default', KEY, options).then(() => undefined, messageOf);
+    const failure = await store
+      .get('default', KEY, options)
+      .then(() => (name === ANY_MEMBER ? this.#tryWrite() : undefined), messageOf);
     if (failure === undefined && (name === ANY_MEMBER || this.#external === undefined)) this.#hasServed = true;
     // A read that has hung for long must not replace the outcome of a later one.
     if (sentAt >= (this.#outcomes.get(name)?.sentAt ?? sentAt))
       this.#outcomes.set(name, { sentAt, endedAt: runtime.clock.now(), failure, bootId });
+  }
+
+  /**
+   * An existing etcd may allow reads and refuse writes. It checks the permission and the quota before the condition, which is never true.
+   * @returns the message of a refusal
+   */
+  async #tryWrite(): Promise<string | undefined> {
+    const { store, runtime } = this.#host;
+    if (this.#external?.explain === undefined || runtime.clock.now() < this.#tryWriteAt) return undefined;
+    const when = [0, 1].map((createRevision) => ({ key: KEY, createRevision }));
+    const failure = await store
+      .transact('default', { when, writes: [{ kind: 'put', key: KEY, value: '' }] }, { timeoutMs: TIMEOUT_MS / 2 })
+      .then(() => undefined, messageOf);
+    if (failure === undefined) this.#tryWriteAt = runtime.clock.now() + TRY_WRITE_EVERY_MS;
+    return failure !== undefined && this.#external.explain(failure).refusal !== undefined ? failure : undefined;
   }
 }
