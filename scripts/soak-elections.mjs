@@ -151,7 +151,7 @@ class Cluster {
       const leaders = this.members.filter((_, at) => vitals[at]?.leads.includes('default'));
       if (leaders.length === 1 && vitals.every((one) => one?.suspectedPeers.length === 0)) return leaders[0];
     }
-    throw new Error(`the cluster is not whole after ${WHOLE_WITHIN_MS} ms; its logs are in ${this.#directory}`);
+    throw new Error(`the cluster is not healthy after ${WHOLE_WITHIN_MS} ms; its logs are in ${this.#directory}`);
   }
 
   async #vitals({ clientPort }) {

@@ -109,7 +109,7 @@ describe.concurrent('a declaration', () => {
       errors: expect.stringMatching(/nothing was changed; revision 2 by .* is still under way/),
     });
     process.kill(site.agent(), 'SIGKILL');
-    await apply.said(/the agent has ended/);
+    await apply.said(/the agent has exited/);
     await up.said(/the agent is back/);
     rmSync(site.path('hold-v2-web-1'));
     await apply.said(/web-1 +restarted and verified/);

@@ -53,7 +53,7 @@ test('a used port is named with its holder', async () => {
 test('directories that cannot be written, or that are not ours', () => {
   writeFileSync(bench.path('file'), '');
   refused(bench.run('up', '--data', join('file', 'below')), 1, /cannot write to .*not a directory; choose another/);
-  refused(bench.run('up', '--data', 'file'), 1, /cannot write to .*a file stands in its place; choose another/);
+  refused(bench.run('up', '--data', 'file'), 1, /cannot write to .*a file with that name exists; choose another/);
   mkdirSync(bench.path('foreign', 'n1'), { recursive: true });
   refused(bench.run('up', '--data', 'foreign'), 2, /holds "n1" but no cluster.json/);
   expect(readdirSync(bench.path('foreign'))).toEqual(['n1']);

@@ -49,9 +49,9 @@ async function stopInOrder(running: Running): Promise<string> {
 test('a program is run without any file: killed, it is back; stopped, nothing is left', async () => {
   const probe = 'http://127.0.0.1:${port}/';
   const running = bench.start('run', '--port', `${port}`, '--probe', probe, '--', process.execPath, bench.path('server.mjs'));
-  await running.said(/Ctrl-C stops what runs here/);
+  await running.said(/Ctrl-C stops everything on this host/);
   const before = await pidAt(port);
-  expect(bench.run('status').output).toMatch(/healthy: every instance lives[\s\S]*app-1 +\d+ +living +http:/);
+  expect(bench.run('status').output).toMatch(/healthy: every instance is running[\s\S]*app-1 +\d+ +living +http:/);
   process.kill(before, 'SIGKILL');
   await running.said(/resolved +app-1/);
   const after = await pidAt(port);
@@ -68,7 +68,9 @@ test('a program is run without any file: killed, it is back; stopped, nothing is
   expect(bench.run('up', '--data', '.reknit/run/app')).toMatchObject({
     code: 2,
     output: '',
-    errors: expect.stringMatching(/run\/app has no nodes, and nothing of what it last ran still runs; start that again/),
+    errors: expect.stringMatching(
+      /run\/app has no nodes, and none of its components is running; start them with the original command/,
+    ),
   });
 });
 
@@ -80,18 +82,18 @@ test(
       word,
     ];
     const first = bench.start(...program('first'));
-    await first.said(/Ctrl-C stops what runs here/);
+    await first.said(/Ctrl-C stops everything on this host/);
     expect(bench.run(...program('second'))).toMatchObject({
       code: 2,
       output: '',
-      errors: expect.stringMatching(/^reknit: another "reknit run" is at work in .*; call this one otherwise with --name/),
+      errors: expect.stringMatching(/^reknit: another "reknit run" is running in .*; give this one another name with --name/),
     });
     await first.kill();
     expect(bench.run(...program('second'))).toMatchObject({
       code: 2,
       output: '',
       errors: expect.stringMatching(
-        /^reknit: app runs already: .* first; call this one otherwise with --name, or stop that one:/,
+        /^reknit: app runs already: .* first; give this one another name with --name, or stop that one:/,
       ),
     });
     for (const agent of bench.processes('agent')) process.kill(agent, 'SIGKILL');
@@ -102,7 +104,7 @@ test(
       errors: expect.stringMatching(/^reknit: app runs already: .* first; .* end that one: {2}kill \d+$/m),
     });
     const again = bench.start(...program('first'));
-    await again.said(/Ctrl-C stops what runs here/);
+    await again.said(/Ctrl-C stops everything on this host/);
     await stopInOrder(again);
     expect(bench.processes()).toEqual([]);
   },
@@ -118,13 +120,13 @@ test(
     await first.said(/escalated +app-1/);
     await first.kill();
     const second = bench.start(...words);
-    await second.said(/app-1 cannot start: crash loop[\s\S]*Ctrl-C stops what runs here/);
+    await second.said(/app-1 cannot start: crash loop[\s\S]*Ctrl-C stops everything on this host/);
     await second.kill();
     for (const agent of bench.processes('agent')) process.kill(agent, 'SIGKILL');
     await expect.poll(() => bench.processes('agent'), PATIENT).toEqual([]);
     writeFileSync(bench.path('mended'), '');
     const third = bench.start(...words);
-    await third.said(/app-1 +\d+ +living[\s\S]*Ctrl-C stops what runs here/);
+    await third.said(/app-1 +\d+ +living[\s\S]*Ctrl-C stops everything on this host/);
     await stopInOrder(third);
     expect(bench.processes()).toEqual([]);
   },
@@ -138,11 +140,11 @@ test('a process that runs already is observed: what would be done is told, and n
   });
   await expect.poll(() => pidAt(port).catch(() => undefined), PATIENT).toBe(child.pid);
   const first = bench.start('run', '--observe', `${child.pid}`, '--name', 'db', '--probe', `tcp://127.0.0.1:${port}`);
-  await first.said(/Ctrl-C ends the watching/);
+  await first.said(/Ctrl-C stops monitoring/);
   await stopInOrder(first);
   expect(await pidAt(port)).toBe(child.pid);
   const second = bench.start('run', '--observe', `${child.pid}`, '--name', 'db', '--probe', `tcp://127.0.0.1:${port}`);
-  await second.said(/Ctrl-C ends the watching/);
+  await second.said(/Ctrl-C stops monitoring/);
   const ended = once(child, 'exit');
   child.kill('SIGKILL');
   await ended;
@@ -155,9 +157,9 @@ test('a process that runs already is observed: what would be done is told, and n
 test('a process that lives and does not answer is observed all the same', async () => {
   const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], { stdio: 'ignore' });
   const running = bench.start('run', '--observe', `${child.pid}`, '--probe', `tcp://127.0.0.1:${port}`);
-  await running.said(new RegExp(`living process ${child.pid} found`));
-  expect(await running.said(/(Ctrl-C ends the watching)/)).toBeDefined();
-  expect(await stopInOrder(running)).toMatch(/it goes on/);
+  await running.said(new RegExp(`found running process ${child.pid}`));
+  expect(await running.said(/(Ctrl-C stops monitoring)/)).toBeDefined();
+  expect(await stopInOrder(running)).toMatch(/the process is still running/);
   expect(isAlive(child.pid!)).toBe(true);
   child.kill('SIGKILL');
 });
@@ -190,7 +192,7 @@ test('nodes of the store and components stand under one agent', async () => {
   writeFileSync(bench.path('other.yaml'), file.replace('instances: 2', 'instances: 1'));
   expect(bench.run('up', '-f', 'other.yaml')).toMatchObject({
     code: 2,
-    errors: expect.stringMatching(/is at work, and not with these components; choose another directory/),
+    errors: expect.stringMatching(/is in use with different components; choose another directory/),
   });
   process.kill(await pidAt(port + 1), 'SIGKILL');
   await running.said(/resolved +web-2/);
@@ -228,6 +230,6 @@ test('a file with mistakes starts nothing, and all of them are told', () => {
   });
   expect(bench.run('run')).toMatchObject({
     code: 2,
-    errors: expect.stringMatching(/there is nothing to run; name it behind two dashes/),
+    errors: expect.stringMatching(/there is nothing to run; put the command after two dashes/),
   });
 });

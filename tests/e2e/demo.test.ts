@@ -28,7 +28,7 @@ test('one acknowledged write that was never sent makes the demo fail', async () 
   expect(ended.output).toContain('dropped a write');
   expect(ended, ended.output + ended.errors).toMatchObject({ code: 1 });
   expect(ended.output).toContain('resolved');
-  expect(ended.output).toContain('Not in order');
+  expect(ended.output).toContain('Problems:');
   expect(bench.processes()).toEqual([]);
 });
 
@@ -36,7 +36,7 @@ test('one stale read makes the demo fail', async () => {
   const ended = await bench.startScript(launcher('stale-read'), bench.path('demo')).ended();
   expect(ended.output).toContain('gave an older answer');
   expect(ended, ended.output + ended.errors).toMatchObject({ code: 1 });
-  expect(ended.output).toContain('Not in order');
+  expect(ended.output).toContain('Problems:');
   expect(ended.output).toMatch(/stale +[1-9]/);
 });
 
@@ -45,7 +45,7 @@ test('a demo whose watcher was killed is stopped by the next one, and a director
   await first.said(/clients read and write/);
   await first.kill();
   const second = await bench.start('demo', '--once', '--seconds', '1', '--data', 'd', '--json').ended();
-  expect(second.output).toContain('an earlier demo was still running');
+  expect(second.output).toContain('stopped an earlier demo that was still running');
   for (const line of second.output.trim().split('\n')) requireShape('demo', JSON.parse(line));
   expect(second, second.output + second.errors).toMatchObject({ code: 0 });
   expect(bench.run('demo', '--once', '--data', '.')).toMatchObject({

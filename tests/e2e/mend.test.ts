@@ -52,13 +52,16 @@ test('in passive mode a dead node stays down until its plan is approved; another
   expect(waiting.phase).toMatchObject({ kind: 'awaiting-approval', fingerprint: expect.stringMatching(/^[0-9a-f]{8}$/) });
   expect(bench.run('approve', waiting.id, '--plan', '00000000')).toMatchObject({
     code: 1,
-    errors: expect.stringMatching(/^reknit: the plan is another one now .*\n$/),
+    errors: expect.stringMatching(/^reknit: the plan has changed .*\n$/),
   });
   const approved = bench.json<Answer>('approve', waiting.id, '--plan', waiting.phase.fingerprint!);
   requireShape('restart', approved);
   expect(approved.incident).toMatchObject({ phase: { kind: 'resolved' }, approval: { by: expect.any(String) } });
-  expect(bench.run('approve', waiting.id)).toMatchObject({ code: 1, errors: expect.stringMatching(/nothing of n3 waits/) });
-  expect(bench.run('mode', 'maintenance')).toMatchObject({ code: 2, errors: expect.stringMatching(/a maintenance has an end/) });
+  expect(bench.run('approve', waiting.id)).toMatchObject({ code: 1, errors: expect.stringMatching(/n3 has no plan that waits/) });
+  expect(bench.run('mode', 'maintenance')).toMatchObject({
+    code: 2,
+    errors: expect.stringMatching(/a maintenance needs a duration/),
+  });
 });
 
 test('a rejected plan leaves the node down until somebody restarts it by hand, which is recognised', async () => {

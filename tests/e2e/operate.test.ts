@@ -81,7 +81,7 @@ test('while the kill switch is thrown nothing is done, and once it is released w
   const killed = running.output.length;
   killQuietly(processOf('n2').pid!);
   await running.said(/diagnose +n2/, killed);
-  expect(bench.run('status').output).toMatch(/kill switch +thrown: the agent only observes; release it with {2}rm /);
+  expect(bench.run('status').output).toMatch(/kill switch +active: the agent only observes; release it with {2}rm /);
   expect(bench.run('why').output).toMatch(/kill switch .* is present/);
   expect(bench.run('restart', 'n2')).toMatchObject({
     code: 1,

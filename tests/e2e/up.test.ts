@@ -123,7 +123,7 @@ test('a node whose member was removed is not waited for, and its ports may be so
       .poll(() => bench.run('status'))
       .toMatchObject({ code: 0, output: expect.stringMatching(/healthy[\s\S]*n3 +– +removed/) });
     expect(bench.json<Status>('status').members.filter(({ role }) => role === 'leader')).toHaveLength(1);
-    expect(bench.run('check')).toMatchObject({ code: 0, output: expect.stringContaining('default: all 2 hold the same') });
+    expect(bench.run('check')).toMatchObject({ code: 0, output: expect.stringContaining('default: all 2 have the same data') });
   } finally {
     stranger.close();
   }
@@ -139,7 +139,7 @@ test('who joins is started by the very command that was printed, and told as a l
   await expect
     .poll(() => bench.run('status'))
     .toMatchObject({ code: 0, output: expect.stringMatching(/healthy[\s\S]* n4 +– +learner/) });
-  expect(bench.run('check')).toMatchObject({ code: 0, output: expect.stringContaining('default: all 3 hold the same') });
+  expect(bench.run('check')).toMatchObject({ code: 0, output: expect.stringContaining('default: all 3 have the same data') });
 });
 
 test('a killed agent is replaced and has its nodes again; after a kill of both, `up` finds them living', async () => {

@@ -117,7 +117,7 @@ test('an instance stays down where the surviving host declares it otherwise, unt
   for (const each of [...bench.processes('/b/'), pid]) killQuietly(each);
   await survivor.said(/escalated +web-2/);
   for (const words of [['status'], ['why', 'web-2']])
-    await expect.poll(() => bench.run(...words).output).toMatch(/web-2 is declared otherwise than on b; .*reknit apply -f/);
+    await expect.poll(() => bench.run(...words).output).toMatch(/web-2 is declared differently than on b; .*reknit apply -f/);
   expect(await serving(2)).toBeUndefined();
   expect(bench.run('resume', 'web-2')).toMatchObject({ code: 0 });
   await survivor.said(/resolved +web-2/);

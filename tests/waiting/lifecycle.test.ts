@@ -221,7 +221,7 @@ describe.concurrent('reknit up', () => {
     await site.ready();
     const second = await site.ready();
     second.signal('SIGHUP');
-    expect(await second.ended()).toMatchObject({ code: 0, output: expect.stringContaining('live on') });
+    expect(await second.ended()).toMatchObject({ code: 0, output: expect.stringContaining('are still running') });
     expect(site.pids().map(isAlive)).toEqual([true, true]);
   });
 

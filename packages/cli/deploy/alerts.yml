@@ -28,7 +28,7 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: The agent on {{ $labels.host }} cannot go on with a repair by itself. "reknit incidents" shows it.
+          summary: The agent on {{ $labels.host }} cannot continue a repair by itself. "reknit incidents" shows it.
           runbook: docs/runbooks/README.md
 
       - alert: ReknitStoreFull

@@ -38,7 +38,7 @@ export class ReknitCommand extends Command {
     const has = (flag: string): boolean => this.options.some(({ short, long }) => short === flag || long === flag);
     const options = {
       data: new Option('--data <dir>', 'the data directory (default: REKNIT_DATA, else that of the last "reknit up")'),
-      file: new Option(`${has('-f') ? '' : '-f, '}--file <file>`, 'use the data directory of this reknit.yaml'),
+      file: new Option(`${has('-f') ? '' : '-f, '}--file <file>`, 'use the data directory that this reknit.yaml names'),
     };
     for (const name of ['data', 'file'] as const) {
       if (has(`--${name}`)) continue;
@@ -51,11 +51,11 @@ export class ReknitCommand extends Command {
   /** Lets the command run on other hosts of a fleet. Their agents must list it too. */
   routes(routing: Routing = {}): this {
     this.#routing = routing;
-    const usual = routing.byTarget === true ? 'those that have the target' : 'this one';
-    this.addOption(new Option('--host <name>', `the host of the fleet that runs it (default: ${usual})`).conflicts('endpoints'));
-    return routing.fleet === true
-      ? this.option('--fleet', 'run it on one host after the other, and stop at the first failure')
-      : this;
+    const usual = routing.byTarget === true ? 'the hosts that run the target' : 'this host';
+    this.addOption(
+      new Option('--host <name>', `run the command on this host of the fleet (default: ${usual})`).conflicts('endpoints'),
+    );
+    return routing.fleet === true ? this.option('--fleet', 'run on every host in turn, and stop at the first failure') : this;
   }
 
   async #runOnHosts(): Promise<number | undefined> {
@@ -90,7 +90,7 @@ export class ReknitCommand extends Command {
   }
 
   json(schema: string): this {
-    return this.option('--json', `as JSON: schemas/${schema}.schema.json`);
+    return this.option('--json', `print JSON (see schemas/${schema}.schema.json)`);
   }
 
   /** Adds the options of a command that queries a cluster. */
@@ -114,13 +114,13 @@ export class ReknitCommand extends Command {
     );
     return this.option(
       '--port-step <n>',
-      `from one node's ports to the next one's (default: ${portStep})`,
+      `distance between the ports of two nodes (default: ${portStep})`,
       whole('--port-step', 2, 10_000),
     );
   }
 
   nodes(): this {
-    return this.option('--nodes <n>', `how many nodes (default: ${LAYOUT_DEFAULTS.nodes})`, whole('--nodes', 1, 15)).protocol();
+    return this.option('--nodes <n>', `number of nodes (default: ${LAYOUT_DEFAULTS.nodes})`, whole('--nodes', 1, 15)).protocol();
   }
 
   protocol(): this {

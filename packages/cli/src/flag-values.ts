@@ -4,7 +4,7 @@ import { invalidError, type OperationError } from '@reknit/operations/common';
 
 /** The help text of --endpoints in every command. */
 export const ENDPOINTS: string =
-  'members to ask, HOST:PORT,… (default: REKNIT_DATA or REKNIT_ENDPOINTS, else the last "reknit up")';
+  'member addresses: HOST:PORT,… (default: from REKNIT_DATA or REKNIT_ENDPOINTS, else the last "reknit up")';
 
 export const whole =
   (flag: string, min: number, max: number): ((text: string) => number) =>

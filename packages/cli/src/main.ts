@@ -50,6 +50,6 @@ async function printError(error: unknown): Promise<number> {
     return error.exitCode;
   }
   if (process.env.REKNIT_TRACE !== undefined) console.error(error);
-  else console.error(`reknit: ${printable(reasonOf(error))}; REKNIT_TRACE=1 tells where this happened`);
+  else console.error(`reknit: ${printable(reasonOf(error))}; set REKNIT_TRACE=1 for a stack trace`);
   return EXIT.failed;
 }

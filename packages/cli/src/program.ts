@@ -33,9 +33,9 @@ import { ownVersion } from './version.js';
 const EXIT_CODES = `
 Exit codes:
   0  done, or healthy
-  1  failed, or what was looked at is not healthy
-  2  the command line, or what it points to, contradicts itself or what exists
-  3  neither a member nor an agent of the cluster answers`;
+  1  failed, or not healthy
+  2  invalid arguments or configuration
+  3  no member or agent answers`;
 
 /** @returns the exit code */
 export async function runProgram(words: readonly string[]): Promise<number> {
@@ -56,9 +56,9 @@ export async function runProgram(words: readonly string[]): Promise<number> {
   }
 }
 
-function createProgram(onExit: (code: number) => void): ReknitCommand {
+export function createProgram(onExit: (code: number) => void): ReknitCommand {
   const program = new ReknitCommand('reknit', onExit)
-    .description('A replicated store that heals itself, with the etcd v3 API.')
+    .description('Reknit supervises and repairs programs, and runs a replicated store with the etcd v3 API.')
     .version(ownVersion(), '-V, --version', 'print the version')
     .usage('<command> [options]')
     .showSuggestionAfterError(true)
@@ -128,8 +128,8 @@ function oneLine(text: string, words: string): string {
 function addHelp(program: ReknitCommand): void {
   program
     .command('help')
-    .summary('show the help of a command')
-    .argument('[command...]', 'for example  member add')
+    .summary('Show the help of a command')
+    .argument('[command...]', 'for example "member add"')
     .action((words: readonly string[]) => {
       let command: Command = program;
       for (const word of words)
@@ -155,13 +155,13 @@ const storeList = (text: string): string => parseEndpoints(text.replaceAll('etcd
 function addUp(program: ReknitCommand): void {
   program
     .command('up')
-    .summary('run a local cluster, supervised and healed')
+    .summary('Start and supervise a cluster, programs, or both')
     .description(
-      'Runs a local cluster of real node processes in the foreground and heals it; with a reknit.yaml that declares components, those too, or those alone. Node i serves clients on CLIENT-PORT + (i-1) × PORT-STEP and its peers on the next port. The directory remembers its cluster: later runs need no flags. Ctrl-C stops all nodes in order.',
+      'Starts a local cluster, the components of a reknit.yaml, or both, and repairs them when they fail. Node i serves clients on CLIENT-PORT + (i-1) × PORT-STEP, and peers on the next port. The settings are saved in the data directory, so later runs need no flags. Ctrl-C stops everything gracefully.',
     )
-    .option('-f, --file <file>', 'nodes and components from a reknit.yaml; flags win over it')
+    .option('-f, --file <file>', 'read nodes and components from this reknit.yaml; flags override it')
     .nodes()
-    .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
+    .option('--data <dir>', 'the data directory (default: ".reknit")')
     .ports()
     // There is no dashboard yet. The flag is accepted so that existing command lines keep working.
     .addOption(new Option('--dashboard-port <port>').argParser(whole('--dashboard-port', 1, 65_535)).hideHelp())
@@ -170,10 +170,10 @@ function addUp(program: ReknitCommand): void {
       'an etcd that keeps incidents and elects the controller, HOST:PORT,… (default: the cluster itself)',
       storeList,
     )
-    .option('--host <name>', "which host of the file's fleet this machine is (default: the one with its name)")
+    .option('--host <name>', 'the name of this machine in the fleet (default: its host name)')
     .option('-d, --detach', 'run in the background, and return once everything has started')
     .addOption(new Option('--in-background').hideHelp())
-    .option('--json', 'one JSON object a line')
+    .option('--json', 'print one JSON object per line')
     .addHelpText(
       'after',
       `
@@ -195,16 +195,18 @@ Examples:
 function addProcesses(program: ReknitCommand): void {
   program
     .command('node')
-    .summary("run one member; takes etcd's flags")
+    .summary("Run one member; takes etcd's flags")
     .description("Runs one member in the foreground. Takes etcd's flags: see  reknit node --help")
     .helpOption(false)
     .allowUnknownOption();
   program
     .command('agent')
-    .summary('watch and heal the nodes of this machine')
-    .description('Runs the agent that owns the nodes named in its configuration. "reknit up" starts one by itself.')
-    .requiredOption('--config <file>', 'its configuration, JSON; "reknit up" writes DIR/agent/config.json')
-    .option('--json', 'say as a JSON line that it is ready, or why it is not')
+    .summary('Run the agent that supervises this host')
+    .description(
+      'Runs the agent that supervises the nodes and components in its configuration. You rarely need this: "reknit up" starts the agent.',
+    )
+    .requiredOption('--config <file>', 'the agent\'s JSON configuration; "reknit up" writes DIR/agent/config.json')
+    .option('--json', 'report readiness or the startup error as a JSON line')
     .examples('agent --config .reknit/agent/config.json')
     .action(() => program.error('agent takes --config FILE, --json and nothing else'));
 }
@@ -212,40 +214,40 @@ function addProcesses(program: ReknitCommand): void {
 function addQueries(program: ReknitCommand): void {
   program
     .command('status')
-    .summary('show the health of the whole fleet')
+    .summary('Show the health of hosts, components and members')
     .description(
-      'Shows the condition of every host, component and member, of the store, the backup and the certificates. Any host answers for the whole fleet. Exit code 0: healthy; 1: not; 3: nobody answers.',
+      'Shows the condition of every host, component and member, and of the store, the backup and the certificates. Any host reports on the whole fleet. Exit code 0: healthy; 1: not healthy; 3: no member or agent answers.',
     )
-    .option('--local', 'judge only this host and the store, for scripts that change one host at a time')
+    .option('--local', 'check only this host and the store, for scripts that change one host at a time')
     .queries('status')
     .examples('status', 'status --local', 'status --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')
     .routes()
     .runs(async (options) => (await import('./commands/status.js')).status(options));
   program
     .command('incidents')
-    .summary('what went wrong and how it was healed')
+    .summary('List failures and their repairs')
     .description(
-      'Lists incidents, the newest last. They are read from the store; without a quorum from the agent or its journal.',
+      'Lists incidents, the newest last. They are read from the store or, without a quorum, from the agent or its journal.',
     )
-    .option('--last <n>', 'only so many (default: 20)', whole('--last', 1, 100_000))
+    .option('--last <n>', 'show the last N incidents (default: 20)', whole('--last', 1, 100_000))
     .queries('incidents')
     .examples('incidents', 'incidents --last 3 --json')
     .routes()
     .runs(async (options) => (await import('./commands/incidents.js')).incidents(options));
   program
     .command('incident')
-    .summary('one incident in ten lines, with the next command')
-    .description('Tells one incident: what happened, since when, why, what was done, and the next command to type.')
+    .summary('Show one incident and what to do next')
+    .description('Shows what failed, when and why, what was done about it, and the next command to run.')
     .argument('<id>', 'its id, or the beginning of exactly one')
-    .option('--evidence', 'in full: for and against each cause, every step, the verification')
+    .option('--evidence', 'also show the evidence for and against each cause, every step, and the verification')
     .queries('incident')
     .examples('incident n2-mfx1', 'incident n2-mfx1 --evidence')
     .routes()
     .runs(async (id, options) => (await import('./commands/incidents.js')).incident(id, options));
   program
     .command('why')
-    .summary('why something was done, or was not')
-    .description('Tells what is wrong, and what the agent did or did not do about it.')
+    .summary('Explain what is wrong, and why it is or is not being repaired')
+    .description('Shows what is wrong, what the agent has done about it, and what blocks a repair.')
     .argument('[component]', 'an instance, a member, a component or a condition, such as web-1, n2, web, store or host/b')
     .queries('why')
     .examples('why', 'why n2 --json')
@@ -256,13 +258,13 @@ function addQueries(program: ReknitCommand): void {
 function addRestart(program: ReknitCommand): void {
   program
     .command('restart')
-    .summary('restart and verify a member, an instance or a component')
+    .summary('Restart a component, an instance or a member')
     .description(
-      'Stops a member or an instance gracefully, starts it again and verifies it. It also starts one that the agent has given up. The instances of a component are restarted one by one, as by "reknit apply". Refused if it would cost the majority, or if the program could not be started again. Exit code 0: verified; 1: not, or refused; 3: no agent answers.',
+      'Stops a member or an instance gracefully, starts it again and verifies it. It also starts one that the agent has stopped retrying. The instances of a component are restarted one at a time, as by "reknit apply". Refused if the cluster would lose its quorum, or if the program could not be started again. Exit code 0: verified; 1: failed or refused; 3: no agent answers.',
     )
     .argument('<target>', 'for example n2, web-1 or web')
-    .option('--force', 'even if it costs the majority, or the start is bound to fail')
-    .option('--no-wait', 'end as soon as the restart has begun')
+    .option('--force', 'proceed even if the cluster loses its quorum, or the start is expected to fail')
+    .option('--no-wait', 'return as soon as the restart has started')
     .queries('restart')
     .examples('restart n2', 'restart web', 'restart n2 --no-wait --json')
     .routes({ byTarget: true })
@@ -275,21 +277,21 @@ const PAUSE_MS_MAX = 7 * 24 * 3_600_000;
 function addPause(program: ReknitCommand): void {
   program
     .command('pause')
-    .summary('let the agent only observe for a while')
+    .summary('Pause automatic repairs for a time')
     .description(
-      'For so long the agent detects and diagnoses, and tells what it would do, but does nothing. A pause always has an end. Exit code 3: no agent answers.',
+      'Pauses repairs for the given time. The agent still detects and diagnoses failures, and reports what it would do. Exit code 3: no agent answers.',
     )
     .argument('[target]', 'for example n2, web-1 or web (default: everything)')
-    .requiredOption('--for <duration>', 'for example 90s, 10m, 1h30m', duration('--for', PAUSE_MS_MAX))
+    .requiredOption('--for <duration>', 'duration of the pause, for example 90s, 10m or 1h30m', duration('--for', PAUSE_MS_MAX))
     .queries('pauses')
     .examples('pause --for 10m', 'pause n2 --for 1h30m')
     .routes({ fleet: true })
     .runs(async (target, options) => (await import('./commands/pause.js')).pause(target, options));
   program
     .command('resume')
-    .summary('let the agent act again')
+    .summary('Resume automatic repairs')
     .description(
-      'Ends a pause or a maintenance before its time: that of one component, or every one. An instance that is named may also be moved from a lost host that was paused.',
+      'Ends a pause or a maintenance early, for one target or for all. Naming an instance also allows it to move away from a lost host that was paused.',
     )
     .argument('[target]', 'for example n2, web-1 or web (default: every pause)')
     .queries('pauses')
@@ -301,15 +303,15 @@ function addPause(program: ReknitCommand): void {
 function addBundle(program: ReknitCommand): void {
   program
     .command('bundle')
-    .summary('one file for whoever is asked for help')
+    .summary('Collect logs and status into a support bundle')
     .description(
-      'Packs logs, incidents, journals, versions, configuration, status and metrics of members and agent, and facts of the machine into one archive. Needs neither a quorum nor an agent: what cannot be had is told. Stored data, keys, tokens and values of environments are left out. It lists what it has packed.',
+      'Collects the logs, incidents, journals, versions, configuration, status and metrics of the members and the agent, and information about the machine, into one archive. It works without a quorum or an agent, and lists what it collected and what was unavailable. Stored data, keys, tokens and the values of environment variables are left out.',
     )
-    .option('--output <file>', 'where to (default: reknit-bundle-DATE-TIME.tar.gz here)')
-    .option('--data <dir>', 'the directory of the cluster (default: that of the last "reknit up")')
+    .option('--output <file>', 'the archive to write (default: ./reknit-bundle-DATE-TIME.tar.gz)')
+    .option('--data <dir>', 'the data directory (default: that of the last "reknit up")')
     .option('--endpoints <list>', ENDPOINTS)
     .locates()
-    .option('--json', 'what is inside, as JSON: schemas/bundle.schema.json')
+    .option('--json', 'print the contents as JSON (see schemas/bundle.schema.json)')
     .examples('bundle', 'bundle --data /srv/five --output /tmp/five.tar.gz')
     .runs(async (options) => (await import('./commands/bundle.js')).bundle(options));
 }
@@ -317,16 +319,16 @@ function addBundle(program: ReknitCommand): void {
 function addDemo(program: ReknitCommand): void {
   program
     .command('demo')
-    .summary('watch a cluster lose its leader and heal')
+    .summary('Watch a cluster lose its leader and recover')
     .description(
-      'Three nodes under checked load; their leader is killed with SIGKILL; the agent detects, diagnoses, recovers and verifies; then the recorded history is judged. Goes on serving until Ctrl-C.',
+      'Starts three nodes under load and kills the leader with SIGKILL. Shows how the agent detects, diagnoses, repairs and verifies the failure, and then checks that no write was lost. The cluster keeps running until Ctrl-C.',
     )
     .option('--shards', 'instead: five members with 16 shards; one is lost for good, one is added, one is drained; then it ends')
-    .option('--once', 'end after the summary: exit 0 only if the incident was resolved and nothing was lost or stale')
-    .option('--seconds <n>', 'load before the kill (default: 5)', whole('--seconds', 1, 600))
+    .option('--once', 'exit after the summary, with 0 only if the incident was resolved, no write was lost and no read was stale')
+    .option('--seconds <n>', 'seconds of load before the kill (default: 5)', whole('--seconds', 1, 600))
     .protocol()
-    .option('--data <dir>', 'replaced if it holds an earlier demo (default: ".reknit/demo")')
-    .option('--json', 'one JSON object a line, the summary last')
+    .option('--data <dir>', 'the data directory; an earlier demo in it is deleted (default: ".reknit/demo")')
+    .option('--json', 'print one JSON object per line, the summary last')
     .examples('demo', 'demo --once --seconds 10', 'demo --protocol zab', 'demo --shards')
     .runs(async (options) =>
       options.shards === true
@@ -338,27 +340,27 @@ function addDemo(program: ReknitCommand): void {
 function addDrill(program: ReknitCommand): void {
   program
     .command('drill')
-    .summary('make faults for real, and see what the engine makes of them')
+    .summary('Inject real faults into a test cluster and measure the recovery')
     .description(
-      'Starts three nodes of its own under checked load, makes faults in them, and reports: diagnosed as what, after how long healed, what was lost. At least a fifth of the rounds of "all" are no fault at all: then silence is right. The engine is told nothing. Exit code 0 only if every fault was rightly named and dealt with, and nothing was lost or stale.',
+      'Starts a test cluster of three nodes under load, and injects faults without telling the agent. Reports each diagnosis, the time to recover and any lost data. With "all", at least a fifth of the rounds inject no fault, to check for false alarms. Exit code 0 only if every fault was diagnosed and handled correctly, no write was lost and no read was stale.',
     )
     .argument(
       '<fault>',
-      `${DRILL_WORDS.join(', ')}; several are joined by commas. Or ${ALL_DISKS_LOST} alone: it destroys the cluster, restores its backup, and reports the writes and seconds that were lost`,
+      `${DRILL_WORDS.join(', ')}; separate several with commas. Or ${ALL_DISKS_LOST} alone: it destroys the cluster, restores its backup, and reports the writes and seconds that were lost`,
     )
     .option(
       '--rounds <n>',
-      `of each fault, in an order drawn by the seed (default: 5, of all and ${ALL_DISKS_LOST} 1)`,
+      `rounds per fault, in random order (default: 5; 1 for all and ${ALL_DISKS_LOST})`,
       whole('--rounds', 1, 10_000),
     )
     .option(
       '--seed <n>',
-      'draws the order and the victims (default: a random one, which is printed)',
+      'random seed for the order and the targets (default: random, and printed)',
       whole('--seed', 0, 2 ** 32 - 1),
     )
     .protocol()
-    .option('--data <dir>', 'where the cluster lives; kept (default: a temporary directory, kept if the drill fails)')
-    .option('--json', 'one JSON object a line, the report last: schemas/drill.schema.json')
+    .option('--data <dir>', 'the data directory, which is kept (default: a temporary one, kept only if the drill fails)')
+    .option('--json', 'print one JSON object per line, the report last (see schemas/drill.schema.json)')
     .examples('drill crash --rounds 3', 'drill hang,slow-disk,one-way', 'drill all --rounds 5 --seed 7', 'drill all-disks-lost')
     .runs(async (fault, options) => {
       if (fault === ALL_DISKS_LOST) return (await import('./drill/all-disks-lost.js')).runAllDisksLost(options);
@@ -373,39 +375,39 @@ function addDrill(program: ReknitCommand): void {
 function addSimulate(program: ReknitCommand): void {
   program
     .command('simulate')
-    .summary('whole clusters in virtual time, under faults')
+    .summary('Test simulated clusters under faults, in virtual time')
     .description(
-      'Runs real members on simulated machines, networks and disks under faults drawn from a seed, and judges what clients saw. The same seed gives the same run, to the byte.',
+      'Runs real members on simulated machines, networks and disks, injects faults chosen by a seed, and checks what the clients saw. The same seed always gives the same run.',
     )
     .option('--protocol <name>', 'raft, paxos, zab, or all (default: raft)', oneOf('--protocol', [...PROTOCOLS, 'all']))
     .option('--seed <n>', 'the first seed (default: a random one)', whole('--seed', 0, 2 ** 32 - 1))
-    .option('--seeds <n>', 'how many (default: 1)', whole('--seeds', 1, 1_000_000))
-    .option('--workers <n>', 'runs at the same time (default: one a core, where there are many runs)', whole('--workers', 1, 256))
+    .option('--seeds <n>', 'number of seeds to run (default: 1)', whole('--seeds', 1, 1_000_000))
+    .option('--workers <n>', 'number of parallel runs (default: one per core if there are many runs)', whole('--workers', 1, 256))
     .option(
       '--for <duration>',
-      'virtual time under faults, each seed (default: 15s); clients of a longer run rest longer between operations',
+      'virtual time per seed (default: 15s); in longer runs, clients pause longer between operations',
       durationFrom('--for', 100, 30 * 86_400_000),
     )
-    .option('--within <duration>', 'real time: no new seed after that', duration('--within', 7 * 86_400_000))
-    .option('--faults <list>', 'exactly these kinds, separated by commas, or none (default: as the seed draws)')
-    .option('--without <list>', 'numbers of fault events to leave out')
+    .option('--within <duration>', 'start no new seed after this much real time', duration('--within', 7 * 86_400_000))
+    .option('--faults <list>', 'inject exactly these kinds of fault, separated by commas, or none (default: chosen by the seed)')
+    .option('--without <list>', 'skip the fault events with these numbers')
     .option(
       '--workloads <list>',
-      'beside registers: watches, leases, locks, compactions, lists, transactions, or none (default: as the seed draws)',
+      'workloads besides reads and writes: watches, leases, locks, compactions, lists, transactions, or none (default: chosen by the seed)',
     )
     .option('--members <n>', 'members of each cluster (default: 3)', whole('--members', 1, 9))
     .option('--shards <n>', 'use sharded keyspaces whose replicas move; the default is then 5 members', whole('--shards', 1, 16))
-    .option('--clients <n>', 'that read and write registers (default: 16)', whole('--clients', 1, 1000))
-    .option('--keys <n>', 'registers (default: 12)', whole('--keys', 1, 100_000))
+    .option('--clients <n>', 'number of clients that read and write (default: 16)', whole('--clients', 1, 1000))
+    .option('--keys <n>', 'number of keys that they use (default: 12)', whole('--keys', 1, 100_000))
     .option(
       '--think-time <ms>',
-      'mean pause of a client between operations (default: the seed draws it)',
+      'mean pause of a client between operations (default: chosen by the seed)',
       whole('--think-time', 0, 3_600_000),
     )
-    .option('--shrink', 'make the first failing run small: fewer faults and clients, less time')
-    .option('--trace <file>', 'write every event of the runs there, a line each; with --shrink those of the small run')
-    .option('--html <file>', 'write a page there that shows the first failing run, else the first one')
-    .option('--json', 'one JSON object a run, one a line: schemas/simulate.schema.json')
+    .option('--shrink', 'minimise the first failing run: fewer faults, fewer clients, less time')
+    .option('--trace <file>', 'write every event to this file, one per line; with --shrink, those of the minimised run')
+    .option('--html <file>', 'write an HTML view of the first failing run, else of the first run')
+    .option('--json', 'print one JSON object per run (see schemas/simulate.schema.json)')
     .addHelpText(
       'after',
       `

@@ -36,7 +36,7 @@ export function untilStopped(livesOn: () => string, wrappers: readonly number[] 
     const now = performance.now();
     askedAt ??= now;
     if (now - askedAt < SAME_SIGNAL_MS) return end({ kind: 'signal', cause });
-    console.error(`\nreknit: ended at once; ${livesOn()}`);
+    console.error(`\nreknit: exiting immediately; ${livesOn()}`);
     process.exit(EXIT.failed);
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => asked(signal));

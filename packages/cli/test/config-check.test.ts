@@ -115,7 +115,7 @@ test.each(['agent', 'n1'])(
     symlinkSync(directory, join(inner, 'outside'));
     expect(await check(ONE_NODE, { data, strict: true })).toBe(2);
     expect(errors).toEqual([
-      expect.stringMatching(`holds a symbolic link, .*/${name}/outside: .*; put what it names in its place`),
+      expect.stringMatching(`holds a symbolic link, .*/${name}/outside: .*; replace the link by its target`),
     ]);
   },
 );

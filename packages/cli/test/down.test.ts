@@ -68,7 +68,7 @@ test('it fails if a process survives the stop of its agent, and names it', async
       return { outcomes: { 'web-1': 'still-there' } };
     },
   });
-  const message = expect.stringContaining(`process ${process.pid} has not ended`);
+  const message = expect.stringContaining(`process ${process.pid} has not exited`);
   await expect(down({})).rejects.toMatchObject({ code: 'failed', message });
   expect(output).not.toContain('Stopped.');
 });

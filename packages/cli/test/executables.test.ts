@@ -35,7 +35,7 @@ test.each([
 
 test('a working directory that is not there is named', () => {
   expect(() => requireExecutables(given('serve', { cwd: join(directory, 'away') }))).toThrow(
-    /working directory of app is not there/,
+    /working directory of app does not exist/,
   );
 });
 

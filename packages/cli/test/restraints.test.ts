@@ -26,9 +26,7 @@ test('a duration needs a unit, a second at least, and no more than is allowed; t
 });
 
 test('a mode names whom it is about, and the way back', () => {
-  expect(modeSentence({ mode: 'passive', by: 'ann' })).toBe(
-    'passive: everything, set by ann; as declared again with  reknit mode declared',
-  );
+  expect(modeSentence({ mode: 'passive', by: 'ann' })).toBe('passive: everything, set by ann; undo with  reknit mode declared');
   expect(modeSentence({ subject: 'n2', mode: { kind: 'maintenance', until: 0 }, by: 'ann' })).toMatch(
     /^maintenance until [\d:]{8}: n2, .* reknit mode declared n2$/,
   );

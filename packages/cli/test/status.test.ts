@@ -66,11 +66,11 @@ test('what ran without nodes and has been stopped is started again by the same c
   writeLayout(dataDir, { ...planLayout(LAYOUT_DEFAULTS, 'cluster'), nodes: [] });
   rememberUp({ dataDir, endpoints: [] });
   expect(await status({})).toBe(3);
-  expect(output).toMatch(/has been stopped: the same {2}reknit run {2}or {2}reknit up -f {2}starts it again/);
+  expect(output).toMatch(/has been stopped in .*: start it again with the same {2}reknit run {2}or {2}reknit up -f {2}command/);
   rmSync(dataDir, { recursive: true });
   output = '';
   expect(await status({})).toBe(3);
-  expect(output).toMatch(/There is nothing in .* any more/);
+  expect(output).toMatch(/is empty or missing: start a cluster/);
 });
 
 test('members that came later, and those that are not named, are asked too', async () => {
@@ -140,7 +140,9 @@ test('what is still starting is said to be', () => {
   expect(adviceOf({ ...asked, agent }, 1000)).toBe('Still starting: n2. Ask again in a moment.');
   const unled = { endpoint: '', name: 'n3', role: 'no leader', votes: true } as const;
   expect(adviceOf({ ...asked, agent, members: [unled] }, 1000)).toBe('Still starting: n2, n3. Ask again in a moment.');
-  expect(adviceOf({ ...asked, agent: { ...agent, subjects: [] } }, 1000)).toMatch(/agent \(pid 7\) has watched for 1 s; no open/);
+  expect(adviceOf({ ...asked, agent: { ...agent, subjects: [] } }, 1000)).toMatch(
+    /agent \(pid 7\) has been running for 1 s; no open/,
+  );
 });
 
 test('one more try of what was given up is not called "still starting"', () => {
@@ -155,7 +157,7 @@ test('no human is asked for while all conditions are ok', () => {
   const open = [{ id: 'backup-x', subject: 'backup', phase: { kind: 'escalated' } }];
   const agent = { process: { pid: 1 }, since: 0, subjects: [], open } as unknown as AgentStatus;
   const asked = { cluster: { endpoints: [], dataDir: home }, layout: undefined, members: [], agent, isHealthy: true };
-  expect(adviceOf(asked, 60_000)).toBe('The problem is gone. Its incident closes by itself if that lasts.');
+  expect(adviceOf(asked, 60_000)).toBe('The problem is gone. Its incident will close if it does not recur.');
 });
 
 test('the status says so if it is not that of the data directory in the current folder', () => {

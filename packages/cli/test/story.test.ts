@@ -16,7 +16,7 @@ test('an incident is told with its evidence, its diagnosis and what speaks again
   expect(terminal.lines.join('\n')).toMatchSnapshot();
 });
 
-const event = (kind: 'detected' | 'verifying', text: string): EngineEvent => {
+const event = (kind: 'detected' | 'diagnosed' | 'verifying', text: string): EngineEvent => {
   const incident = healedIncident();
   return {
     sequence: 1,
@@ -36,6 +36,12 @@ test('an event is a time, a phase, a component and a sentence; long ones hang un
   ]);
 });
 
+test('a diagnosis is printed as its verdict, without the evidence', () => {
+  const terminal = recordingTerminal();
+  printEvent(terminal, event('diagnosed', 'n2: diagnosed crash: process 7 is gone · not hang: it is gone (confidence high)'));
+  expect(terminal.lines).toEqual(['  03:04:05.006  diagnose   n2    crash: the process exited unexpectedly']);
+});
+
 test('every event has one of the four phases, or its end, or is a note', () => {
   expect(labelOf(event('verifying', ''))).toBe('verify');
   expect(labelOf({ sequence: 1, at: 0, text: '', about: { kind: 'progress', incident: healedIncident() } })).toBe('resolved');
@@ -46,7 +52,7 @@ test('a process that was ended alive leaves what was seen of it, and a restart t
   const terminal = recordingTerminal();
   const kept = [{ at: 0, source: 'wchan', text: 'do_signal_stop' }];
   describeIncident(terminal, { ...healedIncident(), kept });
-  expect(terminal.lines.join('\n')).toMatch(/Seen of it before its end\n +wchan +do_signal_stop/);
+  expect(terminal.lines.join('\n')).toMatch(/Process state before it was killed\n +wchan +do_signal_stop/);
   const { diagnosis: _, ...asked } = healedIncident();
   const story = recordingTerminal();
   describeIncident(story, { ...asked, request: { action: 'restart', by: 'ada' } });

@@ -37,14 +37,14 @@ test.each<[string, Partial<Findings>, RegExp]>([
   [
     'a search that was not finished',
     { verdict: { ...cleanVerdict, clean: false, linearizability: { kind: 'unknown', why: 'w' } } },
-    /could not be searched whole: w/,
+    /could not be checked completely: w/,
   ],
-  ['anything else that a checker minds', { verdict: { ...cleanVerdict, clean: false } }, /not satisfied/],
+  ['anything else that a checker minds', { verdict: { ...cleanVerdict, clean: false } }, /consistency checks failed/],
 ])('%s fails', (_, change, says) => {
   const summary = summarize({ ...healed, ...change });
   expect(summary.passed).toBe(false);
   expect(summary.objections.join()).toMatch(says);
   const terminal = recordingTerminal();
   showSummary(terminal, summary, incident);
-  expect(terminal.lines.join('\n')).toContain('Not in order');
+  expect(terminal.lines.join('\n')).toContain('Problems:');
 });

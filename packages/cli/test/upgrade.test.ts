@@ -119,7 +119,7 @@ test('agents that keep their records in another etcd are looked up there, and th
   });
   await say('b', { level: next.level });
   await runProgram(['status']);
-  expect(output).toMatch(/finish with {2}reknit upgrade finish/);
+  expect(output).toMatch(/roll back, run {2}reknit upgrade finish/);
   output = '';
   expect(await runProgram(['upgrade', 'finish', '--json'])).toBe(0);
   expect(JSON.parse(output)).toEqual({ format: 1, level: next.level, before: FIRST_RELEASED_LEVEL });

@@ -28,6 +28,6 @@ const RESERVED_HEADER = /^(?:host|connection|keep-alive|upgrade|expect|content-l
 
 /** Completes "the header …". Returns undefined if the name can be declared. */
 export function objectionToHeader(name: string): string | undefined {
-  if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) return 'is no name of a header: expected letters, digits and hyphens';
+  if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) return 'is not a valid header name: expected letters, digits and hyphens';
   return RESERVED_HEADER.test(name) ? 'is set by Reknit: remove it' : undefined;
 }

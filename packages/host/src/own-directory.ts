@@ -14,11 +14,11 @@ export function findOwnershipProblem(directory: string): OwnershipProblem | unde
   if (why === 'link') {
     return {
       cause: `the data directory ${directory} holds a symbolic link, ${path}: writes would go to files outside`,
-      cure: 'put what it names in its place, or mount it there; a link to the whole directory is fine',
+      cure: 'replace the link by its target, or mount the target there; a link to the whole directory is fine',
     };
   }
   return {
     cause: `the data directory ${directory} is not this user's: ${path} belongs to user ${owner}`,
-    cure: `run as that user, or make all of it this user's:  chown -R ${process.getuid?.() ?? ''} ${directory}`,
+    cure: `run as that user, or change the owner:  chown -R ${process.getuid?.() ?? ''} ${directory}`,
   };
 }

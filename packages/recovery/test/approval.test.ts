@@ -133,7 +133,7 @@ describe('an approval is refused', () => {
   it('when it is about another plan than the one that stands', async () => {
     const { world, agent, id } = await waiting();
     await expect(answered(world, agent.engine.approve(id, { by: 'Ada', fingerprint: '00000000' }))).rejects.toThrow(
-      /another one now/,
+      /the plan has changed/,
     );
   });
 
@@ -163,7 +163,7 @@ describe('an approval is refused', () => {
     await world.clock.advance(1);
     await agent.settled();
     const { id } = only(agent.engine.incidents());
-    await expect(answered(world, agent.engine.approve(id, { by: 'Ada' }))).rejects.toThrow(/nothing of n2 waits/);
+    await expect(answered(world, agent.engine.approve(id, { by: 'Ada' }))).rejects.toThrow(/n2 has no plan that waits/);
     await expect(async () => agent.engine.approve('n9-xyz', { by: 'Ada' })).rejects.toThrow(/no incident n9-xyz/);
   });
 });

@@ -44,7 +44,7 @@ describe('the brakes on who still serves', () => {
 
   it('hold when most of a group is unwell: then what they share is sick, or the observer', () => {
     const brakes = brakesOn(question({ kin: [kin('n1', 'unwell'), kin('n2', 'unwell'), kin('n3', 'unwell')] }));
-    expect(brakes.join()).toContain('3 of 3 of store are unwell at once');
+    expect(brakes.join()).toContain('3 of 3 of store are unhealthy at once');
   });
 
   it('never leave voters without a majority, and let a step-down pass that takes nobody away', () => {

@@ -144,7 +144,7 @@ describe('an incident whose agent is gone', () => {
     a.kill();
     await world.clock.advance(30_000);
     expect(stored(world)).toMatchObject([
-      { phase: { kind: 'escalated', reason: 'its agent is gone, and n1 does not prove that it serves' } },
+      { phase: { kind: 'escalated', reason: 'its agent is gone, and n1 could not be verified' } },
     ]);
   });
 

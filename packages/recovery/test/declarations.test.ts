@@ -159,7 +159,9 @@ describe('an instance of a lost host', () => {
     orderBlindly(all, 'a');
     await all.world.clock.advance(5000);
     expect(all.hostsOf('web-1')).toEqual(['b']);
-    expect(all.on('a').told.join()).toMatch(/is ordered here, and is not taken on host a: web-1 is declared otherwise than on c/);
+    expect(all.on('a').told.join()).toMatch(
+      /is ordered here, and is not taken on host a: web-1 is declared differently than on c/,
+    );
   });
 
   it('keeps its digest through a resume on a host with another one, where a host with the same takes it', async () => {
@@ -184,7 +186,7 @@ describe('an instance of a lost host', () => {
     all.on('c').lose();
     await all.world.clock.advance(120_000);
     expect(all.hostsOf('web-1')).toEqual([]);
-    const text = expect.stringMatching(/\(a, b\) declare it otherwise than c did.*reknit apply -f/);
+    const text = expect.stringMatching(/\(a, b\) declare it differently than c did.*reknit apply -f/);
     expect(all.pages).toMatchObject([{ text, next: 'reknit resume web-1' }]);
     expect(stored(all.world)).toMatchObject([{ id: all.pages[0]!.incident.id, phase: { kind: 'escalated' } }]);
     const { act, target } = waysOut[name]!;
@@ -218,7 +220,7 @@ describe('the engine', () => {
     await world.clock.advance(40_000);
     const { engine } = agents.get('b')!;
     expect(engine.why('n3').now.join()).toMatch(
-      /on host b: n3 is declared otherwise than on c; .*reknit apply -f FILE .*reknit resume n3/,
+      /on host b: n3 is declared differently than on c; .*reknit apply -f FILE .*reknit resume n3/,
     );
     engine.resume({ subject: 'n3', by: 'Ada' });
     await world.clock.until(() => stored(world).some(({ phase }) => phase.kind === 'resolved'), 20_000);

@@ -271,7 +271,7 @@ describe('the engine', () => {
     await world.clock.advance(10_000);
     expect(only(agent.engine.incidents()).phase).toMatchObject({
       kind: 'escalated',
-      reason: expect.stringContaining('no majority holds the same'),
+      reason: expect.stringContaining('no majority agrees'),
     });
   });
 
@@ -305,7 +305,7 @@ describe('the engine', () => {
     const agent = await world.healthy();
     await world.clock.advance(60_000);
     expect(agent.engine.why().now).toEqual([
-      expect.stringMatching(/^all quiet for (59|60)(\.\d)? s: n1, n2, n3 live and answer$/),
+      expect.stringMatching(/^all quiet for (59|60)(\.\d)? s: n1, n2, n3 running and answering$/),
     ]);
   });
 

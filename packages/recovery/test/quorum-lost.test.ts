@@ -96,7 +96,7 @@ describe('a majority that is lost', () => {
   it('is not given up by an approval of another loss than the one that stands now', async () => {
     const loss = await waiting();
     loss.said = { ...POSSIBLE, grounds: 'state-8' };
-    await expect(approve(loss, loss.agent, loss.id)).rejects.toThrow(/what the plan of .* would come to has changed/);
+    await expect(approve(loss, loss.agent, loss.id)).rejects.toThrow(/the expected effect of the plan of .* has changed/);
     await loss.world.clock.advance(20_000);
     expect(loss.skills.orders).toEqual([]);
     await approve(loss, loss.agent, loss.id);

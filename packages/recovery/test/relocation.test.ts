@@ -117,7 +117,7 @@ describe('an instance that may run on several hosts', () => {
     const ill = new Set<string>();
     const { world, agents } = await fleet({}, { signals: (subject) => (ill.has(subject) ? [failing(world.clock.wall())] : []) });
     world.onStart = (subject) => void ill.delete(subject);
-    expect(agents.get('a')!.engine.why().now).toEqual([expect.stringMatching(/^all quiet for .*: n1 live and answer$/)]);
+    expect(agents.get('a')!.engine.why().now).toEqual([expect.stringMatching(/^all quiet for .*: n1 running and answering$/)]);
     ill.add('n1');
     await world.clock.until(() => stored(world).some(({ phase }) => phase.kind === 'resolved'));
     expect(hostsOf(world, 'n1')).toEqual(['a']);

@@ -201,7 +201,7 @@ describe('without a majority', () => {
     const agent = await world.healthy();
     for (const subject of ['n1', 'n2']) world.kill(subject);
     await world.clock.advance(10_000);
-    expect(now(agent)).toContain('only reflexes act');
+    expect(now(agent)).toContain('only local restarts happen');
     await agent.settled();
     expect(now(agent)).toMatch(/^all quiet/);
   });
@@ -229,7 +229,7 @@ describe('a restart that somebody asks for', () => {
     agent.engine.pause({ subject: 'n3', forMs: 600_000, by: 'the test' });
     world.kill('n3');
     await world.clock.advance(1000);
-    await expect(restart(world, agent, 'n2')).rejects.toThrow(/no majority: n3 is not well/);
+    await expect(restart(world, agent, 'n2')).rejects.toThrow(/no majority: n3 is not healthy/);
     await restart(world, agent, 'n2', true);
     await world.clock.until(() => world.starts.length === 4);
   });

@@ -167,7 +167,7 @@ describe('silence without a cause that can be named', () => {
     expect(world.fenced).toEqual([]);
     expect(only(agent.engine.incidents()).phase.kind).toBe('suspected');
     expect(told(agent, 'n3')).toContain('not enough evidence');
-    expect(told(agent, 'n3')).toContain('the machine is overloaded, not this process sick');
+    expect(told(agent, 'n3')).toContain('the machine is overloaded');
     world.living('n3')!.silence = undefined;
     await world.clock.advance(2000);
     expect(only(agent.engine.incidents()).phase).toMatchObject({ kind: 'expired', reason: 'it answers again' });

@@ -38,7 +38,7 @@ describe('a crash loop', () => {
     const incident = only(agent.engine.incidents());
     expect(incident).toMatchObject({ phase: { kind: 'escalated' }, diagnosis: { verdict: 'crash-loop' } });
     expect(now(agent, 'n3')).toMatch(
-      /^n3: halted: crash loop: 5 times exit code 1 without a healthy soak: the next start comes in/,
+      /^n3: halted: crash loop: 5 times exit code 1 without a stable run in between: the next start comes in/,
     );
     await agent.settled();
     expect(only(agent.engine.incidents())).toMatchObject({ id: incident.id, phase: { kind: 'resolved', by: 'engine' } });
@@ -68,7 +68,7 @@ describe('a crash loop', () => {
     expect(phase).toMatchObject({
       reason: expect.stringMatching(/crash loop: 5 times exit code 1.*Error: port 3000 is in use$/),
     });
-    expect(world.events.filter(({ text }) => text === 'n3: its last words: Error: port 3000 is in use')).toHaveLength(1);
+    expect(world.events.filter(({ text }) => text === 'n3: last log line: Error: port 3000 is in use')).toHaveLength(1);
   });
 
   it('is remembered over the agent’s own restart: the pauses go on, and nobody is told again', async () => {
@@ -129,7 +129,7 @@ describe('the budget of restarts', () => {
     await world.clock.until(() => agent.stateOf('n3') === 'halted');
     expect(only(agent.engine.incidents())).toMatchObject({
       attempt: 10,
-      phase: { kind: 'escalated', reason: 'the budget of 10 restarts without a healthy soak is spent' },
+      phase: { kind: 'escalated', reason: 'the budget of 10 restarts without a stable run is spent' },
       diagnosis: { verdict: 'crash' },
     });
   });
@@ -159,7 +159,7 @@ describe('a later start that hangs', () => {
     world.living('n2')!.silent = true;
     await world.clock.advance(70_000);
     await agent.settled();
-    expect(told).toEqual([expect.stringMatching(/lives but has not been ready for/)]);
+    expect(told).toEqual([expect.stringMatching(/is running but has not been ready for/)]);
     expect(world.collisions).toBe(0);
   });
 
@@ -184,7 +184,7 @@ describe('a first start that hangs', () => {
     await world.clock.advance(180_000);
     expect(agent.stateOf('n1')).toBe('starting');
     expect(agent.engine.incidents().map(({ phase }) => phase.kind)).toEqual(['escalated', 'escalated', 'escalated']);
-    expect(told.join()).toMatch(/lives but has not been ready for/);
+    expect(told.join()).toMatch(/is running but has not been ready for/);
   });
 });
 

@@ -30,7 +30,7 @@ export function apply({
   ...flags
 }: ChangeFlags & { readonly file?: string; readonly cancel?: boolean }): Promise<number> {
   if (cancel === true) return show(flags, (options) => cancelRollout(file, options), isCancelled);
-  if (file === undefined) throw new OperationError('no file is named', 'use  reknit apply -f reknit.yaml', 'invalid');
+  if (file === undefined) throw new OperationError('no file was given', 'use  reknit apply -f reknit.yaml', 'invalid');
   const digest = originIn(process.env)?.digest;
   if (digest !== undefined && digest !== digestOfFile(file))
     throw new OperationError(
@@ -78,14 +78,14 @@ async function show(
       if (plan.store !== undefined) terminal.line(`  fleet.store ${was} changed: ${plan.store.join(', ')}`);
       if (plan.changes.length === 0 && (plan.keyspaces ?? plan.store) !== undefined) return;
       if (plan.changes.length === 0)
-        return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} runs as declared.`);
+        return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} is running as declared.`);
       cancelCommand = `reknit apply --cancel${plan.dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(plan.dataDir)}`}`;
       showChanges(terminal, plan.changes);
       for (const warning of warnings) note(terminal, warning);
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');
     },
     onProgress: progressPrinter(terminal, () => cancelCommand),
-    onAgentLost: () => note(terminal, 'the agent has ended; waiting for the next one, which goes on with the change'),
+    onAgentLost: () => note(terminal, 'the agent has exited; waiting for the next agent to continue the change'),
   });
   if (rollout !== undefined) showOutcome(terminal, rollout);
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';

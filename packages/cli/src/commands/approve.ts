@@ -28,12 +28,12 @@ export async function reject(id: string, options: QueryOptions & { readonly reas
   const incident = await askAgent(options.endpoints, undefined, (agent) =>
     agent.reject(id, { by: userName(), reason: options.reason }),
   );
-  return tell(incident, options, `its plan is rejected: ${incident.subject} is left as it is until somebody mends it`);
+  return tell(incident, options, `plan rejected: ${incident.subject} stays as it is until you repair it`);
 }
 
 export async function acknowledge(id: string, options: QueryOptions): Promise<number> {
   const incident = await askAgent(options.endpoints, undefined, (agent) => agent.acknowledge(id, userName()));
-  return tell(incident, options, 'acknowledged: nobody is paged for it any more');
+  return tell(incident, options, 'acknowledged: no more pages will be sent');
 }
 
 function tell(incident: Incident, { json = false }: QueryOptions, text: string): number {

@@ -34,17 +34,18 @@ function show(comparisons: readonly ReplicaComparison[], scrubs: readonly Member
   for (const each of comparisons) line(`  ${sentence(paint, each)}`);
   for (const { endpoint, state, damaged } of scrubs) {
     const member = endpoint.replace('http://', '');
-    if (state === 'unanswered') line(`  ${paint.yellow('?')} ${member} did not say whether its stored data are whole`);
+    if (state === 'unanswered') line(`  ${paint.yellow('?')} ${member} did not report whether its stored data is intact`);
     if (state !== 'damaged') continue;
     line(`  ${paint.red('✗')} ${member} has damaged data: ${printable(damaged[0] ?? '')}`);
-    line('    rebuild it from its peers with  reknit repair ; the log of a single member names its cure');
+    line('    rebuild it from its peers with  reknit repair ; in a cluster of one member, its log says what to do');
   }
 }
 
 function sentence(paint: Paint, { keyspace, revision, verdict, replicas }: ReplicaComparison): string {
   const answered = replicas.filter(({ hash }) => hash !== undefined).length;
-  if (verdict === 'equal') return `${paint.green('✔')} ${keyspace}: all ${replicas.length} hold the same at revision ${revision}`;
+  if (verdict === 'equal')
+    return `${paint.green('✔')} ${keyspace}: all ${replicas.length} have the same data at revision ${revision}`;
   if (verdict === 'different')
-    return `${paint.red('✗')} ${keyspace}: members differ at revision ${revision}; see  reknit why , and  reknit repair  for the one that is alone`;
+    return `${paint.red('✗')} ${keyspace}: members differ at revision ${revision}; see  reknit why , and  reknit repair  for the member that differs`;
   return `${paint.yellow('?')} ${keyspace}: only ${answered} of ${replicas.length} could be compared`;
 }

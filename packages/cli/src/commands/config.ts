@@ -39,15 +39,14 @@ export async function configCheck(
 }
 
 function verdict({ warnings, obstacles }: Readonly<Record<'warnings' | 'obstacles', readonly string[]>>): string {
-  if (obstacles.length > 0) return 'is well-formed, but would not run on this machine';
-  return warnings.length === 0 ? 'is right' : `is well-formed, with ${plural(warnings.length, 'warning')}`;
+  if (obstacles.length > 0) return 'is valid, but would not run on this machine';
+  return warnings.length === 0 ? 'is right' : `is valid, with ${plural(warnings.length, 'warning')}`;
 }
 
 function describe(heading: string, { cluster, components, fleet, backup }: ReknitFile): void {
   const terminal = createTerminal();
   const hosts = Object.keys(fleet?.hosts ?? {});
-  const nodes =
-    cluster === undefined ? 'no nodes of a store' : plural(cluster.perHost ? hosts.length : (cluster.nodes ?? 3), 'node');
+  const nodes = cluster === undefined ? 'no store nodes' : plural(cluster.perHost ? hosts.length : (cluster.nodes ?? 3), 'node');
   terminal.line(`${heading}: ${nodes}, ${plural(components.length, 'component')}`);
   if (hosts.length > 0) terminal.line(`  on ${plural(hosts.length, 'host')}: ${hosts.join(', ')}`);
   if (backup !== undefined) terminal.line(`  ${describeBackup(backup)}`);

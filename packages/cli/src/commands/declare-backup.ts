@@ -6,7 +6,7 @@ import { duration, moment, whole } from '../flag-values.js';
 const KEEP_MS_MAX = 3650 * 24 * 3_600_000;
 
 const ABOUT = `
-The place is --storage, else the backup: of the file given with -f, else that of the running cluster.
+The location is --storage, else "backup" in the file given with -f, else the backup of the running cluster.
 S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from --env-file.
 
 Examples:
@@ -18,7 +18,7 @@ const addAccess = (command: ReknitCommand): ReknitCommand =>
   command
     .option('--s3-endpoint <url>', "an S3-compatible server (default: AWS_ENDPOINT_URL, else Amazon's)")
     .option('--s3-region <name>', 'the region of the bucket (default: AWS_REGION, else us-east-1)')
-    .option('--env-file <file>', 'lines of NAME=value with the AWS variables, instead of the environment');
+    .option('--env-file <file>', 'read the AWS variables from this file of NAME=value lines');
 
 const addKey = (command: ReknitCommand): ReknitCommand => command.option('--key-file <file>', 'the key that encrypts the backup');
 
@@ -32,15 +32,15 @@ const addKeys = (command: ReknitCommand): ReknitCommand =>
 const addTarget = (command: ReknitCommand): ReknitCommand =>
   command
     .addOption(
-      new Option('--to <time>', 'go back to a time: 2030-01-31T14:05:00Z, "2030-01-31 14:05" (local), or 10m (ago)')
+      new Option('--to <time>', 'restore to a time: 2030-01-31T14:05:00Z, "2030-01-31 14:05" (local), or 10m (ago)')
         .argParser((text) => ({ time: moment('--to')(text), isRelative: !/^\d{4}-/.test(text) }))
         .conflicts('revision'),
     )
-    .option('--revision <n>', 'go back to a revision', whole('--revision', 1, Number.MAX_SAFE_INTEGER))
-    .option('--prefix <text>', 'only the keys that begin with it')
+    .option('--revision <n>', 'restore to a revision', whole('--revision', 1, Number.MAX_SAFE_INTEGER))
+    .option('--prefix <text>', 'restore only the keys with this prefix')
     .option(
       '--branch <name>',
-      'a branch that  reknit backup list  shows (default: the newest that fits; needed if branches compete)',
+      'the branch to restore, from "reknit backup list" (default: the newest that fits; required if branches compete)',
     );
 
 /** Returns the options that it added. */
@@ -48,10 +48,10 @@ export function addBackupSource(restore: ReknitCommand): readonly Option[] {
   const before = restore.options.length;
   restore
     .optionsGroup('From a backup instead of a file:')
-    .option('--from <place>', 'a folder or s3://BUCKET/PREFIX (default: the backup: of the file given with -f)');
+    .option('--from <place>', 'a folder or s3://BUCKET/PREFIX (default: "backup" in the file given with -f)');
   addAccess(addKeys(addTarget(restore))).option(
     '--scratch <dir>',
-    'where plain data lie meanwhile, twice their size (default: TMPDIR)',
+    'directory for temporary unencrypted data; needs twice the size of the data (default: TMPDIR)',
   );
   restore
     .option(
@@ -70,8 +70,8 @@ export function addBackupSource(restore: ReknitCommand): readonly Option[] {
 export function addBackup(program: ReknitCommand): void {
   const backup = program
     .command('backup')
-    .summary('make, list, prove and prune backups')
-    .description('Works with backups in a folder or in S3. With backup: in reknit.yaml the agent makes them continuously.')
+    .summary('Create, list, verify and prune backups')
+    .description('Manages backups in a folder or in S3. If reknit.yaml declares "backup", the agent backs up continuously.')
     .addHelpText('after', ABOUT);
   const add = (name: string, summary: string, description: string, examples: readonly string[]): ReknitCommand =>
     addAccess(
@@ -79,25 +79,27 @@ export function addBackup(program: ReknitCommand): void {
         .command(name)
         .summary(summary)
         .description(description)
-        .option('--storage <place>', 'a folder or s3://BUCKET/PREFIX (default: the backup: of reknit.yaml)')
-        .option('-f, --file <file>', 'take the place and the key from this reknit.yaml'),
+        .option('--storage <place>', 'a folder or s3://BUCKET/PREFIX (default: "backup" in reknit.yaml)')
+        .option('-f, --file <file>', 'read the location and the key from this reknit.yaml'),
     )
       .queries('backup')
       .examples(...examples.map((words) => `backup ${name} ${words}`.trimEnd()));
   const addScratch = (command: ReknitCommand): ReknitCommand =>
-    command.option('--scratch <dir>', "where plain data lie meanwhile (default: the cluster's directory, else TMPDIR)");
+    command.option('--scratch <dir>', 'directory for temporary unencrypted data (default: the data directory, else TMPDIR)');
   const load = (): Promise<typeof import('./backup.js')> => import('./backup.js');
 
   addScratch(
     addKey(
-      add('now', 'store one snapshot', 'Takes a snapshot of a running cluster, Reknit or etcd. Exit code 3: no member answers.', [
-        '',
-        '--output snapshot.db',
-      ]),
+      add(
+        'now',
+        'Take a snapshot now',
+        'Takes a snapshot of a running cluster, Reknit or etcd. Exit code 3: no member answers.',
+        ['', '--output snapshot.db'],
+      ),
     ),
   )
     .addOption(
-      new Option('--output <file>', 'write one plain etcd snapshot instead').conflicts([
+      new Option('--output <file>', 'write a plain etcd snapshot to this file instead').conflicts([
         'storage',
         'file',
         'keyFile',
@@ -105,13 +107,13 @@ export function addBackup(program: ReknitCommand): void {
         'newPlace',
       ]),
     )
-    .option('--new-branch', 'this cluster succeeds the one whose backup is stored there')
-    .option('--new-place', 'begin a new backup in a place that was emptied or replaced; check first that it is mounted')
+    .option('--new-branch', 'start a new branch, because this cluster replaces the one that is backed up there')
+    .option('--new-place', 'start a new backup in a location that was emptied or replaced; check first that it is mounted')
     .runs(async (options) => (await load()).now(options));
   addKeys(
     add(
       'list',
-      'what can be restored',
+      'List what can be restored',
       'Lists the snapshots with the fingerprints of their keys, and how far the log after each of them reaches. It reads only names and headers, so it needs no key. Exit code 1: there is no snapshot, the newest one lacks part of its log or has another key, or branches compete.',
       ['', '--storage /var/backups/reknit --json'],
     ),
@@ -120,35 +122,38 @@ export function addBackup(program: ReknitCommand): void {
     addKeys(
       add(
         'verify',
-        'restore the newest backup into a scratch member',
-        'Restores the newest backup into a scratch member, and reads all files written since the last verification. It is compared with the cluster that --endpoints names, or with the running one that declares it, and only then marked as verified. Exit code 1: it is incomplete, damaged or different, or that cluster does not have its revision.',
+        'Test the newest backup by restoring it',
+        'Restores the newest backup into a temporary member, and reads all files written since the last verification. The result is compared with the cluster at --endpoints, or with the running cluster that declares the backup, and then marked as verified. Exit code 1: the backup is incomplete, damaged or different, or the cluster does not have its revision.',
         ['', '--storage /var/backups/reknit --key-file backup.key'],
       ),
     ),
   )
-    .option('--accept-loss', 'pass although earlier files are damaged or missing, and give up their moments')
+    .option(
+      '--accept-loss',
+      'succeed even if older files are damaged or missing; the times that they cover can no longer be restored',
+    )
     .runs(async (options) => (await load()).verify(options));
   add(
     'prune',
-    'remove what is too old',
+    'Delete old backup files',
     'Removes the files that no restore within the given time needs. The newest backup and the newest verified one always stay, and so do the branches of other histories.',
     ['--dry-run', '--storage /var/backups/reknit --keep 7d'],
   )
     .option(
       '--keep <duration>',
-      'how far back a restore must be able to go (default: keep: of reknit.yaml)',
+      'how far back a restore must be possible (default: "backup.keep" in reknit.yaml)',
       duration('--keep', KEEP_MS_MAX),
     )
     .addOption(
       new Option('--remove-branch <name>', 'remove this whole branch instead, such as that of a trial restore').conflicts('keep'),
     )
-    .option('--dry-run', 'only tell what would be removed')
+    .option('--dry-run', 'only show what would be deleted')
     .runs(async (options) => (await load()).pruneBackups(options));
   addTarget(
     addKeys(
       add(
         'extract',
-        'write a plain etcd snapshot of any moment',
+        'Write an etcd snapshot of any point in time',
         'Decrypts a backup and replays its log into one file, which  etcdutl snapshot restore  and  reknit restore  accept.',
         ['snapshot.db', 'orders.db --to 10m --prefix orders/'],
       ),

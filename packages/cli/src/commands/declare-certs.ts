@@ -26,36 +26,36 @@ const clients = listOf('--clients', (name) => CLIENT_NAME.test(name), 'use names
 
 const issuing = (command: ReknitCommand): ReknitCommand =>
   command
-    .argument('[dir]', 'where the files are kept', 'certs')
+    .argument('[dir]', 'the directory for the certificates', 'certs')
     .option('--days <n>', 'how long the certificates are valid (default: 365)', whole('--days', 1, 3650))
     .json('certs');
 
 export function addCerts(program: ReknitCommand): void {
   const certs = program
     .command('certs')
-    .summary('make, renew and show TLS certificates')
+    .summary('Create, renew and show TLS certificates')
     .description(
-      'Keeps a private certificate authority. Copy DIR/member to each host and DIR/clients/NAME to that client. DIR/authority holds the key that signs them: keep it off the members.',
+      'Manages a private certificate authority. Copy DIR/member to each host and DIR/clients/NAME to that client. DIR/authority holds the signing key: do not copy it to the members.',
     )
     .examples('certs init --hosts 10.0.0.1,10.0.0.2,10.0.0.3', 'certs show');
   issuing(certs.command('init'))
-    .summary('make an authority and certificates')
-    .description('Makes whatever is missing in the directory, and never replaces a file. Run it again to add a client.')
+    .summary('Create a certificate authority and certificates')
+    .description('Creates the files that are missing in the directory, and never overwrites one. Run it again to add a client.')
     .option('--hosts <list>', 'the names and addresses of all members; loopback is always included', hosts)
     .option('--clients <list>', 'the names of clients, which are their user names (default: client)', clients)
     .examples('certs init --hosts a.example,10.0.0.1', 'certs init --clients root,app')
     .runs(async (dir, options) => (await import('./certs.js')).certsInit(dir, options));
   issuing(certs.command('renew'))
-    .summary('issue the certificates again')
+    .summary('Renew the certificates')
     .description(
-      'Issues every certificate in the directory again, for the same key. Members and agents take the new files without a restart.',
+      'Renews every certificate in the directory, keeping its key. Members and agents load the new files without a restart.',
     )
     .option('--hosts <list>', 'the names and addresses of all members (default: as before)', hosts)
     .examples('certs renew', 'certs renew /etc/reknit/certs --days 90 --hosts a,b,c,d')
     .runs(async (dir, options) => (await import('./certs.js')).certsRenew(dir, options));
   certs
     .command('show')
-    .summary('names, hosts and ends of certificates')
+    .summary('Show the names, hosts and expiry dates of certificates')
     .description('Shows the certificates in a PEM file, or in all files below a directory. Exit code 1: one has expired.')
     .argument('[path]', 'a file or a directory', 'certs')
     .json('certs')

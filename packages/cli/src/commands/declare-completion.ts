@@ -8,7 +8,7 @@ import { oneOf } from '../flag-values.js';
 export function addCompletion(program: ReknitCommand): void {
   program
     .command('completion')
-    .summary('print the completion script for a shell')
+    .summary('Print a shell completion script')
     .description('Prints a script that completes commands, flags and their values. Generate it again after an upgrade.')
     .argument('<shell>', 'bash, zsh or fish')
     .addHelpText(

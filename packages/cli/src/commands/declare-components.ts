@@ -9,28 +9,28 @@ const again = (text: string, before: readonly string[] = []): readonly string[] 
 export function addRun(program: ReknitCommand): void {
   program
     .command('run')
-    .summary('run one program, watched and healed, without any file')
+    .summary('Supervise one program without a reknit.yaml')
     .description(
-      'Runs a program in the foreground under an agent that starts it again when it ends, fences it when it hangs, and tells what it sees and does. Ctrl-C stops it in order. Give it a probe, and it knows when it is well. With --observe it only looks at a process that runs already, and says what it would do.',
+      'Runs a program in the foreground, restarts it when it exits, and prints each incident. With --probe it also detects hangs and failing health checks. Ctrl-C stops the program gracefully. With --observe it only monitors a running process and reports what it would do.',
     )
-    .argument('[command...]', 'the program and its arguments, which are its own from there on')
+    .argument('[command...]', 'the program and its arguments')
     .passThroughOptions()
-    .option('--probe <url>', 'http://…, tcp://HOST:PORT or grpc://HOST:PORT: how it is; more than once', again)
-    .option('--log <pattern>', 'a line of its output that means that it is ill; more than once', again)
-    .option('--every <duration>', 'how often the probes are asked (default: 1s)')
-    .option('--timeout <duration>', 'how long they may take (default: 5s)')
-    .option('--ready <url>', 'must answer well before a repair counts as one')
-    .option('--name <name>', 'how it is called (default: app)')
-    .option('--instances <n>', 'how many of it (default: 1)')
-    .option('--port <port>', 'of the first instance; each finds its own in PORT')
+    .option('--probe <url>', 'health check: http://…, tcp://HOST:PORT or grpc://HOST:PORT (repeatable)', again)
+    .option('--log <pattern>', 'treat log lines that match this pattern as a failure (repeatable)', again)
+    .option('--every <duration>', 'interval between probes (default: 1s)')
+    .option('--timeout <duration>', 'timeout of each probe (default: 5s)')
+    .option('--ready <url>', 'readiness check that must pass before a repair is complete')
+    .option('--name <name>', "the component's name (default: app)")
+    .option('--instances <n>', 'number of instances (default: 1)')
+    .option('--port <port>', 'port of the first instance; each instance gets its own in $PORT')
     .option(
       '--mode <mode>',
-      'active, passive (plan and wait for an approval) or observe',
+      'active (repair), passive (wait for approval) or observe (only report)',
       oneOf('--mode', ['active', 'passive', 'observe']),
     )
-    .option('--observe <pid>', 'look at a process that runs, without touching it', whole('--observe', 1, PID_MAX))
-    .option('--data <dir>', 'its log, and what the agent remembers (default: .reknit/run/NAME)')
-    .option('--json', 'one JSON object a line: schemas/up.schema.json')
+    .option('--observe <pid>', 'monitor this running process without touching it', whole('--observe', 1, PID_MAX))
+    .option('--data <dir>', "directory for the logs and the agent's state (default: .reknit/run/NAME)")
+    .option('--json', 'print one JSON object per line (see schemas/up.schema.json)')
     .addHelpText(
       'after',
       `
@@ -41,9 +41,9 @@ Examples:
   $ reknit run --observe 4711 --probe tcp://127.0.0.1:5432
 
 Exit codes:
-  0  stopped in order
-  1  it could not be started, or no agent could be kept alive
-  2  the command line is wrong`,
+  0  stopped gracefully
+  1  the program or the agent could not be started
+  2  invalid arguments`,
     )
     .runs(async (command, options) => (await import('./run.js')).run(command, options));
 }
@@ -51,20 +51,20 @@ Exit codes:
 export function addConfig(program: ReknitCommand): void {
   const config = program
     .command('config')
-    .summary('look at a reknit.yaml before anything is started from it')
-    .description('Checks reknit.yaml: what stands there, and everything that is wrong with it.')
+    .summary('Validate a reknit.yaml')
+    .description('Validates a reknit.yaml without starting anything.')
     .examples('config check');
   config
     .command('check')
-    .summary('every mistake in a file, with its place')
+    .summary('Report every error in a file, with its line')
     .description(
-      'Reads a file as "reknit up -f" does, and starts nothing. Warns of what is ambiguous or missing on this machine. Exit code 0: it is well-formed; 2: it is not, or is not there.',
+      'Reads a file as "reknit up -f" does, and starts nothing. Warns about ambiguous settings, and about what is missing on this machine. Exit code 0: the file is valid; 2: it is invalid or missing.',
     )
-    .argument('[file]', 'default: reknit.yaml')
-    .option('--strict', 'exit with 2 after a warning, too')
-    .option('--host <name>', 'which host of the fleet this machine is')
+    .argument('[file]', 'the file to check (default: reknit.yaml)')
+    .option('--strict', 'exit with 2 if there are warnings')
+    .option('--host <name>', 'the name of this machine in the fleet')
     .option('--data <dir>', 'the data directory that "reknit up" will be given')
-    .option('-f, --file <file>', 'the file, as for other commands')
+    .option('-f, --file <file>', 'the file to check, instead of the argument')
     .json('config')
     .examples('config check', 'config check deploy/reknit.yaml --json')
     .runs(async (file, options) => (await import('./config.js')).configCheck(file, options));

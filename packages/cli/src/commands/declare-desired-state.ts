@@ -26,12 +26,12 @@ export function addDesiredState(program: ReknitCommand): void {
 function addApply(program: ReknitCommand): void {
   program
     .command('apply')
-    .summary('apply a changed reknit.yaml to what runs, instance by instance')
+    .summary('Deploy a changed reknit.yaml, one instance at a time')
     .description(
-      'Shows how a file differs from what runs, and applies it in place. A changed component is restarted instance by instance, each verified before the next. If one fails, the previous declaration is restored. A change that is still under way is replaced. The agent does the work: Ctrl-C only ends the watching, and --cancel ends the change.',
+      'Compares a file with what is running, and applies the difference. The instances of a changed component are restarted one at a time, and each is verified before the next. If one fails, the change is rolled back. A rollout in progress is replaced. The agent does the work, so Ctrl-C only stops the progress display; use --cancel to stop the rollout.',
     )
-    .option('-f, --file <file>', 'the reknit.yaml')
-    .addOption(new Option('--cancel', 'cancel the change that is under way, and roll it back').conflicts('dryRun'))
+    .option('-f, --file <file>', 'the reknit.yaml to apply')
+    .addOption(new Option('--cancel', 'cancel the rollout in progress, and roll it back').conflicts('dryRun'))
     .option('--dry-run', 'show the difference, and change nothing')
     .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")')
     .json('apply')
@@ -53,7 +53,7 @@ ${CHANGE_EXIT_CODES}`,
 function addScale(program: ReknitCommand): void {
   program
     .command('scale')
-    .summary('run more or fewer instances of a component')
+    .summary('Change the number of instances of a component')
     .description(
       'Starts and verifies more instances, or stops those with the highest numbers. The component needs a port for each. The file is not changed, so the next "reknit apply" or "reknit up -f" goes back to the number in it.',
     )
@@ -71,7 +71,7 @@ function addScale(program: ReknitCommand): void {
 function addHistory(program: ReknitCommand): void {
   program
     .command('history')
-    .summary('list the revisions of the declaration')
+    .summary('List the deployed revisions')
     .description('Lists the last revisions on this host, the newest last: who made each, what it changed, and how it ended.')
     .option('--data <dir>', NEAREST_DATA)
     .locates()
@@ -81,7 +81,7 @@ function addHistory(program: ReknitCommand): void {
     .runs(async (options) => (await import('./history.js')).history(options));
   program
     .command('rollback')
-    .summary('go back to an earlier revision')
+    .summary('Roll back to an earlier revision')
     .description(
       'Applies the components of an earlier revision as a new one, instance by instance. No file is changed, so the next "reknit apply" or "reknit up -f" goes back to what reknit.yaml declares.',
     )
@@ -98,12 +98,12 @@ function addHistory(program: ReknitCommand): void {
 function addReload(program: ReknitCommand): void {
   program
     .command('reload')
-    .summary('let an instance read its configuration again')
+    .summary('Reload the configuration of a component or an instance')
     .description(
-      'Sends the signal or runs the command that the component declares as "reload", and verifies the instance. It is refused if the declared "check" fails. Exit code 0: verified; 1: not, or refused; 3: no agent answers.',
+      'Sends the signal or runs the command that the component declares as "reload", and verifies the instance. It is refused if the declared "check" fails. Exit code 0: verified; 1: failed or refused; 3: no agent answers.',
     )
     .argument('<target>', 'for example web-1, or web for one instance after the other')
-    .option('--no-wait', 'end as soon as it has begun')
+    .option('--no-wait', 'return as soon as the operation has started')
     .queries('restart')
     .examples('reload nginx-1', 'reload nginx-1 --json')
     .routes({ byTarget: true })
@@ -113,9 +113,9 @@ function addReload(program: ReknitCommand): void {
 function addDown(program: ReknitCommand): void {
   program
     .command('down')
-    .summary('stop everything in order, and then the agent')
+    .summary('Stop everything on this host')
     .description(
-      'Stops what Ctrl-C in "reknit up" would stop, also after that command or the agent was killed. The data stays. Exit code 0: nothing runs any more; 1: a process has not ended; 3: nothing was ever started there.',
+      'Stops all components, members and the agent gracefully, even if "reknit up" or the agent was killed. Data is kept. Exit code 0: everything has stopped; 1: a process did not exit; 3: nothing was ever started in this directory.',
     )
     .option('--data <dir>', NEAREST_DATA)
     .locates()

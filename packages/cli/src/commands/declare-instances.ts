@@ -7,22 +7,22 @@ const EXIT_CODES = 'Exit code 0: done, or nothing to do; 1: failed for an instan
 export function addInstances(program: ReknitCommand): void {
   program
     .command('logs')
-    .summary('show the output of instances and members')
+    .summary('Show the logs of instances and members')
     .description(
       'Shows the logs on this host, including rotated files. They are merged by the times that the programs write into their lines; a log without times appears as one block. No agent needs to run.',
     )
     .argument('[name]', 'a component, an instance, a member, or "agent" (default: all instances and members)')
     .option('-f, --follow', 'keep printing new lines')
     .option('-n, --lines <n>', 'show the last N lines of each log (default: 50, or all with --since)', whole('--lines', 0, 1e9))
-    .option('--since <time>', 'leave out older lines, for example 10m or "2030-01-31 14:05"', moment('--since'))
+    .option('--since <time>', 'show only lines after this time, for example 10m or "2030-01-31 14:05"', moment('--since'))
     .locates()
-    .option('--json', 'one JSON object a line: schemas/logs.schema.json')
+    .option('--json', 'print one JSON object per line (see schemas/logs.schema.json)')
     .examples('logs', 'logs -f web', 'logs -n 200 web-1', 'logs --since 10m agent')
     .routes({ byTarget: true })
     .runs(async (name, options) => (await import('./logs.js')).logs(name, options));
   program
     .command('stop')
-    .summary('stop a component or an instance')
+    .summary('Stop a component or an instance')
     .description(`Stops instances gracefully, and keeps them down until "reknit start" or the next "reknit down". ${EXIT_CODES}`)
     .argument('<name>', 'for example web or web-1')
     .locates()
@@ -32,10 +32,8 @@ export function addInstances(program: ReknitCommand): void {
     .runs(async (name, options) => (await import('./stop-start.js')).stop(name, options));
   program
     .command('start')
-    .summary('start a stopped component or instance')
-    .description(
-      `Starts and verifies instances that are stopped, given up or finished. Running ones are left alone. ${EXIT_CODES}`,
-    )
+    .summary('Start a stopped component or instance')
+    .description(`Starts and verifies instances that are stopped, failed or finished. Running ones are left alone. ${EXIT_CODES}`)
     .argument('<name>', 'for example web or web-1')
     .locates()
     .json('instances')

@@ -10,39 +10,43 @@ export function addMachines(program: ReknitCommand): void {
   const installed = `${configDir}/reknit.yaml`;
   program
     .command('init')
-    .summary('write what each machine of a cluster needs')
+    .summary('Generate the files for a cluster of several machines')
     .description(
       'Writes a folder for each machine with reknit.yaml, the secret, a certificate and systemd units, and the files for Prometheus and Grafana. It replaces no file. To add a machine, run it again with all machines that the cluster is to have.',
     )
-    .argument('[dir]', 'where the files are kept, off the machines', 'fleet')
+    .argument('[dir]', "the output directory; keep it off the cluster's machines", 'fleet')
     .requiredOption('--hosts <list>', 'NAME=ADDRESS of each machine, separated by commas', parseMachines)
     .option('--name <name>', `the name of the cluster (default: ${name})`, parseFleetName)
-    .option('--insecure', 'no TLS: anybody on the network can read and write')
+    .option('--insecure', 'do not use TLS; anyone on the network can then read and write')
     .option(
       '--client-port <port>',
-      `for clients; peers use the next one (default: ${clientPort})`,
+      `the client port; peers use the next one (default: ${clientPort})`,
       whole('--client-port', 1, 65_534),
     )
     .option(
       '--agent-port <port>',
-      `for agents; their metrics use the next one (default: ${agentPort})`,
+      `the agent's port; its metrics use the next one (default: ${agentPort})`,
       whole('--agent-port', 1, 65_534),
     )
-    .option('--config-dir <dir>', `where each machine will have its folder (default: ${configDir})`, plainPath('--config-dir'))
-    .option('--data <dir>', `where each machine will keep its data (default: ${data})`, plainPath('--data'))
-    .option('--program <file>', `where each machine has this command (default: ${INIT_DEFAULTS.program})`, plainPath('--program'))
+    .option(
+      '--config-dir <dir>',
+      `the configuration directory on each machine (default: ${configDir})`,
+      plainPath('--config-dir'),
+    )
+    .option('--data <dir>', `the data directory on each machine (default: ${data})`, plainPath('--data'))
+    .option('--program <file>', `the path of reknit on each machine (default: ${INIT_DEFAULTS.program})`, plainPath('--program'))
     .json('init')
     .examples('init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3', 'init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4')
     .runs(async (dir, options) => (await import('./init.js')).init(dir, options));
   program
     .command('unit')
-    .summary('print a systemd user unit for a reknit.yaml')
+    .summary('Print a systemd user unit for a reknit.yaml')
     .description(
       'Prints a unit that runs "reknit up" for this user, with the current directory, PATH and installation. It needs no root. To start it at boot and keep it after a logout, also run  loginctl enable-linger',
     )
-    .option('-f, --file <file>', 'the file', 'reknit.yaml')
+    .option('-f, --file <file>', 'the reknit.yaml to run', 'reknit.yaml')
     .option('--data <dir>', 'the data directory (default: "data" of the file, else ".reknit")')
-    .option('--host <name>', "which host of the file's fleet this machine is")
+    .option('--host <name>', 'the name of this machine in the fleet')
     .examples('unit > reknit.service && systemctl --user enable --now "$PWD/reknit.service"')
     .runs(async ({ file, ...options }) => {
       process.stdout.write(await (await import('@reknit/operations/unit')).userUnit(file, options));
@@ -50,9 +54,9 @@ export function addMachines(program: ReknitCommand): void {
     });
   program
     .command('ports')
-    .summary('list the ports for a firewall')
+    .summary('List the ports to open in a firewall')
     .description('Lists the ports on which the machines of a reknit.yaml listen, and who must reach them. Nothing needs to run.')
-    .option('-f, --file <file>', `the file (default: ./reknit.yaml, else ${installed})`)
+    .option('-f, --file <file>', `the reknit.yaml (default: ./reknit.yaml, else ${installed})`)
     .json('ports')
     .examples('ports', 'ports -f fleet/machines/a/reknit.yaml --json')
     .runs(async ({ file = existsSync('reknit.yaml') ? 'reknit.yaml' : installed, json }) =>

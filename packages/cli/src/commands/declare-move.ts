@@ -11,11 +11,11 @@ Steps:
   1. The command saves the source's snapshot, and says how to start the target from it. Keep clients away from the target.
   2. It follows the source and shows its lag. It only reads the source. After an interruption, run it again.
   3. Stop the source's clients, and run  reknit ${command} --switch-over  in the same directory. It checks that nobody writes to
-     the source, compares both sides, and copies changed users and alarms. If it refuses, the move goes on.
+     the source, compares both sides, and copies changed users and alarms. If it refuses, the move continues.
   4. Point the clients at the target, and stop the source.
 
 Keys keep their revisions and versions. The exceptions are reported: a transaction that is too large for the target, and a lease
-that expires at the target while this command does not run. The source must not compact revisions that have not come across.
+that expires at the target while this command does not run. The source must not compact revisions that have not been copied yet.
 
 Examples:
 ${examples}
@@ -25,25 +25,25 @@ Exit codes: 0 switched over; 1 failed, refused or interrupted; 2 the command lin
 function withAccess(command: ReknitCommand, prefix: string): ReknitCommand {
   const password = new Option(`--${prefix}password <password>`, "the user's password");
   return command
-    .option(`--${prefix}cacert <file>`, "the authority of the members' certificates")
-    .option(`--${prefix}cert <file>`, "this command's certificate")
-    .option(`--${prefix}key <file>`, 'its private key')
-    .option(`--${prefix}insecure-skip-tls-verify`, 'accept any certificate')
+    .option(`--${prefix}cacert <file>`, "the CA that signed the members' certificates")
+    .option(`--${prefix}cert <file>`, 'the client certificate')
+    .option(`--${prefix}key <file>`, "the client certificate's private key")
+    .option(`--${prefix}insecure-skip-tls-verify`, "do not verify the members' certificates")
     .option(`--${prefix}user <name[:password]>`, 'a user with the role root')
     .addOption(prefix === '' ? password : password.env(`REKNIT_${prefix.slice(0, -1).toUpperCase()}_PASSWORD`));
 }
 
 const withMoveFlags = (command: ReknitCommand): ReknitCommand =>
   command
-    .option('--switch-over', 'end the running move; if none runs, run it and end it once it has caught up')
+    .option('--switch-over', 'complete the running move; if none is running, start one and complete it once it has caught up')
     .option(
       '--quiet-for <duration>',
-      'how long the source must stay unwritten (default: 3s)',
+      'how long the source must receive no writes before the switch-over (default: 3s)',
       durationFrom('--quiet-for', 100, DAY_MS),
     )
-    .option('--work-dir <dir>', `holds the snapshot and the progress (default: "reknit-${command.name()}")`)
-    .option('--wait <duration>', 'for the target to start (default: 1h)', duration('--wait', DAY_MS))
-    .option('--json', 'one JSON object a line: schemas/move.schema.json');
+    .option('--work-dir <dir>', `directory for the snapshot and the progress (default: "reknit-${command.name()}")`)
+    .option('--wait <duration>', 'how long to wait for the target to start (default: 1h)', duration('--wait', DAY_MS))
+    .option('--json', 'print one JSON object per line (see schemas/move.schema.json)');
 
 export function addMove(program: ReknitCommand): void {
   addImport(program);
@@ -52,22 +52,22 @@ export function addMove(program: ReknitCommand): void {
 
 function addImport(program: ReknitCommand): void {
   const command = withMoveFlags(program.command('import'))
-    .summary('move a running etcd to Reknit')
+    .summary('Migrate a running etcd to Reknit')
     .description(
       'Moves a running etcd 3.4 to 3.7, or another Reknit, into a new cluster: keys, revisions, leases, users and alarms.',
     );
-  withAccess(command.optionsGroup('The source:').option('--from <list>', 'its members, URL,…'), 'from-');
+  withAccess(command.optionsGroup('The source:').option('--from <list>', "the source's members: URL,…"), 'from-');
   command
     .optionsGroup('A local target, as for "reknit restore":')
-    .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
-    .option('-f, --file <file>', 'the cluster from a reknit.yaml')
+    .option('--data <dir>', 'the data directory (default: ".reknit")')
+    .option('-f, --file <file>', "read the cluster's settings from this reknit.yaml")
     .nodes()
     .ports()
     .option('--force', 'move existing data aside, instead of refusing');
-  const endpoints = new Option('--endpoints <list>', 'its members, URL,…; they are started later, from the snapshot');
+  const endpoints = new Option('--endpoints <list>', "the target's members: URL,…; start them later, from the snapshot");
   const local = ['data', 'file', 'nodes', 'protocol', 'clientPort', 'portStep', 'force'];
   withAccess(
-    command.optionsGroup("A target on other machines (etcdctl's variables count too):").addOption(endpoints.conflicts(local)),
+    command.optionsGroup('A target on other machines (ETCDCTL_* variables also apply):').addOption(endpoints.conflicts(local)),
     '',
   )
     .addHelpText(
@@ -84,14 +84,14 @@ function addImport(program: ReknitCommand): void {
 
 function addExport(program: ReknitCommand): void {
   const command = withMoveFlags(program.command('export'))
-    .summary('move a running cluster to etcd')
+    .summary('Migrate a running cluster to etcd')
     .description('Moves a running cluster into a new etcd 3.4 to 3.7: keys, revisions, leases, users and alarms.');
   withAccess(
-    command.optionsGroup("The source (etcdctl's variables count too):").option('--endpoints <list>', ENDPOINTS).locates(),
+    command.optionsGroup('The source (ETCDCTL_* variables also apply):').option('--endpoints <list>', ENDPOINTS).locates(),
     '',
   );
   withAccess(
-    command.optionsGroup('The target:').option('--to <list>', 'its members, URL,…; they are started later, from the snapshot'),
+    command.optionsGroup('The target:').option('--to <list>', "the target's members: URL,…; start them later, from the snapshot"),
     'to-',
   )
     .addHelpText(

@@ -15,14 +15,14 @@ export function addOperations(program: ReknitCommand): void {
 
 const REPAIRS = {
   repair: {
-    summary: "restore a node's data from its peers",
+    summary: "Rebuild a member's data from its peers",
     description:
-      'Ends a node, sets its data aside (they are kept), starts it empty as a new replica, and follows until it has caught up, votes and is verified.',
+      'Stops a member, moves its data aside, and starts it as an empty replica. Waits until it has caught up, votes and is verified.',
   },
   replace: {
-    summary: 'recreate a node as a new replica, or an instance elsewhere',
+    summary: 'Recreate a member, or move an instance elsewhere',
     description:
-      'Ends a node and lets a new replica take its place at its address: it catches up as a learner, then votes. The data of the old one are set aside and kept. An instance of a declared component moves to another of its ports or hosts. For a member that you start yourself, see  reknit member swap.',
+      'Stops a member and starts a new replica at its address, which catches up as a learner and then votes. The old data is moved aside and kept. An instance of a component moves to another of its ports or hosts. For a member that you start yourself, use "reknit member swap".',
   },
 } as const;
 
@@ -31,11 +31,11 @@ function addRepairs(program: ReknitCommand): void {
     command
       .summary(REPAIRS[action].summary)
       .description(
-        `${REPAIRS[action].description} Refused while it would cost the majority. Exit code 0: verified; 1: not, or refused; 3: no agent answers.`,
+        `${REPAIRS[action].description} Refused if the cluster would lose its quorum. Exit code 0: verified; 1: failed or refused; 3: no agent answers.`,
       )
       .argument('<target>', 'for example n2')
-      .option('--force', 'though it costs the majority')
-      .option('--no-wait', 'end as soon as it has begun')
+      .option('--force', 'proceed even if the cluster loses its quorum')
+      .option('--no-wait', 'return as soon as the operation has started')
       .queries('restart')
       .examples(`${name} n2`, `${name} n2 --no-wait --json`)
       .routes({ byTarget: true })
@@ -49,32 +49,34 @@ function addRepairs(program: ReknitCommand): void {
 function addAnswers(program: ReknitCommand): void {
   program
     .command('approve')
-    .summary('let a plan that waits be carried out')
+    .summary('Approve a repair plan')
     .description(
-      'Approves the plan of a passive recovery that you have seen; without --plan it says which one waits, and does nothing. The agent looks once more: if the facts are others by now, or it is too late, it refuses and says what has changed. Then follows the repair. Exit code 0: verified; 1: not, or refused; 3: no agent answers.',
+      'Approves a repair plan in passive mode, and waits for the repair. Without --plan it only shows the pending plan. The agent refuses if the plan has expired or the situation has changed. Exit code 0: verified; 1: failed or refused; 3: no agent answers.',
     )
-    .argument('<id>', 'the incident, or the beginning of exactly one')
-    .option('--plan <fingerprint>', 'which plan, as "reknit incident" shows it: refused when it is another one by now')
-    .option('--no-wait', 'end as soon as it has begun')
+    .argument('<id>', "the incident's id, or a unique prefix")
+    .option('--plan <fingerprint>', 'the plan\'s fingerprint from "reknit incident"; refused if the plan has changed')
+    .option('--no-wait', 'return as soon as the operation has started')
     .queries('restart')
     .examples('approve n2-mfx1 --plan 3f2a91c0', 'approve n2-mfx1 --plan 3f2a91c0 --no-wait')
     .routes({ byTarget: true })
     .runs(async (id, options) => (await import('./approve.js')).approve(id, options));
   program
     .command('reject')
-    .summary('refuse a plan that waits')
-    .description('Rejects the plan of a passive recovery: the component is left as it is. A repair by hand is still recognised.')
-    .argument('<id>', 'the incident, or the beginning of exactly one')
-    .requiredOption('--reason <text>', 'why; kept in the incident')
+    .summary('Reject a repair plan')
+    .description(
+      'Rejects a repair plan in passive mode, and leaves the component as it is. The incident is still resolved if you repair it by hand.',
+    )
+    .argument('<id>', "the incident's id, or a unique prefix")
+    .requiredOption('--reason <text>', 'the reason, which is recorded in the incident')
     .queries('restart')
     .examples('reject n2-mfx1 --reason "the machine is being replaced"')
     .routes({ byTarget: true })
     .runs(async (id, options) => (await import('./approve.js')).reject(id, options));
   program
     .command('ack')
-    .summary('say that an incident is being looked at')
-    .description('Acknowledges an incident that waits for a human: nobody is paged for it any more. It stays open.')
-    .argument('<id>', 'the incident, or the beginning of exactly one')
+    .summary('Acknowledge an incident and stop its pages')
+    .description('Acknowledges an incident that needs an operator, so that it sends no more pages. The incident stays open.')
+    .argument('<id>', "the incident's id, or a unique prefix")
     .queries('restart')
     .examples('ack n2-mfx1')
     .routes({ byTarget: true })
@@ -84,13 +86,13 @@ function addAnswers(program: ReknitCommand): void {
 function addMode(program: ReknitCommand): void {
   program
     .command('mode')
-    .summary('how much the engine may do')
+    .summary('Set whether repairs are automatic, need approval, or are off')
     .description(
-      'observe: say only. passive: plan, and wait for an approval. active: heal. maintenance: say only, until an end. declared: as its file says. The strictest of what is set for everything and for the component holds. Exit code 3: no agent answers.',
+      "Sets the recovery mode. active: repair automatically. passive: plan a repair and wait for approval. observe: only report. maintenance: only report, for a limited time. declared: use the mode in reknit.yaml. If both a global mode and a component's mode are set, the stricter one applies. Exit code 3: no agent answers.",
     )
     .argument('<mode>', 'observe, passive, active, maintenance or declared')
     .argument('[target]', 'for example n2, web-1 or web (default: everything)')
-    .option('--for <duration>', 'how long a maintenance lasts, for example 90s, 2h', duration('--for', MAINTENANCE_MS_MAX))
+    .option('--for <duration>', 'duration of the maintenance, for example 90s or 2h', duration('--for', MAINTENANCE_MS_MAX))
     .queries('modes')
     .examples('mode passive', 'mode maintenance n2 --for 2h', 'mode declared n2')
     .routes({ fleet: true })
@@ -103,9 +105,9 @@ function addMode(program: ReknitCommand): void {
 function addCheck(program: ReknitCommand): void {
   program
     .command('check')
-    .summary('do all replicas hold the same?')
+    .summary('Compare the data of all members')
     .description(
-      'Compares the hash of every replica at one revision, in both keyspaces. Exit code 0: equal; 1: different, or not all could be compared; 3: nobody answers.',
+      'Compares the hash of every replica at the same revision, in each keyspace. Exit code 0: all are equal; 1: they differ, or some could not be compared; 3: no member answers.',
     )
     .queries('check')
     .examples('check', 'check --endpoints 127.0.0.1:2379,127.0.0.1:2389 --json')

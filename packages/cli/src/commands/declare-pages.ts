@@ -4,11 +4,12 @@ import type { ReknitCommand } from '../command.js';
 export function addPages(program: ReknitCommand): void {
   program
     .command('pages')
-    .description('test the channels that page a person')
+    .summary('Test the paging channels')
+    .description('Tests the channels that page an operator.')
     .command('test')
-    .summary('send a test page through every channel')
+    .summary('Send a test page through every channel')
     .description(
-      'Sends a test page through every declared channel, calls every heartbeat, and reports for each whether it was accepted. A running agent sends them, with its own environment and files. Without an agent this command sends those of --file.',
+      'Sends a test page through every declared channel, calls every heartbeat URL, and reports the result of each. If an agent is running, it sends them with its own environment and files. Otherwise this command sends them, using --file.',
     )
     .option('-f, --file <file>', 'test the channels of this reknit.yaml (default: those of the running agent)')
     .option('--data <dir>', 'the data directory (default: REKNIT_DATA, else that of the file, ./.reknit or the last "reknit up")')
@@ -21,8 +22,8 @@ Examples:
   $ reknit pages test -f reknit.yaml --json
 
 Exit codes:
-  0  every channel and heartbeat has accepted
-  1  one has not, or no channel is declared
+  0  every channel and heartbeat succeeded
+  1  one failed, or no channel is declared
   2  the command line or the file is wrong
   3  no agent answers, and no file is named`,
     )

@@ -7,24 +7,24 @@ import { addBackupSource } from './declare-backup.js';
 export function addRestore(program: ReknitCommand): void {
   const restore = program
     .command('restore')
-    .summary('begin a new cluster from a snapshot or a backup')
+    .summary('Create a cluster from a snapshot or a backup')
     .description(
-      'Prepares a new cluster from the file of "etcdctl snapshot save", made by Reknit or by etcd 3.4 to 3.7. Afterwards "reknit up" runs it. With --data-dir it prepares one member for "reknit node": restore the same file for each member. Revisions jump past all that were ever issued and the gap counts as compacted, so that every client reads its data anew. Nothing may be running in the directory.',
+      'Prepares a new cluster from a file written by "etcdctl snapshot save" (of Reknit, or etcd 3.4 to 3.7), or from a backup. Start it afterwards with "reknit up". With --data-dir it prepares one member for "reknit node": restore the same file for each member. The new cluster starts above every revision that was ever issued, and older revisions count as compacted, so clients reload their data. Nothing may be running in the directory.',
     )
-    .argument('[file]', 'the snapshot; for a backup see --from')
+    .argument('[file]', 'the snapshot file; for a backup, use --from')
     .option('--force', 'move existing data into a folder before-restore-TIME, instead of refusing')
     .option('--skip-hash-check', "accept a missing or wrong hash, as in a copy of etcd's member/snap/db")
     .option(
       '--issued-revision <n>',
-      'a revision that clients have seen; the jump goes past it',
+      'the highest revision that clients have seen; the new cluster starts above it',
       whole('--issued-revision', 0, 2 ** 52),
     )
-    .option('--keep-revisions', 'keep the history and do not jump; clients of the old cluster may then miss changes')
+    .option('--keep-revisions', 'keep the history and the revision; clients of the old cluster may then miss changes')
     .json('restore')
     .optionsGroup('A local cluster, as for "reknit up":')
-    .option('--data <dir>', 'where the cluster lives (default: ".reknit")')
-    .option('-f, --file <file>', 'the cluster from a reknit.yaml')
-    .option('--host <name>', "which host of the file's fleet this machine is")
+    .option('--data <dir>', 'the data directory (default: ".reknit")')
+    .option('-f, --file <file>', "read the cluster's settings from this reknit.yaml")
+    .option('--host <name>', 'the name of this machine in the fleet')
     .nodes()
     .ports()
     .optionsGroup('One member, as for "etcdutl snapshot restore":')
@@ -42,7 +42,7 @@ Examples:
   $ reknit restore --from /var/backups/reknit --to 10m --prefix orders/ --data /srv/orders
   $ reknit restore backup.db --data-dir /var/lib/reknit --name a --initial-cluster a=https://a:2380,b=https://b:2380,c=https://c:2380
 
-Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the command line is wrong, or the directory is taken`,
+Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the command line is wrong, or the directory is in use`,
     );
   const backupOptions = addBackupSource(restore);
   restore.runs(async (snapshot, options) => {

@@ -4,8 +4,8 @@ import type { ReknitCommand } from '../command.js';
 
 const withCluster = (command: ReknitCommand, schema: string): ReknitCommand =>
   command
-    .option('--endpoints <list>', 'the members, as HOST:PORT,… (default: the cluster of the last  reknit up )')
-    .option('--secret-file <file>', "the cluster's secret (default: that of the cluster's directory, or REKNIT_SECRET_FILE)")
+    .option('--endpoints <list>', 'member addresses: HOST:PORT,… (default: the cluster of the last "reknit up")')
+    .option('--secret-file <file>', "the cluster's secret (default: the one in the data directory, or REKNIT_SECRET_FILE)")
     .locates()
     .json(schema);
 
@@ -30,28 +30,30 @@ Exit codes: 0 done, 1 a member or agent is not ready for the step, 2 wrong usage
 export function addTrust(program: ReknitCommand): void {
   const auth = program
     .command('auth')
-    .summary("regain access when root's password is lost")
+    .summary('Regain access if the root password is lost')
     .description("Regains access with the cluster's secret. Manage users and roles with etcdctl.")
     .examples('auth reset --disable');
   withCluster(auth.command('reset'), 'auth')
-    .summary("set root's password, or turn users off")
-    .description("Sets root's password, or turns users off. It needs a quorum and the cluster's secret, but no password.")
+    .summary('Set the root password, or disable authentication')
+    .description(
+      "Sets the root password, or disables authentication. It needs a quorum and the cluster's secret, but no password.",
+    )
     .option('--root-password-file <file>', 'set the password of root to the first line of this file; - is standard input')
-    .addOption(new Option('--disable', 'turn users off; users and roles are kept').conflicts('rootPasswordFile'))
+    .addOption(new Option('--disable', 'disable authentication; users and roles are kept').conflicts('rootPasswordFile'))
     .addHelpText('after', RESET_HELP)
     .runs(async (options) => (await import('./trust.js')).resetAuth(options));
   const secret = program
     .command('secret')
-    .summary("replace the cluster's secret")
-    .description('Manages the secret that members, agents and this command prove to each other.')
+    .summary("Rotate the cluster's secret")
+    .description('Manages the secret with which members, agents and this command authenticate each other.')
     .examples('secret rotate');
   withCluster(secret.command('rotate'), 'secret')
-    .summary('replace the secret without an outage')
+    .summary('Replace the secret without an outage')
     .description(
       'Replaces the secret while the cluster runs. Both secrets are valid meanwhile, and nothing restarts. For several hosts it prints the steps. After an interruption, run it again.',
     )
-    .addOption(new Option('--step <step>', 'take one step on this host').choices(['add', 'switch', 'finish']))
-    .option('--force', 'go on although a member does not answer; it needs the new file before its next start')
+    .addOption(new Option('--step <step>', 'run one step of the rotation on this host').choices(['add', 'switch', 'finish']))
+    .option('--force', 'continue even if a member does not answer; it needs the new file before its next start')
     .addHelpText('after', ROTATE_HELP)
     .runs(async (options) => (await import('./trust.js')).rotate(options));
 }

@@ -7,12 +7,12 @@ import { duration } from '../flag-values.js';
 const TIMEOUT_MAX = 24 * 3_600_000;
 
 const ABOUT_UPGRADES = `
-How to go from one version of Reknit to the next, with the command of the newer one:
+Steps (use the reknit command of the newer version):
   1. reknit upgrade   saves a snapshot and names the first host.
   2. Install the new version on one host after the other, and start its agent and its members again. Both versions work side by side.
      After each host,  reknit upgrade  verifies the cluster and names the next. With --run it does all of this by itself.
-  3. Until the upgrade is finished,  reknit upgrade --back  leads to the older version in the same way, with all data.
-  4. reknit upgrade finish   lets the cluster use what is new. From then on older versions are refused.
+  3. Until the upgrade is finished,  reknit upgrade --back  returns to the older version in the same way, with all data.
+  4. reknit upgrade finish   enables the new formats. From then on older versions are refused.
 
 A cluster whose members all reach each other on the loopback is on one host, and finishes by itself.
 
@@ -22,19 +22,19 @@ Examples:
   $ reknit upgrade --back --run 'ssh $ADDRESS ./install-old-and-restart'
   $ reknit upgrade finish
 
-Exit codes: 0 go on, or done; 1 do not go on; 2 wrong usage; 3 no member answers.`;
+Exit codes: 0 continue, or done; 1 do not continue; 2 wrong usage; 3 no member answers.`;
 
 export function addUpgrade(program: ReknitCommand): void {
   const upgrade = program
     .command('upgrade')
-    .summary('from one version of Reknit to the next')
+    .summary('Upgrade Reknit one host at a time')
     .description(
-      'Leads through a rolling upgrade, followers first. Before each host it checks that all members serve and hold the same data, and moves the leadership away. Without a running cluster it prints this help.',
+      'Guides a rolling upgrade, followers first. Before each host it checks that all members are healthy and have the same data, and moves the leadership away. Without a running cluster it prints this help.',
     )
     .argument('[word]')
     .option('--run <command>', 'a shell command that restarts one host with the other version; it gets $HOST and $ADDRESS')
     .option('--back', 'return to the older version')
-    .option('--snapshot <file>', 'where to save the data (default: before-upgrade-TIME.db here)')
+    .option('--snapshot <file>', 'where to save the snapshot (default: ./before-upgrade-TIME.db)')
     .option(
       '--timeout <duration>',
       'how long to wait for the cluster at each step (default: 2m)',
@@ -52,9 +52,9 @@ export function addUpgrade(program: ReknitCommand): void {
   const finish: ReknitCommand = upgrade
     .command('finish')
     .queries('upgrade')
-    .summary('use what is new; there is no way back to the older version')
+    .summary('Enable the new formats; this cannot be undone')
     .description(
-      'Raises the level of the formats that the cluster uses to that which all its members and agents speak. Refused while one of them runs an older version or cannot be reached. Exit code 0: finished, now or before; 1: refused; 3: no member answers.',
+      "Raises the cluster's format level to the highest that all members and agents support. Refused if one of them runs an older version or is unreachable. Exit code 0: finished, now or earlier; 1: refused; 3: no member answers.",
     )
     .examples('upgrade finish', 'upgrade finish --endpoints 10.0.0.1:2379 --json')
     .runs(async () => {

@@ -81,7 +81,7 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
   });
   for (const text of await notesOnPages(dataDir, settings.pages, agent)) tell(text);
   if (agent === 'attached' && 'backup' in settings && !isDeepStrictEqual(settings.backup, readAgentConfig(dataDir)?.backup))
-    tell('the running agent has another backup than this file; change it with  reknit apply -f FILE');
+    tell('the running agent uses different backup settings than this file; change them with  reknit apply -f FILE');
   try {
     if (agent === 'started') await cluster.startGivenUp(command);
     const isReady = cluster.settled(tell).catch((error: unknown) => {
@@ -189,18 +189,18 @@ async function showReady(
   }
   const runs = members.find(({ replica }) => replica !== undefined)?.replica?.protocol;
   if (runs !== undefined && runs !== cluster.layout.protocol)
-    terminal.line(`  The cluster began with ${cluster.layout.protocol} and has been switched to ${runs}.`);
+    terminal.line(`  The cluster was created with ${cluster.layout.protocol} and has been switched to ${runs}.`);
   const how = agent === 'attached' ? 'was running already' : 'watches them';
   if (isDetached === true) {
     const data = readLastUp()?.dataDir === cluster.dataDir ? '' : ` --data ${shellWord(cluster.dataDir)}`;
     terminal.line(`  The agent (pid ${status.process.pid}) ${how}, in the background.`);
     return terminal.line(`  Next:  reknit status${data}    reknit logs -f${data}    reknit down${data}`);
   }
-  terminal.line(`  The agent (pid ${status.process.pid}) ${how}. What goes wrong is told here.`);
-  if (command === 'reknit run') terminal.line(`  What it prints is in ${componentsDirectory(cluster.dataDir)}`);
+  terminal.line(`  The agent (pid ${status.process.pid}) ${how}. Incidents are printed here.`);
+  if (command === 'reknit run') terminal.line(`  Its output is in ${componentsDirectory(cluster.dataDir)}`);
   const end = cluster.onlyWatches
-    ? 'ends the watching, and nothing else'
-    : `stops ${nodes.length === 0 ? 'what runs here' : 'the cluster'}`;
+    ? 'stops monitoring and leaves the process running'
+    : `stops ${nodes.length === 0 ? 'everything on this host' : 'the cluster'}`;
   // If another cluster is the default one, the printed commands must name this directory.
   const where = readLastUp()?.dataDir === cluster.dataDir ? '' : `REKNIT_DATA=${shellWord(cluster.dataDir)} `;
   terminal.line(`  From another terminal:  ${terminal.paint.cyan(`${where}npx reknit status`)}    Ctrl-C ${end}.`);
@@ -215,13 +215,13 @@ async function finish(cluster: SupervisedCluster, end: CommandEnd, { terminal, j
     terminal.line(`  ${hasNodes ? 'The cluster' : 'It'} was stopped by another command.`);
   } else {
     terminal.line();
-    if (!cluster.onlyWatches) terminal.line(hasNodes ? '  Stopping the nodes in order…' : '  Stopping in order…');
+    if (!cluster.onlyWatches) terminal.line(hasNodes ? '  Stopping the nodes gracefully…' : '  Stopping gracefully…');
     cluster.announceStop(command);
     if (end.cause === 'SIGTERM') await sleep(GROUP_SIGNAL_MS);
     await cluster.stop(command);
     terminal.line(
       cluster.onlyWatches
-        ? '  Nobody watches it any more; it goes on.'
+        ? '  Monitoring has stopped; the process is still running.'
         : `  Stopped. The data is in ${cluster.dataDir}; the same command starts it again.`,
     );
   }

@@ -23,7 +23,7 @@ export async function history(options: JsonFlag & { readonly data?: string }): P
     describeChanges(each),
   ]);
   if (rows.length > 0) printTable(terminal, ['revision', 'began', 'by', 'outcome', ''], rows);
-  else terminal.line(`  No history is recorded in ${found.dataDir}: its agent is of an older version.`);
+  else terminal.line(`  No history is recorded in ${found.dataDir}: its agent runs an older version.`);
   return EXIT.ok;
 }
 

@@ -43,7 +43,7 @@ export async function memberAdd(name: string | undefined, options: AddOptions): 
     (terminal, done) => {
       const added = newMember(done);
       succeed(terminal, `added ${learner ? 'a learner' : 'a member'}${added && `, ${added.id}`}`);
-      if (!learner) terminal.line('  It votes once it is up and has caught up: nobody waits for it before.');
+      if (!learner) terminal.line('  It votes once it has started and caught up. Until then it does not count for the quorum.');
       howToStart(terminal, done.after, { name, peerUrls, secretFile: secretOf(options) });
     },
   );
@@ -65,7 +65,7 @@ export async function memberRemove(member: string, options: ChangeCommandOptions
     options,
     (now) => ({ kind: 'remove', member: memberNamed(now, member).id }),
     (terminal, { after }) => {
-      succeed(terminal, `${member} is removed: its process ends by itself, its directory is refused from now on`);
+      succeed(terminal, `${member} is removed: its process will exit, and its data directory cannot be used again`);
       showMembers(terminal, after);
     },
   );
@@ -78,7 +78,7 @@ export async function memberReplace(member: string, options: AddOptions): Promis
     (now) => ({ kind: 'replace', member: memberNamed(now, member).id, peerUrls }),
     (terminal) => succeed(terminal, `${member} is replaced`),
     (terminal, now) => {
-      terminal.line(`  announced: ${member} goes in the moment in which the new member stands in its place`);
+      terminal.line(`  announced: ${member} will be removed as soon as the new member has caught up`);
       howToStart(terminal, now, { peerUrls, secretFile: secretOf(options) });
     },
   );
@@ -112,7 +112,7 @@ async function carryOut(
   const { id, outcome, after } = done;
   if (options.json === true) jsonDocument({ format: 1, id, ...shown(after) });
   if (outcome === 'overtaken')
-    throw new OperationError('the change has ended without effect: it was cancelled or overtaken', 'see  reknit member list');
+    throw new OperationError('the change had no effect: it was cancelled or superseded', 'see  reknit member list');
   if (outcome === 'done') tell(terminal, done);
   else terminal.line(`  under way: ${planSentence(after.plan!)}; follow it with  reknit member list`);
   return EXIT.ok;

@@ -17,7 +17,7 @@ export interface ModeOptions extends QueryOptions {
 }
 
 export async function mode(name: ModeSetting['mode'], target: string | undefined, options: ModeOptions): Promise<number> {
-  if (name === 'maintenance' && options.for === undefined) throw invalidError('a maintenance has an end', 'add  --for 2h');
+  if (name === 'maintenance' && options.for === undefined) throw invalidError('a maintenance needs a duration', 'add  --for 2h');
   if (name !== 'maintenance' && options.for !== undefined)
     throw invalidError(`--for goes with maintenance, not with ${name}`, 'leave it out');
   const { answer: modes, shortfall } = await changeRestraints(options.endpoints, target, (agent, scope) =>

@@ -25,7 +25,7 @@ export async function move(direction: Direction, flags: MoveFlags): Promise<numb
   const output = new MoveOutput(flags.json === true ? 'json' : 'text', switchCommand);
   const isRunning = existsSync(directory.path) && !directory.lock();
   if (isRunning && flags.switchOver !== true)
-    throw invalidError(`a move runs in ${directory.path}`, `end it with  ${switchCommand} , or choose another --work-dir`);
+    throw invalidError(`a move is running in ${directory.path}`, `end it with  ${switchCommand} , or choose another --work-dir`);
   if (isRunning) output.show({ event: 'switching' });
   const answer = isRunning
     ? await directory.requestSwitchOver(flags.quietFor ?? QUIET_MS)
@@ -44,7 +44,7 @@ async function run(direction: Direction, flags: MoveFlags, directory: WorkDirect
     (error: unknown): Answer => {
       output.terminal.endProgress();
       if (!stopping.signal.aborted) return explained(error, direction);
-      const cure = 'run it again to go on, if possible before leases expire at the target';
+      const cure = 'run it again to continue, if possible before leases expire at the target';
       return { problem: 'the move was interrupted before a switch-over', cure, exitCode: EXIT.failed };
     },
   );
@@ -72,9 +72,9 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
   const sourceConnection = from ?? ownSide(namedCluster(flags), flags);
   refuseSharedEndpoint(sourceConnection.endpoints, target.endpoints);
   const source = connect(sourceConnection);
-  void untilStopped(() => 'run it again to go on').ended.then(() => stopping.abort());
+  void untilStopped(() => 'run it again to continue').ended.then(() => stopping.abort());
   try {
-    if (isNew && !directory.lock()) throw invalidError(`a move runs in ${directory.path}`, 'choose another --work-dir');
+    if (isNew && !directory.lock()) throw invalidError(`a move is running in ${directory.path}`, 'choose another --work-dir');
     const result = await moveCluster({
       replaceFile: replaceNodeFile,
       source,
@@ -135,7 +135,7 @@ function explained(error: unknown, direction: Direction): Answer {
   if (!('syscall' in error)) throw error;
   return {
     problem: `cannot write the move's files: ${systemReason(error)}`,
-    cure: 'see to the disk, and run this again',
+    cure: 'check the disk, and run this again',
     exitCode: EXIT.failed,
   };
 }

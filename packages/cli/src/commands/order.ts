@@ -15,7 +15,7 @@ import { restart } from './apply.js';
 
 export type OrderFlags = QueryOptions & Pick<OrderOptions, 'force' | 'wait'>;
 
-const DONE = { repair: 'has its data anew from its peers', replace: 'is replaced', reload: 'is reloaded' } as const;
+const DONE = { repair: 'has been rebuilt from its peers', replace: 'is replaced', reload: 'is reloaded' } as const;
 
 export async function order(kind: OrderKind, target: string, flags: OrderFlags): Promise<number> {
   const dataDir = directoryOfComponent(target, flags.endpoints);

@@ -18,7 +18,7 @@ export async function pause(target: string | undefined, options: PauseOptions): 
   const changed = await changeRestraints(options.endpoints, target, (agent, scope) =>
     agent.pause(options.for, { ...scope, by: userName() }),
   );
-  show(changed.answer, options, 'Healing goes on.');
+  show(changed.answer, options, 'Automatic repairs have resumed.');
   return exitCodeWith(changed.shortfall);
 }
 
@@ -29,7 +29,7 @@ export async function resume(target: string | undefined, options: QueryOptions):
   show(
     changed.answer,
     options,
-    obstacle === undefined && !isObserving ? 'Healing goes on: nothing is paused.' : 'Nothing is paused.',
+    obstacle === undefined && !isObserving ? 'Automatic repairs are on: nothing is paused.' : 'Nothing is paused.',
   );
   return exitCodeWith(obstacle ?? changed.shortfall);
 }

@@ -36,7 +36,7 @@ export async function run(command: readonly string[], options: RunOptions): Prom
 function requireEither(command: readonly string[], observe: number | undefined, processes: Processes): void {
   const [first] = command;
   if (observe === undefined && first === undefined)
-    throw invalidError('there is nothing to run', 'name it behind two dashes:  reknit run -- node server.js');
+    throw invalidError('there is nothing to run', 'put the command after two dashes:  reknit run -- node server.js');
   if (observe !== undefined && first !== undefined)
     throw invalidError(`--observe ${observe} and a command contradict each other`, 'leave one of them out');
   if (observe !== undefined && processes.identify(observe) === undefined)

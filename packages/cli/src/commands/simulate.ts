@@ -131,7 +131,7 @@ function shrinkIt({ options, report }: Failure, { json }: SimulateOptions, termi
     jsonLine({ kind: 'shrunk', attempts, replay, faults: small.faults, violations: small.violations });
     return shrunk;
   }
-  terminal.line(`  made small in ${plural(shrunk.attempts, 'run')}: ${plural(shrunk.report.faults.length, 'fault event')} left`);
+  terminal.line(`  minimised in ${plural(shrunk.attempts, 'run')}: ${plural(shrunk.report.faults.length, 'fault event')} left`);
   for (const { number, at, kind } of shrunk.report.faults) terminal.line(`      ${at.toFixed(1)} ms  ${kind} (event ${number})`);
   for (const { rule, detail } of shrunk.report.violations) terminal.line(`      ${rule}: ${detail}`);
   terminal.line(`      replay:  ${terminal.paint.cyan(replay)}`);

@@ -116,8 +116,7 @@ const processJson = ({ state, process, restarts, reason }: AgentStatus['subjects
   ...(reason === undefined ? {} : { reason }),
 });
 
-const UPGRADED =
-  'every member and agent runs the new version; once you do not want to go back, finish with  reknit upgrade finish';
+const UPGRADED = 'every member and agent runs the new version; when you no longer need to roll back, run  reknit upgrade finish';
 
 function show(terminal: Terminal, report: ClusterStatus): void {
   const { paint } = terminal;

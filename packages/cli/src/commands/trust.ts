@@ -26,11 +26,11 @@ export interface ResetOptions extends SecretOptions, JsonFlag {
 export async function resetAuth(options: ResetOptions): Promise<number> {
   const { disable = false, rootPasswordFile } = options;
   if (!disable && rootPasswordFile === undefined)
-    throw invalidError('it is not said what to reset', 'give --root-password-file FILE or --disable');
+    throw invalidError('nothing to reset was specified', 'give --root-password-file FILE or --disable');
   const cluster = findClusterWithSecret(options);
   await (rootPasswordFile === undefined ? disableAuth(cluster) : setRootPassword(cluster, passwordIn(rootPasswordFile)));
   if (options.json === true) jsonDocument({ format: 1, done: disable ? 'disabled' : 'root-password' });
-  const disabled = 'users are off: every client may read and write until  etcdctl auth enable';
+  const disabled = 'authentication is disabled: every client may read and write until  etcdctl auth enable';
   succeed(terminalFor(options), disable ? disabled : 'root has the new password');
   return EXIT.ok;
 }

@@ -76,9 +76,9 @@ function unreadFileHint(named: string | undefined): string | undefined {
 async function requireAgent(dataDir: string, hint: string | undefined): Promise<void> {
   if (await isAgentRunning(dataDir)) return;
   throw invalidError(
-    `${dataDir} has no nodes, and nothing of what it last ran still runs`,
+    `${dataDir} has no nodes, and none of its components is running`,
     hint ??
-      'start that again as it was started:  reknit run -- COMMAND  or  reknit up -f FILE ; for a cluster choose another directory with --data',
+      'start them with the original command,  reknit run -- COMMAND  or  reknit up -f FILE ; for a cluster choose another directory with --data',
   );
 }
 

@@ -38,7 +38,7 @@ export async function finish(flags: QueryOptions): Promise<number> {
   const { before, level } = await finishUpgrade(flags);
   const terminal = terminalFor(flags);
   if (flags.json === true) jsonDocument({ format: 1, level, before });
-  if (level === before) terminal.line(`  finished already: level ${level} is in use, and nobody speaks a higher one`);
+  if (level === before) terminal.line(`  finished already: level ${level} is in use, and no member supports a higher one`);
   else succeed(terminal, `finished: level ${level} is in use, and older versions are refused from now on`);
   return EXIT.ok;
 }

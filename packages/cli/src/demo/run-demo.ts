@@ -136,8 +136,8 @@ class Demo {
     const endpoints = this.#cluster!.endpoints.map((url) => url.replace('http://', '')).join(',');
     const { cyan } = terminal.paint;
     terminal.line();
-    terminal.line('  The cluster goes on serving. Try, from another terminal:');
-    terminal.line(`    ${cyan(`kill -9 ${pid}`)}    the leader is ${name}: what follows is told here`);
+    terminal.line('  The cluster is still running. Try these in another terminal:');
+    terminal.line(`    ${cyan(`kill -9 ${pid}`)}    kills the leader, ${name}; watch the repair here`);
     terminal.line(`    ${cyan('npx reknit status')}    ${cyan('npx reknit incidents')}    ${cyan(`npx reknit why ${name}`)}`);
     terminal.line(`    ${cyan(`etcdctl --endpoints ${endpoints} put hello world`)}`);
     terminal.line('  Ctrl-C stops everything.');
@@ -232,7 +232,7 @@ class Demo {
   }
 
   #judge(load: CheckedLoad, killed: Killed, incident: Incident | undefined): Summary {
-    this.#note(`the load has ended; judging ${plural(load.operations, 'operation')}`);
+    this.#note(`the load has ended; checking ${plural(load.operations, 'operation')}`);
     const firstAcceptedWriteMs = load.firstAcknowledgedWriteAfter(killed.moment);
     const summary = summarize({ killed, incident, verdict: load.judge(), firstAcceptedWriteMs });
     if (this.#scene.json) jsonLine(summary);

@@ -42,6 +42,10 @@ function countRows(paint: Paint, summary: Summary): readonly (readonly string[])
     ['lost', zero(lost), paint.dim('acknowledged writes that the store no longer has')],
     ['stale', zero(stale), paint.dim('reads older than what was acknowledged before them')],
     ['unknown', formatCount(unknown), paint.dim(`unanswered while the leader was down; ${formatCount(refused)} refused`)],
-    ['linearizable', good(summary.linearizable === 'yes', summary.linearizable), paint.dim('one order explains every answer')],
+    [
+      'linearizable',
+      good(summary.linearizable === 'yes', summary.linearizable),
+      paint.dim('all answers fit one order of operations'),
+    ],
   ];
 }

@@ -45,7 +45,7 @@ export async function runAllDisksLost(options: DrillOptions): Promise<number> {
   }
   const passed = objections.length === 0;
   emit({ kind: 'restore-report', passed, objections });
-  showVerdict(terminal, objections, 'The data are back: every key is as it was at the restored revision.');
+  showVerdict(terminal, objections, 'The data is restored: every key is as it was at the restored revision.');
   if (options.data === undefined && (passed || objections.includes(INTERRUPTED)))
     rmSync(dataDir, { recursive: true, force: true });
   else if (!passed) terminal.line(`  The logs are in ${dataDir}`);
@@ -74,7 +74,7 @@ function showRound({ line, paint }: Terminal, round: number, result: RestoredRou
   const row = (label: string, text: string): void => line(`  ${paint.dim(label.padEnd(10))}${text}`);
   line();
   row(`round ${round}`, 'every process was killed, and every data directory deleted');
-  row('back', `revision ${restoredRevision} after ${formatElapsed(backAfterMs)}; the cluster goes on at ${firstRevision}`);
+  row('back', `revision ${restoredRevision} after ${formatElapsed(backAfterMs)}; the cluster continues at ${firstRevision}`);
   row(
     'lost',
     `${formatCount(lostWrites)} of ${plural(acknowledged, 'acknowledged write')}, from the last ${formatElapsed(lostMs)}`,

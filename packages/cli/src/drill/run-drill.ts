@@ -68,7 +68,7 @@ export async function runDrill(subject: DrillSubject, options: DrillOptions = {}
   return full.passed ? EXIT.ok : EXIT.failed;
 }
 
-export const INTERRUPTED = 'it was ended from outside';
+export const INTERRUPTED = 'it was interrupted';
 
 export interface Show {
   readonly terminal: Terminal;
@@ -116,7 +116,7 @@ async function allRounds(
       results.push(result);
       if (show.json) jsonLine(result);
       else showRound(show.terminal, result, show.wanted);
-      if (!drilled.isWhole && at + 1 < rounds.length) return 'the cluster is not whole';
+      if (!drilled.isWhole && at + 1 < rounds.length) return 'the cluster is not healthy';
     }
     return undefined;
   } catch (error) {

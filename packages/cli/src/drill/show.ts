@@ -60,9 +60,9 @@ export function showReport(terminal: Terminal, report: Report): void {
   line(
     `  ${plural(acknowledged, 'acknowledged write')}, ${count(paint, lost)} lost; ${count(paint, stale)} stale; ${count(paint, falseActions)} false actions`,
   );
-  const success = `${plural(report.rounds, 'round')}, each rightly named and dealt with: nothing lost, nothing stale.`;
-  showVerdict(terminal, report.objections, success, `${report.rightlyNamed} of ${report.rounds} rightly named. Not in order:`);
-  if (!report.passed) line(`  The same faults again:  --seed ${report.seed}`);
+  const success = `${plural(report.rounds, 'round')}, each diagnosed and handled correctly: nothing lost, nothing stale.`;
+  showVerdict(terminal, report.objections, success, `${report.rightlyNamed} of ${report.rounds} diagnosed correctly. Problems:`);
+  if (!report.passed) line(`  To repeat these faults:  --seed ${report.seed}`);
 }
 
 function confusionTable(paint: Paint, { confusion }: Report): readonly string[] {

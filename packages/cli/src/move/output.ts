@@ -68,7 +68,7 @@ export class MoveOutput {
       case 'switching':
         return say('Switching over: checking that the source is no longer written to.');
       case 'refused':
-        return say(`The switch-over is refused, and the move goes on: ${shown.message}.`);
+        return say(`The switch-over is refused, and the move continues: ${shown.message}.`);
       default:
         return say(...describeResult(shown));
     }
@@ -92,6 +92,6 @@ function describeResult({
     ...(shortestTtl === undefined
       ? []
       : [`Leases now run at the target. The shortest lasts ${formatCount(shortestTtl)} s without its holder.`]),
-    'Point the clients at the target, and stop the source: later writes there do not come across.',
+    'Point the clients at the target, and stop the source: later writes there are not copied.',
   ];
 }

@@ -19,8 +19,8 @@ export function backupLines(paint: Paint, report: BackupReport, now: number): re
 }
 
 function lossOf({ runner, lostSeconds, snapshot }: BackupReport): string {
-  if (runner === null) return 'no agent is known to run it now; that takes a quorum';
+  if (runner === null) return 'no agent is known to be running it; that needs a quorum';
   if (lostSeconds === null)
-    return snapshot === null ? 'nothing is known to be stored yet' : 'a restore is not known to give the newest data';
+    return snapshot === null ? 'nothing is known to be stored yet' : 'a restore may not include the newest data';
   return `if all disks were lost now, at most ${formatElapsed(lostSeconds * 1000)} of writes would be lost`;
 }

@@ -14,7 +14,7 @@ function summaryOf(health: Health, conditions: readonly HealthCondition[], probl
   if (health === 'unreachable') return hasMembers ? 'neither a member nor an agent answers' : 'no agent answers';
   const [first] = problems;
   if (first !== undefined) return describeState(first);
-  return hasMembers ? 'every member answers and follows one leader' : 'every instance lives, and every condition is ok';
+  return hasMembers ? 'every member answers and follows one leader' : 'every instance is running, and every condition is ok';
 }
 
 const STATE_WIDTH = 'degraded'.length;

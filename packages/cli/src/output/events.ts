@@ -1,7 +1,7 @@
 // Prints the agent's events as they happen. Each line has a time, one of the four phases, the component and a sentence.
 
 import { clockTime } from '@reknit/operations/common';
-import type { EngineEvent, PhaseKind } from '@reknit/recovery';
+import { classOf, type EngineEvent, type PhaseKind } from '@reknit/recovery';
 import type { Paint } from './sanitize.js';
 import { pad, wrap } from './table.js';
 import type { Terminal } from './terminal.js';
@@ -78,8 +78,16 @@ export function tell(terminal: Terminal, { at, label, colour, subject, text }: T
 export function printEvent(terminal: Terminal, event: EngineEvent): void {
   const label = labelOf(event);
   const subject = event.subject ?? '';
-  const text = withoutPrefix(withoutPrefix(event.text, `${subject}: `), SAID_BY_LABEL[label] ?? '');
+  const text = withoutPrefix(verdictOf(event) ?? withoutPrefix(event.text, `${subject}: `), SAID_BY_LABEL[label] ?? '');
   tell(terminal, { at: event.at, label, colour: colourOf(terminal.paint, label), subject, text });
+}
+
+/** The text of a diagnosis lists all its evidence, which is left to `reknit incident --evidence`. */
+function verdictOf({ about, subject, text }: EngineEvent): string | undefined {
+  const diagnosis = about.kind === 'decision' ? undefined : about.incident.diagnosis;
+  if (diagnosis === undefined || !withoutPrefix(text, `${subject}: `).startsWith('diagnosed ')) return undefined;
+  const title = classOf(diagnosis.verdict)?.title;
+  return title === undefined ? undefined : `diagnosed ${diagnosis.verdict}: ${title}`;
 }
 
 /** The label column already shows these prefixes. */

@@ -22,7 +22,7 @@ export function describeIncident(terminal: Terminal, incident: Incident): void {
   );
   section(
     terminal,
-    'Seen of it before its end',
+    'Process state before it was killed',
     (incident.kept ?? []).map(({ source, text }) => `${pad(source, LABEL_WIDTH)}${text}`),
   );
   section(
@@ -61,7 +61,7 @@ const reasonOf = (phase: Incident['phase']): string =>
 
 const MENDED: Readonly<Record<Mender, string>> = {
   engine: '',
-  operator: ' · mended by an operator',
+  operator: ' · repaired by an operator',
   itself: ' · it came back by itself',
 };
 
@@ -120,7 +120,7 @@ function approvalLines({ phase, approval, acknowledged }: Incident): readonly st
 
 const planStep = ({ text, rung = 0, skipped }: PlanStep, at: number, steps: readonly PlanStep[]): string => {
   const isNext = at > 0 && rung !== (steps[at - 1]?.rung ?? 0);
-  return `${at + 1}. ${isNext ? 'if that is futile: ' : ''}${text}${skipped === undefined ? '' : ` (skipped: ${skipped})`}`;
+  return `${at + 1}. ${isNext ? 'if that fails: ' : ''}${text}${skipped === undefined ? '' : ` (skipped: ${skipped})`}`;
 };
 
 function step(paint: Paint, { action, attempt, startedAt, endedAt, outcome, detail }: Incident['runs'][number]): string {

@@ -24,7 +24,7 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
   row('What', cut(what(incident)));
   row('Since', since(incident));
   row('Why', cut(why(incident)));
-  row('Last words', cut(lastWordsOf(incident)));
+  row('Last log', cut(lastWordsOf(incident)));
   row('Plan', isFinal(incident) || plan === undefined ? undefined : planned(plan));
   row('May lose', plan?.expectedLoss);
   row('Done', cut(done(incident)));

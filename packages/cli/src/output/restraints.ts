@@ -10,7 +10,7 @@ export function pauseSentence({ subject, until, by }: AgentStatus['pauses'][numb
 
 export function modeSentence({ subject, mode, by }: AgentStatus['modes'][number]): string {
   const word = typeof mode === 'object' ? `maintenance until ${clockTime(mode.until).slice(0, 8)}` : mode;
-  return `${word}: ${subject ?? 'everything'}, set by ${by}; as declared again with  reknit mode declared${subject === undefined ? '' : ` ${subject}`}`;
+  return `${word}: ${subject ?? 'everything'}, set by ${by}; undo with  reknit mode declared${subject === undefined ? '' : ` ${subject}`}`;
 }
 
 /** Returns undefined if the kill switch is off. */
@@ -18,6 +18,6 @@ export function killSwitchSentence(killSwitch: AgentStatus['killSwitch']): strin
   if (killSwitch === undefined || killSwitch.state === 'absent') return undefined;
   const { path, state } = killSwitch;
   return state === 'present'
-    ? `thrown: the agent only observes; release it with  rm ${path}`
+    ? `active: the agent only observes; release it with  rm ${path}`
     : `${path} cannot be read: the agent does nothing that needs the store`;
 }

@@ -33,24 +33,24 @@ export function noteOnOtherDirectory({ dataDir }: FoundCluster, nearby: string =
 
 const MEANS: readonly (readonly [RegExp, string])[] = [
   [/refused/, 'connection refused: nothing listens there'],
-  [/Protocol error/, 'something listens there that is no member: is it a client URL?'],
-  [/ENOTFOUND|EAI_AGAIN/, 'no host of this name is found'],
+  [/Protocol error/, 'something listens there, but it is not a member: is this a client URL?'],
+  [/ENOTFOUND|EAI_AGAIN/, 'the host name was not found'],
 ];
 
 const BEGINS: ReadonlySet<AgentStatus['subjects'][number]['state']> = new Set(['new', 'looking', 'launching', 'starting']);
 
 export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealthy }: Asked, now: number): string {
   if (isHealthy === true && agent?.open.some(isClosed))
-    return 'The problem is gone. Its incident closes by itself if that lasts.';
+    return 'The problem is gone. Its incident will close if it does not recur.';
   if (agent !== undefined) return ofAgent(agent, members, now);
   const isServed = members.some(({ role }) => role !== 'unreachable');
   if (dataDir === undefined)
     return isServed
       ? 'No agent is known here: only the members were asked.'
       : 'Start a cluster with  reknit up , or name the client URLs of one that runs with --endpoints.';
-  if (layout === undefined) return `There is nothing in ${dataDir} any more: start a cluster with  reknit up`;
+  if (layout === undefined) return `${dataDir} is empty or missing: start a cluster with  reknit up`;
   if (layout.nodes.length === 0)
-    return `What ran in ${dataDir} has been stopped: the same  reknit run  or  reknit up -f  starts it again.`;
+    return `Reknit has been stopped in ${dataDir}: start it again with the same  reknit run  or  reknit up -f  command.`;
   const refusal = lastRefusal(dataDir);
   if (refusal !== undefined) return `No agent answers in ${dataDir}, and ${refusal}; then start Reknit again.`;
   return `No agent answers in ${dataDir}: start one with  reknit up --data ${shellWord(dataDir)}`;
@@ -76,5 +76,5 @@ function ofAgent(
   const { length } = open.filter((each) => !isPlannedChange(each));
   const incidents = length === 0 ? 'no open incident' : plural(length, 'open incident');
   const metrics = metricsUrl === undefined ? '' : ` Its metrics: ${metricsUrl}`;
-  return `The agent (pid ${process.pid}) has watched for ${formatElapsed(now - since)}; ${incidents}.${metrics}`;
+  return `The agent (pid ${process.pid}) has been running for ${formatElapsed(now - since)}; ${incidents}.${metrics}`;
 }

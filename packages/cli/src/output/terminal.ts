@@ -93,7 +93,7 @@ export function showVerdict(
   terminal: Terminal,
   objections: readonly string[],
   success: string,
-  failure: string = 'Not in order:',
+  failure: string = 'Problems:',
 ): void {
   const { line, paint } = terminal;
   line();

@@ -46,6 +46,6 @@ function creating<T>(what: string, create: () => T): T {
   try {
     return create();
   } catch (error) {
-    throw invalidError(`the ${what} cannot be written: ${String(error)}`, 'name a file that can be made');
+    throw invalidError(`the ${what} cannot be written: ${String(error)}`, 'choose a writable path');
   }
 }

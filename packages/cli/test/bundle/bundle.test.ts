@@ -160,7 +160,7 @@ test('of a journal that is longer than what was written it takes what was writte
 
 test('a file that is there is not overwritten, and a place that cannot be written to leaves nothing behind', async () => {
   const { file } = await make();
-  await expect(bundle({ data: dataDir, output: file })).rejects.toThrow(/is there already; name another/);
+  await expect(bundle({ data: dataDir, output: file })).rejects.toThrow(/already exists; name another/);
   await expect(bundle({ data: dataDir, output: join(directory, 'no', 'where.tar.gz') })).rejects.toThrow(
     /no such file or directory/,
   );

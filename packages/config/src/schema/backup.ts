@@ -13,7 +13,9 @@ const HAS_CREDENTIALS =
 const place = convert(text(PLACE), (to, given, { directory }) => {
   if (!/^(?:[a-z][a-z0-9+.-]*:\/|s3:)/i.test(to)) return resolve(directory, to);
   if (!isInS3(to))
-    return given.fail(`is another kind of URL: expected ${PLACE}; the address of an S3-compatible service goes into  endpoint:`);
+    return given.fail(
+      `has an unsupported URL scheme: expected ${PLACE}; the address of an S3-compatible service goes into  endpoint:`,
+    );
   if (/[@?]/.test(to)) return given.fail(HAS_CREDENTIALS);
   return /^s3:\/\/[\w.-]+(?:\/|$)/.test(to) ? to : given.fail('names no bucket: expected s3://bucket/prefix');
 });

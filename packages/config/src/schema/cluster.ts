@@ -46,7 +46,7 @@ const BASIC_FIELDS = {
   protocol: field(oneOf(['raft', 'paxos', 'zab']), 'The consensus protocol. The default is `raft`.'),
   clientPort: field(whole(1, PORT_MAX - 1), 'The client port of the first node. The default is 2379.'),
   portStep: field(whole(2, 10_000), 'The distance between the ports of two nodes. The default is 10.'),
-  dashboardPort: field(port, 'It is accepted without effect.'),
+  dashboardPort: field(port, 'Accepted for compatibility, and ignored.'),
 };
 const BASIC_KEYS = Object.keys(BASIC_FIELDS);
 
@@ -106,7 +106,7 @@ const atTop = group(BASIC_FIELDS);
 const below = group({
   cluster: field(
     { ...settings, shape: v.nullable(settings.shape) },
-    "The store's own nodes. Beside `components` the default is none.",
+    "The store's own nodes. If the file has `components`, the default is none.",
   ),
 });
 
@@ -120,7 +120,7 @@ export const cluster: Group<ClusterSettings> = {
       return keys.length === 0 && (root.has('components') || root.has('fleet')) ? undefined : atTop.read(root, scope);
     for (const key of keys) {
       root.get(key);
-      root.failAt(key, 'stands beside cluster: expected it below cluster');
+      root.failAt(key, 'is at the top level: expected it below cluster');
     }
     return declared ?? {};
   },

@@ -37,7 +37,7 @@ export function parseCommandLine(text: string): CommandLine {
   if (literal === undefined) return line;
   return {
     ...line,
-    warning: `has "${literal.word}", which is passed on as it stands: put it in quotes if you mean that, or ${USE_A_SHELL}`,
+    warning: `has "${literal.word}", which is passed on literally: put it in quotes if you mean that, or ${USE_A_SHELL}`,
   };
 }
 
@@ -45,9 +45,9 @@ export function parseCommandLine(text: string): CommandLine {
 export function shellOnlyProgram(word: string): string | undefined {
   const variable = /^([A-Za-z_]\w*)=/.exec(word)?.[1];
   if (variable !== undefined)
-    return `begins with ${variable}=, which is no program: set the variable with  env: { ${variable}: … }`;
+    return `begins with ${variable}=, which is not a program: set the variable with  env: { ${variable}: … }`;
   const cure = BUILTINS.get(word);
-  return cure === undefined ? undefined : `begins with "${word}", which is no program but part of a shell: ${cure}`;
+  return cure === undefined ? undefined : `begins with "${word}", which is a shell command, not a program: ${cure}`;
 }
 
 const unquoted = (word: string): string =>

@@ -36,7 +36,9 @@ const fields = map(
       required: 'the program to run, such as node server.js',
     }),
     cwd: field(absolute(template('a directory')), 'The working directory, relative to this file.', { default: '.' }),
-    env: field(texts('a map of variables'), "Variables beside `PORT` and the agent's own.", { default: {} }),
+    env: field(texts('a map of variables'), 'Environment variables, in addition to `PORT` and those of the agent.', {
+      default: {},
+    }),
     user: field(
       account('the name or number of a user; a group goes into  group:'),
       "A name or a number. The agent must be root. The default is the agent's user.",
@@ -58,7 +60,7 @@ const fields = map(
         afterStop: field(hook, 'It runs after each exit. The next start waits for it.', { as: 'after-stop' }),
         onIncident: field(hook, 'It runs when an incident is diagnosed.', { as: 'on-incident' }),
       }),
-      'Commands beside the program.',
+      "Hooks: commands that run at points of the program's life cycle.",
     ),
     check: field(hook, 'It runs before a live process is restarted or reloaded. If it fails, the process is left alone.'),
     reload: field(reload, 'A signal or a command that makes it read its configuration again.', {
@@ -71,7 +73,7 @@ const fields = map(
     ),
     oneShot: field(
       convert(flag, (isSet) => isSet || undefined),
-      'It runs to its end, and its dependants wait until it has exited with 0.',
+      'A job that runs to completion. Its dependants wait until it has exited with 0.',
     ),
     start: field(
       map('a map such as { within: 90s }', {
@@ -81,7 +83,7 @@ const fields = map(
           { as: 'startWithinMs' },
         ),
       }),
-      'The limit on a start.',
+      'The time limit for starting.',
     ),
     state: field(oneOf(['volatile']), 'It keeps its data in memory only, so plans say that a restart loses them.'),
     stop: field(stop, 'The signal that stops it, or a map.', { default: {} }),
@@ -91,7 +93,7 @@ const fields = map(
       'Files that it reads at its start. A change of one is a change of the component.',
       { default: [] },
     ),
-    detect: field(detect, 'How a failure shows. An exit needs no detector.', { default: [] }),
+    detect: field(detect, 'Probes and other detectors of failures. An exit is always detected.', { default: [] }),
     hosts: field(componentHosts, 'The hosts of the fleet on which its instances may run. The default is all.', {
       provides: (hosts = []) => ({ hosts }),
     }),
@@ -99,8 +101,8 @@ const fields = map(
       whenCutOff,
       'What a host without a quorum does. With `stop`, the default, an instance never runs twice. With `run` it may.',
     ),
-    recover: field(recover, 'What may be done about a failure.', { default: {} }),
-    verify: field(verify, 'What must hold after a repair.', { default: [] }),
+    recover: field(recover, 'How failures are repaired.', { default: {} }),
+    verify: field(verify, 'Checks that must pass after a repair or a deploy.', { default: [] }),
     rollout: field(rollout, 'How `reknit apply` and a rolling restart treat its instances.'),
   },
   ({ oneShot, restart }, given) => {

@@ -22,12 +22,12 @@ export function components<Kind extends Component>(component: Schema<Kind>): Sch
   const shape = v.pipe(v.record(v.pipe(v.string(), v.regex(NAME)), component.shape), v.maxEntries(COMPONENTS_MAX));
   return anyMap('a map of components by their names', v.nullable(shape), (given, scope) => {
     const { names } = given;
-    if (names.length > COMPONENTS_MAX) given.fail(`has ${names.length} entries: expected ${COMPONENTS_MAX} at the most`);
+    if (names.length > COMPONENTS_MAX) given.fail(`has ${names.length} entries: expected ${COMPONENTS_MAX} at most`);
     const all = names.slice(0, COMPONENTS_MAX).flatMap((name) => {
       const each = given.get(name);
       if (!NAME.test(name) || /-\d+$/.test(name))
         each.fail(
-          'is no name: expected lower-case letters, digits and dashes, such as web or orders-db, without a number at its end',
+          'is not a valid name: expected lower-case letters, digits and dashes, such as web or orders-db, without a number at its end',
         );
       return notEmpty(component).read(each, { ...scope, component: name }) ?? [];
     });
@@ -66,7 +66,7 @@ function refuseUnknownDependencies(all: readonly Component[], given: Field): voi
   for (const each of all) {
     for (const [name, place] of dependenciesOf(each, given)) {
       if (name === each.name) place.fail('is the component itself: expected another one');
-      if (!names.includes(name)) place.fail(`is "${name}", which is no component: ${place.hint(names, name)}`);
+      if (!names.includes(name)) place.fail(`is "${name}", which is not a component: ${place.hint(names, name)}`);
     }
   }
 }

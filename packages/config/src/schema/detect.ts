@@ -16,9 +16,11 @@ function entry<Value>(expected: string, kinds: Readonly<Record<string, Schema<Va
   const names = Object.keys(kinds);
   return anyMap(expected, v.union(Object.values(kinds).map(({ shape }) => shape)), (given, scope) => {
     const [kind, second] = names.filter((each) => given.has(each));
-    if (kind === undefined) return given.fail(`says not what it looks at: expected one of ${names.join(', ')}`);
-    if (second !== undefined) return given.failAt(second, `stands beside ${kind}: expected one of them; make two entries of it`);
-    return given.get(kind).isPresent ? kinds[kind]!.read(given, scope) : given.failAt(kind, 'is empty: expected what to look at');
+    if (kind === undefined) return given.fail(`does not say what to check: expected one of ${names.join(', ')}`);
+    if (second !== undefined) return given.failAt(second, `cannot be combined with ${kind}: make two entries`);
+    return given.get(kind).isPresent
+      ? kinds[kind]!.read(given, scope)
+      : given.failAt(kind, 'is empty: expected something to check');
   });
 }
 
@@ -27,7 +29,7 @@ const forEachProbe = <Value>(schemaOf: (probe: Group<ProbeSpec>, kind: string) =
 
 const threshold = convert(text('a threshold such as "process_resident_memory_bytes > 500MB for 10s"'), (source, given) => {
   const result = parseThreshold(source);
-  if (!result.ok) return given.fail(`is no threshold: expected ${result.expected} at its column ${result.column}`);
+  if (!result.ok) return given.fail(`is not a valid threshold: expected ${result.expected} at its column ${result.column}`);
   if (result.threshold.metric.includes('_bytes') && /[<>=]\s*[\d.]+\s*m\b/.test(source))
     given.warn('compares bytes with a number in "m", which means minutes: write MB or MiB');
   return { source, parts: result.threshold };

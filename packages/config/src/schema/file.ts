@@ -26,7 +26,7 @@ const fieldsOf = <Kind extends Component>(component: Schema<Kind>) => ({
     provides: (value) => ({ fleetHosts: value && Object.keys(value.hosts) }),
   }),
   components: field(components(component), 'The programs to supervise, by their names.', { default: {} }),
-  pages: field(pages, 'The channels that tell humans about faults that no ladder could repair.'),
+  pages: field(pages, 'The channels that page an operator when a fault cannot be repaired automatically.'),
   cluster: inline(cluster),
   backup: field(backup, 'The continuous backup of the nodes: a folder, `s3://bucket/prefix`, or a map.', { ifEmpty: 'refuse' }),
   metrics: field(
@@ -41,7 +41,7 @@ const fieldsOf = <Kind extends Component>(component: Schema<Kind>) => ({
 export type FileOf<Kind extends Component> = Values<ReturnType<typeof fieldsOf<Kind>>>;
 type Sections = Partial<FileOf<Component>>;
 
-const EMPTY = `declares nothing, so it stands for ${NODES_DEFAULT} nodes of the store: write  cluster:  if you mean that, or add  components:`;
+const EMPTY = `declares nothing, so it defaults to ${NODES_DEFAULT} nodes of the store: write  cluster:  if you mean that, or add  components:`;
 
 /** @param component the schema of one entry of `components:`, which knows the kinds */
 export function fileSchema<Kind extends Component>(component: Schema<Kind>): Schema<FileOf<Kind>> {
@@ -85,7 +85,7 @@ function refuseStrayNodes({ fleet, cluster }: Sections, root: Field): void {
   const hosts = addresses.length;
   const { nodes = NODES_DEFAULT, replaceAfterMs } = cluster ?? {};
   if (fleet === undefined && replaceAfterMs !== undefined)
-    root.failAt('cluster', 'has replaceAfter, but there is no  fleet:  with a host that could take a place');
+    root.failAt('cluster', 'has replaceAfter, but there is no  fleet:  with a spare host');
   if (fleet === undefined) return;
   const hasStore = root.get('fleet').has('store');
   if (cluster === undefined && !hasStore)
@@ -94,7 +94,7 @@ function refuseStrayNodes({ fleet, cluster }: Sections, root: Field): void {
       'has no store: expected  store:  with an etcd that every host reaches, or  cluster:  for nodes of its own',
     );
   if (cluster === undefined) return;
-  if (hasStore) root.failAt('cluster', 'stands beside a fleet with a store: expected one of them');
+  if (hasStore) root.failAt('cluster', 'cannot be combined with fleet.store: expected one of them');
   if (!cluster.perHost && hosts < nodes)
     root.failAt('cluster', `has ${nodes} nodes for ${hosts} hosts: expected a host for each, and one more for each spare`);
   // A node takes its ports along.

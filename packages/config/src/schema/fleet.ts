@@ -23,7 +23,7 @@ const hosts = anyMap(
     const addresses: Record<string, string> = {};
     for (const name of names.slice(0, HOSTS_MAX)) {
       const each = given.get(name);
-      if (!v.is(NAME, name)) each.fail('is no name of a host: expected lower-case letters, digits, dots and dashes');
+      if (!v.is(NAME, name)) each.fail('is not a valid host name: expected lower-case letters, digits, dots and dashes');
       const address = agentAddress.read(each, scope) ?? '';
       const owner = Object.keys(addresses).find((other) => addresses[other] === address);
       if (each.isPresent && (!isAddress(address) || isWildcard(address))) each.wrong(agentAddress.expected);
@@ -83,7 +83,7 @@ export type Fleet = Output<typeof fleet>;
 
 const knownHosts = oneOrMany(
   convert(text('the name of a host'), (name, given, { fleetHosts = [] }) =>
-    fleetHosts.includes(name) ? name : given.fail(`is "${name}", which is no host of the fleet: ${given.hint(fleetHosts)}`),
+    fleetHosts.includes(name) ? name : given.fail(`is "${name}", which is not a host of the fleet: ${given.hint(fleetHosts)}`),
   ),
   { min: 1 },
 );
@@ -103,7 +103,7 @@ const cutOffChoice = oneOf(['stop', 'run']);
 export const whenCutOff: Schema<'stop' | 'run'> = {
   ...cutOffChoice,
   read(given, scope) {
-    if (given.isPresent && scope.hosts?.length === 0) given.fail('is about hosts, but the file has no  fleet:');
+    if (given.isPresent && scope.hosts?.length === 0) given.fail('applies to hosts, but the file has no  fleet:');
     return cutOffChoice.read(given, scope);
   },
 };

@@ -87,10 +87,10 @@ const headerSources: Schema<HeaderSources> = {
   expected: ' Name: value  for each header',
   shape: v.record(v.string(), headerValue.shape),
   read(given, scope) {
-    if (given.isPresent && !given.isMap) return given.fail(`is no map: expected ${headerSources.expected}`);
+    if (given.isPresent && !given.isMap) return given.fail(`is not a map: expected ${headerSources.expected}`);
     const seen = new Set<string>();
     const entries = given.names.flatMap((name) => {
-      const objection = seen.has(name.toLowerCase()) ? 'stands twice: remove one' : objectionToHeader(name);
+      const objection = seen.has(name.toLowerCase()) ? 'appears twice: remove one' : objectionToHeader(name);
       seen.add(name.toLowerCase());
       // A key that is no name may be a whole header with its secret, so only its position is told.
       if (objection !== undefined) return given.fail(`has ${/^[\w-]+$/.test(name) ? name : 'a key'}, which ${objection}`) ?? [];
@@ -104,7 +104,7 @@ const headerSources: Schema<HeaderSources> = {
 const headers = field(omitEmpty(named('headers', headerSources)), 'The headers of the request.');
 const resolved = field(
   flag,
-  'With `true` it is told the end of every incident, and with `false` of none. The default is outages only.',
+  'With `true` it is notified when any incident is resolved, and with `false` never. The default is for outages only.',
 );
 
 const program = convert(list(WORDS, text('a text'), { min: 1 }), ([first, ...rest], given) =>
@@ -144,11 +144,11 @@ const page: Schema<PageSpec> = {
   expected: ENTRY,
   shape: v.union(Object.values(KINDS).map(({ shape }) => shape)),
   read(given, scope) {
-    if (!given.isMap) return given.isPresent ? given.fail(`is no map: expected ${ENTRY}`) : undefined;
+    if (!given.isMap) return given.isPresent ? given.fail(`is not a map: expected ${ENTRY}`) : undefined;
     const [kind = 'command', second] = (Object.keys(KINDS) as (keyof typeof KINDS)[]).filter((name) => given.get(name).isPresent);
     return second === undefined
       ? KINDS[kind].read(given, scope)
-      : given.get(second).fail(`stands beside ${kind}: expected one of them`);
+      : given.get(second).fail(`cannot be combined with ${kind}: expected one of them`);
   },
 };
 
@@ -158,6 +158,6 @@ export const pages: Schema<readonly PageSpec[]> = {
   ...all,
   read: (given, scope) =>
     given.isPresent && !given.isList
-      ? given.fail('is no list: expected a list of webhooks and commands, each after a hyphen')
+      ? given.fail('is not a list: expected a list of webhooks and commands, each after a hyphen')
       : all.read(given, scope),
 };

@@ -29,7 +29,7 @@ const each = convert(
   (all, given, { instances = 1 }): readonly number[] => {
     const seen = new Set<number>();
     for (const { number, place } of all) {
-      if (seen.has(number)) place.fail(`is ${number}, which stands in this list already: each instance needs its own`);
+      if (seen.has(number)) place.fail(`is ${number}, which is already in this list: each instance needs its own`);
       seen.add(number);
     }
     if (given.items.length < instances)

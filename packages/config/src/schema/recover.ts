@@ -50,8 +50,8 @@ const ladder = convert(
     if (rungs.length < given.items.length) return undefined;
     const steps = rungs.flat();
     if (steps.at(-1) !== 'page')
-      given.fail('has no end: expected page as its last rung, so that a human is asked when nothing helps');
-    else if (steps.indexOf('page') < steps.length - 1) given.fail('goes on after page: expected page as its last rung only');
+      given.fail('does not end with page: expected page as its last rung, so that an operator is called when nothing helps');
+    else if (steps.indexOf('page') < steps.length - 1) given.fail('continues after page: expected page as its last rung only');
     return rungs;
   },
 );
@@ -64,7 +64,7 @@ const budget = {
     // "3 per hour" is "3 per 1 hour".
     const withinMs = parseLenientDuration(time.replace(/^(?=[a-z])/i, '1')) ?? 0;
     if (repairs >= 1 && repairs <= 1000 && withinMs >= 1000) return { repairs, withinMs };
-    return given.wrong('so many repairs in a time, such as "3 per 10m"');
+    return given.wrong('a number of repairs per period, such as "3 per 10m"');
   }),
   shape: v.pipe(v.string(), v.regex(BUDGET)),
 };

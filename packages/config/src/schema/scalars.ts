@@ -136,7 +136,7 @@ export const pattern: Schema<string> = convert(
       new RegExp(source);
       return source;
     } catch (error) {
-      return field.fail(`is no regular expression: ${error instanceof Error ? error.message : String(error)}`);
+      return field.fail(`is not a valid regular expression: ${error instanceof Error ? error.message : String(error)}`);
     }
   },
 );
@@ -170,7 +170,7 @@ export function checkVariables(value: string, field: Field, { hasPorts }: Scope)
     field.fail(
       name === 'port'
         ? `uses ${PORT}, but the component has no ports: add  ports: 8001`
-        : `uses \${${name}}, which is no variable: ${hint} (write $\${ for the characters themselves)`,
+        : `uses \${${name}}, which is not a known variable: ${hint} (write $\${ for the characters themselves)`,
     );
   }
   return wrong.length === 0;

@@ -13,7 +13,7 @@ export const probeTls = named(
       serverName: field(template('a host name'), 'The name that is sent, and expected in the certificate.'),
     },
     ({ insecure, ca }, given, { url }) => {
-      if (url?.startsWith('http:')) given.fail('stands beside a URL without TLS: write https://, or remove it');
+      if (url?.startsWith('http:')) given.fail('needs a URL with TLS: write https://, or remove it');
       if (insecure === true && ca !== undefined) given.fail('has ca, but insecure accepts any certificate: remove one of them');
     },
   ),

@@ -35,7 +35,7 @@ export class YamlReader {
 
   constructor(text: string) {
     if (text.length > TEXT_MAX) {
-      this.fail(0, '', `is longer than ${TEXT_MAX} characters: it is something else than a declaration of components`);
+      this.fail(0, '', `is longer than ${TEXT_MAX} characters: it is probably not a reknit.yaml`);
       return;
     }
     this.#document = parseYaml(text, this.#lines);
@@ -115,7 +115,11 @@ export class YamlReader {
       const merged = this.resolve(item as Node | undefined);
       if (isMap(merged)) pending.push(merged);
       else
-        this.fail(offsetOf(pair), path, 'merges something that is no map: expected  <<: *name  for a map marked  &name  above');
+        this.fail(
+          offsetOf(pair),
+          path,
+          'merges something that is not a map: expected  <<: *name  for a map marked  &name  above',
+        );
     }
   }
 

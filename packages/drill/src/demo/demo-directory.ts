@@ -28,7 +28,7 @@ export async function prepareDirectory(directory: string, processes: Processes, 
       'end it with Ctrl-C, or use another --data',
     );
   }
-  if (await stopLeftOver(dataDir, processes)) say('an earlier demo was still running without anyone watching it: it was stopped');
+  if (await stopLeftOver(dataDir, processes)) say('stopped an earlier demo that was still running');
   try {
     rmSync(dataDir, { recursive: true, force: true });
   } catch (error) {

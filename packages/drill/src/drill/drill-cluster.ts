@@ -78,7 +78,7 @@ export class DrillCluster {
     const struck: Injection = { fault, victim, at: Date.now(), moment: this.cluster.runtime.clock.now() };
     await this.#awaitEnd(fault, victim);
     const errors = await this.#revert(fault, victim);
-    this.#setActivity(`round ${number}: judging what the clients saw`);
+    this.#setActivity(`round ${number}: checking what the clients saw`);
     return { kind: 'round', round: number, ...(await this.#judge(struck, errors)) };
   }
 
@@ -149,7 +149,7 @@ export class DrillCluster {
 
   /** Waits until every node runs and no incident is open. It restarts what the engine gave up, as an operator would. */
   async #awaitHealthy(victim: string): Promise<readonly string[]> {
-    this.#setActivity(`waiting for ${victim} to be whole again`);
+    this.#setActivity(`waiting for ${victim} to recover`);
     let restarted = false;
     const isWhole = await poll(WHOLE_WITHIN_MS, async () => {
       const { subjects, open } = await this.cluster.agentStatus();
@@ -161,7 +161,7 @@ export class DrillCluster {
     });
     if (isWhole) await this.cluster.ready();
     else this.#isWhole = false;
-    return isWhole ? [] : [`${victim} was not whole again after ${WHOLE_WITHIN_MS / 1000} s`];
+    return isWhole ? [] : [`${victim} did not recover within ${WHOLE_WITHIN_MS / 1000} s`];
   }
 
   #setActivity(text: string): void {

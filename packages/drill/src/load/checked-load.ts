@@ -161,8 +161,8 @@ export function describeViolations({ linearizability, revisions, writes, clean }
   if (writes.unread.length > 0) objections.push(`${plural(writes.unread.length, 'key')} could not be read back`);
   if (linearizability.kind === 'violation')
     objections.push(`the history is not linearizable at key ${linearizability.key}: ${linearizability.reason}`);
-  if (linearizability.kind === 'unknown') objections.push(`the history could not be searched whole: ${linearizability.why}`);
+  if (linearizability.kind === 'unknown') objections.push(`the history could not be checked completely: ${linearizability.why}`);
   if (revisions.kind !== 'ordered') objections.push('revisions are out of order');
-  if (!clean && objections.length === 0) objections.push('the checkers are not satisfied');
+  if (!clean && objections.length === 0) objections.push('the consistency checks failed');
   return objections;
 }

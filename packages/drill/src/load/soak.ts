@@ -183,7 +183,7 @@ class CheckedSoak implements Soak {
 
   #send(signal: 'SIGKILL' | 'SIGSTOP', name: string, process: ProcessIdentity): void {
     if (!this.#cluster.runtime.processes.signal(process, signal))
-      throw new OperationError(`${name} (pid ${process.pid}) was gone before the soak struck it`, `see  reknit why ${name}`);
+      throw new OperationError(`${name} (pid ${process.pid}) exited before the fault was injected`, `see  reknit why ${name}`);
   }
 
   /** The node continues by itself, unless the engine has replaced it. */

@@ -149,7 +149,7 @@ const source = v.union(
 );
 const url = v.pipe(
   source,
-  v.check((value) => typeof value !== 'string' || isHttpUrl(value), 'is no URL: expected http:// or https://'),
+  v.check((value) => typeof value !== 'string' || isHttpUrl(value), 'is not a URL: expected http:// or https://'),
 );
 const headers = v.pipe(
   notList,
@@ -246,10 +246,10 @@ export function parseAgentConfig(json: string): AgentConfig {
   const { nodes } = config;
   // A host of a fleet may only watch the others.
   if (nodes.length + components.length === 0 && given === undefined)
-    throw bad('nodes', 'is empty, and so is components: an agent needs something to look after');
+    throw bad('nodes', 'is empty, and so is components: an agent needs something to supervise');
   for (const field of ['name', 'clientUrl', 'dataDir'] as const) {
     const twice = nodes.find((each, at) => nodes.findIndex((other) => other[field] === each[field]) < at);
-    if (twice !== undefined) throw bad(`nodes.${field}`, `"${twice[field]}" stands twice: each node needs its own`);
+    if (twice !== undefined) throw bad(`nodes.${field}`, `"${twice[field]}" appears twice: each node needs its own`);
   }
   const gossip = given && gossipOf(given);
   checkListeners(config, gossip);
@@ -279,10 +279,7 @@ function checkListeners(
 ): void {
   const isAllowed = (listen: string): boolean => isLoopback(listen) || tls !== undefined || gossip?.insecure === true;
   if (gossip !== undefined && isWildcard(gossip.listen))
-    throw bad(
-      'gossip.listen',
-      `is "${gossip.listen}", which is no address that other agents could reach: name the one that they can`,
-    );
+    throw bad('gossip.listen', `is "${gossip.listen}", which other agents cannot reach: use an address that they can`);
   if (gossip !== undefined && !isAllowed(gossip.listen))
     throw bad(
       'gossip.listen',

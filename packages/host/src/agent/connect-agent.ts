@@ -265,7 +265,7 @@ class Connection implements AgentConnection, SessionHandlers {
     const state = this.#state;
     this.#state = { kind: 'closed' };
     if (state.kind === 'connecting')
-      state.settle.reject(new AgentError('not-running', `the agent does not answer (${reason}): it has ended`));
+      state.settle.reject(new AgentError('not-running', `the agent does not answer (${reason}): it has exited`));
     if (state.kind === 'proving') state.settle.reject(new AgentError('lost', 'the agent ended the connection'));
     for (const { reject } of this.#pending.values())
       reject(new AgentError('lost', 'the connection to the agent ended before its answer'));

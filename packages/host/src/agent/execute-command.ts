@@ -110,7 +110,7 @@ async function onceShared<Result>(engine: Engine, result: Result): Promise<Resul
 function modeIn({ mode, until }: Extract<Command, { kind: 'mode' }>): Mode | undefined {
   if (mode === 'declared') return undefined;
   if (mode !== 'maintenance') return mode;
-  if (until === undefined) throw new AgentError('refused', 'a maintenance has an end: say until when');
+  if (until === undefined) throw new AgentError('refused', 'a maintenance needs an end time');
   return { kind: mode, until };
 }
 

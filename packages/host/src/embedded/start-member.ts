@@ -231,7 +231,7 @@ const addressInUse = ({ clientAddress }: EmbeddedMemberOptions, cause: unknown):
   new StartError(
     'address-in-use',
     `cannot listen for clients on ${clientAddress}: ${cause instanceof Error ? cause.message : String(cause)}`,
-    'end the process that holds it, or choose another address',
+    'stop the process that uses it, or choose another address',
     { cause },
   );
 

@@ -23,7 +23,8 @@ export function chooseBootstrap(settings: MemberSettings, log: Logger, warnings:
   if (recorded === undefined || (tokenDiffers && process.env.REKNIT_LAUNCH !== undefined))
     return { ...fromFlags(settings, warnings), recorded: false };
   log.log('info', 'this member has run before, so the --initial-* flags are ignored');
-  if (tokenDiffers) warnings.push(ignoredSetting('--initial-cluster-token', 'the cluster began with another token and keeps it'));
+  if (tokenDiffers)
+    warnings.push(ignoredSetting('--initial-cluster-token', 'the cluster was created with another token and keeps it'));
   return { ...recorded, recorded: true };
 }
 

@@ -21,7 +21,7 @@ async function checkBindable(urls: readonly string[], purpose: string, flag: str
     throw new StartError(
       'address-in-use',
       `cannot listen for ${purpose} on ${address}: ${inUse ? `${address} is already in use` : error.message}`,
-      inUse ? `end the process that holds it, or choose another with ${flag}` : `choose an address of this host with ${flag}`,
+      inUse ? `stop the process that uses it, or choose another with ${flag}` : `choose an address of this host with ${flag}`,
     );
   }
 }

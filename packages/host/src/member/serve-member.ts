@@ -47,7 +47,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
   const log = openLogger(settings.log, { member: settings.name });
   const exitCode = settings.faultSwitches ? exitDueAtStart(dataDirectory) : undefined;
   if (exitCode !== undefined) {
-    log.log('error', 'ending: a fault switch says so', { exitCode });
+    log.log('error', 'exiting: requested by a fault switch', { exitCode });
     return exitCode;
   }
   checkDirectory(dataDirectory);
@@ -136,14 +136,14 @@ async function listen(member: StoreMember, server: GrpcServer, { listeners }: Me
     throw new StartError(
       'address-in-use',
       `cannot listen for clients on ${clients.join(', ')}: ${cause instanceof Error ? cause.message : String(cause)}`,
-      'end the process that holds it, or choose another with --listen-client-urls',
+      'stop the process that uses it, or choose another with --listen-client-urls',
       { cause },
     );
   });
   if (member.closed) return;
   await completion((done) => member.start(done));
   const members = member.cluster.members.map(({ name }) => name).join(', ');
-  member.runtime.log.log('info', 'listening; it serves once it has met a majority', { members, clients });
+  member.runtime.log.log('info', 'listening; it serves once it reaches a quorum', { members, clients });
 }
 
 const completion = (start: (done: (error: StartError | undefined) => void) => void): Promise<void> =>

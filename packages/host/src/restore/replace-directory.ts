@@ -52,7 +52,7 @@ export async function replaceDirectory<T>(replacement: Replacement, build: (stag
     }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    const cure = 'see to its permissions and its free space, or choose another directory';
+    const cure = 'check its permissions and its free space, or choose another directory';
     throw new StartError('data-directory-unusable', `cannot restore into ${directory}: ${error.message}`, cure, { cause: error });
   } finally {
     locks.release();

@@ -145,7 +145,7 @@ describe('declared components under an agent', () => {
     expect(incident.runs.map(({ action, outcome }) => `${action} ${outcome}`)).toEqual(['relocate succeeded']);
     expect((await fetch(`http://127.0.0.1:${ports[1]}/health`)).status).toBe(200);
     await expect(agent.engine.mend('web-1', { action: 'repair', by: 'Ada', force: false })).rejects.toThrow(
-      'no repair of web-1: it has no data that could be had anew from its peers',
+      'no repair of web-1: it has no data that could be rebuilt from its peers',
     );
   });
 

@@ -18,7 +18,7 @@ describe('a probe with the defaults', () => {
     host.reply = () => GOOD;
     await host.clock.advance(20_000);
     expect(host.told.filter((text) => text.includes('slow'))).toEqual([
-      `web-1: is slow: health answers in ${afterMs} ms; nothing is done about that`,
+      `web-1: is slow: health answers in ${afterMs} ms; no action is taken`,
       'web-1: is no longer slow',
     ]);
     expect(verdicts(host)).toEqual([]);

@@ -90,7 +90,7 @@ describe('the configuration of pages', () => {
   });
 
   it.each([
-    [[{ webhook: 'ftp://x' }], /pages\[0\]\.webhook is no URL: expected http/],
+    [[{ webhook: 'ftp://x' }], /pages\[0\]\.webhook is not a URL: expected http/],
     [[{ webhook: { env: 'A', file: '/b' } }], /pages\[0\]\.webhook is wrong/],
     [[{ webhook: 'http://a/', headers: { Host: 'b' } }], /headers has a key that is set by Reknit/],
     [[{ heartbeat: 'http://a/', everyMs: 0 }], /everyMs is 0: expected milliseconds, 1000 or more/],

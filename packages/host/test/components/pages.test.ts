@@ -22,7 +22,7 @@ describe('pages: in reknit.yaml', () => {
     ['pages:\n  - command: page on-call\n', 2, /expected a program and its arguments/],
     ['pages:\n  - command: []\n', 2, /expected a program and its arguments/],
     ['pages:\n  - mail: ada@example.org\n', 2, /not known here: there are webhook/],
-    ['pages:\n  - { webhook: "http://a/", command: [b] }\n', 2, /stands beside webhook/],
+    ['pages:\n  - { webhook: "http://a/", command: [b] }\n', 2, /cannot be combined with webhook/],
     ['pages: yes\n', 1, /expected a list of webhooks and commands/],
   ])('refuses %j, and says where and what it should be', (text, line, what) => {
     expect(problems(text).join('\n')).toMatch(what);
@@ -51,16 +51,16 @@ describe('secrets and heartbeats in pages:', () => {
   });
 
   it.each([
-    ['https://a/hidden', /is no list/],
-    ['[https://a/hidden]', /is no map/],
+    ['https://a/hidden', /is not a list/],
+    ['[https://a/hidden]', /is not a map/],
     ['[{ webhook: a/hidden }]', /expected a URL/],
     ['[{ webhook: "http://a b/hidden" }]', /expected a URL/],
     ['[{ webhook: { env: "https://a/hidden" } }]', /the name of a variable/],
     ['[{ webhook: { file: "https://a/hidden" } }]', /the path of a file/],
-    ['[{ webhook: "http://a/", headers: "A: hidden" }]', /is no map/],
-    ['[{ webhook: "http://a/", headers: { "A: hidden": b } }]', /no name of a header/],
+    ['[{ webhook: "http://a/", headers: "A: hidden" }]', /is not a map/],
+    ['[{ webhook: "http://a/", headers: { "A: hidden": b } }]', /not a valid header name/],
     ['[{ webhook: "http://a/", headers: { A: "hidden\\n" } }]', /printable ASCII/],
-    ['[{ webhook: "http://a/", headers: { A: hidden, a: hidden } }]', /stands twice/],
+    ['[{ webhook: "http://a/", headers: { A: hidden, a: hidden } }]', /appears twice/],
     ['[{ webhook: "http://a/", headers: { Content-Length: hidden } }]', /set by Reknit/],
     ['[{ heartbeat: "http://a/hidden", every: 10ms }]', /at least 1/],
     ['[{ webhook: "http://a/", headers: { A: "hidden $TOKEN" } }]', /not replaced here/],

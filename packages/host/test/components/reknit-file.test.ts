@@ -148,8 +148,8 @@ describe('a file that is wrong', () => {
       '6:5 components.web.comand is not known here: did you mean "command"?',
       '8:17 components.web.detect[0].http is "127.0.0.1:8001/health": expected a URL such as http://127.0.0.1:${port}/health',
       '8:49 components.web.detect[0].every is 1: expected a duration with its unit, such as 500ms, 1s or 10m, of at least 50ms',
-      expect.stringMatching(/^9:16 components\.web\.detect\[1\]\.log is no regular expression: .*Unterminated group/),
-      '10:9 components.web.detect[2] says not what it looks at: expected one of http, tcp, grpc, command, metric, log, disk',
+      expect.stringMatching(/^9:16 components\.web\.detect\[1\]\.log is not a valid regular expression: .*Unterminated group/),
+      '10:9 components.web.detect[2] does not say what to check: expected one of http, tcp, grpc, command, metric, log, disk',
       '12:13 components.db.driver is "postgres": expected process, an installed package, or a path such as ./driver.mjs',
     ]);
   });
@@ -158,7 +158,7 @@ describe('a file that is wrong', () => {
     [
       'an unknown variable',
       web('command: ./a ${prot}', 'ports: 1'),
-      /uses \$\{prot\}, which is no variable: did you mean \$\{port\}\?/,
+      /uses \$\{prot\}, which is not a known variable: did you mean \$\{port\}\?/,
     ],
     [
       'a port that it does not have',
@@ -168,10 +168,10 @@ describe('a file that is wrong', () => {
     [
       'a ladder without an end',
       web('command: ./a', 'recover: { ladder: [restart] }'),
-      /has no end: expected page as its last rung/,
+      /does not end with page: expected page as its last rung/,
     ],
-    ['an empty ladder', web('command: ./a', 'recover: { ladder: [] }'), /has no end/],
-    ['a ladder that goes on', web('command: ./a', 'recover: { ladder: [page, restart, page] }'), /goes on after page/],
+    ['an empty ladder', web('command: ./a', 'recover: { ladder: [] }'), /does not end with page/],
+    ['a ladder that goes on', web('command: ./a', 'recover: { ladder: [page, restart, page] }'), /continues after page/],
     ['an unknown action', web('command: ./a', 'recover: { ladder: [reboot, page] }'), /is "reboot": expected wait, stop/],
     ['an action of the store', web('command: ./a', 'recover: { ladder: [rebuild, page] }'), /cannot be done to a process/],
     ['a move to nowhere', web('command: ./a', 'ports: 1', 'recover: { ladder: [relocate, page] }'), /nowhere to move to/],
@@ -181,12 +181,12 @@ describe('a file that is wrong', () => {
     ['a quote', web(`command: "./a 'b"`), /a quote that is not closed/],
     ['too few ports', web('command: ./a', 'instances: 3', 'ports: [1, 2]'), /has 2 ports for 3 instances/],
     ['ports beyond the last', web('command: ./a', 'instances: 9', 'ports: 65530'), /reaches port 65538/],
-    ['a port twice', web('command: ./a', 'instances: 2', 'ports: [1, 1]'), /stands in this list already/],
-    ['two questions in one', web('command: ./a', 'detect: [{ tcp: "a:1", log: x }]'), /log stands beside tcp/],
+    ['a port twice', web('command: ./a', 'instances: 2', 'ports: [1, 1]'), /is already in this list/],
+    ['two questions in one', web('command: ./a', 'detect: [{ tcp: "a:1", log: x }]'), /log cannot be combined with tcp/],
     [
       'a threshold',
       web('command: ./a', 'detect: [{ metric: "rss >> 5", url: "http://a/" }]'),
-      /is no threshold: expected a number.* at its column 6/,
+      /is not a valid threshold: expected a number.* at its column 6/,
     ],
     [
       'metrics from nowhere',
@@ -194,15 +194,15 @@ describe('a file that is wrong', () => {
       /url is missing: expected where the metrics are/,
     ],
     ['a status', web('command: ./a', 'detect: [{ http: "http://a/", expect: 600 }]'), /a status such as 200/],
-    ['a name', 'components: { Web-1: { driver: process, command: a } }', /is no name: expected lower-case/],
+    ['a name', 'components: { Web-1: { driver: process, command: a } }', /is not a valid name: expected lower-case/],
     [
       'an unknown need',
       web('command: ./a', 'recover: { dependsOn: [api] }'),
-      /is "api", which is no component: there are web, store/,
+      /is "api", which is not a component: there are web, store/,
     ],
-    ['settings in two places', 'nodes: 3\ncluster: { nodes: 3 }', /stands beside cluster/],
+    ['settings in two places', 'nodes: 3\ncluster: { nodes: 3 }', /is at the top level/],
     ['a unit that every object has', web('command: ./a', 'log: { maxSize: 5 constructor }'), /maxSize is "5 constructor"/],
-    ['a variable that every object has', web('command: "./a ${toString}"'), /uses \$\{toString\}, which is no variable/],
+    ['a variable that every object has', web('command: "./a ${toString}"'), /uses \$\{toString\}, which is not a known variable/],
     ['a range', 'cluster: { nodes: 16 }', /2?\d*1:\d+ cluster\.nodes is 16: expected a whole number from 1 to 15/],
     ['something else', '- a\n- b', /is a list: expected a map with cluster: and components:/],
     ['two of a name', web('command: ./a', 'command: ./b'), /is not YAML: .*unique/],
@@ -246,12 +246,12 @@ describe('a file that is wrong', () => {
       expect.stringMatching(/^1:\d+ fleet\.hosts has a beyond the loopback: .*expected {2}insecure: true/),
       expect.stringMatching(/^1:\d+ fleet\.hosts\.b is 10\.0\.0\.1:1, which a has already/),
       expect.stringMatching(/^1:\d+ fleet\.hosts\.c is "here": expected host:port/),
-      expect.stringMatching(/^7:\d+ components\.web\.hosts\[0\] is "d", which is no host of the fleet/),
+      expect.stringMatching(/^7:\d+ components\.web\.hosts\[0\] is "d", which is not a host of the fleet/),
     ]);
     const two = 'fleet: { hosts: { a: "127.0.0.1:1", b: "127.0.0.2:1" }, secret: key';
     expect(mistakes(`${two} }\n${web('command: ./a')}`)).toEqual([expect.stringMatching(/fleet has no store: expected/)]);
     expect(mistakes(`${two}, store: "a:1" }\ncluster: {}`)).toEqual([
-      expect.stringMatching(/cluster stands beside a fleet with a store/),
+      expect.stringMatching(/cluster cannot be combined with fleet.store/),
       expect.stringMatching(/cluster has 3 nodes for 2 hosts: expected a host for each/),
     ]);
     expect(mistakes('cluster: { replaceAfter: 1m }')).toEqual([expect.stringMatching(/there is no {2}fleet:/)]);

@@ -43,15 +43,15 @@ test('own entries win over merged ones, and earlier merged maps over later ones'
 });
 
 test.each([
-  ['', /declares nothing, so it stands for 3 nodes/],
-  ['# later\n{}', /declares nothing, so it stands for 3 nodes/],
+  ['', /declares nothing, so it defaults to 3 nodes/],
+  ['# later\n{}', /declares nothing, so it defaults to 3 nodes/],
   ['components:', /nothing to run/],
   [web('detect: [{ disk: ., minFree: 10 }]'), /means 10 bytes/],
   [web('detect: [{ metric: rss_bytes > 500m, url: "http://a/" }]'), /means minutes/],
   [web('command: MODE=live node a.js'), /env: \{ MODE/],
   [web('verify: [{ command: [cd, app] }]'), /cwd:/],
-  [web('command: node *.js'), /passed on as it stands/],
-  [web('command: node a.js >"my log"'), /passed on as it stands/],
+  [web('command: node *.js'), /passed on literally/],
+  [web('command: node a.js >"my log"'), /passed on literally/],
   [web('cwd: ~/app'), /whole path/],
   [web('log: off'), /a file called "off"/],
   [web('detect: *probes'), /without &probes/],
@@ -67,7 +67,7 @@ test.each([
   ['stop: { grace: 8d }', /7 days at the most/],
   ['log: { maxSize: "1,5MB" }', /such as 10MB/],
   ['cwd:\u00a0app', /no-break space/],
-  ['<<: *unknown', /no map/],
+  ['<<: *unknown', /not a map/],
   ['command: [ls, ~]', /in quotes/],
 ])('%j is refused with the cure', (setting, cure) => {
   expect(parse(web(setting))).toMatchObject({ ok: false, problems: saying(cure) });

@@ -15,7 +15,7 @@ it('A data directory with a link in it is refused with what helps, and the targe
   expect(await runMember(['--data-dir', data])).toBe(1);
   const options = { name: 'n1', cluster: { n1: '127.0.0.1:0' }, clientAddress: '127.0.0.1:0', secret: new Uint8Array(16) };
   await expect(startEmbeddedMember({ ...options, storage: directoryStorage(data) })).rejects.toThrow(
-    /symbolic link.*; put what it names/,
+    /symbolic link.*; replace the link by its target/,
   );
   expect(readFileSync(target, 'utf8')).toBe('precious');
   rmSync(directory, { recursive: true });

@@ -194,7 +194,7 @@ export async function pruneBackup(options: BackupOptions & PruneFlags): Promise<
   const place = await findPlace(options);
   const { keep: keepMs = place.keepMs, removeBranch: branch, dryRun = false } = options;
   if (keepMs === undefined && branch === undefined)
-    throw invalidError('it is not said what to keep', 'give --keep, for example --keep 7d');
+    throw invalidError('no retention period was given', 'give --keep, for example --keep 7d');
   const { storage } = await openRepository(withoutKeys(place), options);
   options.onProgress(`pruning ${storage.place}`);
   const { removed, bytes, kept } = await (branch === undefined

@@ -35,7 +35,7 @@ export async function writeBundle(options: BundleOptions, version: string, onPro
   const at = new Date();
   const name = `reknit-bundle-${at.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')}`;
   const file = resolve(options.output ?? `${name}.tar.gz`);
-  if (existsSync(file)) throw invalidError(`${file} is there already`, 'name another with --output');
+  if (existsSync(file)) throw invalidError(`${file} already exists`, 'name another with --output');
   const { collection, redact } = await collectBundle(clusterOf(options), version, onProgress);
   const pieces = collection.pieces.map((piece) => ({ ...piece, path: fittingPath(name, piece.path) }));
   const entries = pieces.map(({ path, text, tailOf }) => ({

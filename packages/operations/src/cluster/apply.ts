@@ -259,6 +259,6 @@ function requireStartable(components: readonly ProcessComponent[], { changes, ne
   for (const { subject, port } of newPorts) {
     const owner = started.find(({ name }) => subject.slice(0, subject.lastIndexOf('-')) === name);
     if (owner !== undefined && isFixed(owner) && isListenedOn(port))
-      throw inUse(port, `${subject} was to have it: end that process, or give ${owner.name} other ports`);
+      throw inUse(port, `${subject} needs it: stop that process, or give ${owner.name} other ports`);
   }
 }

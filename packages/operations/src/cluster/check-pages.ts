@@ -33,5 +33,5 @@ export async function notesOnPages(
   if (pages === undefined) return [];
   if (agent === 'started') return (await findPageProblems(pages, process.env)).map((problem) => `warning: ${problem}`);
   if (isDeepStrictEqual(pages, readAgentConfig(dataDir)?.pages)) return [];
-  return ['the running agent has other pages than this file; change them with  reknit apply -f FILE'];
+  return ['the running agent uses different page channels than this file; change them with  reknit apply -f FILE'];
 }

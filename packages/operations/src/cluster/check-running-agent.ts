@@ -33,7 +33,7 @@ export function checkRunningAgent(
   if (onOtherComponents === 'attach')
     return tell('the running agent keeps its components; change them with  reknit apply -f FILE');
   throw invalidError(
-    `${dataDir} is at work, and not with these components`,
+    `${dataDir} is in use with different components`,
     'choose another directory for them with --data, or change what runs there with  reknit apply -f FILE',
   );
 }

@@ -18,8 +18,8 @@ export function requireExecutables(components: readonly ProcessComponent[]): voi
     const instance = instantiate(component, { instance: 1, port: component.ports[0] });
     if (!isDirectory(instance.cwd))
       throw new OperationError(
-        `the working directory of ${component.name} is not there: ${instance.cwd}`,
-        'make it, or name another',
+        `the working directory of ${component.name} does not exist: ${instance.cwd}`,
+        'create it, or choose another',
       );
     const obstacle = launchObstacle(instance);
     if (obstacle !== undefined) throw new OperationError(`cannot run ${component.name}: ${obstacle}`, 'then try again');

@@ -37,7 +37,7 @@ async function fromRecords(cluster: FoundCluster, component: string | undefined)
     source: known[0]!.source,
     at: Date.now(),
     ...(component === undefined ? {} : { subject: component }),
-    now: ['no agent answers here: nothing is watched or healed by this machine'],
+    now: ['no agent answers here: nothing on this machine is supervised'],
     decisions: decisions.filter(({ subject }) => concerns(subject)).slice(-SHOWN_MAX),
     incidents: known
       .flatMap(({ incidents }) => incidents)

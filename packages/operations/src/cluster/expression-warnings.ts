@@ -7,7 +7,7 @@ export const expressionWarnings = (components: readonly ProcessComponent[]): rea
       .filter((expression) => !isLinear(expression))
       .map(
         (expression) =>
-          `${component.name}: the expression ${expression} has look-around, a back-reference or a large count, and may need very long for some texts. Those are passed over after a moment`,
+          `${component.name}: the expression ${expression} has look-around, a back-reference or a large count, and may be very slow on some texts. Those are skipped after a timeout`,
       ),
   );
 

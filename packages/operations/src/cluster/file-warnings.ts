@@ -16,7 +16,7 @@ function warningsOf(component: ProcessComponent): readonly string[] {
   });
   const empty = config
     .filter(isEmptyFile)
-    .map((path) => `${path}, a configuration file of ${name}, is empty; see that it was written completely`);
+    .map((path) => `${path}, a configuration file of ${name}, is empty; check that it was written completely`);
   return [...literal, ...empty];
 }
 

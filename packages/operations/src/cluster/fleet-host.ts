@@ -30,7 +30,7 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
   const listen = host === undefined ? undefined : ownValue(hosts, host);
   if (host === undefined || listen === undefined)
     throw invalidError(
-      given === undefined ? `this machine, ${own}, is no host of the fleet` : `there is no host "${given}" in the fleet`,
+      given === undefined ? `this machine, ${own}, is not a host of the fleet` : `there is no host "${given}" in the fleet`,
       `say which one it is with  --host ${names.join(' | ')}`,
     );
   const seeds = Object.values(hosts).filter((address) => address !== listen);

@@ -106,9 +106,9 @@ export function sourceNote(source: Source, cluster: FoundCluster): string | unde
     case 'agent':
       return cluster.endpoints.length === 0 && existingEtcdOf(cluster) === undefined
         ? undefined
-        : 'No quorum answers: this is what the agent of this machine knows.';
+        : 'No quorum answers: showing the records of the local agent.';
     case 'journal':
-      return 'No quorum and no agent answers: this is what the last agent wrote down.';
+      return 'No quorum and no agent answers: showing the journal of the last agent.';
   }
 }
 
@@ -120,7 +120,7 @@ export function findIncident(all: readonly Incident[], id: string): Incident {
   if (matching.length === 0) throw new OperationError(`no incident begins with "${id}"`, 'list them with  reknit incidents');
   throw new OperationError(
     `${matching.length} incidents begin with "${id}"`,
-    `write more of one: ${matching
+    `use a longer prefix: ${matching
       .slice(-5)
       .map((each) => each.id)
       .join(', ')}`,

@@ -128,7 +128,11 @@ async function viewOf(client: Client, access: ClusterAccess, endpoint: string): 
   } catch (error) {
     const unknown = { endpoint, name: endpoint, votes: true };
     if (error instanceof EtcdError && NOT_ADMITTED.test(error.message))
-      return { ...unknown, role: 'unreachable', reason: 'users are on: set REKNIT_SECRET_FILE, or ETCDCTL_USER=name:password' };
+      return {
+        ...unknown,
+        role: 'unreachable',
+        reason: 'authentication is enabled: set REKNIT_SECRET_FILE, or ETCDCTL_USER=name:password',
+      };
     // A member that has not yet reached a majority answers without a status.
     if (error instanceof EtcdError && error.reason === 'status') return { ...unknown, role: 'no leader' };
     return { ...unknown, role: 'unreachable', reason: reasonOf(error).replace(`${endpoint}: `, '') };

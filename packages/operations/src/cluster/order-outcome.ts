@@ -35,7 +35,7 @@ export function whyUnfulfilled({ kind, begun, ended, after }: FollowedOrder): st
     return `the reload ended the program${isSameProcess ? '' : ', and it was started again'}; declare under  reload:  a signal or a command that the process itself handles`;
   if (wasDone) return undefined;
   const detail = own.at(-1)?.detail;
-  return `it is well, but the ${kind} was not carried out${detail === undefined ? '' : ` (${detail})`}`;
+  return `it is healthy, but the ${kind} was not carried out${detail === undefined ? '' : ` (${detail})`}`;
 }
 
 /** An order that is not waited for has succeeded once it has begun, unless it has failed already. */

@@ -75,7 +75,7 @@ function secured(dataDir: string, layout: Layout): Layout {
 function hostOf({ fleet, cluster }: ReknitFile, name: string | undefined): FleetHost | undefined {
   if (fleet !== undefined) return hostIn(fleet, cluster, name);
   if (name === undefined) return undefined;
-  throw invalidError(`--host ${name} names a host of a fleet`, 'say in a reknit.yaml what the fleet is:  fleet: { hosts: … }');
+  throw invalidError(`--host ${name} names a host of a fleet`, 'declare the fleet in a reknit.yaml:  fleet: { hosts: … }');
 }
 
 /** The token separates these records from others in the same store. It is the same on every host of a fleet. */

@@ -23,7 +23,7 @@ export async function requireFreePorts(layout: Pick<Layout, 'nodes'>, ours: Read
   for (const { clientPort, peerPort, home } of layout.nodes.filter((node) => !ours.has(node.name)))
     for (const port of [clientPort, peerPort])
       if (!(await isFree(port, home?.address)))
-        throw inUse(port, 'end that process, or use other ports with --client-port (and --data for another cluster)');
+        throw inUse(port, 'stop that process, or use other ports with --client-port (and --data for another cluster)');
 }
 
 /** @param isOurs whether a process is one that an earlier agent of this directory started */
@@ -37,7 +37,7 @@ export async function requireFreeForComponents(
       if (await isFree(port)) continue;
       const holder = holderOf(port);
       if (holder === undefined || !isOurs(holder.pid))
-        throw inUse(port, `${name} was to have it: end that process, or give ${name} other ports`);
+        throw inUse(port, `${name} needs it: stop that process, or give ${name} other ports`);
     }
   }
 }

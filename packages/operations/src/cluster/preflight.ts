@@ -151,7 +151,7 @@ function portChecks({ dataDir, layout, host, components }: UpPlan, config: Agent
     ([field, address]) =>
       () => {
         if (address !== undefined && isListenedOn(portIn(address), address) && isForeign(portIn(address)))
-          throw inUse(portIn(address), `end that process, or choose another port under  ${field}`);
+          throw inUse(portIn(address), `stop that process, or choose another port under  ${field}`);
       },
   );
   return [...nodeChecks, ...componentChecks, ...agentChecks];

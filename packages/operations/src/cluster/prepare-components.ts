@@ -66,7 +66,7 @@ export async function stopSurplus(
     tell(`${subject} (pid ${pids[0]}) is no longer declared: stopping it`);
     if ((await stop(how)) !== 'still-there') return;
     survivors.push(...pids);
-    tell(`${subject} was killed and is still there; see  ps -lp ${pids.join(',')}`);
+    tell(`${subject} was killed and has not exited; see  ps -lp ${pids.join(',')}`);
   });
   return survivors;
 }

@@ -36,4 +36,4 @@ export async function queryAgent<Answer>(
 }
 
 export const silentAgentSentence = (pid: number): string =>
-  `The agent (pid ${pid}) does not answer. What it started runs on, but nothing is healed until its watchdog has replaced it. If this lasts, end it with  kill -9 ${pid}`;
+  `The agent (pid ${pid}) does not answer. Its programs keep running, but nothing is repaired until its watchdog has replaced it. If this lasts, end it with  kill -9 ${pid}`;

@@ -111,13 +111,13 @@ async function ask(client: Client, change: ConfigurationChange, { id, deadline, 
     } catch (error) {
       if (!(error instanceof EtcdError) || error.outcome !== 'unknown') throw error;
       if (performance.now() >= deadline) throw unanswered(error);
-      if (isFirst) onStep('begun', `no majority has answered yet: asking on (${MAY_STILL_COME})`);
+      if (isFirst) onStep('begun', `no majority has answered yet: retrying (${MAY_STILL_COME})`);
       await sleep(LOOK_EVERY_MS);
     }
   }
 }
 
-const MAY_STILL_COME = 'it may be carried out even if this command ends: look with  reknit member list';
+const MAY_STILL_COME = 'it may be carried out even if this command exits: check with  reknit member list';
 
 const unanswered = (error: EtcdError): OperationError =>
   new OperationError(`no majority has answered in time (${error.message})`, MAY_STILL_COME, 'failed', { cause: error });
@@ -165,7 +165,7 @@ const isNews = (plan: PlanUnderWay, last: PlanUnderWay | undefined): boolean =>
 const stillUnderWay = ({ what, missing }: PlanUnderWay): OperationError =>
   new OperationError(
     `not done yet: ${what}${missing.length > 0 ? `, ${missing.join(', ')}` : ''}`,
-    'it goes on by itself; look with  reknit member list , end it with  reknit member cancel',
+    'it continues in the background; check with  reknit member list , cancel with  reknit member cancel',
   );
 
 /** etcd's error texts name no cure. */
@@ -176,7 +176,7 @@ const CURES: readonly (readonly [text: string, cure: string])[] = [
   ['only promote a learner', 'it votes already; see  reknit member list'],
   ['Peer URLs already exists', 'give the member peer URLs of its own'],
   ['URLs are invalid', 'write  http://HOST:PORT , several separated by commas'],
-  ['too many learner', 'promote or remove the learner that there is'],
+  ['too many learner', 'promote or remove the existing learner'],
   ['member not found', 'see  reknit member list'],
   ['rpc not supported for learner', 'ask a member that votes with --endpoints'],
 ];

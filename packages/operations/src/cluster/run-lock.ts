@@ -14,10 +14,10 @@ import { areSameComponents } from './same-components.js';
 
 /** @throws OperationError when this name is taken by another command, or by what an earlier one left running */
 export async function acquireRunLock(dataDir: string, component: ProcessComponent, disk: Disk): Promise<void> {
-  const otherwise = 'call this one otherwise with --name';
+  const otherwise = 'give this one another name with --name';
   // Two commands at once would write one configuration, and one agent would run whatever was written last.
   if (!claim(dataDir, disk))
-    throw invalidError(`another "reknit run" is at work in ${dataDir}`, `${otherwise}, or stop that one where it was started`);
+    throw invalidError(`another "reknit run" is running in ${dataDir}`, `${otherwise}, or stop that one where it was started`);
   const told = configuredComponents(dataDir)[0];
   if (told === undefined) return;
   const other = `${component.name} runs already: ${spoken(told)}`;

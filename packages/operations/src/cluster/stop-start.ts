@@ -38,7 +38,7 @@ export function stopInstances(target: string, { by }: Pick<OrderOptions, 'by'>):
       if (state === 'elsewhere') return elsewhere(each);
       if (state === 'finished') return { name, outcome: 'unchanged', detail: 'it has finished' };
       if ((await agent.plannedStop(name, UNTIL_STARTED_MS, by)) === 'still-there')
-        return { name, outcome: 'failed', detail: 'its process was killed, but is still there' };
+        return { name, outcome: 'failed', detail: 'its process was killed, but has not exited' };
       return state === 'parked' ? { name, outcome: 'unchanged', detail: 'it was stopped already' } : { name, outcome: 'stopped' };
     };
     return await Promise.all(subjects.filter(({ subject }) => names.includes(subject)).map(stop));
@@ -64,7 +64,11 @@ export async function startInstances(target: string, options: OrderOptions): Pro
     else if (now === undefined || isDown(now)) outcomes.push(await start(name, options));
     else if (now.state === 'stopping') outcomes.push({ name, outcome: 'failed', detail: 'it is still stopping; try again' });
     else
-      outcomes.push({ name, outcome: 'unchanged', detail: now.state === 'living' ? 'it runs already' : 'it is being started' });
+      outcomes.push({
+        name,
+        outcome: 'unchanged',
+        detail: now.state === 'living' ? 'it is already running' : 'it is being started',
+      });
   }
   return outcomes;
 }

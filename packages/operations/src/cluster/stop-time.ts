@@ -13,5 +13,5 @@ export async function announceStopping(systemd: Systemd | undefined, dataDir: st
     (sum, { stop, hooks }) => sum + (stop.graceMs ?? ENGINE_DEFAULTS.stopGraceMs) + (hooks?.['after-stop']?.timeoutMs ?? 0),
     BASE_MS,
   );
-  await systemd.notify('STOPPING=1', `EXTEND_TIMEOUT_USEC=${Math.ceil(withinMs) * 1000}`, 'STATUS=Stopping in order');
+  await systemd.notify('STOPPING=1', `EXTEND_TIMEOUT_USEC=${Math.ceil(withinMs) * 1000}`, 'STATUS=Stopping gracefully');
 }

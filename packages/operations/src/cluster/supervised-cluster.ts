@@ -123,9 +123,9 @@ export class SupervisedCluster {
       },
       onAgentLost: (how) =>
         watcher.onNote(
-          `the agent ${how === 'hung' ? 'hung: its watchdog replaces it' : 'has died: starting it again'}; the nodes go on`,
+          `the agent ${how === 'hung' ? 'hung: its watchdog replaces it' : 'has died: starting it again'}; its programs keep running`,
         ),
-      onAgentBack: (pid) => watcher.onNote(`the agent is back (pid ${pid}) and has its nodes again`),
+      onAgentBack: (pid) => watcher.onNote(`the agent is back (pid ${pid}) and supervises its programs again`),
     });
   }
 
@@ -169,7 +169,7 @@ export class SupervisedCluster {
     const ignore = (): void => undefined;
     const watcher = { onEvent: ignore, onNote: tell, onStoppedElsewhere: ignore, onFailed: ignore };
     if (needsAgent) {
-      tell(`stopping everything in ${dataDir} in order`);
+      tell(`stopping everything in ${dataDir} gracefully`);
       await new SupervisedCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by);
     } else markStopping(dataDir);
     const left = leftInstances(dataDir, runtime);
@@ -292,9 +292,7 @@ export class SupervisedCluster {
       const failure = failures[at];
       if (failure === undefined || told.has(subject)) continue;
       told.add(subject);
-      tell(
-        `${failure.message}. ${subjects.length > 1 ? 'Everything else goes on; it' : 'It'} is started again when that may help.`,
-      );
+      tell(`${failure.message}. ${subjects.length > 1 ? 'Everything else is running; it' : 'It'} will be retried.`);
     }
   }
 
@@ -350,7 +348,7 @@ export class SupervisedCluster {
     await poll(GONE_WITHIN_MS, () => !processes.some(isLiving), GONE_POLL_MS);
     const pid = processes.find(isLiving)?.pid;
     if (pid === undefined) return;
-    throw new OperationError(`process ${pid} has not ended for ${GONE_WITHIN_MS / 1000} s`, `end it with  kill -9 ${pid}`);
+    throw new OperationError(`process ${pid} has not exited after ${GONE_WITHIN_MS / 1000} s`, `end it with  kill -9 ${pid}`);
   }
 
   /** A node that refuses to start says why in its last line, and no restart will help. */
@@ -443,4 +441,4 @@ const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): 
   readLastKnown(dataDir)?.processes.some((process) => processes.state(process) !== 'gone') === true;
 
 export const livesOn = (dataDir: string): string =>
-  `the nodes and their agent live on: to stop them, run  reknit down --data ${shellWord(dataDir)}`;
+  `the nodes and their agent are still running: to stop them, run  reknit down --data ${shellWord(dataDir)}`;

@@ -35,7 +35,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EPERM: 'permission denied',
   EROFS: 'the file system is read-only',
   ENOTDIR: 'a part of the path is a file, not a directory',
-  EEXIST: 'a file stands in its place',
+  EEXIST: 'a file with that name exists',
   ENOSPC: 'the disk is full',
   EDQUOT: 'the disk quota is used up',
   ENOENT: 'there is no such file or directory',

@@ -189,7 +189,7 @@ function readAuthority(dir: string): CertifiedKey {
   if (!existsSync(files.key))
     throw invalidError(
       `the authority's key ${files.key} is not here`,
-      'run this where  reknit certs init  was run, or begin anew in another directory',
+      'run this where  reknit certs init  was run, or start over in another directory',
     );
   const authority = readPair(files);
   if (createPrivateKey(authority.key).asymmetricKeyDetails?.namedCurve === 'prime256v1') return authority;

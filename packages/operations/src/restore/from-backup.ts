@@ -41,7 +41,7 @@ export async function restoreFromBackup(
   const place = choosePlace(options.from, options.file === undefined ? undefined : await declaredIn(options.file));
   if (place === undefined)
     throw invalidError(
-      'it is not said what to restore',
+      'nothing to restore was specified',
       'name a snapshot file, a backup with --from, or a reknit.yaml that has backup: with -f',
     );
   const isShared = await spansMachines(options);

@@ -119,7 +119,7 @@ function explained(error: unknown, file: string): unknown {
   if (error.name === 'FlagError') return invalidError(reasonOf(error), 'see  reknit restore --help');
   if (path === file) return invalidError(`cannot read ${file}: ${systemReason(error)}`, 'name a snapshot file');
   if (path === undefined) return error;
-  return new OperationError(`cannot write ${path}: ${systemReason(error)}`, 'see to the disk, or choose another directory');
+  return new OperationError(`cannot write ${path}: ${systemReason(error)}`, 'check the disk, or choose another directory');
 }
 
 export const flagOf = (option: string): string => `--${option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;

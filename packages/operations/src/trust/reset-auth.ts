@@ -27,7 +27,7 @@ async function callAuth(cluster: ClusterWithSecret, method: string, message: Uin
   const secret = readSecret(cluster.secretFile);
   if (isDerivedSecret(secret))
     throw new OperationError(
-      'a secret that was derived from the cluster token resets nothing',
+      'a secret derived from the cluster token cannot reset authentication',
       'see  reknit secret rotate --help',
     );
   const transport = provingTransport(createNodeTransport(undefined, undefined, openTls(cluster)?.files), secret);

@@ -140,7 +140,7 @@ async function requireMembers(
     const answer = await getFrom(cluster, `${url}/reknit/secrets`, ASK_TIMEOUT_MS);
     if (answer.kind !== 'answered') {
       if (force || ownUrls.includes(url)) return;
-      throw new OperationError(`the member at ${url} does not answer`, 'bring it back, or go on without it with --force');
+      throw new OperationError(`the member at ${url} does not answer`, 'bring it back, or continue without it with --force');
     }
     if (answer.status === 404)
       throw new OperationError(

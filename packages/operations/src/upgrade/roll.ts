@@ -95,7 +95,7 @@ async function roll(context: Roll): Promise<Rolled> {
   if (direction === 'back') refuseFinished(now, own, record);
   else record = await withSnapshot(context, now, own, record);
   const goal: Goal = { direction, own, from: record?.from };
-  options.onStep('done', 'every member serves, and all hold the same data');
+  options.onStep('done', 'every member is healthy, and all have the same data');
   reportOrder(options.onStep, now, goal);
   const changed: string[] = [];
   for (;;) {
@@ -120,7 +120,7 @@ async function patiently<T>({ options }: Roll, failure: string, attempt: () => P
     try {
       return await attempt();
     } catch (cause) {
-      const cure = 'mend that (see  reknit status ), and run this command again';
+      const cure = 'fix that (see  reknit status ), and run this command again';
       if (performance.now() >= deadline) throw new OperationError(`${failure}: ${reasonOf(cause)}`, cure, 'failed', { cause });
       options.onStep('waiting', reasonOf(cause));
       await sleep(pauseMs);
@@ -226,7 +226,7 @@ async function change(context: Roll, host: Host, goal: Goal, changeHost: (host: 
       throw new Error('its agent is not back');
     if (!isChanged(after, goal)) throw new Error(`it does not run the ${goal.direction === 'back' ? 'older' : 'new'} version`);
   });
-  options.onStep('done', `${host.name} is changed: every member serves, and all hold the same data`);
+  options.onStep('done', `${host.name} is changed: every member is healthy, and all have the same data`);
   return now;
 }
 
@@ -236,6 +236,6 @@ function conclusion({ level }: Survey, { direction, own }: Goal, next: string | 
       ? `Next: start the older version on ${next}, then run  reknit upgrade --back  again.`
       : `Next: start ${describeVersion(own)} on ${next}, then run  reknit upgrade  again. At the end:  reknit upgrade finish`;
   if (direction === 'back') return 'Every host runs the older version.';
-  const finish = level < own.knows ? ' Once you do not want to go back:  reknit upgrade finish' : '';
+  const finish = level < own.knows ? ' When you no longer need to roll back:  reknit upgrade finish' : '';
   return `Every host runs ${describeVersion(own)}.${finish}`;
 }

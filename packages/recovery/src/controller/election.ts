@@ -97,7 +97,7 @@ export class ControllerElection {
     const [role, lease] = [this.#role, this.#lease];
     if (role.kind !== 'controller' || role.controllerEpoch !== controllerEpoch) return;
     this.#standsBackUntil = this.#options.clock.now() + STAND_BACK_MS;
-    this.#lose('it has got nothing done for too long, and leaves the office to another agent');
+    this.#lose('it has made no progress for too long, and resigns as controller');
     void lease?.revoke();
   }
 

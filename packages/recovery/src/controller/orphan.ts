@@ -72,7 +72,7 @@ export class Orphan {
       ))
     )
       return;
-    if (phase.kind === 'suspected') return this.#close('expired', 'its agent is gone, and nothing was proven');
+    if (phase.kind === 'suspected') return this.#close('expired', 'its agent is gone, and the repair was not verified');
     if (isAboutCondition(this.#incident))
       return this.#close('expired', 'its agent is gone;  reknit status  shows whether the condition lasts');
     if (subject === BACKUP_SUBJECT)
@@ -80,7 +80,7 @@ export class Orphan {
     if (subject === SHARDS_SUBJECT)
       return this.#close('expired', 'its agent is gone; the store goes on rebuilding, and  reknit check  compares the shards');
     const boot = await this.#identify();
-    if (boot === undefined) return this.#close('escalated', `its agent is gone, and ${subject} does not prove that it serves`);
+    if (boot === undefined) return this.#close('escalated', `its agent is gone, and ${subject} could not be verified`);
     if (isToBeDone(this.#incident, boot))
       return this.#close(
         'escalated',

@@ -250,7 +250,7 @@ export const describeExit = (exit: ExitStatus | undefined): string => {
   if (exit?.oomKilled === true) return 'killed by the kernel: out of memory';
   if (exit?.signal !== undefined) return `ended by ${exit.signal}`;
   if (exit?.code !== undefined) return `exit code ${exit.code}`;
-  return 'ended, exit status unknown (not our child)';
+  return 'exited, status unknown (not a child of this agent)';
 };
 
 /** These signals ask a process to shut down, while others report or cause its failure. */

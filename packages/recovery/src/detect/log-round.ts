@@ -21,7 +21,7 @@ export function logRound(spec: LogSpec, context: RoundContext, output: OutputLog
   const matcher = new LogPattern({ name, pattern: new RegExp(pattern), count, withinMs, redact: context.redact });
   const log: OutputLog | undefined = source.kind === 'file' ? { path: source.path, from: 'end' } : output;
   if (log !== undefined) return readElsewhere(spec, context, log, matcher) ?? readHere(spec, context, log, matcher);
-  context.warn(`${name}: its output goes nowhere that could be read, so the pattern is never tried`);
+  context.warn(`${name}: its output is not logged, so the pattern cannot be matched`);
   return { everyMs: LOG_EVERY_MS, run: () => Promise.resolve(undefined), end: () => undefined };
 }
 
@@ -36,10 +36,10 @@ function readElsewhere(
   let warned = false;
   const read = async (): Promise<Signal | undefined> => {
     const { matched, last, passedOver, failed } = await reader.read();
-    if (failed !== undefined) context.warn(`${name}: what was written lately is passed over: ${failed}`);
+    if (failed !== undefined) context.warn(`${name}: recent log lines were skipped: ${failed}`);
     if (last !== undefined) matcher.noteMatches(matched, last, context.stamp());
     if (passedOver > 0 && !warned)
-      context.warn(`${name}: the pattern ${pattern} needs too long for some lines, which are passed over: simplify it`);
+      context.warn(`${name}: the pattern ${pattern} is too slow on some lines, which are skipped: simplify it`);
     warned ||= passedOver > 0;
     return matcher.signal(context.stamp());
   };
@@ -57,7 +57,7 @@ function readHere({ name, pattern }: LogSpec, context: RoundContext, log: Output
     const isSlow = context.clock.now() - before > PATTERN_MS_MAX;
     if (lines.length > 0) slowInARow = isSlow ? slowInARow + 1 : 0;
     if (slowInARow >= PATTERN_SLOW_LOOKS)
-      context.warn(`${name}: the pattern ${pattern} needs too long for its lines and is not tried any more: simplify it`);
+      context.warn(`${name}: the pattern ${pattern} is too slow and has been disabled: simplify it`);
     return matcher.signal(context.stamp());
   };
   return { everyMs: LOG_EVERY_MS, run: () => Promise.resolve(read()), end: () => tail.close() };

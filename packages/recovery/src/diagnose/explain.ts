@@ -22,8 +22,7 @@ export function explain(diagnosis: Diagnosis): string {
 
 function withoutVerdict({ hypotheses, missing = [] }: Diagnosis): string {
   const likely = hypotheses.filter((each) => each.for.length > 0).slice(0, RIVALS_MAX);
-  const leanings =
-    likely.length === 0 ? 'nothing speaks for any fault' : likely.map((each) => leaning(each, 'possible')).join('; ');
+  const leanings = likely.length === 0 ? 'no fault class matches' : likely.map((each) => leaning(each, 'possible')).join('; ');
   return `not enough evidence: ${leanings}${missing.length === 0 ? '' : `; missing: ${missing.map(({ text }) => text).join(', ')}`}`;
 }
 

@@ -55,7 +55,7 @@ function isKnown(source: Source, facts: Facts): boolean {
       return facts.vitals !== undefined;
     case 'peers':
       return facts.votes.length > 0 || has(facts, 'vote');
-    case 'who sees whom':
+    case "the members' reports on their links":
       return facts.reach.length > 0;
     case 'detectors':
       return facts.signals.length > 0;

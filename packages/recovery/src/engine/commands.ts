@@ -45,7 +45,7 @@ export function carryOut(
   const { driver, settings, runtime } = task.host;
   const { subject } = task.supervisor;
   const notEnded = (error: unknown): 'still-there' => {
-    runtime.log.log('error', `${subject} cannot be ended: ${messageOf(error)}`, { subject });
+    runtime.log.log('error', `${subject} cannot be stopped: ${messageOf(error)}`, { subject });
     return 'still-there';
   };
   switch (command.kind) {
@@ -221,6 +221,6 @@ async function foresee({ host, supervisor }: Task, { action }: Of<'foresee'>): P
   try {
     return await host.driver.foresee(supervisor.subject, action);
   } catch (error) {
-    return { kind: 'refused', reason: `nobody can say what it would come to (${String(error)})` };
+    return { kind: 'refused', reason: `its effect could not be determined (${String(error)})` };
   }
 }

@@ -148,7 +148,7 @@ export class Executor {
         this.#perform(next.slot, next.effect);
       } catch (error) {
         this.#queue.length = 0;
-        this.#host.runtime.fatal(`the recovery engine cannot go on with ${next.slot.supervisor.subject}`, error);
+        this.#host.runtime.fatal(`the recovery engine cannot continue with ${next.slot.supervisor.subject}`, error);
       }
     }
   }

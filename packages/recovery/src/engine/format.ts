@@ -17,4 +17,4 @@ export function describeMoments({ times }: Incident): string {
 export const formatSeconds = (ms: number): string => `${Math.max(0, Math.round(ms / 100) / 10)} s`;
 
 export const withLastWords = (text: string, lastWords: string | undefined): string =>
-  lastWords === undefined ? text : `${text}; its last words: ${lastWords}`;
+  lastWords === undefined ? text : `${text}; last log line: ${lastWords}`;

@@ -21,7 +21,7 @@ import type { Role } from './role.js';
 import type { EngineSettings } from './settings.js';
 import type { State, SubjectView } from './supervisor/contract.js';
 
-const ARRIVING = 'it has moved here, and the store has not yet given the incident that it was moved for';
+const ARRIVING = 'it has moved here, and is waiting for its incident from the store';
 
 /** Returns the view that holds on this host for any subject, also for one that it does not run. */
 export const agentView = (host: HostContext): HostView => ({

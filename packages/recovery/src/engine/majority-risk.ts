@@ -17,7 +17,7 @@ export async function findMajorityRisk(host: HostContext, subject: string): Prom
   const living = others.filter(({ isUp }) => isUp);
   if (living.length * 2 <= others.length + 1) {
     const missing = others.filter(({ isUp }) => !isUp).map((other) => other.subject);
-    return `would leave ${living.length} of ${others.length + 1}, no majority: ${missing.join(', ')} is not well`;
+    return `would leave ${living.length} of ${others.length + 1}, no majority: ${missing.join(', ')} is not healthy`;
   }
   // The engine's records may stand elsewhere, so the members themselves are asked for a read that needs their majority.
   const timeoutMs = settings.probeTimeoutMs;

@@ -91,7 +91,7 @@ export class Placement {
   whyUnshared(): string | undefined {
     const { failure } = this.places.publisher;
     if (failure === undefined) return undefined;
-    return `the store has not taken this host's pauses and modes (${failure}): they hold here, and bind the controller once it has`;
+    return `this host's pauses and modes could not be saved in the store (${failure}): they apply here, and to the controller once they are saved`;
   }
 
   /** Releases the fencing watchdog if no other host will take the instances, or if none is alive. Never rejects. */

@@ -56,7 +56,7 @@ export class ProblemIncidents {
 
   acknowledge(incident: Incident, by: string): Incident {
     const seen = amend(incident, { acknowledged: { by, at: this.#host.stamp() } });
-    this.#reporter.publish(seen, 'progress', `${incident.subject}: acknowledged by ${by}: nobody is paged for it any more`);
+    this.#reporter.publish(seen, 'progress', `${incident.subject}: acknowledged by ${by}: no more pages will be sent`);
     this.#reporter.pager.forget(incident.id);
     return seen;
   }

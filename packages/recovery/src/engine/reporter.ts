@@ -52,7 +52,7 @@ export class Reporter {
     this.#publisher = new Publisher(runtime.clock, store, {
       onPublished: (id, change) => journal.note({ kind: 'published', id, change }),
       onRefused: (id, reason) =>
-        runtime.log.log('warn', `the store does not take the record of incident ${id}: ${reason}`, { id }),
+        runtime.log.log('warn', `the record of incident ${id} could not be saved in the store: ${reason}`, { id }),
       onFurther: (stored) => {
         if (!journal.memory.incidents.has(stored.id)) return;
         const incident = inStamp(stored, host.skewMs());

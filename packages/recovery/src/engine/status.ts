@@ -86,7 +86,7 @@ function whyDown(
   { subject, state }: Supervisor,
   reasons: readonly Reason[],
 ): string | undefined {
-  if (state.kind === 'held') return reasons.length === 0 ? 'nothing holds it back any more' : describeReasons(reasons);
+  if (state.kind === 'held') return reasons.length === 0 ? 'nothing blocks it any more' : describeReasons(reasons);
   if (state.kind === 'elsewhere') return places.elsewhere(subject) ?? 'is about to start here';
   if (state.kind === 'starting') return driver.whyNotReady(subject);
   return 'reason' in state ? state.reason : undefined;

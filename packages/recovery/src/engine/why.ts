@@ -90,14 +90,14 @@ function describeQuiet(subjects: readonly SubjectStatus[]): string {
     return names.length === 0 ? [] : [`${names.join(', ')} ${text}`];
   };
   return (
-    [...named('living', 'live and answer'), ...named('finished', 'finished with exit code 0')].join('; ') ||
+    [...named('living', 'running and answering'), ...named('finished', 'finished with exit code 0')].join('; ') ||
     'everything runs on other hosts'
   );
 }
 
 /** Without a controller, actions that need a quorum wait. This is mentioned only if something else is wrong. */
 const alone = ({ controller }: EngineStatus): string[] =>
-  controller === undefined ? ['no controller is known, because no quorum of the store answers: only reflexes act'] : [];
+  controller === undefined ? ['no controller is known, because no quorum of the store answers: only local restarts happen'] : [];
 
 /** Describes the restraints that keep the engine from acting at all. */
 function restraintsOn({ status, memory, at }: Known, concerns: (subject: string) => boolean): string[] {

@@ -22,7 +22,7 @@ import {
 
 export const BLOCKED_LOOP: FaultDefinition = {
   name: 'blocked-loop',
-  title: 'the event loop does not turn',
+  title: 'its event loop is blocked',
   severity: 10,
   scope: 'process',
   evidence: [

@@ -23,7 +23,7 @@ const endsSinceChange = (f: Facts): number =>
 
 export const CONFIG_ERROR: FaultDefinition = {
   name: 'config-error',
-  title: 'it cannot run with the configuration that it was given',
+  title: 'it cannot run with its configuration',
   severity: 42,
   scope: 'group',
   evidence: [
@@ -41,7 +41,7 @@ export const CONFIG_ERROR: FaultDefinition = {
     {
       id: 'refuses-configuration',
       from: 'store alarms',
-      means: 'it says itself that it cannot run with this configuration',
+      means: 'it reports that it cannot run with this configuration',
       weight: 7,
       finding: (f) => {
         const alarm = storeAlarm(f, 'config');
@@ -66,13 +66,13 @@ export const CONFIG_ERROR: FaultDefinition = {
       weight: -6,
       finding: (f) =>
         f.changedAt !== undefined && repeatedExits(f).length > endsSinceChange(f)
-          ? 'it ended in the same way before its configuration changed'
+          ? 'it exited in the same way before its configuration changed'
           : undefined,
     },
     {
       id: 'ended-by-signal',
       from: 'exit status',
-      means: 'a signal ended it, so it did not exit by itself',
+      means: 'it was killed by a signal, so it did not exit by itself',
       weight: -6,
       finding: (f) => (f.exit?.signal === undefined ? undefined : lastEnd(f)),
     },

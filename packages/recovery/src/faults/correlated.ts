@@ -28,7 +28,7 @@ const diagnosed = (f: Facts): readonly Neighbour[] => atOnce(f).filter(({ verdic
 
 export const CORRELATED: FaultDefinition = {
   name: 'correlated',
-  title: 'many fell ill at once',
+  title: 'many failed at once',
   severity: 55,
   scope: 'group',
   evidence: [
@@ -41,18 +41,18 @@ export const CORRELATED: FaultDefinition = {
       means: `fewer than ${UNWELL_MIN}, or less than half of all, are unwell`,
       weight: 'rules-out',
       finding: (f) =>
-        isWidespread(f) ? undefined : `${f.fleet?.unwell ?? 'nobody knows how many'} of ${f.fleet?.total ?? 'them'} are unwell`,
+        isWidespread(f) ? undefined : `${f.fleet?.unwell ?? 'an unknown number'} of ${f.fleet?.total ?? 'them'} are unhealthy`,
     },
     {
       id: 'at-once',
       from: 'neighbours',
-      means: `${UNWELL_MIN} or more subjects fell ill within ${AT_ONCE_MS / 1000} s`,
+      means: `${UNWELL_MIN} or more subjects failed within ${AT_ONCE_MS / 1000} s`,
       weight: 1,
       finding: (f) =>
         enoughAtOnce(f)
           ? `${atOnce(f)
               .map(({ subject }) => subject)
-              .join(', ')} fell ill at the same time`
+              .join(', ')} failed at the same time`
           : undefined,
     },
     {
@@ -89,7 +89,7 @@ export const CORRELATED: FaultDefinition = {
       weight: 1,
       finding: (f) => {
         const down = votesOn(f).filter(({ vote }) => vote === 'down');
-        return down.length === 0 ? undefined : `${namesOf(down)} say so too`;
+        return down.length === 0 ? undefined : `${namesOf(down)} agree`;
       },
     },
     {
@@ -99,7 +99,7 @@ export const CORRELATED: FaultDefinition = {
       weight: -4,
       finding: (f) => {
         const up = votesOn(f).filter(({ vote }) => vote === 'up');
-        return up.length === 0 ? undefined : `${namesOf(up)} find it well`;
+        return up.length === 0 ? undefined : `${namesOf(up)} see it as healthy`;
       },
     },
     STARVED,

@@ -9,7 +9,7 @@ import { LOOP_EXITS, LOOP_WITHIN_MS, repeatedExitCount } from './shared/repeated
 
 export const CRASH_LOOP: FaultDefinition = {
   name: 'crash-loop',
-  title: 'it ends again and again in the same way',
+  title: 'it keeps exiting in the same way',
   severity: 40,
   scope: 'process',
   evidence: [
@@ -21,7 +21,7 @@ export const CRASH_LOOP: FaultDefinition = {
       weight: 'rules-out',
       finding: (f) =>
         repeatedExitCount(f) < LOOP_EXITS
-          ? `${repeatedExitCount(f)} ends alike since it last held, not ${LOOP_EXITS}`
+          ? `recent exits: ${repeatedExitCount(f)} (a crash loop needs ${LOOP_EXITS})`
           : undefined,
     },
     {
@@ -32,7 +32,7 @@ export const CRASH_LOOP: FaultDefinition = {
       finding: (f) =>
         repeatedExitCount(f) < LOOP_EXITS
           ? undefined
-          : `${repeatedExitCount(f)} times ${lastEnd(f)} within ${LOOP_WITHIN_MS / 1000} s, without a healthy soak between`,
+          : `${repeatedExitCount(f)} times ${lastEnd(f)} within ${LOOP_WITHIN_MS / 1000} s, without a stable run in between`,
     },
     ANNOUNCED,
   ],

@@ -8,7 +8,7 @@ import { ANNOUNCED, FATAL_MARK, ORDERLY_EXIT, PROCESS_LIVES } from './shared/pro
 
 export const CRASH: FaultDefinition = {
   name: 'crash',
-  title: 'the process ended unasked',
+  title: 'the process exited unexpectedly',
   severity: 30,
   scope: 'process',
   evidence: [
@@ -25,7 +25,8 @@ export const CRASH: FaultDefinition = {
       from: 'kernel',
       means: 'its process is unknown, so the kernel cannot confirm its exit',
       weight: -4,
-      finding: (f) => (f.processState === 'unknown' ? 'no process is known whose end the kernel could confirm' : undefined),
+      finding: (f) =>
+        f.processState === 'unknown' ? 'its process is unknown, so the kernel cannot confirm its exit' : undefined,
     },
     {
       id: 'ended-by-signal',

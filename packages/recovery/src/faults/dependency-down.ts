@@ -17,7 +17,7 @@ const earlier = (f: Facts): readonly Neighbour[] =>
 
 export const DEPENDENCY_DOWN: FaultDefinition = {
   name: 'dependency-down',
-  title: 'what it depends on is down',
+  title: 'a dependency is down',
   severity: 45,
   scope: 'component',
   evidence: [
@@ -28,17 +28,17 @@ export const DEPENDENCY_DOWN: FaultDefinition = {
     {
       id: 'dependency-diagnosed',
       from: 'neighbours',
-      means: 'its dependency fell ill before it and is diagnosed',
+      means: 'its dependency failed before it and is diagnosed',
       weight: 6,
       finding: (f) => {
         const [sick] = earlier(f).filter(({ verdict }) => verdict !== undefined);
-        return sick === undefined ? undefined : `it depends on ${sick.subject}, which fell ill before it: ${sick.verdict}`;
+        return sick === undefined ? undefined : `it depends on ${sick.subject}, which failed before it: ${sick.verdict}`;
       },
     },
     {
       id: 'dependency-suspected',
       from: 'neighbours',
-      means: 'its dependency fell ill before it and is not diagnosed yet',
+      means: 'its dependency failed before it and is not diagnosed yet',
       weight: 2,
       finding: (f) => {
         const [sick] = earlier(f).filter(({ verdict }) => verdict === undefined);
@@ -48,17 +48,17 @@ export const DEPENDENCY_DOWN: FaultDefinition = {
     {
       id: 'dependency-later',
       from: 'neighbours',
-      means: 'its dependency fell ill after it',
+      means: 'its dependency failed after it',
       weight: -2,
       finding: (f) => {
         const later = sickDependencies(f).find(({ since }) => f.onset !== undefined && since > f.onset);
-        return later === undefined ? undefined : `${later.subject}, on which it depends, fell ill after it`;
+        return later === undefined ? undefined : `${later.subject}, on which it depends, failed after it`;
       },
     },
     {
       id: 'other-dependants',
       from: 'neighbours',
-      means: 'other dependants are ill for the same reason',
+      means: 'other dependants fail for the same reason',
       weight: 1,
       finding: ({ neighbours }) => {
         const others = neighbours.filter(({ verdict }) => verdict === 'dependency-down');
@@ -70,7 +70,7 @@ export const DEPENDENCY_DOWN: FaultDefinition = {
       from: 'effort',
       means: 'its main thread is computing, not waiting',
       weight: -4,
-      finding: (f) => (computes(f) ? 'its main thread computes: it does not wait for anybody' : undefined),
+      finding: (f) => (computes(f) ? 'its main thread is computing, not waiting' : undefined),
     },
   ],
   experiments: ['connect', 'read-log'],

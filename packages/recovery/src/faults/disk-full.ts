@@ -25,7 +25,7 @@ const fullWithinMs = ({ freeBytes, shrinkingBytesPerSecond: rate }: DiskSpaceSig
 
 export const DISK_FULL: FaultDefinition = {
   name: 'disk-full',
-  title: 'there is no room left to write',
+  title: 'there is no space left to write',
   severity: 41,
   scope: 'host',
   evidence: [
@@ -35,7 +35,7 @@ export const DISK_FULL: FaultDefinition = {
       from: 'kernel',
       means: 'it is alive but silent, which a full disk does not cause',
       weight: 'rules-out',
-      finding: (f) => (f.silence !== undefined && isAlive(f) ? 'it is silent, which want of room does not explain' : undefined),
+      finding: (f) => (f.silence !== undefined && isAlive(f) ? 'it is silent, which a full disk does not explain' : undefined),
     },
     {
       id: 'store-refuses-writes',
@@ -64,7 +64,7 @@ export const DISK_FULL: FaultDefinition = {
       means: `less than ${NOTHING_LEFT_BYTES >> 20} MiB are free`,
       weight: 3,
       finding: (f) =>
-        (lowDisk(f)?.freeBytes ?? NOTHING_LEFT_BYTES) < NOTHING_LEFT_BYTES ? 'next to nothing is free' : undefined,
+        (lowDisk(f)?.freeBytes ?? NOTHING_LEFT_BYTES) < NOTHING_LEFT_BYTES ? 'almost no space is free' : undefined,
     },
     {
       id: 'full-soon',

@@ -26,7 +26,7 @@ export const DIVERGED: FaultDefinition = {
       weight: -5,
       finding: ({ neighbours }) => {
         const others = neighbours.filter(({ sameGroup, verdict }) => sameGroup === true && verdict === 'diverged');
-        return others.length === 0 ? undefined : `${others.map(({ subject }) => subject).join(', ')} is said to differ too`;
+        return others.length === 0 ? undefined : `${others.map(({ subject }) => subject).join(', ')} is reported to differ too`;
       },
     },
   ],

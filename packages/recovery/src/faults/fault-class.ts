@@ -26,7 +26,7 @@ export type Source =
   | 'effort'
   | 'own word'
   | 'peers'
-  | 'who sees whom'
+  | "the members' reports on their links"
   | 'detectors'
   | 'store alarms'
   | 'past ends'

@@ -32,7 +32,7 @@ function recurring({ recentIncidents, at, silence }: Facts): { readonly fault: F
 
 export const FLAPPING: FaultDefinition = {
   name: 'flapping',
-  title: 'it falls ill again after every repair',
+  title: 'it fails again after every repair',
   severity: 48,
   scope: 'process',
   evidence: [
@@ -54,7 +54,7 @@ export const FLAPPING: FaultDefinition = {
         const found = recurring(f);
         return found === undefined || found.times < RECURRENCES_MIN
           ? undefined
-          : `${found.fault} was mended ${found.times} times within ${BLOCK_MS / 60_000} minutes`;
+          : `${found.fault} was repaired ${found.times} times within ${BLOCK_MS / 60_000} minutes`;
       },
     },
   ],

@@ -25,7 +25,7 @@ export const FULL_PARTITION: FaultDefinition = {
     STOPPED,
     {
       id: 'on-the-good-side',
-      from: 'who sees whom',
+      from: "the members' reports on their links",
       means: "it is on the majority's side of the partition",
       weight: 'rules-out',
       finding: ({ reach, subject }) => {
@@ -37,15 +37,15 @@ export const FULL_PARTITION: FaultDefinition = {
     },
     {
       id: 'says-nothing',
-      from: 'who sees whom',
+      from: "the members' reports on their links",
       means: 'it does not report which peers it hears, so it may be dead or hung',
       weight: 'rules-out',
       finding: ({ reach, subject }) =>
-        reach.length > 0 && !reach.some(({ from }) => from === subject) ? 'it says nothing itself of whom it sees' : undefined,
+        reach.length > 0 && !reach.some(({ from }) => from === subject) ? 'it does not report which peers it hears' : undefined,
     },
     {
       id: 'two-blocks',
-      from: 'who sees whom',
+      from: "the members' reports on their links",
       means: `all links between two groups have been cut for ${LASTING_MS / 1000} s according to both ends, and the other group has the majority`,
       weight: 5,
       finding: (f) =>

@@ -25,7 +25,7 @@ const accusers = (f: Facts) => lastingVotesOn(f).filter(({ vote }) => vote === '
 
 export const GRAY: FaultDefinition = {
   name: 'gray',
-  title: 'well by its own word, sick for others',
+  title: 'it reports itself healthy, but fails for others',
   severity: 15,
   scope: 'process',
   evidence: [
@@ -43,7 +43,7 @@ export const GRAY: FaultDefinition = {
       from: 'health probe',
       means: 'it answers its health probe well',
       weight: 1,
-      finding: (f) => (f.health === 'good' ? 'it finds itself well' : undefined),
+      finding: (f) => (f.health === 'good' ? 'it reports itself healthy' : undefined),
     },
     {
       id: 'accused-from-outside',
@@ -80,7 +80,7 @@ export const GRAY: FaultDefinition = {
     },
     {
       id: 'a-link-is-bad',
-      from: 'who sees whom',
+      from: "the members' reports on their links",
       means: "the members' reports show a bad link that explains it",
       weight: -4,
       finding: (f) => {

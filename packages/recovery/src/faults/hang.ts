@@ -28,7 +28,7 @@ const isLong = (silence: Silence | undefined): boolean => silence !== undefined 
 
 export const HANG: FaultDefinition = {
   name: 'hang',
-  title: 'the process lives but does nothing',
+  title: 'the process is running but does not respond',
   severity: 20,
   scope: 'process',
   evidence: [
@@ -58,9 +58,7 @@ export const HANG: FaultDefinition = {
       means: `its main thread was idle during ${LONG_SILENCE_MS / 1000} s of silence`,
       weight: 1,
       finding: (f) =>
-        isIdle(f) && isLong(f.silence)
-          ? `it has hardly run in ${Math.round(f.silence?.ms ?? 0)} ms of silence, and did not want to`
-          : undefined,
+        isIdle(f) && isLong(f.silence) ? `it was idle during ${Math.round(f.silence?.ms ?? 0)} ms of silence` : undefined,
     },
     {
       id: 'computes',

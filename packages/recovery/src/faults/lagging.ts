@@ -9,7 +9,7 @@ const LASTING_MS = 30_000;
 
 export const LAGGING: FaultDefinition = {
   name: 'lagging',
-  title: 'it is far behind, and moves',
+  title: 'it is far behind, but making progress',
   severity: 8,
   scope: 'process',
   evidence: [
@@ -20,7 +20,8 @@ export const LAGGING: FaultDefinition = {
       from: 'lag',
       means: 'it applies no entries, so it is stuck and not lagging',
       weight: 'rules-out',
-      finding: ({ lag }) => (lag !== undefined && lag.entries > 0 && lag.appliesPerSecond <= 0 ? 'it stands still' : undefined),
+      finding: ({ lag }) =>
+        lag !== undefined && lag.entries > 0 && lag.appliesPerSecond <= 0 ? 'it makes no progress' : undefined,
     },
     {
       id: 'far-behind',

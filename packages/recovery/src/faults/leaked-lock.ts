@@ -29,7 +29,7 @@ export const LEAKED_LOCK: FaultDefinition = {
       means: 'the holder of the lock is active',
       weight: 'rules-out',
       finding: ({ locks }) =>
-        locks.length > 0 && locks.every(({ holderState }) => holderState === 'busy') ? 'its holder works' : undefined,
+        locks.length > 0 && locks.every(({ holderState }) => holderState === 'busy') ? 'its holder is active' : undefined,
     },
     {
       id: 'holder-gone',

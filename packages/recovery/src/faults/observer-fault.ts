@@ -21,7 +21,7 @@ const observersHear = (f: Facts): boolean => observersUp(f).length >= HEARING_MI
 
 export const OBSERVER_FAULT: FaultDefinition = {
   name: 'observer-fault',
-  title: 'only this observer finds it ill',
+  title: 'only this agent sees it fail',
   severity: 3,
   scope: 'process',
   evidence: [
@@ -32,7 +32,7 @@ export const OBSERVER_FAULT: FaultDefinition = {
       from: 'own clock',
       means: 'this observer hears it, so there is no accusation to doubt',
       weight: 'rules-out',
-      finding: (f) => (f.silence === undefined ? 'this observer accuses it of no silence' : undefined),
+      finding: (f) => (f.silence === undefined ? 'this observer does not report it as silent' : undefined),
     },
     {
       id: 'late-itself',
@@ -67,7 +67,7 @@ export const OBSERVER_FAULT: FaultDefinition = {
       weight: 2,
       finding: ({ fleet }) =>
         fleet !== undefined && fleet.total >= FLEET_MIN && fleet.unwell >= fleet.total
-          ? `all ${fleet.total} that this observer watches seem unwell`
+          ? `all ${fleet.total} that this observer watches seem unhealthy`
           : undefined,
     },
     {
@@ -91,7 +91,7 @@ export const OBSERVER_FAULT: FaultDefinition = {
       weight: -3,
       finding: (f) =>
         computes(f) || (isAlive(f) && f.processState === 'blocked')
-          ? 'the kernel shows what it does instead of answering'
+          ? 'the kernel shows that it is computing or waiting for a disk'
           : undefined,
     },
   ],

@@ -23,7 +23,7 @@ const lateLoop = (f: Facts) => current(f, 'loop').find(({ late }) => late);
 
 export const OVERLOAD: FaultDefinition = {
   name: 'overload',
-  title: 'more is asked of it than it can do, and it stays so',
+  title: 'it is under more load than it can handle',
   severity: 14,
   scope: 'component',
   evidence: [
@@ -34,7 +34,7 @@ export const OVERLOAD: FaultDefinition = {
       from: 'detectors',
       means: 'no declared probe or metric says that clients suffer',
       weight: 'rules-out',
-      finding: (f) => (clientsSuffer(f) === undefined ? 'nothing that was declared says that clients suffer' : undefined),
+      finding: (f) => (clientsSuffer(f) === undefined ? 'no declared probe or metric shows an effect on clients' : undefined),
     },
     {
       id: 'clients-suffer',
@@ -57,7 +57,7 @@ export const OVERLOAD: FaultDefinition = {
       weight: 2,
       finding: (f) => {
         const late = lateLoop(f);
-        return f.health === 'good' && late !== undefined ? `its event loop turns ${Math.round(late.delayMs)} ms late` : undefined;
+        return f.health === 'good' && late !== undefined ? `its event loop is ${Math.round(late.delayMs)} ms late` : undefined;
       },
     },
     {

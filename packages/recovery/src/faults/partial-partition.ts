@@ -17,7 +17,7 @@ export const PARTIAL_PARTITION: FaultDefinition = {
     STOPPED,
     {
       id: 'one-way',
-      from: 'who sees whom',
+      from: "the members' reports on their links",
       means: `a link has worked in one direction only for ${LASTING_MS / 1000} s`,
       weight: 5,
       finding: ({ reach, subject }) => {
@@ -27,7 +27,7 @@ export const PARTIAL_PARTITION: FaultDefinition = {
     },
     {
       id: 'not-transitive',
-      from: 'who sees whom',
+      from: "the members' reports on their links",
       means: `a link is cut for ${LASTING_MS / 1000} s, and a third member has good links to both ends`,
       weight: 5,
       finding: ({ reach, subject }) => {

@@ -51,7 +51,7 @@ export const QUORUM_LOST: FaultDefinition = {
     },
     {
       id: 'no-large-block',
-      from: 'who sees whom',
+      from: "the members' reports on their links",
       means: 'all members report, and no connected group of them is a majority',
       weight: 2,
       finding: ({ reach }) => {
@@ -63,7 +63,7 @@ export const QUORUM_LOST: FaultDefinition = {
     },
     {
       id: 'majority-elsewhere',
-      from: 'who sees whom',
+      from: "the members' reports on their links",
       means: 'the other members have a majority without it, so it is merely cut off',
       weight: -6,
       finding: ({ reach, subject }) => {

@@ -84,7 +84,7 @@ export const SLOW_DISK: FaultDefinition = {
     {
       id: 'disk-of-host-sick',
       from: 'neighbours',
-      means: 'the disk of another subject on its machine is sick too',
+      means: 'the disk of another subject on its machine is slow too',
       weight: 1,
       finding: (f) => {
         const [beside] = disksBeside(f);

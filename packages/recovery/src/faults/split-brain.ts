@@ -30,7 +30,7 @@ const wentOnMs = ({ own, newer }: Rivalry): number => own.at - Math.max(own.sinc
 
 export const SPLIT_BRAIN: FaultDefinition = {
   name: 'split-brain',
-  title: 'it still claims what another has by a higher epoch',
+  title: 'it still claims a role that another holds with a higher epoch',
   severity: 70,
   scope: 'cluster',
   evidence: [
@@ -41,7 +41,7 @@ export const SPLIT_BRAIN: FaultDefinition = {
       from: 'claims',
       means: 'nobody else claims the same role with a higher epoch',
       weight: 'rules-out',
-      finding: (f) => (rivalryOf(f) === undefined ? 'nobody claims what it claims by a higher epoch' : undefined),
+      finding: (f) => (rivalryOf(f) === undefined ? 'nobody else claims its role with a higher epoch' : undefined),
     },
     {
       id: 'goes-on',

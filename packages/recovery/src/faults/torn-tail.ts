@@ -11,7 +11,7 @@ import { ANNOUNCED, PROCESS_LIVES } from './shared/process.js';
 
 export const TORN_TAIL: FaultDefinition = {
   name: 'torn-tail',
-  title: 'the end of its log is half a write that was never acknowledged',
+  title: 'its log ends with a partial write that was never acknowledged',
   severity: 31,
   scope: 'process',
   evidence: [

@@ -13,7 +13,7 @@ import { OBSERVER_LATE, STARVED } from './shared/silence.js';
 
 export const UNHEALTHY: FaultDefinition = {
   name: 'unhealthy',
-  title: 'what was declared says that it is ill',
+  title: 'a declared probe, metric or log pattern reports a failure',
   severity: 5,
   scope: 'process',
   evidence: [
@@ -53,9 +53,9 @@ export const UNHEALTHY: FaultDefinition = {
     {
       id: 'bad-by-own-word',
       from: 'health probe',
-      means: 'it answers its health probe, and says that it is ill',
+      means: 'it answers its health probe, and reports a failure',
       weight: 1,
-      finding: (f) => (f.health === 'bad' ? 'its health probe says bad' : undefined),
+      finding: (f) => (f.health === 'bad' ? 'its health probe fails' : undefined),
     },
     STARVED,
     OBSERVER_LATE,
@@ -66,7 +66,7 @@ export const UNHEALTHY: FaultDefinition = {
       weight: -2,
       finding: ({ neighbours }) => {
         const sick = neighbours.find(({ dependsOn }) => dependsOn);
-        return sick === undefined ? undefined : `${sick.subject}, on which it depends, is unwell too`;
+        return sick === undefined ? undefined : `${sick.subject}, on which it depends, is unhealthy too`;
       },
     },
   ],

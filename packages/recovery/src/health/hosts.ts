@@ -21,7 +21,7 @@ function judgeHost(host: HostEvidence, { isStarting }: HealthEvidence): Omit<Jud
   if (isFresh(host))
     return { state: 'unknown', reason: 'its agent is of an older version, which reports no conditions', next, expected: true };
   if (report?.isStopping === true && ageMs !== undefined)
-    return { state: 'down', reason: 'it was stopped in order; start Reknit there again', next, expected: true };
+    return { state: 'down', reason: 'it was stopped gracefully; start Reknit there again', next, expected: true };
   if (host.hasLeft === true)
     return { state: 'down', reason: 'its agent was stopped; start Reknit there again', next, expected: true };
   const cure = 'check the machine and the network, and that Reknit runs there with the same secret';

@@ -114,7 +114,7 @@ function judgeStore(facts: StoreFacts): Judgement {
   if (served.length === 0 && read.length > 0) return { ...(isExternal ? lostEtcd(facts) : lostMajority(facts)), evidenceAt };
   if (served.length === 0 && (answers.length === 0 || isExternal)) {
     const expected = hosts.every(({ report }) => report.store?.isStarting === true);
-    return { state: 'unknown', reason: 'no read has ended yet', evidenceAt: undefined, outage: true, expected };
+    return { state: 'unknown', reason: 'no read has completed yet', evidenceAt: undefined, outage: true, expected };
   }
   return { ...whileServing(facts, read), evidenceAt };
 }

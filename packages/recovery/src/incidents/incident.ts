@@ -13,7 +13,7 @@ import type { Check } from '../verify/check.js';
 export const INCIDENT_FORMAT = 1;
 
 /** Why an incident that was left to a human expires when its subject fails anew. */
-export const SUPERSEDED = 'a new incident of the same subject takes its place';
+export const SUPERSEDED = 'superseded by a new incident of the same subject';
 
 /** The subject of the incidents about the backup. No instance has this name, because theirs end with a number. */
 export const BACKUP_SUBJECT = 'backup';

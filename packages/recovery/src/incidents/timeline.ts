@@ -47,7 +47,7 @@ export function chapterOf(incident: Incident): Chapter {
   const name = incident.request?.action ?? diagnosis?.verdict ?? 'incident';
   return {
     number: earlier.filter((entry) => HANDED_OVER.has(entry.phase)).length,
-    name: handedOver < 0 ? `${name} ${subject}` : `${name} ${subject}: in the hands of a human`,
+    name: handedOver < 0 ? `${name} ${subject}` : `${name} ${subject}: waiting for an operator`,
     startAt,
     endAt,
     attributes: attributesOf(incident),

@@ -215,7 +215,7 @@ function writeCondensed(
 
 /** Restores the size of a file that was truncated. On a full disk the journal goes on with the file as it is. */
 function growAgain({ log }: Runtime, file: DiskFile): void {
-  log.log('error', 'the journal was cut short: what stood behind its end is lost', { path: file.path, bytes: file.size() });
+  log.log('error', 'the journal was truncated: its last entries are lost', { path: file.path, bytes: file.size() });
   try {
     file.preallocate(FILE_BYTES);
   } catch (error) {
@@ -226,7 +226,10 @@ function growAgain({ log }: Runtime, file: DiskFile): void {
 /** Keeps the damaged lines of the last start, so that a person can see what was lost. */
 function setAside({ disk, log }: Runtime, directory: string, lines: readonly Uint8Array[]): void {
   const path = damagedPath(directory);
-  log.log('error', 'the disk has changed lines of the journal: they are left out, and kept apart', { lines: lines.length, path });
+  log.log('error', 'some lines of the journal are damaged: they are skipped, and saved separately', {
+    lines: lines.length,
+    path,
+  });
   try {
     if (disk.exists(path)) disk.remove(path);
     const file = disk.open(path, 'create');

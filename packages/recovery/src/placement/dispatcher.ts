@@ -119,7 +119,7 @@ export class Dispatcher {
     const from = lastHostOf(where);
     const next = `reknit resume ${subject}`;
     const cure = `On one of them, apply the file that ${from} had with  reknit apply -f FILE , or start it as declared there with  ${next}`;
-    const reason = `it runs nowhere: the hosts that could take it (${differing.join(', ')}) declare it otherwise than ${from} did. ${cure}`;
+    const reason = `it runs nowhere: the hosts that could take it (${differing.join(', ')}) declare it differently than ${from} did. ${cure}`;
     let incident = stranded === undefined ? undefined : (await this.#open(incidentKey(stranded)))?.value;
     if (incident === undefined) {
       const written = await this.#writeDown({ place, from }, controllerEpoch, (loss) => incidentOfStranding(loss, reason));
@@ -203,7 +203,7 @@ export class Dispatcher {
     const incident = describe({ move, subject, policy, at: stamp(), epoch: controllerEpoch, observer, before: before?.value });
     const key = incidentKey(incident.id);
     if (before === undefined) return { incident, when: [{ key, modRevision: 0 }], writes: [putIncident(incident)] };
-    const reason = `its host ${move.from} is gone: it goes on as incident ${incident.id}`;
+    const reason = `its host ${move.from} is gone: continued as incident ${incident.id}`;
     const closed = enter(before.value, { kind: 'expired', at: stamp(), reason });
     const when = [
       { key, modRevision: 0 },

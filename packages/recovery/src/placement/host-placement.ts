@@ -185,7 +185,7 @@ export class HostPlacement implements PlacementControl {
 
   #spokenPlace(subject: string, where: Whereabouts): string {
     if (where.kind === 'ordered') return `is to run on ${where.to}`;
-    if (where.kind === 'given-up') return `is given up by ${where.from}, and another host is looked for`;
+    if (where.kind === 'given-up') return `is released by ${where.from}; looking for another host`;
     if (where.expected === true) return `is to run on ${where.host}`;
     if (!this.#book.isHeld(where.host)) return `was last on ${where.host}, whose agent is lost`;
     if (!mayDeclare(this.#book.declarations.get(where.host), subject))
@@ -284,7 +284,7 @@ export class HostPlacement implements PlacementControl {
       }
       await sleep(clock, ROUND_EVERY_MS / 4);
     }
-    return { kind: 'retry', detail: 'no quorum of the store answers, so that another host could be chosen' };
+    return { kind: 'retry', detail: 'no quorum of the store answers, so no other host can be chosen' };
   }
 
   /** Returns undefined if the record has to be read again. */
@@ -296,7 +296,7 @@ export class HostPlacement implements PlacementControl {
       return { kind: 'done', detail: isHere ? `it has moved to ${host}` : (this.elsewhere(subject) ?? '') };
     const tried = withHost(place.order?.incident === order.incident ? place.refused : [], host);
     if (!this.canMove(subject, order.incident, order.isRequested === true ? 'operator' : 'controller'))
-      return { kind: 'not-here', detail: `no other host that may run it is there: ${tried.join(', ')} tried` };
+      return { kind: 'not-here', detail: `no other host that may run it is available: ${tried.join(', ')} tried` };
     const where: Whereabouts = { kind: 'given-up', from: host, since: stamp() };
     const next = withDigest({ ...place, order, refused: tried, where }, this.#movables.get(subject)?.digest);
     const record: Write = { kind: 'put', key: incidentKey(incident.id), value: encodeIncident(incident) };
@@ -336,7 +336,7 @@ export class HostPlacement implements PlacementControl {
   }
 
   #endUnconfirmed(): void {
-    const reason = 'no quorum of the store confirms that it may run here, and another host may begin it';
+    const reason = 'no quorum of the store confirms that it may run here, and another host may start it';
     for (const subject of this.#here) {
       if (this.#whyUnconfirmed(subject) === undefined) continue;
       this.#here.delete(subject);

@@ -97,7 +97,7 @@ const names = (kin: readonly Kin[]): string => kin.map(({ subject }) => subject)
 
 function tooMuchAtOnce(question: BrakeQuestion, { concurrentMax }: BrakeSettings): string | undefined {
   const busy = others(question).filter(({ isUnderRepair }) => isUnderRepair);
-  return busy.length < concurrentMax ? undefined : `${busy.length} repairs are under way (${names(busy)}), no more at a time`;
+  return busy.length < concurrentMax ? undefined : `${busy.length} repairs are under way (${names(busy)}), which is the limit`;
 }
 
 function groupBusy(question: BrakeQuestion): string | undefined {
@@ -112,7 +112,7 @@ function tooManyUnwell(question: BrakeQuestion, { unwellShareMax }: BrakeSetting
   const group = ofGroup(question, question.kin);
   const unwell = group.filter(({ isWell }) => !isWell);
   if (group.length < GROUP_MIN || unwell.length <= group.length * unwellShareMax) return undefined;
-  return `${unwell.length} of ${group.length} of ${question.policy.group} are unwell at once: what they share is sick, or this observer`;
+  return `${unwell.length} of ${group.length} of ${question.policy.group} are unhealthy at once: the cause may be shared, or this agent may be at fault`;
 }
 
 /** A serving voter is not taken out of service if the rest would be no majority. */

@@ -31,7 +31,7 @@ export function effectiveMode({ at, declared = 'active', own, global, fault }: M
   const candidates: EffectiveMode[] = [
     isInForce(own, at) ? { mode: own.mode, source: `set by ${own.by}` } : { mode: declared, source: 'as declared' },
     ...(isInForce(global, at) ? [{ mode: global.mode, source: `set for everything by ${global.by}` }] : []),
-    ...(fault === undefined ? [] : [{ mode: fault, source: 'a fault of this class is never mended without an approval' }]),
+    ...(fault === undefined ? [] : [{ mode: fault, source: 'a fault of this class is only repaired after an approval' }]),
   ];
   return candidates.reduce((strictest, each) => (strictness(each.mode) > strictness(strictest.mode) ? each : strictest));
 }

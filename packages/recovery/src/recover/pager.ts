@@ -190,12 +190,12 @@ export class Pager {
     const { onTold } = this.#options;
     try {
       await channel.send(page);
-      onTold(page, `a human was told by ${channel.name}${page.resolved ? ' that it is resolved' : ''}`);
+      onTold(page, `a page was sent through ${channel.name}${page.resolved ? ' that it is resolved' : ''}`);
       return true;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.#refusal = `${channel.name} has not taken a page: ${reason}`;
-      if (this.#failures === 0) onTold(page, `${channel.name} did not take the page, it is tried again: ${reason}`);
+      this.#refusal = `${channel.name} did not accept a page: ${reason}`;
+      if (this.#failures === 0) onTold(page, `${channel.name} did not accept the page, retrying: ${reason}`);
       return false;
     }
   }

@@ -10,36 +10,36 @@ interface Meaning {
 }
 
 const MEANINGS: Readonly<Record<Action, Meaning>> = {
-  wait: { text: (subject) => `give ${subject} a while to come back by itself`, expectedMs: 5000 },
+  wait: { text: (subject) => `wait for ${subject} to recover by itself`, expectedMs: 5000 },
   fence: {
-    text: () => 'keep what can be seen of the process, end it by force, and wait for the kernel to confirm its end',
+    text: () => 'save the state of the process, kill it, and wait for its exit',
     expectedMs: 100,
   },
-  stop: { text: (subject) => `ask ${subject} to end in order`, expectedMs: 1000 },
-  restart: { text: (subject) => `restart ${subject}, again with back-off as long as it ends`, expectedMs: 2000 },
-  'step-down': { text: (subject) => `let ${subject} give up what it leads`, expectedMs: 500 },
-  'hand-over': { text: (subject) => `hand what ${subject} leads to a member that is well`, expectedMs: 500 },
+  stop: { text: (subject) => `stop ${subject} gracefully`, expectedMs: 1000 },
+  restart: { text: (subject) => `restart ${subject}, with back-off if it keeps exiting`, expectedMs: 2000 },
+  'step-down': { text: (subject) => `make ${subject} give up its leadership`, expectedMs: 500 },
+  'hand-over': { text: (subject) => `transfer the leadership of ${subject} to a healthy member`, expectedMs: 500 },
   compact: { text: () => 'compact the history to make room', expectedMs: 10_000 },
-  alarm: { text: () => 'set the alarm of a store that is full, or lift it once there is room', expectedMs: 100 },
+  alarm: { text: () => 'raise the NOSPACE alarm, or clear it once there is space', expectedMs: 100 },
   rebuild: {
-    text: (subject) => `set the data of ${subject} aside, and let it fetch them anew from its peers`,
+    text: (subject) => `move the data of ${subject} aside, and rebuild it from its peers`,
     expectedMs: 60_000,
   },
   replace: {
-    text: (subject) => `let a spare take the place of ${subject}; nothing of it is removed before the spare has caught up`,
+    text: (subject) => `replace ${subject} with a spare; nothing is removed until the spare has caught up`,
     expectedMs: 60_000,
   },
   relocate: { text: (subject) => `run ${subject} elsewhere`, expectedMs: 5000 },
-  'revoke-lock': { text: () => 'take the lock from the holder that is gone, by its epoch', expectedMs: 100 },
+  'revoke-lock': { text: () => 'revoke the lock of the holder that is gone', expectedMs: 100 },
   'roll-back': { text: (subject) => `undo the last change of ${subject}`, expectedMs: 5000 },
-  throttle: { text: (subject) => `ask less of ${subject}`, expectedMs: 100 },
+  throttle: { text: (subject) => `reduce the load on ${subject}`, expectedMs: 100 },
   'unsafe-recover': {
-    text: () => 'let the survivors go on without the majority that is lost: what only it knew is lost with it',
+    text: () => 'continue with the surviving members; writes that only the lost majority had are lost',
     expectedMs: 30_000,
   },
-  'suspend-accusations': { text: () => 'accuse nobody while this observer is sick itself', expectedMs: 0 },
+  'suspend-accusations': { text: () => 'suspend repairs while this agent may itself be at fault', expectedMs: 0 },
   run: { text: (subject) => `run a command that is declared for ${subject}`, expectedMs: 1000 },
-  reload: { text: (subject) => `let ${subject} read its configuration again`, expectedMs: 1000 },
+  reload: { text: (subject) => `reload the configuration of ${subject}`, expectedMs: 1000 },
   page: { text: () => 'ask a human', expectedMs: 0 },
 };
 
@@ -80,8 +80,8 @@ const HARMLESS: readonly Action[] = ['wait', 'throttle', 'reload', 'suspend-accu
 
 function lossOf(subject: string, steps: readonly PlanStep[], { state, voters }: Pick<Policy, 'state' | 'voters'>): string {
   const actions = steps.flatMap(({ action, skipped }) => (skipped === undefined ? [action] : []));
-  if (actions.includes('unsafe-recover')) return 'what was acknowledged and is durable on none of the survivors';
-  if (actions.every((action) => HARMLESS.includes(action))) return 'nothing by this plan: it ends no process';
+  if (actions.includes('unsafe-recover')) return 'acknowledged writes that none of the survivors has stored';
+  if (actions.every((action) => HARMLESS.includes(action))) return 'nothing: this plan stops no process';
   if (state === 'volatile') return `all data of ${subject}: it keeps them in memory only (state: volatile)`;
   if (voters === true) return 'none: what was acknowledged is durable on a majority';
   const moved = actions.includes('relocate') ? ', and its files do not move to another host' : '';
@@ -98,7 +98,7 @@ interface RungContext {
 function stepOf(subject: string, action: Action, { rung, actions, cannot }: RungContext): PlanStep {
   const missing = actions.find(cannot);
   const step = { action, rung, text: MEANINGS[action].text(subject) };
-  return missing === undefined ? step : { ...step, skipped: `${missing} is nothing that its driver can do` };
+  return missing === undefined ? step : { ...step, skipped: `its driver does not support ${missing}` };
 }
 
 /** Only the first rung that can be tried counts, because later ones run only if it is futile. */
@@ -112,5 +112,5 @@ export function describePlan({ steps }: Pick<Plan, 'steps'>): string {
   const tried = steps.filter(({ skipped }) => skipped === undefined);
   const rungs = [...new Set(tried.map(({ rung = 0 }) => rung))];
   const spoken = rungs.map((at) => tried.flatMap(({ rung = 0, text }) => (rung === at ? [text] : [])).join(', then '));
-  return spoken.length === 0 ? 'nothing' : spoken.join('; if that is futile: ');
+  return spoken.length === 0 ? 'nothing' : spoken.join('; if that fails: ');
 }

@@ -90,7 +90,7 @@ export class RepairLock {
 
   async #take(group: string, subject: string): Promise<string | undefined> {
     const own = this.#locks.get(group);
-    if (own !== undefined) return own.subject === subject ? own.answer : `${own.subject} is in hand at this moment`;
+    if (own !== undefined) return own.subject === subject ? own.answer : `${own.subject} is being repaired`;
     const lock: Lock = { subject, answer: Promise.resolve().then(() => this.#ask(group, lock)) };
     this.#locks.set(group, lock);
     lock.renewals = repeatRounds(this.#options.clock, KEEP_EVERY_MS, async () => this.#renew(lock));
@@ -107,13 +107,13 @@ export class RepairLock {
     const key = turnKey(group);
     try {
       lock.lease = await Lease.grant(this.#options, LOCK_TTL_MS, this.#call);
-      const value = `${lock.subject} is in hand of the ${observer}`;
+      const value = `${lock.subject} is being repaired by the ${observer}`;
       const writes = [{ kind: 'put', key, value, lease: lock.lease.id }] as const;
       const { committed } = await store.transact('_system', { when: [{ key, createRevision: 0 }], writes }, this.#call);
-      if (!committed) return (await store.get('_system', key, this.#call))?.value ?? 'another one was in hand until now';
+      if (!committed) return (await store.get('_system', key, this.#call))?.value ?? 'another repair has only just finished';
       return undefined;
     } catch (error) {
-      return `no quorum says whether another one is in hand (${messageOf(error)})`;
+      return `no quorum answers, so another repair may be running (${messageOf(error)})`;
     }
   }
 

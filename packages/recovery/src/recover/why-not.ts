@@ -192,7 +192,7 @@ function declaration(_action: Intent, { subject, view: { mismatch } }: WhyNotQue
   const next = 'reknit apply -f FILE';
   if (mismatch.kind === 'undeclared') return reasonIf('undeclared', `${subject} is not declared there`, next);
   const cure = `apply the same file there with  ${next} , or accept the difference there with  reknit resume ${subject}`;
-  return reasonIf('other-declaration', `${subject} is declared otherwise than on ${mismatch.from}; ${cure}`, next);
+  return reasonIf('other-declaration', `${subject} is declared differently than on ${mismatch.from}; ${cure}`, next);
 }
 
 /** A serving subject is not stopped for a restart while the start that follows would be held back. */
@@ -274,7 +274,7 @@ function dependencies(action: Intent, question: WhyNotQuestion): readonly Reason
   return [
     ...missing.flatMap((name) => reasonIf('dependency', `it depends on ${name}, which is not up`, 'reknit why')),
     ...ill.flatMap((name) =>
-      reasonIf('dependency', `it depends on ${name}, which is ill or has only just recovered`, 'reknit why'),
+      reasonIf('dependency', `it depends on ${name}, which is unhealthy or has only just recovered`, 'reknit why'),
     ),
   ];
 }
@@ -357,15 +357,14 @@ function budgets(action: Intent, { subject, view }: WhyNotQuestion): readonly Re
       },
     ];
   if (action !== 'restart' || restarts === undefined || !isSpent(restarts.budget, at, restarts.backOff)) return repairs;
-  const text = `the budget of ${restarts.backOff.restartsMax} restarts without a healthy soak is spent`;
+  const text = `the budget of ${restarts.backOff.restartsMax} restarts without a stable run is spent`;
   return [...repairs, { kind: 'restart-budget', text, next }];
 }
 
 function backOff(action: Intent, { subject, view: { halt, retryAt, at } }: WhyNotQuestion): readonly Reason[] {
   if (action !== 'start') return [];
   const next = `reknit restart ${subject}`;
-  if (halt !== undefined && halt.retries !== true)
-    return reasonIf('given-up', 'it is not started again until somebody acts', next);
+  if (halt !== undefined && halt.retries !== true) return reasonIf('given-up', 'it stays down until an operator starts it', next);
   if (retryAt === undefined || retryAt <= at) return [];
   return [{ kind: 'back-off', text: `the next start comes in ${seconds(retryAt - at)} (back-off)`, until: retryAt, next }];
 }

@@ -37,12 +37,12 @@ export async function checkIdentity({ driver, subject, boot, callTimeoutMs }: Ch
   const found = await driver.identify(subject, callTimeoutMs);
   if (found === undefined) return wait('no authenticated answer on its port');
   if (!sameBoot(found, boot)) return wrong(`boot ${found.bootId} (pid ${found.process.pid}) answers, not ${boot.bootId}`);
-  return good(`pid ${boot.process.pid}, boot ${boot.bootId} proved itself`);
+  return good(`pid ${boot.process.pid}, boot ${boot.bootId} is authenticated`);
 }
 
 export async function checkProbe({ driver, subject, callTimeoutMs }: CheckContext): Promise<Answer> {
   const { health } = (await driver.probe?.(subject, callTimeoutMs)) ?? { health: 'not-tried' };
-  return health === 'good' || health === 'not-tried' ? good('its probes are good') : wait(`its health probe says: ${health}`);
+  return health === 'good' || health === 'not-tried' ? good('its probes pass') : wait(`its health probe says: ${health}`);
 }
 
 /** Its own verification may take longer than a call: it reads what it likes. */
@@ -63,7 +63,7 @@ export async function checkMetrics({ driver, subject }: CheckContext): Promise<A
   );
   if (bad.length > 0) return wait(bad.map(describeSignal).join('; '));
   const metrics = signals.filter(({ kind }) => kind === 'metric').length;
-  return good(`${metrics} metrics in band, no pattern of an error in its log`);
+  return good(`${metrics} metrics within their limits, no error pattern in its log`);
 }
 
 /** The canary is written and read back through the restarted member, in `_system`. Clients' data are only read. */
@@ -142,7 +142,7 @@ function differing(
   const holding = (hash: StateHash): number => hashes.filter((other) => other.hash === hash.hash).length;
   const right = hashes.find((hash) => holding(hash) * 2 > context.members().length);
   const errant = members.filter((_, at) => hashes[at]?.hash !== right?.hash).map(({ subject }) => subject);
-  if (right === undefined) return wrong(`${where}: hashes differ, and no majority holds the same`);
+  if (right === undefined) return wrong(`${where}: hashes differ, and no majority agrees`);
   const detail = `${where}: hashes differ: ${errant.join(', ')} holds another state than the majority`;
   return { kind: 'wrong', detail, errant };
 }

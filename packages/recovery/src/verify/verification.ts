@@ -120,7 +120,7 @@ async function repeat(
     if (answer.kind === 'wrong') wrong++;
     if (answer.kind === 'wrong' && wrong >= WRONG_MAX)
       return isAnothers(answer, subject, watcher) ? undefined : { kind: 'failed', check, reason: answer.detail };
-    if (clock.now() >= deadline) return { kind: 'failed', check, reason: `not within the bound: ${answer.detail}` };
+    if (clock.now() >= deadline) return { kind: 'failed', check, reason: `timed out: ${answer.detail}` };
     await sleep(clock, retryMs);
   }
 }

@@ -257,7 +257,7 @@ describe('a pattern that took long for its lines', () => {
   test('again and again is given up, and a person is told', async () => {
     const fixture = watched(600, 600);
     await fixture.clock.advance(5000);
-    expect(fixture.warnings).toEqual([expect.stringContaining('needs too long')]);
+    expect(fixture.warnings).toEqual([expect.stringContaining('is too slow')]);
   });
 });
 

@@ -325,7 +325,7 @@ it('a channel that refuses a page is shown in the status until it takes it', asy
   mute.add('a');
   ill.add('n1');
   await within(20_000);
-  expect(shown()).toBe('pager has not taken a page: no route');
+  expect(shown()).toBe('pager did not accept a page: no route');
   mute.clear();
   await within(60_000);
   expect(shown()).toBeUndefined();

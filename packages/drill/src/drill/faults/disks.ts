@@ -22,7 +22,7 @@ export const SLOW_DISK: DrillFault = {
 
 export const FULL_DISK: DrillFault = {
   kind: 'full-disk',
-  description: `no room on its disk, for ${FULL_MS / 1000} s`,
+  description: `no space on its disk, for ${FULL_MS / 1000} s`,
   right: 'disk-full',
   response: 'outlast',
   inject: (cluster, { name }) => setFaultSwitch(cluster, name, { kind: 'full-disk', ms: FULL_MS }),
@@ -67,7 +67,7 @@ function corruptSegment(logDirectory: string): void {
   if (newest === undefined)
     throw new OperationError(
       `there is no log in ${logDirectory}`,
-      'the node has written nothing yet: let it work before it is drilled',
+      'the node has written nothing yet: put load on it before the drill',
     );
   const file = openSync(join(logDirectory, newest), 'r+');
   try {

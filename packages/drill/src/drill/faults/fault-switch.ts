@@ -9,7 +9,7 @@ export async function setFaultSwitch({ layout, dataDir }: SupervisedCluster, nam
   try {
     await injectFault(clientUrl(node), readFileSync(secretPath(dataDir)), fault);
   } catch (error) {
-    throw new OperationError(`the fault could not be made in ${name}: ${reasonOf(error)}`, `see the logs in ${dataDir}`);
+    throw new OperationError(`the fault could not be injected into ${name}: ${reasonOf(error)}`, `see the logs in ${dataDir}`);
   }
 }
 

@@ -18,7 +18,7 @@ export const CRASH: DrillFault = {
 
 export const HANG: DrillFault = {
   kind: 'hang',
-  description: 'SIGSTOP, for good',
+  description: 'SIGSTOP, without SIGCONT',
   right: 'hang',
   response: 'heal',
   inject: async (cluster, victim) => send(cluster, victim, 'SIGSTOP'),
@@ -63,7 +63,4 @@ function send({ runtime }: SupervisedCluster, { name, process }: Victim, signal:
 }
 
 const goneTooEarly = (name: string, { pid }: ProcessIdentity): OperationError =>
-  new OperationError(
-    `${name} (pid ${pid}) was gone before the drill had done with it`,
-    'see its log, and the agent log beside it',
-  );
+  new OperationError(`${name} (pid ${pid}) exited unexpectedly during the drill`, 'see its log, and the agent log beside it');

@@ -19,7 +19,7 @@ export function describeVotes(gossip: Gossip, subject: string): string | undefin
   if (gossip.votesElsewhere(subject).length === 0) return undefined;
   const { verdict, up, down, stale, needed, votes } = gossip.votesOn(subject);
   const hosts = up + down + stale;
-  const counts = `${up} of ${hosts} hosts say up, ${down} down, ${stale} nothing lately`;
+  const counts = `${up} of ${hosts} hosts say up, ${down} down, ${stale} without a recent report`;
   return `${subject}: seen from outside: ${verdict === 'undecided' ? `undecided (it takes ${needed})` : verdict}: ${counts}: ${each(votes)}`;
 }
 
@@ -34,7 +34,5 @@ const each = (votes: VoteCount['votes']): string =>
 /** Returns a sentence only while this agent hears no other. */
 export const describeIsolation = (gossip: Gossip): readonly string[] =>
   gossip.isAlone
-    ? [
-        `this agent hears none of the other ${gossip.members.length}: it suspects itself, and says nothing about anybody from afar`,
-      ]
+    ? [`this agent hears none of the other ${gossip.members.length}: it may be cut off, so it does not vote on other hosts`]
     : [];

@@ -11,10 +11,10 @@ const MS_PER_SECOND = 1000;
 const FOLLOWED_MAX = 1000;
 
 const TIMES: readonly (readonly [keyof Times, string])[] = [
-  ['mttd', 'From the fault to its detection.'],
-  ['mtta', 'From the fault to the first action.'],
-  ['mttm', 'From the fault until clients were served again.'],
-  ['mttr', 'From the fault until redundancy was restored.'],
+  ['mttd', 'Time from the fault to its detection.'],
+  ['mtta', 'Time from the fault to the first action.'],
+  ['mttm', 'Time from the fault until clients were served again.'],
+  ['mttr', 'Time from the fault until redundancy was restored.'],
 ];
 
 export class IncidentMeters {
@@ -33,7 +33,7 @@ export class IncidentMeters {
     const counter = (name: string, help: string, labelNames: string[]): Counter =>
       new Counter({ name, help, labelNames, registers: [registry] });
     this.#since = since;
-    this.#events = counter('reknit_events_total', 'What the engine told: phases, progress, decisions.', ['kind']);
+    this.#events = counter('reknit_events_total', 'Events of the recovery engine: phases, progress and decisions.', ['kind']);
     this.#phases = counter('reknit_incident_phases_total', 'Phases that incidents have entered.', ['phase']);
     this.#outcomes = counter('reknit_incidents_total', 'Incidents that are closed, by class and outcome.', [
       'subject',
@@ -42,7 +42,7 @@ export class IncidentMeters {
       'by',
     ]);
     this.#steps = counter('reknit_recovery_steps_total', 'Steps of recovery that have ended.', ['action', 'outcome']);
-    this.#readings = counter('reknit_verification_readings_total', 'Readings of verifications.', ['check', 'ok']);
+    this.#readings = counter('reknit_verification_readings_total', 'Results of verification checks.', ['check', 'ok']);
     this.#times = TIMES.map(([name, help]) => [
       name,
       new Histogram({

@@ -30,20 +30,20 @@ export function addStateGauges(registry: Registry, status: () => EngineStatus): 
   gauge(
     registry,
     'reknit_controller_epoch',
-    'Epoch of the controller that is known here; 0: none is, and only reflexes act.',
+    'Epoch of the known controller. 0 means none, so only local restarts happen.',
     () => status().controller?.epoch ?? 0,
   );
   gauges(registry, 'reknit_open_incidents', 'Incidents that are not final, by phase.', ['phase'], () => {
     const phases = status().open.map(({ phase }) => phase.kind);
     return [...new Set(phases)].map((phase) => [{ phase }, phases.filter((each) => each === phase).length]);
   });
-  gauges(registry, 'reknit_paused', 'What is only observed now, and until when, in seconds since the epoch.', ['scope'], () =>
+  gauges(registry, 'reknit_paused', 'The end of each pause, in seconds since the epoch.', ['scope'], () =>
     status().pauses.map(({ subject = 'everything', until }) => [{ scope: subject }, until / MS_PER_SECOND]),
   );
   gauges(
     registry,
     'reknit_mode',
-    'What operators have set: 1 beside the mode of everything, or of a component.',
+    '1 for the mode that an operator has set, globally or for a component.',
     ['scope', 'mode'],
     () =>
       status().modes.map(({ subject = 'everything', mode }) => [
@@ -54,15 +54,15 @@ export function addStateGauges(registry: Registry, status: () => EngineStatus): 
   gauges(
     registry,
     'reknit_held_back',
-    'How many things (brakes, budgets, cooldowns, modes) keep the engine from its next act on a component; `why` names them.',
+    'The number of restraints (brakes, budgets, cooldowns, modes) that block the next action on a component. `why` lists them.',
     ['subject'],
     () => status().subjects.map(({ subject, heldBy = [] }) => [{ subject }, heldBy.length]),
   );
-  gauges(registry, 'reknit_kill_switch', 'How the kill switch stands: 1 beside what is true now.', ['state'], () => {
+  gauges(registry, 'reknit_kill_switch', '1 for the current state of the kill switch.', ['state'], () => {
     const { killSwitch } = status();
     return killSwitch === undefined ? [] : [[{ state: killSwitch.state }, 1]];
   });
-  gauges(registry, 'reknit_component_state', 'What the agent does with a component: 1 beside it.', ['subject', 'state'], () =>
+  gauges(registry, 'reknit_component_state', '1 for the current supervision state of a component.', ['subject', 'state'], () =>
     status().subjects.map(({ subject, state }) => [{ subject, state }, 1]),
   );
   gauges(registry, 'reknit_component_restarts', 'Restarts of a component since the agent began.', ['subject'], () =>
@@ -75,7 +75,7 @@ export function addConditionGauges(registry: Registry, conditions: () => readonl
   gauges(
     registry,
     'reknit_condition',
-    'The state of each host, component and member, and of the store, the backup and the certificates: 1 beside it.',
+    '1 for the current state of each host, component and member, and of the store, the backup and the certificates.',
     ['kind', 'name', 'state', 'expected'],
     () => conditions().map(({ kind, name, state, expected }) => [{ kind, name, state, expected: String(expected === true) }, 1]),
   );
@@ -95,7 +95,7 @@ export function addBackupGauges(registry: Registry, report: () => BackupReport |
   gauge(registry, 'reknit_backup_last_verified_timestamp_seconds', 'When a backup was last restored and verified.', () =>
     secondsOf(own()?.verified),
   );
-  gauges(registry, 'reknit_backup_problem', 'What is wrong with the backup: 1 beside each kind.', ['kind'], () =>
+  gauges(registry, 'reknit_backup_problem', '1 for each kind of problem that the backup has.', ['kind'], () =>
     (own()?.problems ?? []).map(({ kind }) => [{ kind }, 1]),
   );
 }
@@ -110,19 +110,15 @@ export interface SignalSource {
 export function addSignalGauges(registry: Registry, { subjects, signals }: SignalSource): void {
   const each = <Sample>(sampleOf: (subject: string, signal: Signal) => readonly Sample[]): readonly Sample[] =>
     subjects().flatMap((subject) => signals(subject).flatMap((signal) => sampleOf(subject, signal)));
-  gauges(
-    registry,
-    'reknit_signal_bad',
-    'What a detector has concluded of a component: 1 when it is ill.',
-    ['subject', 'signal'],
-    () => each((subject, signal) => [[{ subject, signal: signalKey(signal) }, isBadSignal(signal) ? 1 : 0] as const]),
+  gauges(registry, 'reknit_signal_bad', '1 if a detector reports the component as failing.', ['subject', 'signal'], () =>
+    each((subject, signal) => [[{ subject, signal: signalKey(signal) }, isBadSignal(signal) ? 1 : 0] as const]),
   );
   gauges(registry, 'reknit_probe_duration_seconds', 'How long the last answer took.', ['subject', 'probe'], () =>
     each((subject, signal) =>
       signal.kind === 'probe' ? [[{ subject, probe: signal.name }, signal.tookMs / MS_PER_SECOND] as const] : [],
     ),
   );
-  gauges(registry, 'reknit_probe_failures_in_a_row', 'Since the last good answer.', ['subject', 'probe'], () =>
+  gauges(registry, 'reknit_probe_failures_in_a_row', 'Time since the last successful answer.', ['subject', 'probe'], () =>
     each((subject, signal) =>
       signal.kind === 'probe' ? [[{ subject, probe: signal.name }, signal.failuresInARow] as const] : [],
     ),

@@ -56,7 +56,7 @@ export function flagsFromEnvironment(environment: Environment, warnings: FlagWar
     const origin = `variable ${variable}`;
     const spelling = spellings.get(variable);
     if (spelling === undefined) warnings.push(ignoredSetting(origin, 'there is no such flag'));
-    else if (isForeign(spelling, text)) warnings.push(ignoredSetting(origin, `its value is not one for --${spelling}`));
+    else if (isForeign(spelling, text)) warnings.push(ignoredSetting(origin, `its value is not valid for --${spelling}`));
     else given.push({ spelling, text, origin });
   }
   return given;

@@ -335,7 +335,7 @@ describe('votes on a subject', () => {
     agents.deaf.add('a c').add('b c');
     await agents.advance(6000);
     expect(describeVotes(agents.all.get('a')!, 'n-c')).toMatch(
-      /^n-c: seen from outside: down: 1 of 3 hosts say up, 2 down, 0 nothing lately: agent a on a: down, \d+ ms ago; /,
+      /^n-c: seen from outside: down: 1 of 3 hosts say up, 2 down, 0 without a recent report: agent a on a: down, \d+ ms ago; /,
     );
   });
 });

@@ -58,24 +58,25 @@ export function acknowledge(step: Step, id: string, by: string): Response {
 function whyNotApproved({ incident }: Step, { fingerprint }: Answering, diagnosis: Diagnosis): string | undefined {
   const { id, plan = { steps: [] } } = incident;
   if (fingerprint === undefined)
-    return `say which plan is approved. This one waits: ${describePlan(plan)}. To approve it:  ${approveCommand(incident)}`;
+    return `specify the plan to approve. The pending plan is: ${describePlan(plan)}. To approve it:  ${approveCommand(incident)}`;
   const changes = incident.diagnosis === undefined ? [] : whatChanged(incident.diagnosis, diagnosis);
   if (changes.length === 0) return undefined;
-  return `the plan of ${id} is not approved: ${changes.join('; ')}. It is made anew: look at it with  reknit incident ${id}`;
+  return `the plan of ${id} is not approved: ${changes.join('; ')}. A new plan is being made: see it with  reknit incident ${id}`;
 }
 
 /** Returns undefined if the plan that the operator has seen is the one that would be carried out. */
 function whyNotAnswerable({ subject, open, now }: Step, id: string, { fingerprint }: Answering): string | undefined {
-  if (open === undefined) return `nothing of ${subject} waits for an approval`;
+  if (open === undefined) return `${subject} has no plan that waits for an approval`;
   const { phase, plan } = open;
   if (open.id !== id)
     return `incident ${id} is over: ${subject} has another one now, look at it with  reknit incident ${open.id}`;
-  if (phase.kind !== 'awaiting-approval') return `nothing of ${subject} waits for an approval: incident ${id} is ${phase.kind}`;
+  if (phase.kind !== 'awaiting-approval')
+    return `${subject} has no plan that waits for an approval: incident ${id} is ${phase.kind}`;
   if (now >= phase.expiresAt)
-    return `too late: the plan of ${id} was good until ${formatSeconds(now - phase.expiresAt)} ago; it is made anew from what is seen now`;
+    return `too late: the plan of ${id} expired ${formatSeconds(now - phase.expiresAt)} ago; a new plan is being made`;
   if (fingerprint !== undefined && fingerprint !== phase.fingerprint)
-    return `the plan is another one now (${phase.fingerprint}, not ${fingerprint}): ${plan === undefined ? 'none' : describePlan(plan)}`;
+    return `the plan has changed (${phase.fingerprint}, not ${fingerprint}): ${plan === undefined ? 'none' : describePlan(plan)}`;
   const current = fingerprintOf(open);
   if (current === phase.fingerprint) return undefined;
-  return `what the plan of ${id} would come to has changed since it was asked about (${current}, not ${phase.fingerprint}): look at it with  reknit incident ${id}`;
+  return `the expected effect of the plan of ${id} has changed since it was shown (${current}, not ${phase.fingerprint}): see  reknit incident ${id}`;
 }

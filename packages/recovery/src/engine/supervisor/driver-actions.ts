@@ -23,7 +23,7 @@ export function lookedBeforeAction(step: Step, { run, isResumed, result: found }
   // An earlier agent may have begun it, and sending the same order is the only way to learn its outcome.
   if (found === undefined) return isResumed ? repair.order(step, run) : orderUnlessRestrained(step, run);
   const { process } = found;
-  record.endRun(step, 'interrupted', `pid ${process.pid} lives: nothing of it is touched before its end`);
+  record.endRun(step, 'interrupted', `pid ${process.pid} is still running: its data is not touched until it exits`);
   // This process is not the one that was sick. An operator's order, however, means whichever one runs.
   if (step.incident.request === undefined) return starts.adopt(step, process, 'operator');
   record.beginRun(step, { step: run.step, action: run.action, process, epoch: run.epoch });
@@ -45,7 +45,7 @@ export function acted(step: Step, run: StepRun, { kind, detail }: ActOutcome): v
     case 'retry':
       return retry(step, run, detail);
     case 'busy':
-      step.tell(`${run.action} comes after something else: ${detail}`);
+      step.tell(`${run.action} has to wait: ${detail}`);
       return step.send({ kind: 'wait', for: 'busy', run, detail }, ['phase'], BUSY_MS);
     case 'failed':
       return repair.futile(step, detail);
@@ -54,7 +54,7 @@ export function acted(step: Step, run: StepRun, { kind, detail }: ActOutcome): v
     case 'nowhere':
       return repair.futile(step, detail, 'everywhere');
     case 'unknown':
-      return repair.futile(step, `nobody knows what came of it: ${detail}`);
+      return repair.futile(step, `the outcome is unknown: ${detail}`);
     default:
       return unreachable(kind);
   }

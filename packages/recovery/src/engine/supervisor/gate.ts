@@ -89,7 +89,7 @@ function refreshCost(step: Step, action: Action): void {
 function whyUnforeseen(step: Step, action: Action): string | undefined {
   if (!IRREVERSIBLE.has(action)) return undefined;
   const last = lastForeseen(step);
-  if (last === undefined) return `what ${action} would come to is being found out`;
+  if (last === undefined) return `determining the effect of ${action}`;
   return last.foresight?.kind === 'refused' ? `${action} is not offered: ${last.foresight.reason}` : undefined;
 }
 

@@ -21,7 +21,7 @@ export function judged(step: Step, state: Living, judgement: Judgement): void {
   if (judgement.kind === 'suspect') return suspect(step, state, judgement.facts);
   if (judgement.kind === 'speed')
     return step.tell(
-      judgement.slowness === undefined ? 'is no longer slow' : `is slow: ${judgement.slowness}; nothing is done about that`,
+      judgement.slowness === undefined ? 'is no longer slow' : `is slow: ${judgement.slowness}; no action is taken`,
     );
   const isNews = state.isUnwell || state.told !== '' || judgement.wasSuspected || step.open !== undefined;
   if (!isNews) return;
@@ -59,7 +59,7 @@ export function diagnosed(step: Step, state: Living, silence: Silence | undefine
   // A member that carries out an order to end falls silent before its exit is noticed.
   if (step.awaits((command) => 'run' in command && ENDS_BY_ORDER.has(command.run.action))) return;
   recordSickness(step, state, diagnosis);
-  if (ladderOf(verdict).length === 0) step.tellOnce(`${verdict}: nothing is to be done about it`);
+  if (ladderOf(verdict).length === 0) step.tellOnce(`${verdict}: no action is needed`);
   else repair.treat(step, diagnosis);
 }
 

@@ -71,7 +71,7 @@ export function resume(step: Step, incident: Incident): void {
 export function takeOver(step: Step, incident: Incident): void {
   const { agentId, observer } = step.view;
   resume(step, incident);
-  change(step, { owner: agentId }, `${observer} goes on with it, where ${step.subject} is to run now`);
+  change(step, { owner: agentId }, `${observer} continues it, because ${step.subject} now runs there`);
   step.emit({ kind: 'sync' });
 }
 
@@ -96,7 +96,7 @@ export function heedFurther(step: Step, further: Incident): void {
   const isUnproven = further.phase.kind === 'expired' && own.phase.kind === 'verifying' && own.runs.length > 0;
   if (step.state.kind !== 'living' || underWay(own) !== undefined || isUnproven) {
     step.self.incident = { ...own, id: incidentId(step.subject, lifeOf(own.patient), step.now) };
-    return publish(step, 'phase', `${step.subject}: goes on after incident ${own.id}, which the controller closed`);
+    return publish(step, 'phase', `${step.subject}: continues after incident ${own.id}, which the controller closed`);
   }
   endWork(step);
   step.self.incident = further;
@@ -131,7 +131,7 @@ export function keepLog(step: Step): void {
   const others = kept.filter(({ source }) => source !== 'log');
   const now = lines.map((text) => ({ at: step.now, source: 'log', text }));
   const isNews = before.join('\n') !== lines.join('\n');
-  change(step, { kept: [...others, ...now] }, isNews ? `its last words: ${step.view.lastWords() ?? lines.at(-1)}` : undefined);
+  change(step, { kept: [...others, ...now] }, isNews ? `last log line: ${step.view.lastWords() ?? lines.at(-1)}` : undefined);
 }
 
 /** Keeps what can be seen of a process before it is ended by force. */
@@ -142,7 +142,7 @@ export function keepLook(step: Step, process: ProcessIdentity): void {
   change(
     step,
     { kept: [...kept, ...seen.map((each) => ({ at: step.now, ...each }))] },
-    `kept before the end: ${sources === '' ? 'nothing, the platform shows nothing' : sources}`,
+    `process state saved: ${sources === '' ? 'none is available' : sources}`,
   );
 }
 
@@ -184,7 +184,7 @@ export function reject(step: Step, by: string, reason: string): void {
 }
 
 export function acknowledge(step: Step, by: string): void {
-  change(step, { acknowledged: { by, at: step.now } }, `acknowledged by ${by}: nobody is paged for it any more`);
+  change(step, { acknowledged: { by, at: step.now } }, `acknowledged by ${by}: no more pages will be sent`);
   step.emit({ kind: 'withdraw-pages', incident: step.incident.id });
 }
 
@@ -270,7 +270,7 @@ export function served(step: Step): void {
 
 const HOW_RESOLVED: Readonly<Record<Mender, string>> = {
   engine: 'resolved',
-  operator: 'resolved, mended by operator',
+  operator: 'resolved, repaired by an operator',
   itself: 'resolved, it came back by itself',
 };
 

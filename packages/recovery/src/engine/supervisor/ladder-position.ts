@@ -112,11 +112,11 @@ export function mayStillTakeEffect({ incident, now, policy, view }: Step, { fact
 
 /** The text of the page when the ladder is at its end. */
 export function whyHumanIsNeeded({ state, policy }: Step, diagnosis: Diagnosis | undefined): string {
-  if (diagnosis === undefined) return 'nothing else is left to try';
+  if (diagnosis === undefined) return 'no repair step is left';
   const { verdict, facts } = diagnosis;
-  if (state.kind === 'living') return `${verdict}: a human has to look`;
+  if (state.kind === 'living') return `${verdict}: needs an operator`;
   const exit = describeExit(facts.exits.at(-1)?.exit);
   if (policy.restart === 'never') return withLastWords(`${exit}, and it is declared with restart: never`, facts.lastWords);
-  const loop = `crash loop: ${repeatedExitCount(facts)} times ${exit} without a healthy soak`;
+  const loop = `crash loop: ${repeatedExitCount(facts)} times ${exit} without a stable run in between`;
   return withLastWords(verdict === 'crash-loop' ? loop : `down, and diagnosed as ${verdict}`, facts.lastWords);
 }

@@ -44,7 +44,7 @@ export function searched(step: Step, found: Found | undefined): void {
 
 /** It is known by pid and start time. The health monitor will weigh its silence, but the incident goes on in any case. */
 function adoptSilent(step: Step, boot: Boot): void {
-  step.tell(`living process ${boot.process.pid} found, which does not answer: watching it`);
+  step.tell(`found running process ${boot.process.pid}, which does not answer: monitoring it`);
   live(step, boot, step.handedOver !== undefined);
   if (step.open !== undefined && step.open.phase.kind !== 'suspected') goOnLiving(step, boot, 'engine');
 }
@@ -67,7 +67,7 @@ export function foundDown(step: Step): void {
   detectExit(step, {
     onset: exitedAt ?? step.now,
     onsetSource: exitedAt === undefined ? 'found dead' : 'exit journal',
-    evidence: `${step.subject}: pid ${process.pid} ended while no agent watched`,
+    evidence: `${step.subject}: pid ${process.pid} exited while no agent was running`,
     patient: patientOf({ process, boot }),
   });
 }
@@ -199,7 +199,7 @@ export function startRefused(step: Step, reason: string): void {
 export function goOnDown(step: Step): void {
   const { phase, diagnosis, patient, moments } = step.incident;
   if (phase.kind === 'suspected') {
-    const evidence = `${step.subject}: ended while no agent watched`;
+    const evidence = `${step.subject}: exited while no agent was running`;
     record.detect(step, { onset: moments.onset, onsetSource: 'found dead', evidence, patient });
   }
   if (phase.kind === 'diagnosed' && diagnosis !== undefined) return treatDown(step, diagnosis);
@@ -243,7 +243,7 @@ function treatDown(step: Step, diagnosis: Diagnosis): void {
 /** A subject that stays down was looked at. @param holder the process that somebody else has started, if any */
 export function lookedAt(step: Step, state: Down, holder: Boot | undefined): void {
   if (holder !== undefined && step.view.elsewhere() !== undefined && state.kind === 'elsewhere') {
-    step.tell(`pid ${holder.process.pid} runs here all the same: ending it`);
+    step.tell(`pid ${holder.process.pid} must not run here: stopping it`);
     step.send({ kind: 'evict', process: holder.process, for: 'nothing' }, []);
     return starts.lookAgain(step, state);
   }
@@ -304,14 +304,14 @@ export function goOnUntouched(step: Step, { process }: Boot): void {
   if (request?.action === 'restart' && step.whyNot('restart', {}, 'operator-with-force').length === 0)
     return stopForRestart(step, process);
   if (step.awaits(repair.isOfAction)) return;
-  if (run !== undefined && TAKES_DOWN.has(run.action)) record.endRun(step, 'interrupted', 'the agent ended before it was done');
+  if (run !== undefined && TAKES_DOWN.has(run.action)) record.endRun(step, 'interrupted', 'the agent exited before it was done');
   else if (run !== undefined && run.action !== 'wait') repair.resume(step, run);
   if (request !== undefined && underWay(step.incident) === undefined) repair.goOn(step);
 }
 
 /** The first step of an ordered restart. */
 export function stopForRestart(step: Step, process: ProcessIdentity): void {
-  record.endRun(step, 'interrupted', 'the agent ended before it was done');
+  record.endRun(step, 'interrupted', 'the agent exited before it was done');
   record.beginRun(step, { step: 0, action: 'stop', process });
   stops.endForStep(step, process, 'stop');
 }

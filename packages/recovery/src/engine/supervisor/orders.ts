@@ -15,7 +15,7 @@ import type { Step } from './step.js';
 import { voidMark } from './stops.js';
 
 const CANNOT = {
-  repair: 'it has no data that could be had anew from its peers',
+  repair: 'it has no data that could be rebuilt from its peers',
   replace: 'there is no spare for it, and no other port or host that it may run on',
   reload: 'nothing is declared under reload: for it',
 } as const;
@@ -108,7 +108,7 @@ function restart(step: Step, by: string): void {
   const { subject, policy } = step;
   const process = processOf(step.state);
   if (process === undefined) return startNow(step, by);
-  if (step.open !== undefined) record.expire(step, `overtaken by a restart that ${by} asked for`);
+  if (step.open !== undefined) record.expire(step, `superseded by a restart that ${by} asked for`);
   const plan = planFor({ subject, policy, ladder: [['stop', 'restart']] });
   record.request(step, { action: 'restart', by }, patientOf({ process, boot: step.memory.boot }), plan);
   if (step.isPlannedDown) voidMark(step);
@@ -137,7 +137,7 @@ function startNow(step: Step, by: string): void {
 
 function mend(step: Step, { kind, by }: RepairOrder, action: Action): void {
   const { subject, policy } = step;
-  if (step.open !== undefined) record.expire(step, `overtaken by a ${kind} that ${by} asked for`);
+  if (step.open !== undefined) record.expire(step, `superseded by a ${kind} that ${by} asked for`);
   if (step.isPlannedDown) voidMark(step);
   step.journal({ kind: 'halt', subject, halt: null });
   const plan = planFor({ subject, policy, ladder: withMove(step, [[action], ['page']]) });

@@ -38,7 +38,7 @@ export function leave(step: Step, reason: string, how: 'in order' | 'now'): void
     const process = state.kind === 'living' ? state.boot.process : state.process;
     record.expire(step, reason);
     step.enter({ kind: 'stopping', process, next: 'go-on' });
-    step.tell(`pid ${process.pid} is ended: ${reason}`);
+    step.tell(`stopping pid ${process.pid}: ${reason}`);
     return step.send({ kind: how === 'now' ? 'evict' : 'stop', process, for: 'move' }, ['state']);
   }
   // An orderly stop may wait for its dependants for longer than another host waits.

@@ -50,7 +50,7 @@ export function treat(step: Step, diagnosis: Diagnosis): void {
   } else if (run !== undefined) {
     if (step.awaits(isOfAction)) return;
     if (!course.TAKES_DOWN.has(run.action)) return resume(step, run);
-    record.endRun(step, 'interrupted', 'the agent ended before it was done');
+    record.endRun(step, 'interrupted', 'the agent exited before it was done');
   } else if (course.mayStillTakeEffect(step, diagnosis)) return;
   take(step, course.nextMove(step, diagnosis), diagnosis);
 }
@@ -59,7 +59,7 @@ export function treat(step: Step, diagnosis: Diagnosis): void {
 export function resume(step: Step, run: StepRun): void {
   if (run.action === 'fence' || run.action === 'stop') return stepDone(step, 'it is down');
   if (!course.OWN.has(run.action)) return step.awaits(isOfAction) ? undefined : act(step, run, 'resumed');
-  record.endRun(step, 'interrupted', 'the agent ended, and the process is not there');
+  record.endRun(step, 'interrupted', 'the agent exited, and the process is not running');
   goOn(step);
 }
 
@@ -102,7 +102,7 @@ export function page(step: Step, reason: string): void {
 export function take(step: Step, move: Move, diagnosis: Diagnosis | undefined, reason?: string): void {
   switch (move.kind) {
     case 'end':
-      return page(step, reason ?? 'nothing of its ladder is left');
+      return page(step, reason ?? 'all repair steps have failed');
     case 'verify':
       if (step.state.kind === 'living') return verify(step, step.state.boot, 'engine');
       return starts.leaveIfMisplaced(step) ? undefined : futile(step, 'it is down');
@@ -251,15 +251,15 @@ function beginWait(step: Step, move: StepMove): void {
   record.beginRun(step, move);
   const { blockedPatienceMs, patienceMs } = step.view.settings;
   const leftMs = isSilent ? blockedPatienceMs - (step.now - step.view.lastHeardAt()) : patienceMs;
-  step.tellOnce(`given another ${formatSeconds(leftMs)} to come back by itself`, 'waiting');
+  step.tellOnce(`waiting another ${formatSeconds(leftMs)} for it to recover by itself`, 'waiting');
 }
 
 function suspendAccusations(step: Step, move: StepMove): void {
   const { diagnosis } = step.incident;
   record.beginRun(step, move);
   step.emit({ kind: 'suspend-accusations', until: step.now + SUSPEND_MS });
-  step.tell(`nobody is accused for ${formatSeconds(SUSPEND_MS)}: ${diagnosis === undefined ? '' : explain(diagnosis)}`);
-  stepDone(step, 'this observer suspects itself');
+  step.tell(`repairs are suspended for ${formatSeconds(SUSPEND_MS)}: ${diagnosis === undefined ? '' : explain(diagnosis)}`);
+  stepDone(step, 'this agent may itself be at fault');
 }
 
 /** Hands a step to the driver. Before data are touched it looks again, because somebody may have started the subject. */

@@ -79,7 +79,7 @@ export function adopt(step: Step, process: ProcessIdentity, by: Mender): void {
   // A process that somebody else has started is never ended for being slow.
   const mayEnd = by === 'engine' && mayEndUnready(step);
   step.journal({ kind: 'launched', at: step.now, subject: step.subject, token: '', process });
-  step.tell(`living process ${process.pid} found: adopting it`);
+  step.tell(`found running process ${process.pid}: adopting it`);
   awaitReady(step, { process, by, mayEnd });
 }
 
@@ -154,7 +154,7 @@ function startLimitMs({ memory, policy, view }: Step): Millis {
 function endUnready(step: Step, process: ProcessIdentity, reason: string): void {
   const halt = step.memory.halt ?? { at: step.now, reason, retries: true };
   step.commit({ kind: 'halt', subject: step.subject, halt: { ...halt, exceededLimitMs: startLimitMs(step) } });
-  step.tell(`pid ${process.pid} is ended by force, to be started again`);
+  step.tell(`killing pid ${process.pid} to start it again`);
   step.send({ kind: 'fence', process, for: 'nothing' }, ['state']);
 }
 
@@ -163,7 +163,7 @@ function reportOverdue(step: Step, { process, by, since }: Starting): string {
   const why = step.view.whyNotReady();
   const lacks = `has not ${step.policy.oneShot === true ? 'finished' : 'been ready'} for ${formatSeconds(step.now - since)}`;
   const text = withLastWords(
-    `pid ${process.pid} lives but ${lacks}${why === undefined ? '' : ` (${why})`}`,
+    `pid ${process.pid} is running but ${lacks}${why === undefined ? '' : ` (${why})`}`,
     step.view.lastWords(),
   );
   // An operator who has started it anew waits for the outcome of this start, so only the engine's own retry is no news.

@@ -136,7 +136,7 @@ export class Step {
   }
 
   endScope(scope: Scope): void {
-    this.drop(({ scopes }) => scopes.includes(scope), `${this.subject} has changed while its plan was looked at: look again`);
+    this.drop(({ scopes }) => scopes.includes(scope), `${this.subject} has changed since its plan was shown: check it again`);
   }
 
   /** An order that waited for one of these answers is refused, so that nobody waits for ever. */

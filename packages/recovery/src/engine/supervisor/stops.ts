@@ -28,13 +28,13 @@ export function stopAnswered(step: Step, answer: Answered<'stop' | 'fence' | 'ev
   if (step.open === undefined) return;
   if (answer.kind === 'stop') {
     record.endRun(step, 'failed', `pid ${pid} is still there`);
-    return record.escalate(step, `pid ${pid} was asked to end, then killed, and is still there: it is stuck in the kernel`);
+    return record.escalate(step, `pid ${pid} did not exit after its stop signal and SIGKILL: it is stuck in the kernel`);
   }
   record.endRun(step, 'failed', `the kernel has not ended pid ${pid}`);
   const waited = formatSeconds(step.view.settings.fenceTimeoutMs);
   record.escalate(
     step,
-    `pid ${pid} was killed and is still there after ${waited}: it is stuck in the kernel, and nothing is started beside it`,
+    `pid ${pid} was killed and is still there after ${waited}: it is stuck in the kernel, so no replacement is started`,
   );
 }
 
@@ -54,7 +54,7 @@ export function stopAsPlanned(step: Step, mark: PlannedStopMark, request?: numbe
   // An operator has ordered or made a start since the announcement.
   if (!step.isPlannedDown && step.state.kind !== 'released') announceStop(step, mark);
   if (process === undefined) return request === undefined ? undefined : step.respond(request, ALREADY_GONE);
-  step.tell(`planned stop by ${mark.by}: asking pid ${process.pid} to end`);
+  step.tell(`planned stop by ${mark.by}: stopping pid ${process.pid}`);
   step.send({ kind: 'stop', process, ...(request === undefined ? { for: 'nothing' } : { for: 'order', request }) }, []);
 }
 

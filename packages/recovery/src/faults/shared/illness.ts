@@ -13,7 +13,7 @@ export function illnessOf(facts: Facts): string | undefined {
   const [log] = alarmingLogs(facts);
   if (facts.silence !== undefined) return `silent for ${Math.round(facts.silence.ms)} ms`;
   if (probe !== undefined) return `${probe.name} fails: ${probe.detail}`;
-  if (facts.health === 'bad') return 'its health probe says bad';
+  if (facts.health === 'bad') return 'its health probe fails';
   if (metric !== undefined) return `${metric.threshold} for ${metric.forMs} ms`;
   if (log !== undefined) return `its log says "${log.line}"`;
   return repeatedExitCount(facts) >= LOOP_EXITS ? `${repeatedExitCount(facts)} ends alike` : undefined;
@@ -24,5 +24,5 @@ export const HEALTHY_ITSELF: EvidenceRule = {
   from: 'detectors',
   means: 'nothing is wrong with it',
   weight: 'rules-out',
-  finding: (f) => (illnessOf(f) === undefined ? 'nothing is wrong with it itself' : undefined),
+  finding: (f) => (illnessOf(f) === undefined ? 'it has no fault of its own' : undefined),
 };

@@ -44,7 +44,7 @@ export const DEAD_AND_NOT_LOOPING: EvidenceRule = {
   weight: 'rules-out',
   finding: (f) =>
     f.processState === 'gone' && repeatedExitCount(f) < LOOP_EXITS
-      ? 'its process is gone, and a start may be all it needs'
+      ? 'its process is gone, and a restart may be enough'
       : undefined,
 };
 
@@ -69,7 +69,7 @@ export const ORDERLY_EXIT: EvidenceRule = {
   from: 'exit journal',
   means: 'it shut down gracefully after a signal',
   weight: -2,
-  finding: (f) => (endedInOrder(f) ? `it ended in order (${f.exitMark?.reason})` : undefined),
+  finding: (f) => (endedInOrder(f) ? `it exited gracefully (${f.exitMark?.reason})` : undefined),
 };
 
 export const isAlive = ({ processState }: Facts): boolean =>

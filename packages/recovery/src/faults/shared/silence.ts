@@ -56,7 +56,7 @@ export const idleThread = (weight: number): EvidenceRule => ({
   from: 'effort',
   means: 'its main thread is idle and not waiting for a processor',
   weight,
-  finding: (f) => (isIdle(f) ? 'its main thread hardly runs, and does not want to' : undefined),
+  finding: (f) => (isIdle(f) ? 'its main thread is idle' : undefined),
 });
 
 export const STARVED: EvidenceRule = {
@@ -64,7 +64,7 @@ export const STARVED: EvidenceRule = {
   from: 'effort',
   means: 'it waits for a processor for half of the silence',
   weight: -4,
-  finding: (f) => (isStarved(f) ? 'it waits for a processor: the machine is overloaded, not this process sick' : undefined),
+  finding: (f) => (isStarved(f) ? 'it waits for a processor: the machine is overloaded' : undefined),
 };
 
 /** As in Lifeguard, an observer that was this late doubts itself instead of the subject. */
