@@ -22,6 +22,11 @@ test.each(pages)('the links of %s lead somewhere', (page) => {
   expect(linksOf(page).filter((target) => !existsSync(join(root, page, '..', target)))).toEqual([]);
 });
 
+test('the index of the manual names every page', () => {
+  const linked = ['README.md', ...linksOf('docs/README.md')];
+  expect(readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md') && !linked.includes(name))).toEqual([]);
+});
+
 test('the index of the concepts names every page', () => {
   const linked = linksOf('docs/concepts/README.md').map((target) => join('docs/concepts', target));
   expect([...linked, 'docs/concepts/README.md'].sort()).toEqual(conceptPages());
