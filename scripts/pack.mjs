@@ -6,7 +6,12 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 import { isCurrent } from '../packages/cli/dist/packed.js';
 
-const PROGRAMS = { member: 'host/dist/member/index.js', agent: 'host/dist/agent/index.js', program: 'cli/dist/program.js' };
+const PROGRAMS = {
+  member: 'host/dist/member/index.js',
+  agent: 'host/dist/agent/index.js',
+  dashboard: 'operations/dist/dashboard/server.js',
+  program: 'cli/dist/program.js',
+};
 
 const packages = fileURLToPath(new URL('../packages/', import.meta.url));
 const home = new URL('../packages/cli/dist/packed/', import.meta.url);

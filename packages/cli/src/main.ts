@@ -2,6 +2,7 @@
 // `node` gets its arguments unparsed, because etcd's flags follow Go's rules.
 import process from 'node:process';
 import { EXIT } from './exit-codes.js';
+import { loadDashboard } from './load-dashboard.js';
 import { packed } from './packed.js';
 import { ownVersion } from './version.js';
 
@@ -15,6 +16,7 @@ async function run(): Promise<number> {
   if (configFile !== undefined)
     return (await packed('agent', () => import('@reknit/host/agent'))).runAgentCommand(configFile, {
       json: words.includes('--json'),
+      loadDashboard,
     });
   return (await packed('program', () => import('./program.js'))).runProgram(given);
 }

@@ -5,7 +5,10 @@ import { readFileSync, statSync } from 'node:fs';
 const HOME: URL = new URL('packed/', import.meta.url);
 
 /** @param modules loads the same as the packed file of that name */
-export async function packed<Program>(name: 'agent' | 'member' | 'program', modules: () => Promise<Program>): Promise<Program> {
+export async function packed<Program>(
+  name: 'agent' | 'dashboard' | 'member' | 'program',
+  modules: () => Promise<Program>,
+): Promise<Program> {
   return isWanted() && isCurrent(HOME) ? import(new URL(`${name}.js`, HOME).href) : modules();
 }
 

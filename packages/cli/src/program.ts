@@ -12,6 +12,7 @@ import { addBackup } from './commands/declare-backup.js';
 import { addCerts } from './commands/declare-certs.js';
 import { addCompletion } from './commands/declare-completion.js';
 import { addConfig, addRun } from './commands/declare-components.js';
+import { addDashboard } from './commands/declare-dashboard.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
 import { addInstances } from './commands/declare-instances.js';
 import { addKeyspace } from './commands/declare-keyspace.js';
@@ -95,6 +96,7 @@ export function createProgram(onExit: (code: number) => void): ReknitCommand {
   addMove(program);
   addPause(program);
   addPages(program);
+  addDashboard(program);
   addBundle(program);
   addDemo(program);
   addDrill(program);
@@ -163,8 +165,11 @@ function addUp(program: ReknitCommand): void {
     .nodes()
     .option('--data <dir>', 'the data directory (default: ".reknit")')
     .ports()
-    // There is no dashboard yet. The flag is accepted so that existing command lines keep working.
-    .addOption(new Option('--dashboard-port <port>').argParser(whole('--dashboard-port', 1, 65_535)).hideHelp())
+    .option(
+      '--dashboard-port <port>',
+      'port of the dashboard (default: the first free one from 7470)',
+      whole('--dashboard-port', 1, 65_535),
+    )
     .option(
       '--store <list>',
       'an etcd that keeps incidents and elects the controller, HOST:PORT,… (default: the cluster itself)',

@@ -174,6 +174,7 @@ async function showReady(
       kind: 'ready',
       dataDir: cluster.dataDir,
       agent: found,
+      dashboardUrl: status.dashboardUrl,
       nodes,
       ...(instances.length === 0 ? {} : { instances }),
     });
@@ -190,9 +191,12 @@ async function showReady(
   const runs = members.find(({ replica }) => replica !== undefined)?.replica?.protocol;
   if (runs !== undefined && runs !== cluster.layout.protocol)
     terminal.line(`  The cluster was created with ${cluster.layout.protocol} and has been switched to ${runs}.`);
+  // This output often goes to a file or a journal, so it has no token.
+  const data = readLastUp()?.dataDir === cluster.dataDir ? '' : ` --data ${shellWord(cluster.dataDir)}`;
+  if (status.dashboardUrl !== undefined)
+    terminal.line(`  Dashboard:  ${terminal.paint.cyan(status.dashboardUrl)}    log in with  reknit dashboard${data}`);
   const how = agent === 'attached' ? 'was running already' : 'watches them';
   if (isDetached === true) {
-    const data = readLastUp()?.dataDir === cluster.dataDir ? '' : ` --data ${shellWord(cluster.dataDir)}`;
     terminal.line(`  The agent (pid ${status.process.pid}) ${how}, in the background.`);
     return terminal.line(`  Next:  reknit status${data}    reknit logs -f${data}    reknit down${data}`);
   }

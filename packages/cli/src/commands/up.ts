@@ -39,6 +39,7 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
   const plan = planUp(read, rest);
   const { dataDir, layout, components } = plan;
   const host = await withJoining(plan, tls);
+  const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;
   const hint = unreadFileHint(file);
   if (layout.nodes.length + components.length === 0 && host === undefined) await requireAgent(dataDir, hint);
   const declared =
@@ -48,7 +49,7 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
       dataDir,
       layout,
       declaredKeyspaces,
-      settings: { ...declared, host, tls, metricsPort, ...(pages === undefined ? {} : { pages }) },
+      settings: { ...declared, host, tls, metricsPort, dashboardPort, ...(pages === undefined ? {} : { pages }) },
     },
     {
       command: 'reknit up',

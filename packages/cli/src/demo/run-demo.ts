@@ -15,7 +15,15 @@ import {
 } from '@reknit/drill';
 import { CheckedLoad, type ClientFactory } from '@reknit/drill/load';
 import type { ProtocolName } from '@reknit/host/embedded';
-import { freeBlock, LAYOUT_DEFAULTS, livesOn, planLayout, SupervisedCluster } from '@reknit/operations/cluster';
+import {
+  clusterIn,
+  freeBlock,
+  LAYOUT_DEFAULTS,
+  livesOn,
+  logInToDashboard,
+  planLayout,
+  SupervisedCluster,
+} from '@reknit/operations/cluster';
 import { formatCount, plural, sleep } from '@reknit/operations/common';
 import type { EngineEvent, Incident } from '@reknit/recovery';
 import { createNodeProcesses } from '@reknit/runtime/node';
@@ -25,6 +33,7 @@ import { note, printEvent, tell } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
 import { keepProgress, type Terminal, terminalFor } from '../output/terminal.js';
 import { type StopSignal, untilStopped } from '../stop-signal.js';
+import { userName } from '../user-name.js';
 import { showSummary } from './summary.js';
 
 export interface DemoOptions {
@@ -140,6 +149,7 @@ class Demo {
     terminal.line(`    ${cyan(`kill -9 ${pid}`)}    kills the leader, ${name}; watch the repair here`);
     terminal.line(`    ${cyan('npx reknit status')}    ${cyan('npx reknit incidents')}    ${cyan(`npx reknit why ${name}`)}`);
     terminal.line(`    ${cyan(`etcdctl --endpoints ${endpoints} put hello world`)}`);
+    await this.#showDashboard();
     terminal.line('  Ctrl-C stops everything.');
     terminal.line();
   }
@@ -169,7 +179,7 @@ class Demo {
     const layout = planLayout({ ...LAYOUT_DEFAULTS, protocol, clientPort: firstPort }, 'demo');
     this.#note(`starting ${nodes} nodes that run ${protocol}; the data is in ${dataDir}`);
     const watcher = { ...stop.callbacks, onEvent: this.#hear.bind(this), onNote: this.#note.bind(this) };
-    const { cluster } = await SupervisedCluster.open(dataDir, layout, { soakMs }, watcher);
+    const { cluster } = await SupervisedCluster.open(dataDir, layout, { soakMs, isDemo: true, faultSwitches: true }, watcher);
     claim(dataDir, processes);
     this.#cluster = cluster;
   }
@@ -192,10 +202,22 @@ class Demo {
     const { terminal, json } = this.#scene;
     const [members, status] = await Promise.all([this.#cluster!.members(), this.#cluster!.agentStatus()]);
     const rows = nodeRows(this.#cluster!.layout, members, status);
-    if (json) return jsonLine({ kind: 'ready', nodes: rows });
+    if (json) return jsonLine({ kind: 'ready', nodes: rows, dashboardUrl: status.dashboardUrl });
     terminal.line();
     for (const line of nodeTable(terminal.paint, rows)) terminal.line(line);
     terminal.line();
+    await this.#showDashboard();
+    terminal.line();
+  }
+
+  /** Only a terminal gets the token, because other output may end in a log file. */
+  async #showDashboard(): Promise<void> {
+    const { line, paint } = this.#scene.terminal;
+    const { dashboardUrl } = await this.#cluster!.agentStatus();
+    if (dashboardUrl === undefined) return;
+    if (!process.stdout.isTTY) return line(`  Dashboard:  ${paint.cyan(dashboardUrl)}    log in with  npx reknit dashboard`);
+    const { link } = await logInToDashboard(clusterIn(this.#cluster!.dataDir), userName(), 'act');
+    line(`  Dashboard:  ${paint.cyan(link)}`);
   }
 
   #startLoad(): CheckedLoad {

@@ -46,7 +46,7 @@ const BASIC_FIELDS = {
   protocol: field(oneOf(['raft', 'paxos', 'zab']), 'The consensus protocol. The default is `raft`.'),
   clientPort: field(whole(1, PORT_MAX - 1), 'The client port of the first node. The default is 2379.'),
   portStep: field(whole(2, 10_000), 'The distance between the ports of two nodes. The default is 10.'),
-  dashboardPort: field(port, 'Accepted for compatibility, and ignored.'),
+  dashboardPort: field(port, 'The port of the dashboard. The default is the first free one from 7470.'),
 };
 const BASIC_KEYS = Object.keys(BASIC_FIELDS);
 

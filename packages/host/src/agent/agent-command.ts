@@ -6,16 +6,22 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { takeSystemd } from '../systemd.js';
 import { parseAgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';
+import type { LoadDashboard } from './dashboard/listener.js';
 import { runAgent } from './run-agent.js';
 import { startWatchdog } from './watchdog.js';
 
 export interface AgentCommandOptions {
   /** Prints messages on the standard streams as one JSON object per line. Log lines always have that form. */
   readonly json?: boolean;
+  /** Without it no dashboard is served. */
+  readonly loadDashboard?: LoadDashboard;
 }
 
 /** Runs until a signal or a stop of all; the result is the exit code. Errors are told on standard error. */
-export async function runAgentCommand(configFile: string, { json = false }: AgentCommandOptions = {}): Promise<number> {
+export async function runAgentCommand(
+  configFile: string,
+  { json = false, loadDashboard }: AgentCommandOptions = {},
+): Promise<number> {
   let endWatchdog = (): void => undefined;
   let isSignalled = false;
   // Only `reknit up` speaks to systemd. A program that inherited its socket could declare the whole service stopped.
@@ -27,7 +33,7 @@ export async function runAgentCommand(configFile: string, { json = false }: Agen
       const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
       endWatchdog = startWatchdog({ runtime, dataDir: config.dataDir, command, environment: process.env });
     };
-    const agent = await runAgent(config, runtime, undefined, onLocked, configFile);
+    const agent = await runAgent(config, runtime, undefined, onLocked, configFile, loadDashboard);
     for (const signal of ['SIGTERM', 'SIGINT'] as const)
       process.on(signal, () => {
         isSignalled = true;

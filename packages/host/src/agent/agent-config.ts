@@ -42,6 +42,7 @@ export interface AgentConfig {
   readonly observer?: string;
   /** The `host:port` for Prometheus, local unless there is `tls`. If it is unset or taken, the last agent's port is used, or else any free one. */
   readonly metricsListen?: string;
+  readonly dashboard?: DashboardConfig;
   /** The channels that tell humans about faults that no ladder could repair. */
   readonly pages?: readonly PageSpec[];
   /** This is absent if the agent is the only one. */
@@ -56,6 +57,13 @@ export interface AgentConfig {
   readonly previous?: Declaration & { readonly revision: number };
   /** The latest change, and how far it has come. */
   readonly rollout?: Rollout;
+}
+
+export interface DashboardConfig {
+  /** If it is unset, taken or reserved, another port is used. */
+  readonly port?: number;
+  /** The page may kill, freeze and cut off members. */
+  readonly isDemo?: boolean;
 }
 
 /** How agents of several machines find each other. */
@@ -226,6 +234,12 @@ const configuration = object({
   tls: maybe(section<CertificateFiles>({ ca: text, cert: text, key: text, crl: maybe(text) })),
   backup: maybe(backup),
   metricsListen: maybe(text),
+  dashboard: maybe(
+    object({
+      port: maybe(v.pipe(count, v.maxValue(65_535, expected('a port')))),
+      isDemo: maybe(v.boolean('is neither true nor false')),
+    }),
+  ),
   revision: maybe(count),
   previous: maybe(object({ ...declaration, revision: count })),
   rollout: maybe(

@@ -19,6 +19,8 @@ export interface AgentFile {
   readonly followsSecret?: boolean;
   /** The URL at which it served its metrics. */
   readonly metricsUrl?: string;
+  /** The address at which it served the dashboard. */
+  readonly dashboardUrl?: string | undefined;
 }
 
 /** The kernel's `sun_path`, with its closing zero. */

@@ -13,6 +13,7 @@ import type { PagesTest } from './channels/test-pages.js';
 import {
   type AgentStatus,
   type Command,
+  type DashboardLogin,
   decodeFrame,
   encodeFrame,
   newChallenge,
@@ -72,6 +73,8 @@ export interface AgentConnection {
   checkPages(pages: readonly PageSpec[]): Promise<readonly string[]>;
   /** Sends a test page through these channels, or else through the declared ones. @throws AgentError 'outdated' */
   testPages(by: string, pages?: readonly PageSpec[]): Promise<PagesTest>;
+  /** Issues a token for the dashboard. @throws AgentError 'refused' or 'outdated' */
+  logInToDashboard(by: string, access: 'act' | 'read'): Promise<DashboardLogin>;
   /** Stops all nodes in order; then the agent ends. */
   stopAll(by?: string): Promise<Readonly<Record<string, StopOutcome>>>;
   /** @param after only events after this sequence are sent; 0 sends all that the agent still remembers */
@@ -229,6 +232,10 @@ class Connection implements AgentConnection, SessionHandlers {
 
   testPages(by: string, pages?: readonly PageSpec[]): Promise<PagesTest> {
     return this.#namingOldAgent(this.#call({ kind: 'test-pages', by, ...(pages && { pages }) }));
+  }
+
+  logInToDashboard(by: string, access: 'act' | 'read'): Promise<DashboardLogin> {
+    return this.#namingOldAgent(this.#call({ kind: 'dashboard', by, access }));
   }
 
   async stopAll(by = 'operator'): Promise<Readonly<Record<string, StopOutcome>>> {

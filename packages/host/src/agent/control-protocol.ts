@@ -63,6 +63,8 @@ export type Command =
   | { readonly kind: 'check-pages'; readonly pages: readonly PageSpec[] }
   /** Sends a test page through these channels, or else through the declared ones. */
   | { readonly kind: 'test-pages'; readonly by: string; readonly pages?: readonly PageSpec[] }
+  /** Issues a token for the dashboard. */
+  | { readonly kind: 'dashboard'; readonly by: string; readonly access: 'act' | 'read' }
   | { readonly kind: 'stop-all'; readonly by: string }
   /** Sends the remembered events after this sequence, and then each new one. */
   | { readonly kind: 'subscribe'; readonly after: number };
@@ -79,6 +81,8 @@ export interface AgentStatus extends EngineStatus {
   readonly otherAgents?: readonly OtherAgent[];
   /** The URL of its Prometheus metrics. It is absent if no port could be bound. */
   readonly metricsUrl?: string;
+  /** The address of its dashboard. It is absent if no port could be bound. */
+  readonly dashboardUrl?: string | undefined;
   /** The etcd that holds its records. If it is absent, the nodes' keyspace `_system` holds them. */
   readonly store?: readonly string[];
   /** Its revision and its latest rollout. Agents of version 0.1 do not send it. */
@@ -87,6 +91,13 @@ export interface AgentStatus extends EngineStatus {
   readonly backup?: BackupReport | undefined;
   /** It is absent unless it was asked for. Agents of earlier versions never send it. */
   readonly evidence?: HealthEvidence | undefined;
+}
+
+export interface DashboardLogin {
+  readonly url: string;
+  readonly token: string;
+  /** In wall-clock milliseconds. */
+  readonly expiresAt: number;
 }
 
 /** The answer to each command. */
@@ -115,6 +126,7 @@ export interface Results {
   readonly rollout: RolloutReport;
   readonly 'check-pages': { readonly problems: readonly string[] };
   readonly 'test-pages': PagesTest;
+  readonly dashboard: DashboardLogin;
   readonly 'stop-all': { readonly outcomes: Readonly<Record<string, StopOutcome>> };
   readonly subscribe: { readonly subscribed: true };
 }
@@ -212,6 +224,7 @@ const PARTS: Readonly<Record<Command['kind'], Readonly<Record<string, PartCheck>
   rollout: { after: isNumber },
   'check-pages': { pages: Array.isArray },
   'test-pages': { by: isText, pages: (value) => value === undefined || Array.isArray(value) },
+  dashboard: { by: isText, access: isOneOf('act', 'read') },
   'stop-all': { by: isText },
   subscribe: { after: isNumber },
 };

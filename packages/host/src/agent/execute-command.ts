@@ -10,6 +10,7 @@ import { AgentError } from './agent-error.js';
 import { testPages } from './channels/test-pages.js';
 import { findPageProblems } from './channels/values.js';
 import type { Command, Results } from './control-protocol.js';
+import type { DashboardListener } from './dashboard/listener.js';
 import type { Specification } from './desired/specification.js';
 
 export interface AgentParts {
@@ -18,13 +19,14 @@ export interface AgentParts {
   readonly rollouts: RolloutExecutor;
   readonly specification: Specification;
   readonly useStore: (store: ExistingEtcd) => void;
+  readonly dashboard?: DashboardListener | undefined;
   /** Ends the agent. */
   readonly stop: () => void;
 }
 
 export async function executeCommand(
   command: Exclude<Command, { kind: 'subscribe' }>,
-  { engine, runtime, rollouts, specification, useStore, stop }: AgentParts,
+  { engine, runtime, rollouts, specification, useStore, dashboard, stop }: AgentParts,
 ): Promise<Results[keyof Results]> {
   switch (command.kind) {
     case 'status': {
@@ -71,6 +73,8 @@ export async function executeCommand(
     case 'apply': {
       const declaration = parseDeclaration(command.declaration);
       specification.requireWritable();
+      // A dry run comes before every change, and the command then checks that the new ports are free.
+      await dashboard?.giveWayTo([...specification.declaration.components, ...declaration.components]);
       return await rollouts.apply({ ...command, declaration });
     }
     case 'use-store':
@@ -89,6 +93,9 @@ export async function executeCommand(
       const pages = parsePages(command.pages ?? declared);
       return { isApplied: isDeepStrictEqual(pages, declared), channels: await testPages(pages, command.by) };
     }
+    case 'dashboard':
+      if (dashboard === undefined) throw new AgentError('refused', 'this agent serves no dashboard');
+      return dashboard.logIn(command.by, command.access);
     case 'stop-all': {
       rollouts.interrupt();
       const outcomes = await engine.stopAll(command.by);

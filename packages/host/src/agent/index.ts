@@ -15,6 +15,8 @@ export { type ChannelResult, type PagesTest, testPages } from './channels/test-p
 export { findPageProblems, pageSecrets } from './channels/values.js';
 export { type AgentConnection, connectAgent, type ModeSetting, type PauseScope } from './connect-agent.js';
 export type { AgentStatus } from './control-protocol.js';
+export type { DashboardServer, DashboardSources, LoadDashboard } from './dashboard/listener.js';
+export type { Grant } from './dashboard/tokens.js';
 export { agentConfigPath, writeConfigFile } from './desired/config-file.js';
 export { type Revision, readHistory } from './desired/history.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';

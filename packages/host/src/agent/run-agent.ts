@@ -9,10 +9,12 @@ import { isLoopback } from '@reknit/config';
 import {
   createEtcdStoreClient,
   createExistingEtcdClient,
+  createNodePlatform,
   createShardedStore,
   type EtcdStoreClient,
   type ExistingEtcd,
   type ExistingEtcdClient,
+  provingPlatform,
 } from '@reknit/drivers';
 import { ENGINE_DEFAULTS, Engine, Journal, NO_STORE, type StoreClient } from '@reknit/recovery';
 import { componentsInEffect, RolloutExecutor, reportingExits } from '@reknit/recovery/rollout';
@@ -40,6 +42,7 @@ import { watchExpiry } from './certificate-expiry.js';
 import { AgentChannels } from './channels/agent-channels.js';
 import type { AgentStatus } from './control-protocol.js';
 import { startControlServer } from './control-server.js';
+import { DashboardListener, type LoadDashboard } from './dashboard/listener.js';
 import { agentConfigPath } from './desired/config-file.js';
 import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
 import { Specification } from './desired/specification.js';
@@ -67,6 +70,7 @@ export interface RunningAgent {
  * @param store in place of a client to what `config` names; the caller closes it
  * @param onLocked called as soon as this is the only agent of its directory
  * @param configFile where `config` was read; a declaration can be applied only if that is `agent/config.json` of the data directory
+ * @param loadDashboard without it no dashboard is served
  */
 export async function runAgent(
   config: AgentConfig,
@@ -74,6 +78,7 @@ export async function runAgent(
   store?: StoreClient,
   onLocked?: () => void,
   configFile?: string,
+  loadDashboard?: LoadDashboard,
 ): Promise<RunningAgent> {
   const secret = followSecretFile(config.secretFile, readSecret(config.secretFile));
   const exposed = exposedSecretWarning(config.secretFile);
@@ -164,16 +169,23 @@ export async function runAgent(
     environment: process.env,
     warn: (text) => runtime.log.log('warn', text),
   });
-  if (metricsUrl === undefined) runtime.log.log('warn', 'no port is free for the metrics');
-  else if (
-    config.metricsListen !== undefined &&
-    ![':0', `:${new URL(metricsUrl).port}`].some((port) => config.metricsListen?.endsWith(port))
-  )
-    runtime.log.log(
-      'warn',
-      `cannot listen on ${config.metricsListen}, so the metrics are at ${metricsUrl}; free that port and restart the agent`,
-    );
+  warnOfMetricsPort(config, metricsUrl, runtime);
   const found = metricsUrl === undefined ? {} : { metricsUrl };
+  const dashboard =
+    loadDashboard &&
+    new DashboardListener(
+      {
+        config,
+        runtime,
+        engine,
+        events,
+        specification,
+        store: store ?? etcd ?? NO_STORE,
+        platform: provingPlatform(createNodePlatform(tls), secret),
+      },
+      loadDashboard,
+    );
+  await dashboard?.listen([...specification.declaration.components, ...(config.previous?.components ?? [])]);
   const elsewhere = () => (config.store === undefined ? {} : { store: existing?.external.endpoints() ?? config.store.endpoints });
   const useStore = (next: ExistingEtcd): void => {
     if (existing === undefined || next.prefix !== config.store?.prefix)
@@ -195,11 +207,12 @@ export async function runAgent(
         rollouts,
         specification,
         useStore,
+        dashboard,
         stop: () => agent.stop(),
       });
       if (command.kind === 'why' && gossip !== undefined) return withVotes(engine.why(command.subject), gossip, driver.subjects);
       return command.kind === 'status'
-        ? { ...result, ...found, ...elsewhere(), ...othersOf(gossip), backup: backup.report() }
+        ? { ...result, ...found, ...elsewhere(), ...othersOf(gossip), backup: backup.report(), dashboardUrl: dashboard?.url }
         : result;
     },
   });
@@ -209,6 +222,7 @@ export async function runAgent(
       address,
       secretFile: config.secretFile,
       followsSecret: true,
+      dashboardUrl: dashboard?.url,
       ...found,
     });
   } catch (error) {
@@ -238,6 +252,7 @@ export async function runAgent(
       channels.stop();
       expiry?.cancel();
       server.close();
+      dashboard?.close();
       journal.close();
       void Promise.all([told, observation.end(), backup.end()]).then(() => {
         etcd?.close();
@@ -277,6 +292,12 @@ const isExisting = (client: EtcdStoreClient | undefined): client is ExistingEtcd
 
 const openShards = ({ clientEndpoints: endpoints, tls }: AgentConfig, secret: ClusterSecret) =>
   createShardedStore({ endpoints, tls: tls && clientFiles(tls), secret });
+
+function warnOfMetricsPort({ metricsListen }: AgentConfig, url: string | undefined, { log }: Runtime): void {
+  if (url === undefined) log.log('warn', 'no port is free for the metrics');
+  else if (metricsListen !== undefined && ![':0', `:${new URL(url).port}`].some((port) => metricsListen.endsWith(port)))
+    log.log('warn', `cannot listen on ${metricsListen}, so the metrics are at ${url}; free that port and restart the agent`);
+}
 
 /** The port that the last agent had is the one that scrapers know. */
 function metricsAddresses({ dataDir, metricsListen, tls, gossip }: AgentConfig): readonly string[] {

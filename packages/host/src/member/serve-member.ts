@@ -104,7 +104,7 @@ export async function serveMember(settings: MemberSettings, warnings: FlagWarnin
       usersByCertificate: () => settings.auth.usersByCertificate && member.authEnabled,
       http: withFaultSwitches(
         { ...switches, injectors: faults.injectors },
-        httpHandler(member, metrics.scrape, metrics.onHealthCheck, release),
+        httpHandler(member, metrics.scrape, metrics.onHealthCheck, release, metrics.requests),
       ),
       receiveBytesMax: receiveBytesMax(options),
     };

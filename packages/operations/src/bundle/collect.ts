@@ -4,28 +4,19 @@
 import { type Dirent, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createRedactor, type Redactor } from '@reknit/base';
-import { readPassword } from '@reknit/drivers';
-import {
-  type AgentConnection,
-  type AgentStatus,
-  agentConfigPath,
-  backupCredentials,
-  componentsDirectory,
-  pageSecrets,
-  readAgentFile,
-} from '@reknit/host/agent';
-import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent-config.js';
+import { type AgentConnection, type AgentStatus, agentConfigPath, componentsDirectory } from '@reknit/host/agent';
 import { findAgent } from '../cluster/agent-launcher.js';
 import { connectTo, httpTo } from '../cluster/connections.js';
 import type { FoundCluster } from '../cluster/find-cluster.js';
 import { readIncidents } from '../cluster/incident-source.js';
-import { type Layout, nodeDirectory, readLayout, secretPath } from '../cluster/layout.js';
+import { nodeDirectory, readLayout } from '../cluster/layout.js';
 import { readMembers } from '../cluster/members.js';
 import { orElse } from '../common/files.js';
 import { reasonOf } from '../common/operation-error.js';
 import { Collection } from './collection.js';
 import { machineFacts, processFacts, versions } from './machine.js';
-import { envFileValues, secretValues, spellingsOf, withoutSecrets } from './redact.js';
+import { withoutSecrets } from './redact.js';
+import { secretsOf } from './secrets.js';
 
 /** An incident takes about 8 kB. */
 const INCIDENTS_MAX = 200;
@@ -46,7 +37,7 @@ export async function collectBundle(
   onProgress: (path: string) => void,
 ): Promise<Collected> {
   const { dataDir } = cluster;
-  const redact = await redactorFor(dataDir);
+  const redact = createRedactor(dataDir === undefined ? [] : await secretsOf(dataDir));
   const collection = new Collection(redact, onProgress);
   await collection.addJson('versions.json', () => versions(release));
   await collection.addJson('machine.json', () => machineFacts(dataDir));
@@ -61,46 +52,6 @@ export async function collectBundle(
   agent?.close();
   return { collection, redact };
 }
-
-/** Builds a redactor from the secrets in this cluster's own files. */
-async function redactorFor(dataDir: string | undefined): Promise<Redactor> {
-  if (dataDir === undefined) return createRedactor([]);
-  const config = parsed(agentConfigPath(dataDir));
-  const secret = bytesOf(configuredSecret(dataDir) ?? secretPath(dataDir));
-  const token = readLayoutQuietly(dataDir)?.token;
-  const environments = [process.env, environmentOfAgent(dataDir)];
-  const pages = readAgentConfig(dataDir)?.pages ?? [];
-  const passwordFile = readAgentConfig(dataDir)?.store?.passwordFile;
-  return createRedactor([
-    ...(secret === undefined ? [] : spellingsOf(secret)),
-    ...secretValues(config),
-    ...(passwordFile === undefined ? [] : orElse(() => [readPassword(passwordFile)], [])),
-    ...envFileValues(configuredComponents(dataDir)),
-    ...backupSecrets(dataDir, environments),
-    ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),
-    ...(token === undefined ? [] : [token]),
-  ]);
-}
-
-/** The supervised programs inherit it and may log it, and this command may have been started without it. */
-function environmentOfAgent(dataDir: string): NodeJS.ProcessEnv {
-  const bytes = bytesOf(`/proc/${readAgentFile(dataDir)?.process.pid}/environ`);
-  const entries = Buffer.from(bytes ?? [])
-    .toString()
-    .split('\0');
-  return Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s)));
-}
-
-function backupSecrets(dataDir: string, environments: readonly NodeJS.ProcessEnv[]): readonly string[] {
-  const backup = readAgentConfig(dataDir)?.backup;
-  if (backup === undefined) return [];
-  const keys = [backup.keyFile ?? [], backup.oldKeyFiles ?? []].flat().flatMap((file) => bytesOf(file) ?? []);
-  return [...environments.flatMap((each) => backupCredentials(backup, each)), ...keys.flatMap((key) => spellingsOf(key))];
-}
-
-const readLayoutQuietly = (dataDir: string): Layout | undefined => orElse(() => readLayout(dataDir), undefined);
-
-const bytesOf = (path: string): Uint8Array | undefined => orElse(() => readFileSync(path), undefined);
 
 const parsed = (path: string): unknown => orElse(() => JSON.parse(readFileSync(path, 'utf8')), undefined);
 
@@ -145,7 +96,7 @@ function collectJournal(collection: Collection, dataDir: string): void {
 }
 
 function collectFiles(collection: Collection, dataDir: string): void {
-  const nodes = readLayoutQuietly(dataDir)?.nodes.map(({ name }) => name) ?? [];
+  const nodes = orElse(() => readLayout(dataDir), undefined)?.nodes.map(({ name }) => name) ?? [];
   for (const name of nodes) {
     const exit = join(nodeDirectory(dataDir, name), 'exit.json');
     if (existsSync(exit)) collection.addTail(`components/${name}/exit.json`, exit);

@@ -13,6 +13,7 @@ import {
   cannotWrite,
   clientUrl,
   type HostAddress,
+  LAYOUT_DEFAULTS,
   type Layout,
   type LayoutNode,
   nodeDirectory,
@@ -35,6 +36,10 @@ export interface AgentSettings {
   /** The members' flags for compaction and quota. Settings without them keep those that the directory has. */
   readonly storageFlags?: readonly string[] | undefined;
   readonly metricsPort?: number | undefined;
+  /** The default is the layout's. */
+  readonly dashboardPort?: number | undefined;
+  /** Lets the dashboard kill, freeze and cut off members. It needs `faultSwitches`. */
+  readonly isDemo?: boolean;
   /** This machine's place in a fleet. It is absent if the machine runs alone. */
   readonly host?: FleetHost | undefined;
   /** Lets a drill that knows the secret inject faults into the nodes. The default is false. */
@@ -85,10 +90,17 @@ export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSe
     ...(store && { store }),
     ...(tls === undefined ? {} : { tls }),
     ...(metricsPort === undefined ? {} : { metricsListen: `${host?.seat.address ?? '127.0.0.1'}:${metricsPort}` }),
+    ...dashboardOf(layout, settings),
     ...(soakMs === undefined ? {} : { soakMs }),
     ...(pages === undefined ? {} : { pages }),
     ...(backup === undefined ? {} : { backup }),
   };
+}
+
+function dashboardOf(layout: Layout, { dashboardPort, isDemo }: AgentSettings): Pick<AgentConfig, 'dashboard'> {
+  const port = dashboardPort ?? (layout.dashboardPort === LAYOUT_DEFAULTS.dashboardPort ? undefined : layout.dashboardPort);
+  const dashboard = { ...(port === undefined ? {} : { port }), ...(isDemo === true ? { isDemo } : {}) };
+  return Object.keys(dashboard).length === 0 ? {} : { dashboard };
 }
 
 export const configuredComponents = (dataDir: string): readonly ProcessComponent[] => readAgentConfig(dataDir)?.components ?? [];

@@ -5,14 +5,14 @@ import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host
 import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
 import { configuredSubjects, readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
-import { findCluster } from './find-cluster.js';
+import { type ClusterChoice, findCluster } from './find-cluster.js';
 
 /**
  * @param target the component that it is about; undefined: all
  * @throws OperationError when there is no such component, nobody to ask, or the agent refuses
  */
 export async function askAgent<Answer>(
-  endpoints: string | undefined,
+  endpoints: ClusterChoice,
   target: string | undefined,
   ask: (agent: AgentConnection) => Promise<Answer>,
 ): Promise<Answer> {
@@ -41,7 +41,7 @@ export interface ChangedRestraints<Answer> {
 
 /** Sets or lifts a restraint of everything, or of each subject that the target names. A controller that could not be told may still move this host's instances. */
 export function changeRestraints<Answer>(
-  endpoints: string | undefined,
+  endpoints: ClusterChoice,
   target: string | undefined,
   change: (agent: AgentConnection, scope: { readonly subject?: string }) => Promise<Answer>,
 ): Promise<ChangedRestraints<Answer>> {

@@ -21,7 +21,7 @@ import { DATA_DEFAULT, type Deployment, deploymentIn, namedDirectory, nearestDir
 import { requireExecutables } from './executables.js';
 import { prepareStoreChange } from './existing-etcd.js';
 import { fileWarnings } from './file-warnings.js';
-import { clusterIn, findCluster } from './find-cluster.js';
+import { type ClusterChoice, clusterIn, findCluster } from './find-cluster.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { componentsOn, isFixed } from './fleet-host.js';
 import { withStore } from './layout.js';
@@ -190,7 +190,7 @@ export async function cancelRollout(file: string | undefined, options: ChangeOpt
 }
 
 /** Returns the data directory if the name is that of a component there, and not that of an instance or a member. */
-export function directoryOfComponent(name: string, endpoints: string | undefined): string | undefined {
+export function directoryOfComponent(name: string, endpoints: ClusterChoice): string | undefined {
   const { dataDir } = findCluster(endpoints);
   if (dataDir === undefined || configuredSubjects(dataDir)?.includes(name) === true) return undefined;
   return readAgentConfig(dataDir)?.components?.some((each) => each.name === name) === true ? dataDir : undefined;

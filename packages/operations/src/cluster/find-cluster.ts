@@ -12,8 +12,11 @@ export interface FoundCluster extends ClusterAccess {
   readonly dataDir: string | undefined;
 }
 
-/** @param given the value of --endpoints */
-export function findCluster(given: string | undefined): FoundCluster {
+/** The value of --endpoints, or a cluster that the caller has found already. */
+export type ClusterChoice = string | FoundCluster | undefined;
+
+export function findCluster(given: ClusterChoice): FoundCluster {
+  if (typeof given === 'object') return given;
   const data = nonEmpty(process.env.REKNIT_DATA);
   if (given === undefined && data !== undefined) return clusterIn(data);
   const last = readLastUp();

@@ -4,6 +4,7 @@ export { askAgent, changeRestraints, instancesNamed } from './agent-request.js';
 export { notesOnPages } from './check-pages.js';
 export { findClusterWithSecret, type SecretOptions } from './cluster-secret.js';
 export { type ClusterAccess, connectionOptions } from './connections.js';
+export { logInToDashboard } from './dashboard-login.js';
 export { DATA_DEFAULT, deploymentIn, directoryOfFile, nearestDirectory } from './deployment.js';
 export { explain } from './explain.js';
 export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './find-cluster.js';

@@ -54,7 +54,7 @@ export interface Layout {
   readonly clientPort: number;
   /** It is 0 if each host of a fleet has one node. The nodes then follow reknit.yaml at each start. */
   readonly portStep: number;
-  /** This has no effect. It is stored because version 0.1 expects the field. */
+  /** The default, 7400, stands for no choice, because it is also the usual port of a fleet's agents. */
   readonly dashboardPort: number;
   /** Where the engine keeps its records, `http://host:port,…`. Default: in the cluster's own keyspace `_system`. */
   readonly store?: string;

@@ -4,13 +4,13 @@ import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import { OperationError } from '../common/operation-error.js';
 import { readAgentConfig } from './agent-config.js';
 import { askAgent, instancesNamed } from './agent-request.js';
-import { findCluster } from './find-cluster.js';
+import { type ClusterChoice, findCluster } from './find-cluster.js';
 import { IncidentFollower } from './follow-incident.js';
 import { isSuccess, type OrderKind, whyUnfulfilled } from './order-outcome.js';
 import { outdatedAgent } from './rollout-client.js';
 
 export interface OrderOptions {
-  readonly endpoints?: string;
+  readonly endpoints?: ClusterChoice;
   /** Acts even if that costs the majority. */
   readonly force?: boolean;
   /** If false, it returns as soon as the work has begun. The default is true. */
@@ -28,7 +28,7 @@ export interface OrderResult {
 }
 
 /** A component stands for those of its instances that are on this host. If none is, the agent says where they are. */
-export async function subjectsOfOrder(target: string, endpoints: string | undefined): Promise<readonly string[]> {
+export async function subjectsOfOrder(target: string, endpoints: ClusterChoice): Promise<readonly string[]> {
   const names = instancesNamed(findCluster(endpoints).dataDir, target);
   if (names.length === 1) return names;
   const { subjects } = await askAgent(endpoints, target, (agent) => agent.status());
@@ -84,7 +84,7 @@ const stateOf = async (agent: AgentConnection, target: string) =>
   (await agent.status()).subjects.find(({ subject }) => subject === target);
 
 /** A running member has kept its working certificate, and its next process would have only the files. @throws OperationError */
-async function keepWorkingCertificate(agent: AgentConnection, target: string, endpoints: string | undefined): Promise<void> {
+async function keepWorkingCertificate(agent: AgentConnection, target: string, endpoints: ClusterChoice): Promise<void> {
   const { dataDir } = findCluster(endpoints);
   const config = dataDir === undefined ? undefined : readAgentConfig(dataDir);
   if (config?.nodes.some(({ name }) => name === target) !== true) return;

@@ -293,7 +293,7 @@ export interface KeyHistory {
 
 export interface KeyChange extends KeyRow {
   readonly kind: 'put' | 'delete';
-  /** The changes before this one that were left out, because more came than a person can read. */
+  /** At least this many changes before it were left out, because more came than a person can read. */
   readonly skipped: number;
 }
 

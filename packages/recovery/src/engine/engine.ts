@@ -139,6 +139,16 @@ export class Engine {
     return this.#health === undefined ? [] : deriveConditions(this.#health.evidence());
   }
 
+  /** All that the conditions are derived from, as it is known now. */
+  evidence(): HealthEvidence | undefined {
+    return this.#health?.evidence();
+  }
+
+  /** For how long a condition has not been ok. It is undefined for one that is expected. */
+  lastingMs(conditionId: string): number | undefined {
+    return this.#health?.lastingMs(conditionId);
+  }
+
   /** Reads from the store once more, and returns all that the conditions are derived from. Never rejects. */
   async freshEvidence(): Promise<HealthEvidence | undefined> {
     await this.#health?.refresh();

@@ -25,7 +25,7 @@ import { decodeRecoveryOrder, takeRecoveryOrder } from '../unsafe-recovery/order
 import type { RecoveryMember } from '../unsafe-recovery/report.js';
 import { holdingsOf } from '../unsafe-recovery/report.js';
 import { barrierBeforeRefusal, routeRefusal } from './auth/cluster-proof.js';
-import type { ApiMember } from './context.js';
+import { type ApiMember, clientTerm } from './context.js';
 import { type HealthObserver, healthRoutes } from './health-checks.js';
 import { ETCD_API_VERSION, ETCD_CLUSTER_VERSION } from './maintenance.js';
 
@@ -41,6 +41,7 @@ export type HttpMember = ApiMember &
     readonly level: number;
     readonly bootId: string;
     readonly isReady: boolean;
+    readonly replicas: ApiMember['groups'];
     readonly vitals: Vitals;
     readonly wal: Pick<Wal, 'statistics'>;
     readonly scrubber: Pick<Scrubber, 'stateDamaged' | 'scrubNow' | 'tornAtStart'>;
@@ -53,12 +54,14 @@ type GetRoute = (query: string, respond: (response: HttpResponse) => void) => vo
 /**
  * @param metrics the Prometheus text, gathered when it is asked for
  * @param release the program's version, which tells two versions of the same level apart
+ * @param requests the number of calls that clients have started
  */
 export function httpHandler(
   member: HttpMember,
   metrics: Metrics,
   onCheck: HealthObserver = () => undefined,
   release?: string,
+  requests: () => number = () => 0,
 ): HttpHandler {
   const routes = new Map<string, GetRoute>([
     ...healthRoutes(member, onCheck),
@@ -66,6 +69,7 @@ export function httpHandler(
     ['/metrics', (_query, respond) => gathered(metrics, respond)],
     ['/reknit/replicas', (_query, respond) => respond(json(200, replicas(member)))],
     ['/reknit/vitals', (_query, respond) => respond(json(200, vitals(member)))],
+    ['/reknit/load', (_query, respond) => respond(json(200, load(member, requests())))],
     ['/reknit/scrub', (_query, respond) => scrub(member, respond)],
     ['/reknit/secrets', (_query, respond) => respond(json(200, secretIds(member)))],
     ['/reknit/identity', (query, respond) => respond(identity(member, query))],
@@ -153,6 +157,22 @@ function vitals(member: HttpMember): unknown {
     tornAtStart: member.scrubber.tornAtStart ?? null,
     voters: votersOf(member),
     leads: [...member.groups].filter(({ status }) => status.role === 'leader').map(({ name }) => name),
+  };
+}
+
+/** Reports what the dashboard charts. It is far cheaper than the metrics. */
+function load(member: HttpMember, requests: number): unknown {
+  const group = member.group('default');
+  if (group === undefined) return {};
+  const groups = [...member.groups, ...member.replicas];
+  return {
+    name: member.self.name,
+    bootId: member.bootId,
+    requests,
+    applied: group.space.applied.index,
+    diskBytes: groups.reduce((sum, { size }) => sum + size.sizeBytes, 0),
+    term: clientTerm(group),
+    leads: group.status.role === 'leader',
   };
 }
 

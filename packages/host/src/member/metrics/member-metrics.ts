@@ -34,6 +34,8 @@ export class MemberMetrics {
     text: (await this.#registry.metrics()) + grpcServerText(this.#methods),
   });
 
+  readonly requests = (): number => this.#methods.reduce((sum, { started }) => sum + started, 0);
+
   #missesHeartbeat(late: Millis): boolean {
     const member = this.#member;
     return member !== undefined && late > member.options.heartbeatInterval && member.group('default')?.status.role === 'leader';

@@ -79,6 +79,12 @@ export class Alarms {
     };
   }
 
+  /** Returns undefined for a condition that is ok or expected. */
+  lastingMs(conditionId: string): Millis | undefined {
+    const episode = this.#episodes.get(conditionId);
+    return episode && this.#options.host.runtime.clock.now() - episode.since;
+  }
+
   /** Sends and ends what is due. Returns the conditions that it has found. */
   review(manner: 'by-agreement' | 'alone' = 'by-agreement'): readonly HealthCondition[] {
     const { host, name, reporter, fleet } = this.#options;

@@ -69,6 +69,10 @@ export class HealthWatch {
     await Promise.race([this.#probe.readNow(), sleep(this.#options.host.runtime.clock, REFRESH_WITHIN_MS)]);
   }
 
+  lastingMs(conditionId: string): Millis | undefined {
+    return this.#alarms.lastingMs(conditionId);
+  }
+
   evidence(): HealthEvidence {
     const { host, name, fleet } = this.#options;
     const { clock } = host.runtime;

@@ -18,7 +18,7 @@ import { endWith, http1Refusal, readSessionVerdict, refuseHttp2, sessionVerdict 
 export interface TlsOptions {
   readonly log: Logger;
   /** The endpoint's name in log lines. */
-  readonly endpoint: 'client' | 'peer' | 'metrics' | 'agent';
+  readonly endpoint: 'client' | 'peer' | 'metrics' | 'agent' | 'dashboard';
   /** The names and addresses at which others reach it. A renewed certificate that drops one of them is refused. */
   readonly hosts?: readonly string[] | undefined;
 }

@@ -1,0 +1,159 @@
+// Holds the dashboard's port. The server lies on a higher floor and is large, so the agent's entry point injects it, and it is loaded
+// with the first connection.
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { messageOf } from '@reknit/base';
+import type { Engine } from '@reknit/recovery';
+import type { Runtime } from '@reknit/runtime';
+import { createTls, type Tls } from '@reknit/runtime/node';
+import type { AgentConfig } from '../agent-config.js';
+import { AgentError } from '../agent-error.js';
+import { readAgentFile } from '../agent-files.js';
+import type { DashboardLogin } from '../control-protocol.js';
+import type { Declaration } from '../desired/rollout.js';
+import type { Specification } from '../desired/specification.js';
+import type { EventLog } from '../event-log.js';
+import { listenHostOf, portsToTry, reservedPorts } from './address.js';
+import { StoreHistory, type StoreHistoryOptions } from './store-history.js';
+import { Tokens } from './tokens.js';
+
+/** What the server may read of the agent. It acts through the control socket, as the commands do. */
+export interface DashboardSources {
+  readonly config: AgentConfig;
+  readonly runtime: Runtime;
+  readonly engine: Pick<Engine, 'status' | 'evidence' | 'conditions' | 'lastingMs' | 'incidents' | 'incident'>;
+  readonly events: Pick<EventLog, 'follow'>;
+  readonly specification: Pick<Specification, 'report'>;
+  readonly history: Pick<StoreHistory, 'stepMs' | 'samples' | 'findLeader'>;
+  readonly tokens: Pick<Tokens, 'grantOf'>;
+}
+
+export interface DashboardServer {
+  /** Takes over a paused socket, whose TLS handshake is done. */
+  serve(socket: Socket): void;
+  close(): void;
+}
+
+export type LoadDashboard = (sources: DashboardSources) => Promise<DashboardServer>;
+
+export type ListenerOptions = Omit<DashboardSources, 'tokens' | 'history'> & Pick<StoreHistoryOptions, 'store' | 'platform'>;
+
+/** The agent needs its descriptors for repairs. */
+const CONNECTIONS_MAX = 128;
+
+export class DashboardListener {
+  /** It is undefined if no port could be bound. */
+  url: string | undefined;
+  readonly #sources: DashboardSources;
+  readonly #tokens: Tokens;
+  readonly #history: StoreHistory;
+  readonly #load: LoadDashboard;
+  readonly #sockets: Set<Socket> = new Set();
+  #listener: Server | undefined;
+  #port = 0;
+  #tls: Tls | undefined;
+  #server: Promise<DashboardServer> | undefined;
+
+  constructor({ store, platform, ...sources }: ListenerOptions, load: LoadDashboard) {
+    this.#tokens = new Tokens(sources.runtime.clock);
+    this.#history = new StoreHistory({
+      clock: sources.runtime.clock,
+      endpoints: sources.config.clientEndpoints,
+      store,
+      platform,
+    });
+    this.#sources = { ...sources, tokens: this.#tokens, history: this.#history };
+    this.#load = load;
+  }
+
+  /** Never rejects, because healing matters more than the page. */
+  async listen(components: Declaration['components']): Promise<void> {
+    const { config, runtime } = this.#sources;
+    const wanted = config.dashboard?.port;
+    try {
+      await this.#bind(reservedPorts(config, components));
+      if (wanted !== undefined && wanted !== this.#port)
+        runtime.log.log('warn', `port ${wanted} is taken or reserved, so the dashboard is at ${this.url}`);
+    } catch (error) {
+      runtime.log.log('warn', `the dashboard is not served: ${messageOf(error)}`);
+    }
+  }
+
+  /** Moves to another port if one of these components is about to need the present one. */
+  async giveWayTo(components: Declaration['components']): Promise<void> {
+    if (!components.some(({ ports }) => ports.includes(this.#port))) return;
+    this.#unbind();
+    await this.listen(components);
+    this.#sources.runtime.log.log('warn', `a component needs the dashboard's port, so the dashboard has moved to ${this.url}`);
+  }
+
+  /** @throws AgentError 'refused' */
+  logIn(user: string, access: 'act' | 'read'): DashboardLogin {
+    if (this.url === undefined) throw new AgentError('refused', 'the dashboard has no port; see  reknit logs agent');
+    const { token, expiresAt } = this.#tokens.issue({ user, canAct: access === 'act' });
+    this.#sources.runtime.log.log('info', `${user} has got a dashboard link that can ${access}`);
+    return { url: this.url, token, expiresAt };
+  }
+
+  close(): void {
+    this.#unbind();
+    this.#history.end();
+    void this.#server?.then((server) => server.close(), ignore);
+  }
+
+  async #bind(reserved: ReadonlySet<number>): Promise<void> {
+    const { config, runtime } = this.#sources;
+    const { host, tls } = listenHostOf(config);
+    // Browsers have no certificate of the cluster, so none is demanded.
+    if (tls !== undefined)
+      this.#tls ??= createTls({ certFile: tls.cert, keyFile: tls.key }, { log: runtime.log, endpoint: 'dashboard' });
+    const last = /:(\d+)\/$/.exec(readAgentFile(config.dataDir)?.dashboardUrl ?? '')?.[1];
+    for (const port of portsToTry([config.dashboard?.port, last === undefined ? undefined : Number(last)], reserved)) {
+      const listener = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket)).unref();
+      listener.maxConnections = CONNECTIONS_MAX;
+      const bound = await boundPort(listener, host, port);
+      if (bound === undefined || reserved.has(bound)) {
+        listener.close();
+        continue;
+      }
+      this.#listener = listener;
+      this.#port = bound;
+      this.url = `${this.#tls === undefined ? 'http' : 'https'}://${host}:${bound}/`;
+      return;
+    }
+    throw new Error(`cannot listen on any port of ${host}`);
+  }
+
+  #unbind(): void {
+    this.url = undefined;
+    this.#port = 0;
+    this.#listener?.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #accept(socket: Socket): void {
+    this.#sockets.add(socket.on('error', ignore).once('close', () => this.#sockets.delete(socket)));
+    this.#server ??= this.#load(this.#sources);
+    this.#server
+      .then((server) => {
+        if (socket.destroyed) return;
+        if (this.#tls === undefined) server.serve(socket);
+        else this.#tls.acceptSession(socket, (secured) => server.serve(secured));
+      })
+      .catch((error: unknown) => {
+        socket.destroy();
+        this.#sources.runtime.log.log('warn', `cannot serve the dashboard: ${messageOf(error)}; restart the agent`);
+      });
+  }
+}
+
+const ignore = (): void => undefined;
+
+/** The handler of errors stays, because a failed `accept` must not end the agent. */
+const boundPort = (listener: Server, host: string, port: number): Promise<number | undefined> =>
+  new Promise((resolve) => {
+    listener.on('error', () => resolve(undefined));
+    // A server that listens on TCP has such an address.
+    listener.listen({ host: host.replace(/^\[|\]$/g, ''), port, exclusive: true }, () =>
+      resolve((listener.address() as AddressInfo).port),
+    );
+  });

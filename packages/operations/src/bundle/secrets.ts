@@ -1,0 +1,44 @@
+// Collects the secrets in a deployment's own files, which neither a bundle nor the dashboard may show.
+import { readFileSync } from 'node:fs';
+import { readPassword } from '@reknit/drivers';
+import { backupCredentials, pageSecrets, readAgentFile } from '@reknit/host/agent';
+import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent-config.js';
+import { readLayout, secretPath } from '../cluster/layout.js';
+import { orElse } from '../common/files.js';
+import { envFileValues, secretValues, spellingsOf } from './redact.js';
+
+export async function secretsOf(dataDir: string): Promise<readonly string[]> {
+  const config = readAgentConfig(dataDir);
+  const secret = bytesOf(configuredSecret(dataDir) ?? secretPath(dataDir));
+  const token = orElse(() => readLayout(dataDir), undefined)?.token;
+  const environments = [process.env, environmentOfAgent(dataDir)];
+  const pages = config?.pages ?? [];
+  const passwordFile = config?.store?.passwordFile;
+  return [
+    ...(secret === undefined ? [] : spellingsOf(secret)),
+    ...secretValues(config),
+    ...(passwordFile === undefined ? [] : orElse(() => [readPassword(passwordFile)], [])),
+    ...envFileValues(configuredComponents(dataDir)),
+    ...backupSecrets(dataDir, environments),
+    ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),
+    ...(token === undefined ? [] : [token]),
+  ];
+}
+
+/** The supervised programs inherit it and may log it, and this command may have been started without it. */
+function environmentOfAgent(dataDir: string): NodeJS.ProcessEnv {
+  const bytes = bytesOf(`/proc/${readAgentFile(dataDir)?.process.pid}/environ`);
+  const entries = Buffer.from(bytes ?? [])
+    .toString()
+    .split('\0');
+  return Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s)));
+}
+
+function backupSecrets(dataDir: string, environments: readonly NodeJS.ProcessEnv[]): readonly string[] {
+  const backup = readAgentConfig(dataDir)?.backup;
+  if (backup === undefined) return [];
+  const keys = [backup.keyFile ?? [], backup.oldKeyFiles ?? []].flat().flatMap((file) => bytesOf(file) ?? []);
+  return [...environments.flatMap((each) => backupCredentials(backup, each)), ...keys.flatMap((key) => spellingsOf(key))];
+}
+
+const bytesOf = (path: string): Uint8Array | undefined => orElse(() => readFileSync(path), undefined);

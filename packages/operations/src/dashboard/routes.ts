@@ -1,0 +1,152 @@
+// What each route and stream of api.ts does. The server has checked the origin and the token before.
+import { hostname } from 'node:os';
+import type { DashboardSources, Grant } from '@reknit/host/agent';
+import { nextCommand } from '@reknit/recovery';
+import * as v from 'valibot';
+import { readAgentConfig } from '../cluster/agent-config.js';
+import { subjectsNamed } from '../cluster/agent-request.js';
+import { listRevisions } from '../cluster/apply.js';
+import { connectTo } from '../cluster/connections.js';
+import type { FoundCluster } from '../cluster/find-cluster.js';
+import { orElse } from '../common/files.js';
+import { logSources } from '../logs/read-logs.js';
+import { ActionLog } from './action-log.js';
+import { ACTION, carryOut, NAME } from './actions.js';
+import type { ActionResult, ComponentDetail, RecordedAction, Routes, Streams } from './api.js';
+import type { EventStream } from './event-stream.js';
+import { Incidents } from './incidents.js';
+import { followKeys, listKeys, logInToStore, readKeyHistory, type Viewer } from './keys.js';
+import { Lingering, sharedFor } from './lingering.js';
+import { followLogs, linesNear } from './logs.js';
+import { Overviews } from './overview.js';
+import type { Redaction } from './redaction.js';
+import { checked, Refused, refusalOf } from './refusal.js';
+import { chartsOf, NO_SHARDS, readShards } from './store.js';
+
+export interface Call {
+  /** The query, or the body. */
+  readonly input: unknown;
+  readonly grant: Grant;
+  readonly storeToken: string | undefined;
+}
+
+export interface Api {
+  readonly routes: {
+    readonly [Route in keyof Routes]: (call: Call) => Routes[Route]['response'] | Promise<Routes[Route]['response']>;
+  };
+  /** Each resolves when its stream has ended. */
+  readonly streams: {
+    readonly [Route in keyof Streams]: (call: Call, stream: EventStream<Streams[Route]['events']>) => Promise<void>;
+  };
+  close(): void;
+}
+
+const whole = (min: number, max: number = Number.MAX_SAFE_INTEGER) =>
+  v.pipe(v.string(), v.digits(), v.transform(Number), v.minValue(min), v.maxValue(max));
+const LIMIT = v.optional(whole(1, 100), '50');
+/** This leaves out `_system`, and the addresses of single shards. */
+const KEYSPACE = v.optional(v.pipe(v.string(), v.regex(/^[A-Za-z][\w-]*$/)), 'default');
+const KEY_ID = v.pipe(v.string(), v.regex(/^[\w-]+$/));
+const PLACE = { keyspace: KEYSPACE, prefix: v.optional(v.string(), '') };
+const INPUTS = {
+  incidents: v.object({ before: v.optional(NAME), limit: LIMIT, subject: v.optional(NAME) }),
+  incident: v.object({ id: NAME }),
+  component: v.object({ name: NAME }),
+  charts: v.object({ after: v.optional(whole(0), '0') }),
+  login: v.object({ user: v.pipe(v.string(), v.nonEmpty()), password: v.string() }),
+  keys: v.object({ ...PLACE, after: v.optional(KEY_ID), limit: LIMIT }),
+  key: v.object({ keyspace: KEYSPACE, id: KEY_ID, before: v.optional(whole(2)) }),
+  watch: v.object({ ...PLACE, from: v.optional(whole(0)) }),
+  logs: v.object({ name: NAME, lines: v.optional(whole(0, 1000), '200') }),
+};
+
+const SHARDS = { timeoutMs: 3000, lastMs: 1000 };
+
+export function createApi(sources: DashboardSources, redaction: Redaction, version: string): Api {
+  const { config, history, runtime } = sources;
+  const { dataDir, clientEndpoints: endpoints, secretFile, tls } = config;
+  const cluster: FoundCluster = { dataDir, endpoints, secretFile, tls };
+  const incidents = new Incidents(sources, cluster);
+  const overviews = new Overviews(sources, incidents);
+  const actions = new ActionLog(dataDir, runtime.log);
+  const shards = new Lingering((closed) => {
+    const client = connectTo(cluster, { timeoutMs: SHARDS.timeoutMs });
+    closed.addEventListener('abort', () => client.close());
+    return sharedFor(SHARDS.lastMs, () => readShards(client));
+  });
+  const access = { endpoints, tls };
+  const viewerOf = async ({ storeToken }: Call): Promise<Viewer> => ({ access, storeToken, redact: await redaction.current() });
+
+  async function act({ input, grant }: Call): Promise<ActionResult> {
+    // It is not recorded, because a viewer could otherwise push the real actions out of the record.
+    if (!grant.canAct) throw new Refused('read-only', 'this link is read-only; get one that can act with  reknit dashboard');
+    const asked = { at: Date.now(), by: `${grant.user} (dashboard)`, action: checked(ACTION, input) };
+    const record = async (outcome: RecordedAction['outcome'], message: string): Promise<void> =>
+      actions.add(await redaction.toJson({ ...asked, outcome, message } satisfies RecordedAction));
+    const result = await carryOut(asked.action, { sources, cluster, by: asked.by }).catch(async (error: unknown) => {
+      await record('refused', refusalOf(error).message);
+      throw error;
+    });
+    await record('accepted', result.message);
+    return result;
+  }
+
+  return {
+    routes: {
+      'GET /api/session': ({ grant }) => ({
+        ...grant,
+        host: config.gossip?.host ?? hostname(),
+        version,
+        isDemo: config.dashboard?.isDemo === true,
+      }),
+      'GET /api/overview': () => overviews.read(),
+      'GET /api/incidents': ({ input }) => incidents.page(checked(INPUTS.incidents, input)),
+      'GET /api/incident': async ({ input }) => {
+        const incident = await incidents.find(checked(INPUTS.incident, input).id);
+        return { incident, next: nextCommand(incident), logs: linesNear(dataDir, incident, await redaction.current()) };
+      },
+      'GET /api/component': ({ input }) => describeComponent(sources, checked(INPUTS.component, input).name),
+      'GET /api/store/charts': ({ input }) => chartsOf(history, checked(INPUTS.charts, input).after),
+      'GET /api/store/shards': () => (endpoints.length === 0 ? NO_SHARDS : shards.use()()),
+      'POST /api/store/login': async ({ input }) => {
+        const { user, password } = checked(INPUTS.login, input);
+        return { storeToken: await logInToStore(access, user, password) };
+      },
+      'GET /api/keys': async (call) => listKeys(await viewerOf(call), checked(INPUTS.keys, call.input)),
+      'GET /api/key': async (call) => readKeyHistory(await viewerOf(call), checked(INPUTS.key, call.input)),
+      'POST /api/actions': act,
+      'GET /api/actions': async () => ({ actions: await actions.list() }),
+    },
+    streams: {
+      'GET /api/events': (_call, stream) => overviews.follow(stream),
+      'GET /api/logs': ({ input }, stream) => {
+        const { name, lines } = checked(INPUTS.logs, input);
+        return followLogs(stream, () => logSources(dataDir, name), { lines, redactor: () => redaction.current() });
+      },
+      'GET /api/keys/watch': async (call, stream) => followKeys(stream, await viewerOf(call), checked(INPUTS.watch, call.input)),
+    },
+    close: () => {
+      incidents.close();
+      shards.close();
+    },
+  };
+}
+
+/** @throws Refused */
+function describeComponent({ config: { dataDir }, engine }: DashboardSources, name: string): ComponentDetail {
+  const reported = (engine.evidence()?.hosts ?? []).flatMap(({ report }) => report?.subjects ?? []);
+  const subject = reported.find((each) => each.subject === name);
+  const isComponent =
+    reported.some(({ component }) => component === name) ||
+    readAgentConfig(dataDir)?.components?.some((each) => each.name === name);
+  if (subject === undefined && isComponent !== true) throw new Refused('not-found', `there is no component or member "${name}"`);
+  const here = engine.status().subjects.filter(({ state }) => state !== 'elsewhere');
+  const history = orElse(() => listRevisions(dataDir), undefined);
+  return {
+    name,
+    kind: subject === undefined ? 'component' : subject.component === undefined ? 'member' : 'instance',
+    localSubjects: orElse(() => subjectsNamed(dataDir, name), []).filter((each) => here.some((own) => own.subject === each)),
+    revision: history?.current ?? 1,
+    revisions: history?.revisions.toReversed() ?? [],
+  };
+}
