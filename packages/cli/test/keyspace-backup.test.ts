@@ -1,12 +1,19 @@
 // The backup of sharded keyspaces, from a real member into a folder, and back through `reknit restore`.
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Client, createClient } from '@reknit/client';
 import * as api from '@reknit/etcd-api';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { requireShape } from '../../../tests/support/json-shapes.js';
 import { freePorts } from '../../../tests/support/ports.js';
-import { type ClusterBackupStatus, openStorage, readCatalogue, runClusterBackup } from '../../backup/src/index.js';
+import {
+  backupShardsNow,
+  type ClusterBackupStatus,
+  openStorage,
+  readCatalogue,
+  runClusterBackup,
+} from '../../backup/src/index.js';
 import { volatileMemory } from '../../backup/src/place.js';
 import { verifyKeyspaces } from '../../host/src/backup/index.js';
 import { directoryStorage, memoryStorage, startEmbeddedMember } from '../../host/src/embedded/index.js';
@@ -80,20 +87,26 @@ async function memberWithOrders(): Promise<Member> {
   return member;
 }
 
+async function reknit(...words: readonly string[]): Promise<{ readonly code: number; readonly text: string }> {
+  let text = '';
+  vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => Boolean((text += String(chunk))));
+  try {
+    return { code: await runProgram([...words]), text };
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    return { code: error.exitCode, text: error.message };
+  }
+}
+
 let restores = 0;
 async function restore(
   ...flags: readonly string[]
 ): Promise<{ readonly code: number; readonly text: string; readonly data: string }> {
   const data = join(directory, `restored-${++restores}`);
-  let text = '';
-  vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => Boolean((text += String(chunk))));
-  try {
-    return { code: await runProgram(['restore', '--from', place, '--data-dir', data, ...flags]), text, data };
-  } catch (error) {
-    if (!(error instanceof CliError)) throw error;
-    return { code: error.exitCode, text: error.message, data };
-  }
+  return { ...(await reknit('restore', '--from', place, '--data-dir', data, ...flags)), data };
 }
+
+const onPlace = (...words: readonly string[]): ReturnType<typeof reknit> => reknit('backup', ...words, '--storage', place);
 
 async function restored(...flags: readonly string[]): Promise<Member> {
   const { code, text, data } = await restore(...flags);
@@ -182,6 +195,7 @@ test('a shard whose files are lost is stored anew, and until then a restore is r
 
   loseShard();
   await expect(backup.verify()).rejects.toThrow('a restore would lack orders');
+  expect(await onPlace('list')).toMatchObject({ code: 1, text: expect.stringContaining('would lack orders/1;') });
   expect((await restore()).text).toMatch(/^Shard orders\/1 cannot be restored.*--without-keyspace orders/s);
   expect(await restore('--without-keyspace', 'ordres')).toMatchObject({
     code: 2,
@@ -202,6 +216,7 @@ test('a restore without its manifest, or with a damaged one, is refused', async 
   rmSync(manifest);
   const missing = { code: 1, text: expect.stringContaining('the list of its keyspaces is missing') };
   expect(await restore()).toMatchObject(missing);
+  for (const words of [['list'], ['prune', '--keep', '1s']]) expect(await onPlace(...words)).toMatchObject(missing);
   await (await startBackup(member)).caughtUp();
   expect(await restore('--to', new Date(earlier).toISOString())).toMatchObject(missing);
   expect(await restore()).toMatchObject({ code: 0, text: expect.stringContaining('keyspace orders: 12 keys in 3 shards') });
@@ -251,4 +266,53 @@ test('the files of a deleted keyspace are removed after the retention, and those
   expect(foldersOf(/^keyspaces-/)).toHaveLength(2);
   await backup.caughtUp();
   expect(await backup.verify()).toMatchObject([{ name: 'orders', keys: KEYS.length }]);
+});
+
+test('list, extract and prune cover the shards', async () => {
+  const member = await memberWithOrders();
+  const { client, connect, memory } = member;
+  const { id } = await client.keyspaces.create('gone', { shards: 1, replicas: 1 });
+  const backup = await startBackup(member);
+  await backup.caughtUp();
+  const earlier = await backup.caughtUp();
+  await backup.stop();
+  await client.keyspaces.delete('gone');
+  for (const key of KEYS) await client.keyspace('orders').put(key, 'second');
+  const storage = await openStorage({ to: place });
+  await backupShardsNow({ storage, client, memory, connectShard: connect, scratchDirectory: directory, reserveBytes: 0 });
+  const json = async (...words: readonly string[]) => {
+    const answer = JSON.parse((await onPlace(...words, '--json')).text);
+    requireShape('backup', answer);
+    return answer;
+  };
+  expect(await json('list')).toMatchObject({
+    ok: true,
+    keyspaces: [{ name: 'orders', shards: 3, snapshots: 6, incomplete: [] }],
+  });
+  expect((await onPlace('list')).text).toMatch(/keyspace orders: 3 shards, last written .*; 6 snapshots/);
+
+  const file = join(directory, 'extracted.db');
+  const errors = vi.spyOn(console, 'error').mockImplementation(() => undefined);
+  await json('extract', file);
+  expect(errors).toHaveBeenCalledWith(expect.stringContaining('only the keyspace default, and not orders'));
+  const { revision } = (await client.keyspaces.describe('orders')).shards[1];
+  expect(await json('extract', `${file}.1`, '--keyspace', 'orders/1')).toMatchObject({ revision });
+  expect(revision).toBeGreaterThan(1);
+  await json('extract', `${file}.2`, '--keyspace', 'gone', '--to', new Date(earlier).toISOString());
+  for (const [name, cure] of [
+    ['orders', 'orders/0 to orders/2'],
+    ['orders/3', 'orders/0 to orders/2'],
+    ['gone', 'it has orders'],
+  ])
+    expect(await onPlace('extract', file, '--keyspace', name)).toMatchObject({ code: 2, text: expect.stringContaining(cure) });
+
+  expect((await json('prune', '--keep', '1h')).removed).toEqual([]);
+  vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 7_200_000);
+  const { removed } = await json('prune', '--keep', '1h', '--dry-run');
+  expect(removed.filter((name: string) => !existsSync(join(place, name)))).toEqual([]);
+  expect(removed).toContainEqual(expect.stringMatching(`^shard-\\w+-${id}-`));
+  expect((await json('prune', '--keep', '1h')).removed).toEqual(removed);
+  vi.restoreAllMocks();
+  expect(await json('list')).toMatchObject({ ok: true, keyspaces: [{ snapshots: 3 }] });
+  expect(await valuesIn(await restored(), 'orders')).toEqual(KEYS.map(() => 'second'));
 });

@@ -13,6 +13,8 @@ export interface StoredShard extends Shard {
 export interface StoredKeyspaces {
   readonly keyspaces: readonly KeyspaceSummary[];
   readonly shards: readonly StoredShard[];
+  /** The history of their files, or undefined if the branch has no manifest. */
+  readonly history: string | undefined;
   /** The time of the newest file of any of them, or undefined if the branch has no manifest. */
   readonly lastTime: number | undefined;
   /** The keyspaces of an earlier cluster in this place, if this one had not stored its own manifest yet. It may have had them too. */
@@ -39,14 +41,14 @@ export async function findKeyspaces({ storage, branch, to = Infinity, signal }: 
     if (chosen !== undefined) await refuseUnlisted(storage, files, chosen, to);
     const earlier = all.findLast(({ time }) => time <= (chosen?.firstTime ?? 0));
     const unaccounted = earlier === undefined ? [] : (await readManifest(storage, earlier, signal)).map(({ name }) => name);
-    return { keyspaces: [], shards: [], lastTime: undefined, unaccounted };
+    return { keyspaces: [], shards: [], history: undefined, lastTime: undefined, unaccounted };
   }
   const keyspaces = await readManifest(storage, manifest, signal);
   const shards = shardsOf(keyspaces).map((shard) => ({ ...shard, storage: shardStorage(storage, manifest.history, shard) }));
   const frozen: Storage = { ...storage, ...listed };
   const catalogues = await Promise.all(shards.map((shard) => readCatalogue(shardStorage(frozen, manifest.history, shard))));
   const lastTimes = catalogues.flatMap((catalogue) => catalogue.branches.map(({ lastTime }) => lastTime));
-  return { keyspaces, shards, lastTime: Math.max(manifest.time, ...lastTimes), unaccounted: [] };
+  return { keyspaces, shards, history: manifest.history, lastTime: Math.max(manifest.time, ...lastTimes), unaccounted: [] };
 }
 
 /** A manifest is written before the files of its shards, so shards without an earlier manifest mean that it was lost. */

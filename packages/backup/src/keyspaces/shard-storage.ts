@@ -30,15 +30,17 @@ export function ownerOf({ name }: StoredFile): { readonly history: string; reado
   return history === undefined ? undefined : { history, id: Number(id) };
 }
 
-export function shardStorage(storage: Storage, history: string, { keyspace, index, name }: Shard): Storage {
-  const prefix = `shard-${history}-${keyspace.id}-${index}-`;
+export const prefixOf = (history: string, { keyspace, index }: Shard): string => `shard-${history}-${keyspace.id}-${index}-`;
+
+export function shardStorage(storage: Storage, history: string, shard: Shard): Storage {
+  const prefix = prefixOf(history, shard);
   const own = (file: StoredFile): readonly StoredFile[] => {
     if (file.name.startsWith(prefix)) return [{ ...file, name: file.name.slice(prefix.length) }];
     return file.name.startsWith('place-') ? [file] : [];
   };
   const whole = (file: string): string => (file.startsWith('place-') ? file : `${prefix}${file}`);
   return {
-    place: `${storage.place} (shard ${name})`,
+    place: `${storage.place} (shard ${shard.name})`,
     list: async (signal) => (await storage.list(signal)).flatMap(own),
     read: (file, signal) => storage.read(whole(file), signal),
     write: (file, chunks, signal) => storage.write(whole(file), chunks, signal),
@@ -56,11 +58,19 @@ export function withSharedListing(storage: Storage, clock: BackupClock, everyMs:
     dueAt = clock.now() + everyMs;
     return await storage.list(signal);
   };
-  return {
-    place: storage.place,
-    list: () => (next ??= listWhenDue()),
-    read: (...call) => storage.read(...call),
-    write: (...call) => storage.write(...call),
-    remove: (...call) => storage.remove(...call),
-  };
+  return withListing(storage, () => (next ??= listWhenDue()));
 }
+
+/** Lists the place once, for work that goes through all shards. Later changes are not seen. */
+export async function withFixedListing(storage: Storage, signal?: AbortSignal): Promise<Storage> {
+  const files = await storage.list(signal);
+  return withListing(storage, async () => files);
+}
+
+const withListing = (storage: Storage, list: Storage['list']): Storage => ({
+  place: storage.place,
+  list,
+  read: (...call) => storage.read(...call),
+  write: (...call) => storage.write(...call),
+  remove: (...call) => storage.remove(...call),
+});

@@ -48,8 +48,14 @@ const savePlain = (file: string, flags: Flags): Promise<number> =>
 
 export const list = (flags: Flags): Promise<number> =>
   answer(flags, listBackup, (terminal, listing) => {
-    const { branches, fingerprint, strangers, problem } = listing;
+    const { branches, keyspaces = [], fingerprint, strangers, problem } = listing;
     for (const line of branches.flatMap(linesOf)) terminal.line(line);
+    for (const { name, shards, snapshots, logFiles, bytes, lastTime } of keyspaces) {
+      const files = `${plural(snapshots, 'snapshot')}, ${plural(logFiles, 'log file')}, ${formatBytes(bytes)}`;
+      terminal.line(
+        `keyspace ${name}: ${plural(shards, 'shard')}${lastTime === undefined ? '' : `, last written ${dateTime(lastTime)}`}; ${files}`,
+      );
+    }
     if (fingerprint !== undefined) terminal.line(`the key file has the fingerprint ${fingerprint}`);
     if (strangers.length > 0) terminal.line(`not part of a backup: ${plural(strangers.length, 'file')}, such as ${strangers[0]}`);
     if (problem !== undefined) terminal.line(problem);

@@ -160,5 +160,6 @@ export function addBackup(program: ReknitCommand): void {
     ),
   )
     .argument('<output>', 'the file to write')
+    .option('--keyspace <shard>', 'a shard such as orders/7 instead of default; --revision is then one of that shard')
     .runs(async (output, options) => (await load()).extract(output, options));
 }

@@ -13,7 +13,9 @@ import {
   readKeyOfFile,
   rivalsOf,
   type SnapshotEntry,
+  withFixedListing,
 } from '@reknit/backup';
+import { type ListedKeyspace, listStoredKeyspaces } from './stored-keyspaces.js';
 
 export interface DescribedBranch extends Pick<Branch, 'name' | 'cluster' | 'lastRevision' | 'lastTime'> {
   /** How it relates to the branch that ranks first. */
@@ -32,18 +34,30 @@ export interface BackupListing {
   readonly place: string;
   readonly fingerprint: string | undefined;
   readonly branches: readonly DescribedBranch[];
+  /** It is absent unless the newest branch has sharded keyspaces. */
+  readonly keyspaces?: readonly ListedKeyspace[];
   /** The files that are not part of a backup. */
   readonly strangers: readonly string[];
 }
 
 export async function describeBackup(repository: Repository): Promise<BackupListing> {
-  const { storage, key } = repository;
+  const { key } = repository;
+  const storage = await withFixedListing(repository.storage);
   const catalogue = await readCatalogue(storage);
   const { strangers } = catalogue;
   const branches: DescribedBranch[] = [];
   for (const branch of catalogue.branches) branches.push(await describeBranch(repository, catalogue, branch));
   const fingerprint = key && fingerprintOf(key);
-  return { problem: problemOf(branches, repository), place: storage.place, fingerprint, branches, strangers };
+  const { keyspaces, problem } = await listStoredKeyspaces(storage);
+  const sharded = keyspaces.length === 0 ? {} : { keyspaces };
+  return {
+    problem: problemOf(branches, repository) ?? problem,
+    place: storage.place,
+    fingerprint,
+    branches,
+    ...sharded,
+    strangers,
+  };
 }
 
 function problemOf(branches: readonly DescribedBranch[], { storage, key }: Repository): string | undefined {

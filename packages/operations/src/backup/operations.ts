@@ -9,7 +9,8 @@ import {
   type Materialized,
   materialize,
   type PlaceMemory,
-  prune,
+  type Pruned,
+  pruneWithKeyspaces,
   readKeyFiles,
   removeBranch,
 } from '@reknit/backup';
@@ -33,6 +34,7 @@ import {
   withPlaceMemory,
 } from './backup-place.js';
 import { type BackupListing, describeBackup } from './listing.js';
+import { forShard, warnOfStoredKeyspaces } from './stored-keyspaces.js';
 
 export interface BackupOptions extends AccessFlags {
   readonly endpoints?: string;
@@ -188,7 +190,7 @@ export interface PruneFlags {
   readonly dryRun?: boolean;
 }
 
-export type PrunedBackup = Awaited<ReturnType<typeof prune>> & { readonly place: string; readonly dryRun: boolean };
+export type PrunedBackup = Pruned & { readonly place: string; readonly dryRun: boolean };
 
 export async function pruneBackup(options: BackupOptions & PruneFlags): Promise<PrunedBackup> {
   const place = await findPlace(options);
@@ -198,7 +200,7 @@ export async function pruneBackup(options: BackupOptions & PruneFlags): Promise<
   const { storage } = await openRepository(withoutKeys(place), options);
   options.onProgress(`pruning ${storage.place}`);
   const { removed, bytes, kept } = await (branch === undefined
-    ? prune({ storage, keepMs: keepMs!, now: Date.now(), dryRun })
+    ? pruneWithKeyspaces({ storage, keepMs: keepMs!, now: Date.now(), dryRun })
     : removeBranch({ storage, branch, dryRun }));
   if (removed.length + kept === 0)
     throw new BackupError('empty', `${storage.place} holds no backup. Check the place and its mount.`);
@@ -207,9 +209,12 @@ export async function pruneBackup(options: BackupOptions & PruneFlags): Promise<
 
 export async function extractSnapshot(
   file: string,
-  options: BackupOptions & TargetFlags,
+  options: BackupOptions & TargetFlags & { readonly keyspace?: string },
 ): Promise<Materialized & { readonly place: string }> {
   const repository = await openRepository(await findPlace(options), options);
-  const made = await materialize({ ...repository, ...targetOf(options), file, onProgress: options.onProgress });
+  const { keyspace, onProgress } = options;
+  const asked = { ...repository, ...targetOf(options), file, onProgress };
+  const made = await materialize(keyspace === undefined || keyspace === 'default' ? asked : await forShard(asked, keyspace));
+  if (keyspace === undefined) await warnOfStoredKeyspaces(asked, made.branch);
   return { ...made, place: repository.storage.place };
 }
