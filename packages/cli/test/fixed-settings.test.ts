@@ -32,6 +32,7 @@ test.each([
   [{ cluster: { nodes: 3 } }, { cluster: { nodes: 5 } }, /cluster.nodes from 3 to 5.*reknit member add/],
   [{ cluster: { nodes: 3 } }, { cluster: { protocol: 'zab' } }, /reknit protocol switch zab/],
   [{ cluster: { nodes: 3 } }, { cluster: { nodes: 3 }, fleet }, /adds the fleet.*reknit down/],
+  [{ cluster: {} }, { cluster: { placement: { n1: { weight: 2 } } } }, /cluster.placement.*reknit down/],
   [{ cluster: {} }, { cluster: { quota: '1GB' } }, /cluster.quota.*reknit down/],
   [{ cluster: {}, fleet }, { cluster: {} }, /removes the fleet/],
   [{ cluster: {}, fleet }, { cluster: {}, fleet: { ...fleet, name: 'other' } }, /fleet.name/],

@@ -54,6 +54,7 @@ test('a keyspace is created, listed and described, for people and as JSON', asyn
   await cluster.client({ timeoutMs: 60_000 }).keyspace('orders').put('a', 'b');
   await expectRun('keyspace list', 0, /orders +4 +3/);
   await expectRun('keyspace describe orders', 0, /orders\/3 +n\d, n\d, n\d +n\d +\d +\d/);
+  await expectRun('keyspace describe orders', 0, /failure domain +weight +replicas +size\n +n1 +– +1 +3 +\d/);
   expect((await json('keyspace create small --shards 1 --replicas 1')).keyspace).toMatchObject({ shards: 1, replicas: 1 });
   expect((await json('keyspace list')).keyspaces).toHaveLength(2);
   expect((await json('keyspace describe orders')).keyspace.shards).toHaveLength(4);
@@ -106,7 +107,7 @@ test('a drain shows its moves, does them, and can be taken back', async () => {
 test('a keyspace or a drain for which the members have no room is refused', async () => {
   await expectRun('keyspace create large --shards 64', 0, /created/);
   await expectRun('keyspace create more --shards 64', 1, /no room .*; add members, or ask for fewer shards/);
-  await expectRun('member drain n1', 1, /the others have room for \d+; add a member first/);
+  await expectRun('member drain n1', 1, /from n1 has room, because each holds at most 64 replicas; add a member first/);
   await expectRun('keyspace delete large --confirm large', 0, /deleted large/);
 });
 

@@ -18,6 +18,7 @@ test.each([
   ['{ autoCompaction: off, quota: off }', ''],
   ['{ autoCompaction: 2d }', '--auto-compaction-mode=periodic --auto-compaction-retention=172800000ms'],
   ['{ autoCompaction: 500 revisions }', '--auto-compaction-mode=revision --auto-compaction-retention=500'],
+  ['{ rebuildAfter: 1m, copyRate: 8MiB }', '--rebuild-replicas-after=60000ms --copy-rate-bytes=8388608'],
   ['{ quota: 2GiB }', '--quota-backend-bytes=2147483648'],
 ])('cluster: %s gives the members "%s"', (cluster, flags) => {
   expect(flagsOf(cluster).join(' ')).toBe(flags);
@@ -27,6 +28,7 @@ test.each([
   ['{ autoCompaction: 1 }', /such as 1h or 10000 revisions/],
   ['{ autoCompaction: 0 revisions }', /such as 1h or 10000 revisions/],
   ['{ autoCompaction: 5ms }', /at least 1s/],
+  ['{ copyRate: 64 }', /at least 1MiB/],
   ['{ quota: 8 }', /at least 1MB/],
 ])('cluster: %s is refused', (cluster, problem) => {
   expect(() => flagsOf(cluster)).toThrow(problem);

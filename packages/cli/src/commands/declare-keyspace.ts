@@ -37,7 +37,7 @@ export function addKeyspace(program: ReknitCommand): void {
     .command('describe')
     .summary("Show each shard's members, leader and size")
     .description(
-      "Shows each shard's members, leader, keys, size and move. Exit code 1: a shard does not answer, or refuses writes.",
+      "Shows each shard's members, leader, keys, size and move, and each member's failure domain, weight and share. Exit code 1: a shard does not answer, or refuses writes.",
     )
     .argument('<name>', 'the keyspace')
     .queries('keyspace')

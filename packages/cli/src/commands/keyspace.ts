@@ -1,5 +1,5 @@
 // `reknit keyspace create`, `list`, `describe` and `delete`, and `reknit member drain`.
-import type { ShardDescription } from '@reknit/client';
+import type { KeyspaceDescription, ShardDescription } from '@reknit/client';
 import { formatBytes, formatCount, plural } from '@reknit/operations/common';
 import {
   type CreateKeyspaceOptions,
@@ -9,6 +9,7 @@ import {
   deleteKeyspace,
   describeKeyspace,
   describeMoves,
+  describeProgress,
   drainMember,
   listKeyspaces,
 } from '@reknit/operations/keyspaces';
@@ -51,9 +52,16 @@ export async function describe(name: string, options: QueryOptions): Promise<num
     shard.leader ?? '–',
     shard.keys === undefined ? '–' : formatCount(shard.keys),
     sizeOf(shard.bytes),
-    terminal.paint.yellow(noteOn(shard)),
+    terminal.paint.yellow(noteOn(shard, keyspace)),
   ]);
   printTable(terminal, ['shard', 'members', 'leader', 'keys', 'size', ''], rows);
+  const members = keyspace.members.map((member) => {
+    const held = keyspace.shards.filter((shard) => shard.members.includes(member.name));
+    const bytes = held.reduce((sum, shard) => sum + (shard.bytes ?? 0), 0);
+    return [member.name, member.domain ?? '–', `${member.weight}`, `${member.replicas}`, formatBytes(bytes)];
+  });
+  terminal.line();
+  printTable(terminal, ['member', 'failure domain', 'weight', 'replicas', 'size'], members);
   return keyspace.shards.every(({ leader, error }) => leader !== undefined && error === undefined) ? EXIT.ok : EXIT.failed;
 }
 
@@ -82,7 +90,17 @@ export async function drain(member: string, options: QueryOptions & Omit<DrainOp
 
 const sizeOf = (bytes: number | undefined): string => (bytes === undefined ? '–' : formatBytes(bytes));
 
-function noteOn({ error, move, unavailable }: ShardDescription): string {
-  const moving = move && ['moving', move.from && `from ${move.from}`, move.to && `to ${move.to}`].filter(Boolean).join(' ');
-  return [error, unavailable.length > 0 && `unavailable: ${unavailable.join(', ')}`, moving].filter(Boolean).join('; ');
+function noteOn(shard: ShardDescription, keyspace: KeyspaceDescription): string {
+  const { error, move, members, unavailable } = shard;
+  const domains = keyspace.members.flatMap(({ name, domain }) => (members.includes(name) ? (domain ?? []) : []));
+  const shared = domains.find((domain, at) => domains.indexOf(domain) < at);
+  const moving = move && ['moving', move.from && `from ${move.from}`, move.to && `to ${move.to} (${describeProgress(shard)})`];
+  return [
+    error,
+    unavailable.length > 0 && `unavailable: ${unavailable.join(', ')}`,
+    shared && `replicas share the failure domain ${shared}`,
+    moving?.filter(Boolean).join(' '),
+  ]
+    .filter(Boolean)
+    .join('; ');
 }

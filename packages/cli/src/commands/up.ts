@@ -8,6 +8,7 @@ import {
   type Layout,
   NO_FILE,
   type PlanOptions,
+  placementFlagsOf,
   planUp,
   readSettingsFile,
   storageFlagsOf,
@@ -42,8 +43,11 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
   const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;
   const hint = unreadFileHint(file);
   if (layout.nodes.length + components.length === 0 && host === undefined) await requireAgent(dataDir, hint);
-  const declared =
-    file === undefined ? {} : { components, backup: read.backup, storageFlags: read.cluster && storageFlagsOf(read.cluster) };
+  const memberFlags = read.cluster && {
+    storageFlags: storageFlagsOf(read.cluster),
+    placementFlags: placementFlagsOf(read.cluster),
+  };
+  const declared = file === undefined ? {} : { components, backup: read.backup, ...memberFlags };
   return await runInForeground(
     {
       dataDir,

@@ -29,13 +29,27 @@ export interface ShardDescription {
   readonly bytes?: number;
   readonly revision?: number;
   /** It is present while a replica moves. */
-  readonly move?: { readonly from?: string; readonly to?: string };
+  readonly move?: {
+    readonly from?: string;
+    readonly to?: string;
+    /** About this many of the shard's `bytes` are on the target. It is absent while the copy waits for its turn. */
+    readonly copiedBytes?: number;
+  };
   /** Why the shard does not answer, or refuses writes. */
   readonly error?: string;
 }
 
 export interface KeyspaceDescription extends Omit<KeyspaceSummary, 'shards'> {
   readonly shards: readonly ShardDescription[];
+  /** The members that vote, in the order of their names. */
+  readonly members: readonly {
+    readonly name: string;
+    readonly weight: number;
+    /** Its failure domain, if it has declared one. */
+    readonly domain?: string;
+    /** The number of this keyspace's replicas that it holds. */
+    readonly replicas: number;
+  }[];
 }
 
 /** The move of one replica between two members, which are given by their names. */

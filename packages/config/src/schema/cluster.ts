@@ -1,6 +1,7 @@
 // `cluster:` declares the store's own nodes. A file without it may have the basic settings at the top level instead.
 import * as v from 'valibot';
 import { keyspaces } from './keyspaces.js';
+import { placement } from './placement.js';
 import { duration, oneOf, port, size, whole } from './scalars.js';
 import { convert, defined, field, type Group, group, map, type Output, type Schema } from './schema.js';
 import { PORT_MAX } from './units.js';
@@ -80,6 +81,17 @@ const settings = convert(
         { as: 'quotaBytes' },
       ),
       keyspaces: field(keyspaces, 'Sharded keyspaces. Missing ones are created, and none is ever deleted.'),
+      placement: field(placement, 'Weights and failure domains for shards: by host in a fleet, and otherwise by node.'),
+      rebuildAfter: field(
+        duration({ minMs: 1000 }),
+        'How long a node is unreachable before its shards are copied to others. The default is 5m.',
+        { as: 'rebuildAfterMs' },
+      ),
+      copyRate: field(
+        size('a size of at least 1MiB, such as 64MiB', 2 ** 20),
+        'How much a node sends to new replicas of shards each second. The default is 64MiB.',
+        { as: 'copyBytesPerSecond' },
+      ),
     },
     ({ nodes, state, keyspaces: declared = [] }, given) => {
       const tooWide = declared.find(({ replicas }) => typeof nodes === 'number' && replicas > nodes);

@@ -8,6 +8,7 @@ import { CLUSTER_KEYWORDS, cluster, NODES_DEFAULT, NODES_MAX } from './cluster.j
 import { type Component, components } from './components.js';
 import { fleet } from './fleet.js';
 import { pages } from './pages.js';
+import { checkPlacement, type Places } from './placement.js';
 import { port, text } from './scalars.js';
 import { field, inline, map, type Schema, type Values } from './schema.js';
 import { certificateFiles } from './tls.js';
@@ -61,10 +62,20 @@ function checkSections(file: Sections, root: Field): void {
   const { cluster, tls, backup, components = [] } = file;
   refuseStrayNodes(file, root);
   checkBackup(file, root);
+  if (cluster?.placement !== undefined)
+    checkPlacement(cluster.placement, cluster.keyspaces ?? [], placesOf(file), root.get('cluster'));
   if (cluster?.perHost) refuseUnfitHosts(file, root);
   if (cluster !== undefined && !root.has('cluster') && Object.keys(cluster).length === 0 && (tls ?? backup) === undefined)
     root.warn(EMPTY);
   if (cluster === undefined && components.length === 0) root.warn('declares nothing to run: add a component, or  cluster:');
+}
+
+function placesOf({ fleet, cluster }: Sections): Places {
+  const hosts = Object.keys(fleet?.hosts ?? {});
+  if (fleet !== undefined)
+    return { names: hosts, used: cluster?.perHost ? hosts : hosts.slice(0, cluster?.nodes ?? NODES_DEFAULT) };
+  const names = Array.from({ length: cluster?.nodes ?? NODES_MAX }, (_, at) => `n${at + 1}`);
+  return { names, used: cluster?.nodes === undefined ? undefined : names };
 }
 
 function checkBackup({ backup, fleet, cluster }: Sections, root: Field): void {

@@ -21,6 +21,7 @@ import {
   peerUrl,
   secretPath,
 } from './layout.js';
+import { configuredPlacementFlags, type PlacementFlags } from './placement-flags.js';
 import { areSameComponents } from './same-components.js';
 import { configuredStorageFlags } from './storage-flags.js';
 
@@ -33,8 +34,10 @@ export interface AgentSettings {
   readonly tls?: AgentConfig['tls'] | undefined;
   /** Settings without this field keep the backup that the directory has, so that a plain `reknit up` never ends it. */
   readonly backup?: AgentConfig['backup'];
-  /** The members' flags for compaction and quota. Settings without them keep those that the directory has. */
+  /** The members' flags for compaction, quota and copies. Settings without them keep those that the directory has. */
   readonly storageFlags?: readonly string[] | undefined;
+  /** The members' weights and failure domains. Settings without them keep those that the directory has. */
+  readonly placementFlags?: PlacementFlags | undefined;
   readonly metricsPort?: number | undefined;
   /** The default is the layout's. */
   readonly dashboardPort?: number | undefined;
@@ -50,7 +53,8 @@ export interface AgentSettings {
 export function writeAgentConfig(dataDir: string, layout: Layout, settings: AgentSettings): void {
   const last = readAgentConfig(dataDir);
   const storageFlags = settings.storageFlags ?? configuredStorageFlags(last);
-  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings, storageFlags });
+  const placementFlags = settings.placementFlags ?? configuredPlacementFlags(last);
+  const config = agentConfigOf(dataDir, layout, { backup: last?.backup, ...settings, storageFlags, placementFlags });
   const next = { ...config, ...revisionAfter(last, config) };
   // An unchanged cluster starts on a full disk too.
   if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
@@ -131,7 +135,7 @@ export function specOf(
   root: string,
   layout: Layout,
   planned: LayoutNode,
-  { faultSwitches = false, host, tls, storageFlags = [] }: AgentSettings = {},
+  { faultSwitches = false, host, tls, storageFlags = [], placementFlags }: AgentSettings = {},
 ): AgentConfig['nodes'][number] {
   const isAway = planned.home !== undefined && planned.home.host !== host?.seat.host;
   const node = isAway && host !== undefined ? { ...planned, home: host.seat } : planned;
@@ -155,7 +159,13 @@ export function specOf(
   return {
     name: node.name,
     command: process.execPath,
-    args: [MAIN, 'node', ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`), ...storageFlags],
+    args: [
+      MAIN,
+      'node',
+      ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
+      ...storageFlags,
+      ...(placementFlags?.get(host?.seat.host ?? node.name) ?? []),
+    ],
     env: {},
     clientUrl: clientUrl(node),
     dataDir: nodeDirectory(root, node.name),

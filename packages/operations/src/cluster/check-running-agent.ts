@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { invalidError } from '../common/operation-error.js';
 import { type AgentSettings, configuredComponents, etcdIn, readAgentConfig } from './agent-config.js';
 import type { Layout } from './layout.js';
+import { changesPlacementFlags } from './placement-flags.js';
 import { areSameComponents } from './same-components.js';
 import { changesStorageFlags } from './storage-flags.js';
 
@@ -14,12 +15,17 @@ export function checkRunningAgent(
     components = [],
     onOtherComponents,
     storageFlags,
+    placementFlags,
     layout,
   }: AgentSettings & { readonly layout: Layout; readonly onOtherComponents?: string | undefined },
   tell: (text: string) => void,
 ): void {
   if (changesStorageFlags(readAgentConfig(dataDir), storageFlags))
-    tell('the running members keep their autoCompaction and quota until  reknit down  and  reknit up -f FILE');
+    tell(
+      'the running members keep their autoCompaction, quota, rebuildAfter and copyRate until  reknit down  and  reknit up -f FILE',
+    );
+  if (changesPlacementFlags(readAgentConfig(dataDir), placementFlags))
+    tell('the running members keep their placement until  reknit down  and  reknit up -f FILE');
   const store = readAgentConfig(dataDir)?.store;
   if (store !== undefined && !isDeepStrictEqual(store, etcdIn(layout))) {
     const [cause, cure] = [

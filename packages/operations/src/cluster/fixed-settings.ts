@@ -6,6 +6,7 @@ import { invalidError, type OperationError } from '../common/operation-error.js'
 import { agentConfigOf, etcdIn } from './agent-config.js';
 import { type FleetHost, hostIn } from './fleet-host.js';
 import { isPerHost, type Layout, withStore } from './layout.js';
+import { changesPlacementFlags, placementFlagsOf } from './placement-flags.js';
 import { changesStorageFlags, storageFlagsOf } from './storage-flags.js';
 
 const refusal = (what: string, cure: string): OperationError => invalidError(`${what}, which cannot be applied in place`, cure);
@@ -43,7 +44,9 @@ export function requireSameFleet(
   if (metricsPort !== undefined && running.metricsListen?.endsWith(`:${metricsPort}`) !== true)
     throw refusal('the file changes metrics', DOWN_AND_UP);
   if (changesStorageFlags(running, cluster && storageFlagsOf(cluster)))
-    throw refusal('the file changes cluster.autoCompaction or cluster.quota', DOWN_AND_UP);
+    throw refusal('the file changes cluster.quota, autoCompaction, rebuildAfter or copyRate', DOWN_AND_UP);
+  if (changesPlacementFlags(running, cluster && placementFlagsOf(cluster)))
+    throw refusal('the file changes cluster.placement', DOWN_AND_UP);
   const name = running.gossip?.host;
   if (fleet === undefined && name === undefined) return undefined;
   if (fleet === undefined || name === undefined)

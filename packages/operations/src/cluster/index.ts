@@ -30,6 +30,7 @@ export {
 } from './layout.js';
 export { isLed, type MemberRole, type MemberView, roleOf } from './members.js';
 export type { OrderKind } from './order-outcome.js';
+export { placementFlagsOf } from './placement-flags.js';
 export { NO_FILE, type PlanOptions, planUp } from './plan-up.js';
 export { freeBlock, isFree } from './ports.js';
 export { queryAgent, silentAgentSentence } from './query-agent.js';

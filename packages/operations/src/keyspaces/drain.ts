@@ -51,6 +51,10 @@ export async function drainMember(given: string, options: DrainOptions): Promise
 export const describeMoves = (moves: readonly SizedMove[]): string =>
   `${plural(moves.length, 'replica')} (${formatBytes(moves.reduce((sum, { bytes = 0 }) => sum + bytes, 0))})`;
 
+/** Says how far the copy of a moving shard is. */
+export const describeProgress = ({ move, bytes = 0 }: ShardDescription): string =>
+  move?.copiedBytes === undefined ? 'waiting' : `${formatBytes(move.copiedBytes)} of ${formatBytes(bytes)}`;
+
 async function follow(client: Client, member: string, { timeout = TIMEOUT_MS, onStep }: DrainOptions): Promise<void> {
   const deadline = performance.now() + timeout;
   for (let before: readonly string[] = []; ; await sleep(LOOK_EVERY_MS)) {
@@ -64,7 +68,15 @@ async function follow(client: Client, member: string, { timeout = TIMEOUT_MS, on
     if (left.length === 0) return;
     if (!draining.includes(member))
       throw new OperationError(`the drain of ${member} was cancelled, or the member was removed`, 'see  reknit member list');
-    const state = `${plural(left.length, 'replica')} left on ${member}${held ? ', and rebalancing is held back' : ''}`;
+    const moving = left.flatMap((name) => {
+      const shard = shards.get(name)!;
+      return shard.move?.copiedBytes === undefined ? [] : [`${name} to ${shard.move.to}: ${describeProgress(shard)}`];
+    });
+    const bytes = left
+      .map((name) => shards.get(name)!)
+      .reduce((sum, each) => sum + (each.bytes ?? 0) - (each.move?.copiedBytes ?? 0), 0);
+    const notes = [...moving, ...(held ? ['rebalancing is held back'] : [])];
+    const state = [`${plural(left.length, 'replica')} (${formatBytes(bytes)}) left on ${member}`, ...notes].join(', ');
     if (performance.now() >= deadline)
       throw new OperationError(
         `not done yet: ${state}`,

@@ -1,5 +1,5 @@
 export { createDeclaredKeyspaces } from './declared.js';
-export { type DrainOptions, describeMoves, drainMember } from './drain.js';
+export { type DrainOptions, describeMoves, describeProgress, drainMember } from './drain.js';
 export {
   type CreateKeyspaceOptions,
   createKeyspace,

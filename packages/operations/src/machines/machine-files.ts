@@ -5,6 +5,7 @@ import type { ReknitFile } from '@reknit/host/components';
 import { specOf } from '../cluster/agent-config.js';
 import { hostAddressesOf, hostIn } from '../cluster/fleet-host.js';
 import { planLayout, withNodePerHost } from '../cluster/layout.js';
+import { placementFlagsOf } from '../cluster/placement-flags.js';
 import { completeSettings } from '../cluster/settings.js';
 import { hostPort, INIT_DEFAULTS, type InitSettings, type Machine } from './settings.js';
 
@@ -65,9 +66,11 @@ function memberVariables(data: string, name: string, { fleet, cluster, tls }: Re
   const { nodes } = withNodePerHost(planned, hostAddressesOf(fleet!));
   const layout = { ...planned, nodes: tls === undefined ? nodes : nodes.map((node) => ({ ...node, secure: true as const })) };
   const own = layout.nodes.find((node) => node.name === name)!;
-  const flags = specOf(data, layout, own, { host: hostIn(fleet!, cluster, name), tls }).args.filter((arg) =>
-    arg.startsWith('--'),
-  );
+  const flags = specOf(data, layout, own, {
+    host: hostIn(fleet!, cluster, name),
+    tls,
+    placementFlags: cluster && placementFlagsOf(cluster),
+  }).args.filter((arg) => arg.startsWith('--'));
   // A member reads no ETCD_PROTOCOL, because other programs use that name.
   const lines = flags
     .filter((flag) => !flag.startsWith('--protocol='))
