@@ -27,6 +27,24 @@ test('promtool accepts the configuration, and the alerts fire only in their case
   expect(status, stderr).toBe(0);
 });
 
+test('the board counts the first incident of a kind, whose series begins at 1', () => {
+  const { panels } = JSON.parse(readFileSync(monitoring('grafana.json'), 'utf8'));
+  const expr = panels.find(({ title }) => title.startsWith('Incidents closed')).targets[0].expr.replaceAll('$cluster', 'shop');
+  const values = { first: '_x100 1x20', old: '3x120', again: '3x100 5x19' };
+  const input_series = Object.entries(values).map(([fault, values]) => ({
+    series: `reknit_incidents_total{job="reknit-agent", cluster="shop", fault="${fault}"}`,
+    values,
+  }));
+  const exp_samples = Object.entries({ first: 1, old: 0, again: 2 }).map(([fault, value]) => ({
+    labels: `{fault="${fault}"}`,
+    value,
+  }));
+  const promql_expr_test = [{ expr: `round(${expr})`, eval_time: '2h', exp_samples }];
+  writeFileSync(bench.path('board.yml'), JSON.stringify({ tests: [{ interval: '1m', input_series, promql_expr_test }] }));
+  const { status, stderr } = promtool('test', 'rules', bench.path('board.yml'));
+  expect(status, stderr).toBe(0);
+});
+
 test('every alert names a runbook that exists', () => {
   const runbooks = [...readFileSync(monitoring('alerts.yml'), 'utf8').matchAll(/runbook: (.*)/g)].map(([, path]) => path);
   expect(runbooks.filter((path) => existsSync(`${ROOT}/${path}`))).toHaveLength(5);
