@@ -139,6 +139,7 @@ const suites: Readonly<Record<string, () => Options>> = {
   waiting: () => ({ include: ['tests/waiting/**/*.test.ts'], maxWorkers: WAITING_AT_ONCE }),
   truth: () => ({ include: ['tests/truth/real/*.test.ts'] }),
   peers: () => ({ include: ['tests/peers/**/*.test.ts'], maxWorkers: REAL_AT_ONCE }),
+  systemd: () => ({ include: ['tests/systemd/*.test.ts'], bail: 1 }),
   conformance: () => ({ include: ['tests/conformance/*.test.ts'] }),
 };
 

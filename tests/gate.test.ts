@@ -76,7 +76,7 @@ test('the gate calls npm cit without install scripts, and runs every test file a
 
   const files: string[] = [];
   for (const suite of steps.filter((step) => !step.startsWith('mutation'))) files.push(...(await filesOf(suite)));
-  const listing = ['ls-files', '--cached', '--others', '--exclude-standard', '*.test.ts'];
+  const listing = ['ls-files', '--cached', '--others', '--exclude-standard', '*.test.ts', ':!tests/systemd'];
   expect(files.sort()).toEqual(execFileSync('git', listing, { cwd: ROOT, encoding: 'utf8' }).trimEnd().split('\n').sort());
 
   const mutants = (...words: string[]): string[] =>

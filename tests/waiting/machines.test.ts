@@ -79,8 +79,11 @@ test('children survive the agent and the main process, stop in order, and are ba
   await first!.main.kill();
   killQuietly(agents()[0]!);
   expect(await first!.execStop('ended')).toMatchObject({ code: 0 });
-  await (await startAll([a]))[0]!.main.kill();
   const yaml = readFileSync(`${a.etc}/reknit.yaml`, 'utf8');
+  a.install('reknit.yaml', `${yaml}comonents: 1\n`);
+  const [mistaken] = await startAll([a]);
+  expect(mistaken!.main.output).toMatch(/goes on as it was started.*comonents/s);
+  await mistaken!.main.kill();
   a.install('reknit.yaml', yaml.replace('grace: 10m', 'grace: 1m'));
   const [second] = await startAll([a]);
   expect(second!.main.output).toContain('keeps its components');

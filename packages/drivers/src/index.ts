@@ -41,6 +41,7 @@ export { ownerMark } from './process/owner-variables.js';
 export { ProcessDriver, type ProcessDriverOptions } from './process/process-driver.js';
 export type { Group, MarkedProcess, ProcessGroups } from './process/process-group.js';
 export { ownerOfProcess, type ProcessPlatform } from './process/process-platform.js';
+export { restoreLimits } from './process/restore-limits.js';
 export { findRunningInstances, type RunningInstance } from './process/running-instances.js';
 export { findMissingProgram } from './process/start-obstacle.js';
 export { ownerTag } from './process/tree-processes.js';

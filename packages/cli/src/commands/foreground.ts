@@ -2,6 +2,7 @@
 // stops all of it in order.
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@reknit/base';
+import { restoreLimits } from '@reknit/drivers';
 import { componentsDirectory, exposedSecretWarning } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import { type Systemd, takeSystemd } from '@reknit/host/systemd';
@@ -19,6 +20,7 @@ import {
 } from '@reknit/operations/cluster';
 import { reasonOf, sleep } from '@reknit/operations/common';
 import type { EngineEvent, SubjectStatus } from '@reknit/recovery';
+import { createNodeDisk } from '@reknit/runtime/node';
 import { EXIT } from '../exit-codes.js';
 import { findWrappers } from '../invocation.js';
 import { instanceRows, instanceTable } from '../output/components.js';
@@ -71,6 +73,7 @@ export async function runInForeground(options: ForegroundOptions, show: Foregrou
   terminal.line();
   const tell = (text: string): void => (json ? jsonLine({ kind: 'note', at: Date.now(), text }) : note(terminal, text));
   for (const text of firstNotes(show, settings.host?.secretFile ?? secretPath(dataDir))) tell(text);
+  if (systemd !== undefined) restoreLimits(createNodeDisk(), componentsDirectory(dataDir)).forEach(tell);
   // After a `scale` or an edit of the file, a service that systemd restarts must still take its agent back.
   const onOtherComponents = systemd === undefined ? 'refuse' : 'attach';
   const opening = { ...settings, onOtherComponents } as const;

@@ -4,9 +4,12 @@ import { join, resolve } from 'node:path';
 import type { ProcessComponent } from '@reknit/drivers';
 import {
   DATA_DEFAULT,
+  deploymentIn,
   isAgentRunning,
+  isAnythingRunning,
   type Layout,
   NO_FILE,
+  namedDirectory,
   type PlanOptions,
   placementFlagsOf,
   planUp,
@@ -14,7 +17,7 @@ import {
   storageFlagsOf,
   withJoining,
 } from '@reknit/operations/cluster';
-import { invalidError } from '@reknit/operations/common';
+import { invalidError, reasonOf } from '@reknit/operations/common';
 import { terminalFor } from '../output/terminal.js';
 import { runDetached } from './detach.js';
 import { runInForeground } from './foreground.js';
@@ -28,10 +31,17 @@ export interface UpOptions extends PlanOptions {
   readonly inBackground?: boolean;
 }
 
+type Start = Parameters<typeof runInForeground>;
+
 const FILE_NAMES = ['reknit.yaml', 'reknit.yml'];
 
 export async function up({ detach, ...options }: UpOptions): Promise<number> {
   if (detach === true) return await runDetached(options);
+  const start = await declaredStart(options).catch((error: unknown) => storedStart(error, options));
+  return await runInForeground(...start);
+}
+
+async function declaredStart(options: UpOptions): Promise<Start> {
   const { file, json = false, inBackground = false, ...rest } = options;
   const read = file === undefined ? NO_FILE : await readSettingsFile(file);
   const { pages, tls, metricsPort } = read;
@@ -48,7 +58,7 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
     placementFlags: placementFlagsOf(read.cluster),
   };
   const declared = file === undefined ? {} : { components, backup: read.backup, ...memberFlags };
-  return await runInForeground(
+  return [
     {
       dataDir,
       layout,
@@ -63,7 +73,20 @@ export async function up({ detach, ...options }: UpOptions): Promise<number> {
       hint,
       isDetached: inBackground,
     },
-  );
+  ];
+}
+
+/** A unit whose main process has failed cannot stop the programs that live on. So it takes them back even if the file has a mistake. */
+async function storedStart(error: unknown, { data, json = false }: UpOptions): Promise<Start> {
+  const directory = process.env.NOTIFY_SOCKET === undefined ? undefined : namedDirectory(data);
+  if (directory === undefined || !(await isAnythingRunning(directory))) throw error;
+  const { dataDir, layout, config } = deploymentIn(directory);
+  const { components = [], tls } = config;
+  const hint = `warning: everything goes on as it was started, and the next start will fail: ${reasonOf(error)}`;
+  return [
+    { dataDir, layout, settings: { components, tls, asStored: true } },
+    { command: 'reknit up', about: aboutBoth(layout, components, dataDir), terminal: terminalFor({ json }), json, hint },
+  ];
 }
 
 /** The store's code is loaded only if a restore was killed after its commit. */

@@ -62,7 +62,8 @@ export class ProcessTrees {
     try {
       const leader = spawn(cgroups.unified === undefined ? { markerFile: join(this.#directory, name) } : {});
       for (const warning of cgroups.confine(leader)) this.#runtime.log.log('warn', `${subject}: ${warning}`, { subject });
-      this.#track(subject, { mark, token, leader, cgroup: cgroups.unified, legacyCgroups: cgroups.legacy, seen: [] });
+      const { unified: cgroup, legacy: legacyCgroups } = cgroups;
+      this.#track(subject, { mark, token, leader, cgroup, legacyCgroups, limits, seen: [] });
       return leader;
     } catch (error) {
       cgroups.abandon();

@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { MARKER_DESCRIPTOR, type ProcessIdentity } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { pidsIn } from './cgroups.js';
+import type { Limits } from './component.js';
 import { entryOf, environmentOf, listPids, type ProcessEntry, readLink } from './proc-table.js';
 
 export interface Tree {
@@ -15,6 +16,8 @@ export interface Tree {
   readonly cgroup: string | undefined;
   /** Cgroups of version 1 that carry its limits. */
   readonly legacyCgroups?: readonly string[];
+  /** The limits that `cgroup` carries. */
+  readonly limits?: Limits | undefined;
   /** The processes that were seen last. They stay in the tree when their parent ends. */
   readonly seen: readonly ProcessIdentity[];
 }

@@ -19,7 +19,7 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { lastLineOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { poll, sleep } from '../common/sleep.js';
-import { type AgentSettings, specOf, writeAgentConfig } from './agent-config.js';
+import { type AgentSettings, configuredSecret, specOf, writeAgentConfig } from './agent-config.js';
 import { AgentLauncher, isAgentRunning } from './agent-launcher.js';
 import { checkCertificate, rememberedTls, stillPlain } from './check-certificate.js';
 import { checkRunningAgent } from './check-running-agent.js';
@@ -58,6 +58,8 @@ export interface OpenSettings extends AgentSettings {
   readonly remember?: boolean;
   /** What to do if the running agent has other components. The default is to refuse. */
   readonly onOtherComponents?: 'attach' | 'refuse';
+  /** Goes on with the configuration in the directory, even if an agent must be started. */
+  readonly asStored?: boolean;
 }
 
 const READY_WITHIN_MS = 60_000;
@@ -139,7 +141,7 @@ export class SupervisedCluster {
     const movesToTls = !isNew && isSecure(layout) && !isSecure(stored);
     const hasAgent = !isNew && (await isAgentRunning(dataDir));
     if (movesToTls && (hasAgent || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
-    if (!hasAgent) {
+    if (!hasAgent && given.asStored !== true) {
       checkCertificate(settings.tls, settings.host);
       requireEtcdFiles(layout);
       await refuseSplit(dataDir, layout, settings.tls);
@@ -194,7 +196,8 @@ export class SupervisedCluster {
   }
 
   #access(endpoints: readonly string[]): ClusterAccess {
-    return { endpoints, tls: this.#tls, secretFile: this.#host?.secretFile ?? secretPath(this.dataDir) };
+    const secretFile = this.#host?.secretFile ?? configuredSecret(this.dataDir) ?? secretPath(this.dataDir);
+    return { endpoints, tls: this.#tls, secretFile };
   }
 
   /** @throws while there is no agent */
@@ -439,6 +442,9 @@ async function proves(driver: ReturnType<typeof createNodeDriver>, name: string)
 /** Whether a process of an earlier agent still runs. */
 const isAnyLeft = (dataDir: string, { processes }: Pick<Runtime, 'processes'>): boolean =>
   readLastKnown(dataDir)?.processes.some((process) => processes.state(process) !== 'gone') === true;
+
+export const isAnythingRunning = async (dataDir: string): Promise<boolean> =>
+  (await isAgentRunning(dataDir)) || isAnyLeft(dataDir, createNodeRuntime({ log: { log: () => undefined } }));
 
 export const livesOn = (dataDir: string): string =>
   `the nodes and their agent are still running: to stop them, run  reknit down --data ${shellWord(dataDir)}`;

@@ -26,7 +26,7 @@ export async function userUnit(file: string, options: Pick<PlanOptions, 'data' |
   const stop = commandLine([...reknit, 'down', '--data', dataDir]);
   return agentUnit()
     .replace(/^#.*/, '# The agent with everything that it runs. "reknit unit" has written this file.')
-    .replace(/^(Wants|After|RequiresMountsFor)=.*\n/gm, '')
+    .replace(/^(#.*\n)?(Wants|After|RequiresMountsFor|Environment)=.*\n/gm, '')
     .replace(/^ExecStart=.*/m, () => start.join('\n'))
     .replace(/^ExecStop=.*/m, () => `ExecStop=/bin/sh -c 'test -z "$$MAINPID" || exec "$$@"' sh ${stop}`)
     .replace('multi-user.target', 'default.target');

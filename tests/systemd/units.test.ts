@@ -1,0 +1,154 @@
+// The units under a real systemd with cgroup version 2, installed from the standalone tarball as docs/operating.md says. The tests
+// share one machine, and each goes on where the one before it ended.
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { buildImage } from './image.js';
+import { VirtualMachine } from './virtual-machine.js';
+
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const SWAP = /^export SWAP='(.*)'$/m.exec(readFileSync(join(ROOT, 'docs/operating.md'), 'utf8'))![1];
+const SLOWLY = { interval: 2000, timeout: 400_000 };
+const LIMIT = `${64 * 2 ** 20}`;
+
+/** The worker leaves a line when it is asked to stop, which tells an orderly stop from a kill. */
+const COMPONENTS = `
+backup: /mnt/backup/reknit
+components:
+  worker:
+    driver: process
+    command: [sh, /etc/reknit/worker.sh]
+    limits: { memory: 64MiB }
+`;
+const WORKER = `trap 'echo stopped >> /root/stops; exit' TERM; echo $$ > /run/worker.pid; sleep 1d & wait`;
+
+/** A share that is mounted late in the boot. */
+const SLOW_MOUNT = '/srv/backup /mnt/backup none bind,_netdev,x-systemd.requires=slow-network.service';
+const SLOW_NETWORK = '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=sleep 20';
+
+const scratch = mkdtempSync(join(tmpdir(), 'reknit-systemd-'));
+let machine: VirtualMachine;
+
+const show = (property: string, unit = 'reknit') => machine.run(`systemctl show --value -p ${property} ${unit}`);
+const running = () => machine.try(`pgrep -f '/opt/reknit|worker.sh|sleep 1d'`).then(({ output }) => output);
+const children = () => machine.run(`cat /run/worker.pid; pgrep -f 'main.js node'`);
+const workerLimit = () =>
+  machine.try('cat "/sys/fs/cgroup$(cut -d: -f3 /proc/$(cat /run/worker.pid)/cgroup)/memory.max"').then(({ output }) => output);
+const stops = async () => Number(await machine.run('wc -l < /root/stops'));
+
+const CURL =
+  'cd /root/fleet/clients/root && curl -fsS --cacert ca.pem --cert cert.pem --key key.pem https://127.0.0.1:2379/v3/kv';
+const stored = () => machine.try(`${CURL}/range -d '{"key":"aw=="}'`).then(({ output }) => output);
+const servesItsData = () => expect.poll(stored, SLOWLY).toContain('"value":"dg=="');
+
+/** Waits until systemd has started another main process, and that has said that it is ready. */
+async function replacesMain(signal: string): Promise<void> {
+  const before = await show('MainPID');
+  await machine.run(`kill -${signal} ${before}`);
+  await expect.poll(() => show('MainPID,SubState').then((text) => text.split('\n')), SLOWLY).not.toContain(before);
+  await expect.poll(() => show('SubState'), SLOWLY).toMatch(/^(running|failed)$/);
+  expect(await show('SubState')).toBe('running');
+}
+
+beforeAll(async () => {
+  const tarball = join(scratch, 'reknit.tar.gz');
+  execFileSync(process.execPath, [join(ROOT, 'scripts/build-tarball.mjs'), tarball], { stdio: ['ignore', 'ignore', 'inherit'] });
+  machine = new VirtualMachine(buildImage(scratch, [tarball]));
+  await machine.run(`
+    cd /root && touch stops
+    tar -xzC /opt < reknit.tar.gz && ln -s /opt/reknit/bin/reknit /usr/local/bin/
+    reknit init --hosts a=127.0.0.1
+    cp -r fleet/machines/a /etc/reknit
+    echo '${COMPONENTS}' >> /etc/reknit/reknit.yaml
+    cat > /etc/reknit/worker.sh <<'END'\n${WORKER}\nEND
+    echo '${SLOW_MOUNT}' >> /etc/fstab
+    echo '${SLOW_NETWORK}' > /etc/systemd/system/slow-network.service
+    mkdir -p /srv/backup /mnt/backup && mount --bind /srv/backup /mnt/backup && systemctl daemon-reload`);
+}, 1_800_000);
+
+afterAll(async () => {
+  await machine?.powerOff();
+  rmSync(scratch, { recursive: true, force: true });
+});
+
+test('the unit starts a member and a program with its memory limit', async () => {
+  expect(await machine.run('stat -fc %T /sys/fs/cgroup; ls /sys/class/net')).toBe('cgroup2fs\nlo');
+  await machine.run('systemctl enable --now /etc/reknit/reknit.service');
+  await expect.poll(() => machine.try(`${CURL}/put -d '{"key":"aw==","value":"dg=="}'`), SLOWLY).toMatchObject({ code: 0 });
+  await expect.poll(workerLimit, SLOWLY).toBe(LIMIT);
+});
+
+test('a killed main process is replaced beside its children, which keep their limits', async () => {
+  const before = await children();
+  await replacesMain('KILL');
+  expect(await children()).toBe(before);
+  expect(await workerLimit()).toBe(LIMIT);
+});
+
+test("systemd's watchdog replaces a frozen main process, and nothing else", async () => {
+  const before = await children();
+  await replacesMain('STOP');
+  expect(await machine.run('journalctl -b -u reknit -o cat')).toContain('Watchdog timeout');
+  expect(await children()).toBe(before);
+});
+
+test('a mistake in the file does not part the unit from what runs, so a stop ends everything in order', async () => {
+  const before = await children();
+  await machine.run('cp /etc/reknit/reknit.yaml /root/ && echo "comonents: 1" >> /etc/reknit/reknit.yaml');
+  await replacesMain('KILL');
+  expect(await machine.run('journalctl -b -u reknit -o cat')).toContain('comonents');
+  expect([await children(), await workerLimit()]).toEqual([before, LIMIT]);
+  await machine.run('systemctl stop reknit');
+  expect([await running(), await stops()]).toEqual(['', 1]);
+});
+
+test('with nothing running, a mistake in the file fails the start once', async () => {
+  expect(await machine.try('systemctl start reknit')).toMatchObject({ code: 1 });
+  expect([await show('SubState'), await show('ExecMainStatus'), await running()]).toEqual(['failed', '2', '']);
+  await machine.run('cp /root/reknit.yaml /etc/reknit/ && systemctl start reknit');
+  await servesItsData();
+});
+
+test("a reboot stops in order, and the start waits for the backup's share", async () => {
+  await machine.reboot();
+  await servesItsData();
+  expect(await stops()).toBe(2);
+  const mountedAt = Number(await show('ActiveEnterTimestampMonotonic', 'mnt-backup.mount'));
+  expect(mountedAt).toBeGreaterThan(0);
+  expect(Number(await show('ExecMainStartTimestampMonotonic'))).toBeGreaterThan(mountedAt);
+  await expect.poll(() => machine.try('reknit status'), SLOWLY).toMatchObject({ code: 0 });
+});
+
+test('the documented upgrade leaves no old process, also if systemd has lost the main process', async () => {
+  const before = (await running()).split('\n');
+  await machine.run(`systemctl kill --kill-who=main -s KILL reknit; (${SWAP}) < /root/reknit.tar.gz`);
+  await servesItsData();
+  expect((await running()).split('\n').filter((pid) => before.includes(pid))).toEqual([]);
+});
+
+test('reknit-node@ serves the same data without an agent, and comes back after a kill', async () => {
+  await machine.run('systemctl disable --now reknit && cp /etc/reknit/reknit-node@.service /etc/systemd/system/');
+  await machine.run('systemctl daemon-reload && systemctl start reknit-node@a');
+  expect(await stored()).toContain('"value":"dg=="');
+  await machine.run('systemctl kill --kill-who=main -s KILL reknit-node@a');
+  await expect.poll(() => show('NRestarts', 'reknit-node@a'), SLOWLY).toBe('1');
+  await servesItsData();
+  await machine.run('systemctl stop reknit-node@a');
+  expect([await show('Result', 'reknit-node@a'), await running()]).toEqual(['success', '']);
+});
+
+test('the unit of a user who is not root starts at boot, with its limit', async () => {
+  await machine.run(`
+    useradd -m ada && loginctl enable-linger ada && systemctl start user@1000
+    printf 'components:\\n  job: { driver: process, command: [sleep, 1d], limits: { memory: 64MiB } }\\n' > /home/ada/reknit.yaml
+    su - ada -c 'export XDG_RUNTIME_DIR=/run/user/1000
+      reknit unit -f reknit.yaml > reknit.service && systemctl --user enable "$PWD/reknit.service"'`);
+  await machine.reboot();
+  const limit = () => machine.try('cat "/sys/fs/cgroup$(cut -d: -f3 /proc/$(pgrep -u ada -x sleep)/cgroup)/memory.max"');
+  await expect.poll(limit, SLOWLY).toMatchObject({ output: LIMIT });
+  await machine.run(`su - ada -c 'XDG_RUNTIME_DIR=/run/user/1000 systemctl --user stop reknit'`);
+  expect(await running()).toBe('');
+});
