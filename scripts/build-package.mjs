@@ -2,14 +2,13 @@
 // the repository by its git URL.
 //
 // For a git URL, npm reads the root package.json before anything is built. So the root is the package, and all code is bundled
-// except what that file lists: libraries with a binary, and OpenTelemetry, which is optional. The root has `main` instead of
-// `exports`, because with `exports` Node.js would resolve `import 'reknit'` inside a checkout to this build instead of packages/cli.
-// So `reknit/driver` is the file `driver` in the root, and `typesVersions` names its types; so are `client`, `concepts` and `hashring`.
+// except what that file lists: libraries with a binary, and OpenTelemetry, which is optional.
 import { execFileSync } from 'node:child_process';
-import { cpSync, realpathSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, realpathSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { writeEntryPoints } from './package/entry-points.mjs';
 
 const root = realpathSync(fileURLToPath(new URL('..', import.meta.url)));
 const output = join(root, 'dist/package');
@@ -32,6 +31,11 @@ if (!isForCheckout(process.env)) {
   const inSites = await buildSites();
   writeLicenses([...inSites, ...(await bundleCode(root, output))], join(output, 'THIRD-PARTY-LICENSES.txt'));
   copyTypes(root, join(output, 'types'));
+  writeEntryPoints(output);
+  // npm runs no `prepack` for a git URL. It clones into its cache, and deletes the clone afterwards.
+  const { npm_config_cache: cache } = process.env;
+  if (cache !== undefined && existsSync(cache) && root.startsWith(`${realpathSync(cache)}${sep}`))
+    execFileSync(process.execPath, [join(root, 'scripts/package/manifest.mjs'), 'set']);
   // Help texts and the manual name this short path.
   cpSync(join(root, 'packages/cli/schemas'), join(root, 'schemas'), { recursive: true });
 }

@@ -3,12 +3,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { build } from 'rolldown';
+import { ENTRY_POINTS } from './entry-points.mjs';
 
 /** This is how a module names a worker thread, a program, a data file or a site's directory. */
 const FILE_URL = /new URL\((['"])([^'"]+)\1, import\.meta\.url\)/g;
-
-/** These modules of packages/cli are what users import. Each but `index` has a file of its name in the root. */
-export const ENTRY_POINTS = ['index', 'client', 'concepts', 'driver', 'hashring'];
 
 /** @returns the paths of all bundled modules */
 export async function bundleCode(root, output) {

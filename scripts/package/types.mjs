@@ -1,7 +1,7 @@
 // Copies the declaration files that the library's entry points reach, and turns imports of workspace packages into relative ones.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { ENTRY_POINTS } from './code.mjs';
+import { ENTRY_POINTS } from './entry-points.mjs';
 
 const IMPORT = /^((?:import|export|\}).*\bfrom |import )(['"])([^'"]+)\2|(\bimport\()(['"])([^'"]+)\5/gm;
 const REFERENCES = '/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n';

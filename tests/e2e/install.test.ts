@@ -81,8 +81,16 @@ async function installOverHttps(): Promise<void> {
   }
 }
 
+/** These tools have 300 packages, which not every `npm ci` should have to install. */
+async function installTools(): Promise<void> {
+  cpSync(join(ROOT, 'tests/e2e/tools'), join(scratch, 'tools'), { recursive: true });
+  await run(join(scratch, 'tools'), 'npm', 'ci', '--ignore-scripts', ...QUIET);
+}
+
+const tool = (name: string): string => join(scratch, 'tools/node_modules/.bin', name);
+
 beforeAll(async () => {
-  const installs = [packAndInstall(), installOverHttps()];
+  const installs = [packAndInstall(), installOverHttps(), installTools()];
   await Promise.allSettled(installs);
   await Promise.all(installs);
 }, 900_000);
@@ -121,6 +129,26 @@ describe.each(Object.entries(projects))('installed from %s', (source, project) =
     expect(readdirSync(join(project, 'node_modules/reknit'))).toContain('LICENSE');
   });
 
+  test('it works under Jest with fake timers, and under tsx in a .cts file', async () => {
+    const body = `const cluster = await startCluster({ nodes: 1 });
+      await cluster.client().put('k', new Uint8Array([118]));
+      const client = createClient({ endpoints: cluster.endpoints });
+      const value = await client.get('k');
+      client.close();
+      await cluster.stop();`;
+    writeFileSync(
+      join(project, 'jest.test.js'),
+      `const { startCluster } = require('reknit');
+      const { createClient } = require('reknit/client');
+      jest.useFakeTimers();
+      test('a put', async () => { ${body} expect(value).toBe('v'); }, 120_000);`,
+    );
+    await run(project, tool('jest'), 'jest.test.js');
+    const imports = `${IMPORT} import { createClient } from 'reknit/client';`;
+    writeFileSync(join(project, 'tsx.cts'), `${imports} (async () => { ${body} console.log(value); })();`);
+    expect(await run(project, tool('tsx'), 'tsx.cts')).toBe('v\n');
+  });
+
   test("the README's example compiles and runs", async () => {
     const blocks = [...readFileSync(join(clone, 'README.md'), 'utf8').matchAll(/^```ts\n(.*?)^```/gms)].map(([, code]) => code);
     writeFileSync(join(project, 'example.mts'), blocks.find((code) => code.includes('startCluster'))!);
@@ -131,6 +159,12 @@ describe.each(Object.entries(projects))('installed from %s', (source, project) =
 
 describe('the tarball', () => {
   const project = projects.tarball;
+
+  test('publint and arethetypeswrong find nothing', async () => {
+    const tarball = join(clone, readdirSync(clone).find((name) => name.endsWith('.tgz'))!);
+    await run(scratch, tool('publint'), '--strict', tarball);
+    await run(scratch, tool('attw'), tarball, '--entrypoints', '.', 'client', 'concepts', 'driver', 'hashring');
+  });
 
   test('its types work with node16 and bundler', async () => {
     const code = `${IMPORT}${FIRST_ANSWER}\n// @ts-expect-error\nexport const wrong = () => startCluster({ nodes: 'three' });`;
@@ -188,6 +222,10 @@ describe('the tarball', () => {
     const { output } = await build({ input, platform: 'node', treeshake: false, output: { file, format } });
     expect(output[0].moduleIds.filter((id) => id.includes('node_modules/') && !id.includes('node_modules/reknit/'))).toEqual([]);
     await using cluster = await startCluster({ nodes: 1 });
+    await run(scratch, process.execPath, file, cluster.endpoints.join());
+    expect(await cluster.client().get('format')).toBe(format);
+    await cluster.client().delete('format');
+    await run(project, tool('esbuild'), input, '--bundle', '--platform=node', `--format=${format}`, `--outfile=${file}`);
     await run(scratch, process.execPath, file, cluster.endpoints.join());
     expect(await cluster.client().get('format')).toBe(format);
   });

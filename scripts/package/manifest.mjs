@@ -1,7 +1,9 @@
-// `set` writes git's `origin` into package.json as `repository` before npm packs it, and `unset` removes it afterwards. The project
-// has no fixed address. An origin that is a local path is not written.
+// `set` writes two fields into package.json before npm packs it, and `unset` removes them afterwards:
+// - `repository` is git's `origin`, because the project has no fixed address. An origin that is a local path is not written.
+// - `exports` would make `import 'reknit'` inside a checkout load the package's build instead of packages/cli.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { EXPORTS } from './entry-points.mjs';
 
 const MANIFEST = new URL('../../package.json', import.meta.url);
 
@@ -16,7 +18,9 @@ function publicUrl(origin) {
 
 const origin = spawnSync('git', ['config', 'remote.origin.url'], { cwd: new URL('.', MANIFEST), encoding: 'utf8' }).stdout;
 const url = publicUrl(origin?.trim() ?? '');
-if (url !== undefined) {
-  const repository = process.argv[2] === 'set' ? { type: 'git', url } : undefined;
-  writeFileSync(MANIFEST, `${JSON.stringify({ ...JSON.parse(readFileSync(MANIFEST, 'utf8')), repository }, undefined, 2)}\n`);
-}
+const isSet = process.argv[2] === 'set';
+const fields = {
+  repository: isSet && url !== undefined ? { type: 'git', url } : undefined,
+  exports: isSet ? EXPORTS : undefined,
+};
+writeFileSync(MANIFEST, `${JSON.stringify({ ...JSON.parse(readFileSync(MANIFEST, 'utf8')), ...fields }, undefined, 2)}\n`);

@@ -1,0 +1,41 @@
+// What users import from the installed package, and the `exports` map that leads there.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** These are modules of packages/cli. Each but `index` has a file of its name in the root, for a checkout that is linked. */
+export const ENTRY_POINTS = ['index', 'client', 'concepts', 'driver', 'hashring'];
+
+/** `require` finds these without their endings in a package that has no `exports`. */
+const SHORT_PATHS = [
+  'package.json',
+  'dist/package/main.js',
+  'schemas/reknit.schema.json',
+  'packages/cli/schemas/reknit.schema.json',
+];
+
+const requireEntry = (name) => `// Jest and tsx bring a \`require\` that cannot load ES modules, so this takes that of Node.js.
+const { createRequire } = require('node:vm').runInThisContext('process').getBuiltinModule('node:module');
+module.exports = createRequire(__filename)('./${name}.js');
+`;
+
+export function writeEntryPoints(output) {
+  for (const name of ENTRY_POINTS) {
+    writeFileSync(join(output, `${name}.cjs`), requireEntry(name));
+    for (const ending of ['d.ts', 'd.cts'])
+      writeFileSync(join(output, `${name}.${ending}`), `export * from './types/cli/${name}.js';\n`);
+  }
+}
+
+/** Bundlers take `module` also for `require`. */
+function targetsOf(name) {
+  const file = `./dist/package/${name}`;
+  return { module: `${file}.js`, require: `${file}.cjs`, default: `${file}.js` };
+}
+
+export const EXPORTS = {
+  ...Object.fromEntries(ENTRY_POINTS.map((name) => [name === 'index' ? '.' : `./${name}`, targetsOf(name)])),
+  './dist/package': './dist/package/index.js',
+  './dist/package/index': './dist/package/index.js',
+  ...Object.fromEntries(SHORT_PATHS.map((path) => [`./${path.replace(/\.\w+$/, '')}`, `./${path}`])),
+  './*': './*',
+};
