@@ -28,7 +28,7 @@ export interface DashboardSources {
 }
 
 export interface DashboardServer {
-  /** Takes over a paused socket, whose TLS handshake is done. */
+  /** Takes over a socket, which may be paused, and whose TLS handshake is done. */
   serve(socket: Socket): void;
   close(): void;
 }
@@ -38,7 +38,9 @@ export type LoadDashboard = (sources: DashboardSources) => Promise<DashboardServ
 export type ListenerOptions = Omit<DashboardSources, 'tokens' | 'history'> & Pick<StoreHistoryOptions, 'store' | 'platform'>;
 
 /** The agent needs its descriptors for repairs. */
-const CONNECTIONS_MAX = 128;
+const CONNECTIONS_MAX = 256;
+/** Connections that wait for their TLS handshake. The oldest gives way, so that silent ones cannot lock a viewer out. */
+const WAITING_MAX = 64;
 
 export class DashboardListener {
   /** It is undefined if no port could be bound. */
@@ -48,6 +50,7 @@ export class DashboardListener {
   readonly #history: StoreHistory;
   readonly #load: LoadDashboard;
   readonly #sockets: Set<Socket> = new Set();
+  readonly #waiting: Set<Socket> = new Set();
   #listener: Server | undefined;
   #port = 0;
   #tls: Tls | undefined;
@@ -132,12 +135,18 @@ export class DashboardListener {
 
   #accept(socket: Socket): void {
     this.#sockets.add(socket.on('error', ignore).once('close', () => this.#sockets.delete(socket)));
+    this.#waiting.add(socket.once('close', () => this.#waiting.delete(socket)));
+    for (const oldest of [...this.#waiting].slice(0, -WAITING_MAX)) oldest.destroy();
     this.#server ??= this.#load(this.#sources);
     this.#server
       .then((server) => {
         if (socket.destroyed) return;
-        if (this.#tls === undefined) server.serve(socket);
-        else this.#tls.acceptSession(socket, (secured) => server.serve(secured));
+        const serve = (ready: Socket): void => {
+          this.#waiting.delete(socket);
+          server.serve(ready);
+        };
+        if (this.#tls === undefined) serve(socket);
+        else this.#tls.secureHttp1(socket, serve);
       })
       .catch((error: unknown) => {
         socket.destroy();

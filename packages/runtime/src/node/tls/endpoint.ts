@@ -34,6 +34,8 @@ export interface Tls {
    * destroyed. Destroying the socket cancels the handshake.
    */
   readonly secure: (socket: Socket, done: (socket: TLSSocket, peer: TlsPeer) => void) => void;
+  /** Like `secure`, for a listener that does not speak HTTP/2. */
+  secureHttp1(socket: Socket, done: (socket: TLSSocket) => void): void;
   /** Like `secure`, for a session of the `Network`. The socket is handed on paused. */
   acceptSession(socket: Socket, done: (socket: TLSSocket) => void): void;
   /** The counterpart of `acceptSession` for a socket that has connected. The caller sets the time limit. */
@@ -64,6 +66,8 @@ const HTTP: Protocol = {
     socket.alpnProtocol === 'h2' ? refuseHttp2(socket, reason) : endWith(socket, http1Refusal('403 Forbidden', reason)),
   confirm: (_socket, done) => done(''),
 };
+
+const HTTP_1: Protocol = { ...HTTP, alpn: ['http/1.1'] };
 
 const SESSION: Protocol = {
   alpn: undefined,
@@ -110,6 +114,10 @@ class TlsEndpoint implements Tls {
   }
 
   readonly secure: Tls['secure'] = (socket, done) => this.#accept(socket, HTTP, done);
+
+  secureHttp1(socket: Socket, done: (socket: TLSSocket) => void): void {
+    this.#accept(socket, HTTP_1, done);
+  }
 
   acceptSession(socket: Socket, done: (socket: TLSSocket) => void): void {
     this.#accept(socket, SESSION, done);
@@ -172,7 +180,7 @@ class TlsEndpoint implements Tls {
       if (first === null) return void socket.destroy();
       if (first[0] !== HANDSHAKE_RECORD) {
         reject(NOT_TLS);
-        if (protocol !== HTTP) return void socket.destroy();
+        if (protocol === SESSION) return void socket.destroy();
         if (!first.includes('PRI * HTTP/2')) return endWith(socket, http1Refusal('400 Bad Request', NOT_TLS));
         socket.unshift(first);
         return refuseHttp2(socket, NOT_TLS);

@@ -1,0 +1,102 @@
+// The dashboard of a fleet with TLS, and that of the demo. Two agents on this machine stand for two hosts.
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createClient } from '@reknit/client';
+import * as api from '@reknit/etcd-api';
+import { afterAll, describe, expect, test } from 'vitest';
+import { testAuthority } from '../support/certificates.js';
+import { DashboardClient, type Login } from '../support/dashboard-client.js';
+import { freePortBlock } from '../support/ports.js';
+import { Workbench } from '../support/reknit-command.js';
+
+const WITHIN = { timeout: 60_000, interval: 100 };
+
+describe('a fleet with TLS', () => {
+  const bench = new Workbench();
+  let page: DashboardClient;
+  let store: Parameters<typeof createClient>[0];
+  afterAll(() => bench.close());
+
+  test("a named port is served with TLS, unless it is another agent's", async () => {
+    const port = await freePortBlock();
+    const { caFile: ca, issue } = await testAuthority(bench.directory);
+    const { certFile: cert, keyFile: key } = await issue('member', {
+      commonName: 'root',
+      hosts: ['localhost', '127.0.0.1', '127.0.0.2'],
+    });
+    store = { endpoints: `https://127.0.0.1:${port}`, tls: { ca, cert, key } };
+    writeFileSync(bench.path('secret'), randomBytes(32), { mode: 0o600 });
+    const file = {
+      tls: { ca, cert, key },
+      cluster: { nodes: 1, clientPort: port },
+      fleet: { hosts: { a: `127.0.0.1:${port + 4}`, b: `127.0.0.2:${port + 5}` }, secret: 'secret', remoteCommands: true },
+      components: { guarded: { driver: 'process', command: 'sleep 1000', hosts: ['b'], recover: { mode: 'passive' } } },
+    };
+    writeFileSync(bench.path('reknit.yaml'), JSON.stringify(file));
+    const start = (host: string, wanted: number): Promise<string> =>
+      bench
+        .start('up', '-f', 'reknit.yaml', '--host', host, '--data', host, '--dashboard-port', `${wanted}`)
+        .said(/Dashboard: +(\S+)/);
+    const [urlOfA, urlOfB] = await Promise.all([start('a', port + 5), start('b', port + 6)]);
+    expect(urlOfA).not.toContain(`:${port + 5}/`);
+    expect(urlOfB).toBe(`https://127.0.0.2:${port + 6}/`);
+    page = new DashboardClient(bench.json<Login>('dashboard', '--data', 'a'), readFileSync(ca));
+    await expect.poll(async () => (await page.ask('GET /api/overview')).health, WITHIN).toBe('healthy');
+    expect(await page.with({ host: 'evil.example' }).outcome('GET /api/overview')).toBe('403 foreign');
+  });
+
+  test("another host's plan is shown, approved and restarted from here", async () => {
+    using events = await page.follow('GET /api/events');
+    const onB = new DashboardClient(bench.json<Login>('dashboard', '--data', 'b'), readFileSync(bench.path('ca.pem')));
+    const subjects = (await onB.ask('GET /api/overview')).hosts.flatMap((host) => host.subjects);
+    process.kill(subjects.find(({ subject }) => subject === 'guarded-1')!.status!.process!.pid, 'SIGKILL');
+    const open = () => events.all('overview').at(-1)?.open;
+    await expect.poll(open, WITHIN).toMatchObject([{ subject: 'guarded-1', phase: { kind: 'awaiting-approval' } }]);
+    const { id, phase } = open()![0]!;
+    await page.act({ kind: 'approve', id, fingerprint: 'fingerprint' in phase ? phase.fingerprint : '' });
+    await expect.poll(open, WITHIN).toEqual([]);
+    expect((await page.ask('GET /api/incident', { id })).incident).toMatchObject({
+      phase: { kind: 'resolved' },
+      approval: { by: expect.stringMatching(/\(dashboard\)@a$/) },
+    });
+    await page.act({ kind: 'restart', target: 'guarded-1' });
+    await page.act({ kind: 'pause', target: 'guarded', forMs: 60_000 });
+    await expect.poll(async () => (await onB.ask('GET /api/overview')).pauses, WITHIN).toMatchObject([{ subject: 'guarded-1' }]);
+    expect((await onB.ask('GET /api/incidents', { subject: 'guarded' })).incidents[0]?.request?.action).toBe('restart');
+  });
+
+  test("a viewer does not get the rights of the agent's certificate", async () => {
+    await using client = createClient(store);
+    const auth = (method: string, message: Uint8Array) =>
+      client.call({ path: `/etcdserverpb.Auth/${method}`, effect: 'write' }, message);
+    await auth('UserAdd', api.encodeAuthUserAddRequest(api.createAuthUserAddRequest({ name: 'root', password: 'pw' })));
+    await auth('UserGrantRole', api.encodeAuthUserGrantRoleRequest({ user: 'root', role: 'root' }));
+    await auth('AuthEnable', new Uint8Array());
+    await client.kv.put({ key: 'written with the certificate alone' });
+    for (const viewer of [page, page.with({ 'x-reknit-store': '' })])
+      for (const route of ['GET /api/keys', 'GET /api/keys/watch'])
+        expect(await viewer.outcome(route), route).toBe('403 store-login');
+  });
+});
+
+test('the demo prints no token into a pipe, and its buttons cut off, freeze and kill a member', async ({ onTestFinished }) => {
+  const bench = new Workbench();
+  onTestFinished(() => bench.close());
+  const demo = bench.start('demo', '--seconds', '1', '--data', bench.path('demo'));
+  await demo.said(/Ctrl-C stops/);
+  const page = new DashboardClient(bench.json<Login>('dashboard'));
+  expect(demo.output).toContain(page.login.url);
+  expect(demo.output).not.toContain('token=');
+  const isWell = async (): Promise<boolean> => (await page.ask('GET /api/overview')).health === 'healthy';
+  const stateOf = async (member: string) =>
+    (await page.ask('GET /api/overview')).conditions.find(({ name }) => name === member)?.state;
+  for (const [fault, member] of [
+    ['kill', 'n1'],
+    ['freeze', 'n2'],
+    ['cut-off', 'n3'],
+  ] as const) {
+    await expect.poll(isWell, WITHIN).toBe(true);
+    await page.act({ kind: 'fault', fault, member });
+    await expect.poll(() => stateOf(member), WITHIN).not.toBe('ok');
+  }
+});
