@@ -104,6 +104,19 @@ test('a drain shows its moves, does them, and can be taken back', async () => {
   expect(await cluster.client().keyspace('orders').get('a')).toBe('b');
 });
 
+test('a protocol switch waits for the shards, or says that they are held back', async () => {
+  const { keyspaces } = cluster.client();
+  const protocols = async (): Promise<unknown> =>
+    new Set((await keyspaces.describe('orders')).shards.map(({ protocol }) => protocol));
+  await expectRun('protocol switch zab', 0, /zab/);
+  expect(await protocols()).toEqual(new Set(['zab']));
+  await keyspaces.hold(true);
+  await expectRun('protocol switch raft', 0, /4 shards still to switch.*held back/);
+  await keyspaces.hold(false);
+  await expectRun('protocol switch raft', 0, /raft/);
+  expect(await protocols()).toEqual(new Set(['raft']));
+});
+
 test('a keyspace or a drain for which the members have no room is refused', async () => {
   await expectRun('keyspace create large --shards 64', 0, /created/);
   await expectRun('keyspace create more --shards 64', 1, /no room .*; add members, or ask for fewer shards/);

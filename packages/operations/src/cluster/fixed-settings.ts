@@ -1,7 +1,7 @@
 // The parts of reknit.yaml that a running agent cannot take up: `cluster`, `fleet` and `tls`.
 import { isDeepStrictEqual } from 'node:util';
 import type { AgentConfig } from '@reknit/host/agent';
-import type { ReknitFile } from '@reknit/host/components';
+import type { ClusterSettings, ReknitFile } from '@reknit/host/components';
 import { invalidError, type OperationError } from '../common/operation-error.js';
 import { agentConfigOf, etcdIn } from './agent-config.js';
 import { type FleetHost, hostIn } from './fleet-host.js';
@@ -43,10 +43,7 @@ export function requireSameFleet(
   if (tls !== undefined && !isDeepStrictEqual(tls, running.tls)) throw refusal('the file changes tls', DOWN_AND_UP);
   if (metricsPort !== undefined && running.metricsListen?.endsWith(`:${metricsPort}`) !== true)
     throw refusal('the file changes metrics', DOWN_AND_UP);
-  if (changesStorageFlags(running, cluster && storageFlagsOf(cluster)))
-    throw refusal('the file changes cluster.quota, autoCompaction, rebuildAfter or copyRate', DOWN_AND_UP);
-  if (changesPlacementFlags(running, cluster && placementFlagsOf(cluster)))
-    throw refusal('the file changes cluster.placement', DOWN_AND_UP);
+  if (cluster !== undefined) refuseOtherMemberFlags(cluster, running);
   const name = running.gossip?.host;
   if (fleet === undefined && name === undefined) return undefined;
   if (fleet === undefined || name === undefined)
@@ -64,6 +61,12 @@ export function requireSameFleet(
   if (!isDeepStrictEqual(fleetPartOf(agentConfigOf(running.dataDir, layout, { host })), fleetPartOf(running)))
     throw refusal('the file changes the fleet or cluster.replaceAfter', DOWN_AND_UP);
   return host;
+}
+
+function refuseOtherMemberFlags(cluster: ClusterSettings, running: AgentConfig): void {
+  if (changesStorageFlags(running, storageFlagsOf(cluster)))
+    throw refusal('the file changes cluster.quota, autoCompaction, rebuildAfter or copyRate', DOWN_AND_UP);
+  if (changesPlacementFlags(running, placementFlagsOf(cluster))) throw refusal('the file changes cluster.placement', DOWN_AND_UP);
 }
 
 /** The commands of the nodes are left out, because they name the installation, which an upgrade may have moved. */

@@ -13,6 +13,7 @@ import {
 import { invalidError, OperationError, unreachableError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep } from '../common/sleep.js';
+import { followShardProtocols } from '../keyspaces/protocol-switch.js';
 import { isInEffect } from './change-outcome.js';
 import { connectTo } from './connections.js';
 import { findCluster } from './find-cluster.js';
@@ -73,6 +74,8 @@ export function reconfigure(
     const isAccepted = (now: ClusterConfiguration): boolean =>
       isInEffect(wanted, now) || (options.wait === false && now.plan?.id === id);
     const after = await showOnce(client, isAccepted);
+    if (wanted.kind === 'switch' && options.wait !== false && isInEffect(wanted, after))
+      await followShardProtocols(client, wanted.protocol, deadline, onStep);
     const unfinished = isAccepted(after) ? 'under-way' : 'overtaken';
     return { id, outcome: isInEffect(wanted, after) ? 'done' : unfinished, before, after };
   });

@@ -1,10 +1,11 @@
 // Moves all replicas of shards away from a member. The cluster does the moves, so this may be interrupted and called again.
-import { type Client, Code, EtcdError, type ReplicaMove, type ShardDescription } from '@reknit/client';
+import type { Client, ReplicaMove, ShardDescription } from '@reknit/client';
 import { memberNamed } from '../cluster/reconfigure.js';
 import { formatBytes, plural } from '../common/format.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep } from '../common/sleep.js';
+import { allShards } from './all-shards.js';
 import { type KeyspaceAccess, withKeyspaces } from './keyspaces.js';
 
 export interface DrainOptions extends KeyspaceAccess {
@@ -85,17 +86,4 @@ async function follow(client: Client, member: string, { timeout = TIMEOUT_MS, on
     onStep('waiting', state);
     before = left;
   }
-}
-
-/** Returns the shards of all keyspaces, by names such as `orders/7`. A keyspace that is deleted meanwhile has none. */
-async function allShards({ keyspaces }: Client): Promise<ReadonlyMap<string, ShardDescription>> {
-  const shards = new Map<string, ShardDescription>();
-  for (const { name } of await keyspaces.list()) {
-    try {
-      for (const shard of (await keyspaces.describe(name)).shards) shards.set(`${name}/${shard.index}`, shard);
-    } catch (error) {
-      if (!(error instanceof EtcdError) || error.code !== Code.notFound) throw error;
-    }
-  }
-  return shards;
 }

@@ -1,0 +1,35 @@
+// Follows the shards after a protocol switch. Each changes by a stop-sign of its own, once the cluster's record has the new protocol.
+import { type Client, Code, EtcdError, type ProtocolName } from '@reknit/client';
+import { plural } from '../common/format.js';
+import { OperationError } from '../common/operation-error.js';
+import type { OnStep } from '../common/progress.js';
+import { sleep } from '../common/sleep.js';
+import { allShards } from './all-shards.js';
+
+const LOOK_EVERY_MS = 250;
+
+/** @param deadline on the clock of `performance.now()` */
+export async function followShardProtocols(
+  client: Client,
+  wanted: ProtocolName,
+  deadline: number,
+  onStep: OnStep,
+): Promise<void> {
+  for (; ; await sleep(LOOK_EVERY_MS)) {
+    const overview = await client.keyspaces.overview().catch((error: unknown) => {
+      // Older members have no keyspaces.
+      if (!(error instanceof EtcdError) || error.code !== Code.unimplemented) throw error;
+    });
+    if (overview === undefined || overview.keyspaces.length === 0) return;
+    const left = [...(await allShards(client))].filter(([, { protocol }]) => protocol !== wanted).map(([name]) => name);
+    if (left.length === 0) return;
+    const state = `${plural(left.length, 'shard')} still to switch, such as ${left[0]}`;
+    if (overview.held) return onStep('note', `${state}; they follow when rebalancing is no longer held back`);
+    if (performance.now() >= deadline)
+      throw new OperationError(
+        `not done yet: ${state}`,
+        `it goes on by itself; see  reknit keyspace describe ${left[0]!.split('/')[0]}`,
+      );
+    onStep('waiting', state);
+  }
+}
