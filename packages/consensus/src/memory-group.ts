@@ -1,15 +1,15 @@
 // A minimal host for examples and experiments: real replicas without a network, a disk or a clock. Messages wait in an array, a log is a
-// map, and time is a number. It keeps no hard state and takes no snapshots, so a crashed member cannot restart.
+// map, and time is a number. A crashed member stays down.
 import { assert, utf8Decode, utf8Encode } from '@reknit/base';
-import type { LogReader, Outbound, Protocol, Replica } from './replica.js';
-import { type Entry, type Epoch, type Index, type NodeId, noIndex, noRound } from './types.js';
+import { MemoryMember } from './memory-member.js';
+import type { Protocol, Replica } from './replica.js';
+import type { Entry, NodeId } from './types.js';
 
 const TICK_MS = 10;
 
 interface Member<Message> {
   readonly id: NodeId;
-  readonly replica: Replica<Message>;
-  readonly log: Map<number, Entry>;
+  readonly host: MemoryMember<Message>;
   readonly decided: Entry[];
 }
 
@@ -37,19 +37,9 @@ export class MemoryGroup<Message> {
   constructor(protocol: Protocol<Message>) {
     const voters = ['n1', 'n2', 'n3'] as NodeId[];
     this.#members = voters.map((id, position) => {
-      const log = new Map<number, Entry>();
-      const replica = protocol.create({
-        self: id,
-        configuration: { epoch: 1 as Epoch, voters, learners: [] },
-        log: readerOf(log),
-        hardState: { round: noRound, vote: undefined, history: noRound, commit: noIndex },
-        applied: noIndex,
-        electionTimeout: 1000,
-        heartbeatInterval: 100,
-        random: () => position / voters.length,
-      });
-      replica.step({ kind: 'tick', now: 0 });
-      return { id, replica, log, decided: [] };
+      const random = (): number => position / voters.length;
+      const host = new MemoryMember(protocol, { self: id, voters, electionTimeout: 1000, heartbeatInterval: 100, random });
+      return { id, host, decided: [] };
     });
   }
 
@@ -57,7 +47,7 @@ export class MemoryGroup<Message> {
   run(durationMs: number): void {
     for (const end = this.#now + durationMs; this.#now < end; ) {
       this.#now += TICK_MS;
-      for (const { replica } of this.#living()) replica.step({ kind: 'tick', now: this.#now });
+      for (const { host } of this.#living()) host.replica.step({ kind: 'tick', now: this.#now });
       this.deliver();
     }
   }
@@ -69,7 +59,7 @@ export class MemoryGroup<Message> {
       const { from, to, message } = letter;
       if (this.#crashed.has(to) || this.#cutLinks.has(`${from} ${to}`) || only?.includes(to) === false) continue;
       const member = this.#member(to);
-      member.replica.step({ kind: 'message', from, message });
+      member.host.replica.step({ kind: 'message', from, message });
       this.#carryOutEffects(member);
     }
   }
@@ -93,7 +83,7 @@ export class MemoryGroup<Message> {
 
   /** Returns the living members that believe they lead. */
   leaders(): readonly string[] {
-    return this.#living().flatMap(({ id, replica }) => (replica.status().role === 'leader' ? [id] : []));
+    return this.#living().flatMap(({ id, host }) => (host.replica.status().role === 'leader' ? [id] : []));
   }
 
   /** Returns the member's decided entries as `text@round`, where the round is that of the leader that first proposed the entry. */
@@ -103,7 +93,7 @@ export class MemoryGroup<Message> {
   }
 
   replica(name: string): Replica<Message> {
-    return this.#member(name).replica;
+    return this.#member(name).host.replica;
   }
 
   #member(name: string): Member<Message> {
@@ -116,45 +106,9 @@ export class MemoryGroup<Message> {
     return this.#members.filter(({ id }) => !this.#crashed.has(id));
   }
 
-  #carryOutEffects(member: Member<Message>): void {
-    const { id, replica, log, decided } = member;
-    const { send, store, commit } = replica.effects();
-    this.#post(id, send);
-    for (const entry of commit) {
-      decided.push(entry);
-      replica.step({ kind: 'applied', index: entry.index });
-    }
-    if (store === undefined) return;
-    for (const index of log.keys()) if (index >= (store.truncateFrom ?? Number.POSITIVE_INFINITY)) log.delete(index);
-    for (const entry of store.entries) log.set(entry.index, entry);
-    // A real host also writes store.hardState here, and syncs before the unlocked messages leave.
-    this.#post(id, store.unlocks);
-    replica.step({ kind: 'stored', sequence: store.sequence });
-    this.#carryOutEffects(member);
+  #carryOutEffects({ id, host, decided }: Member<Message>): void {
+    const turn = host.turn();
+    decided.push(...turn.decided);
+    for (const { to, message } of turn.send) this.#mail.push({ from: id, to, message });
   }
-
-  #post(from: NodeId, letters: readonly Outbound<Message>[]): void {
-    for (const { to, message } of letters) this.#mail.push({ from, to, message });
-  }
-}
-
-function readerOf(log: ReadonlyMap<number, Entry>): LogReader {
-  return {
-    base: { index: noIndex, round: noRound },
-    get lastIndex() {
-      return [...log.keys()].reduce((last, index) => Math.max(last, index), 0) as Index;
-    },
-    roundAt: (index) => (index === noIndex ? noRound : log.get(index)?.round),
-    ballotAt: (index) => log.get(index)?.ballot,
-    read(from, to) {
-      const entries: Entry[] = [];
-      for (let index: number = from; index <= to; index++) {
-        const entry = log.get(index);
-        // A Paxos log may have holes; a read ends at the first.
-        if (entry === undefined) break;
-        entries.push(entry);
-      }
-      return entries;
-    },
-  };
 }
