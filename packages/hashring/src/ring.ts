@@ -110,6 +110,19 @@ export class Ring implements ConsistentHash {
     return shares;
   }
 
+  /** The points in order, each with its position as a share of the circle in [0, 1). */
+  points(): readonly { readonly position: number; readonly node: string }[] {
+    return Array.from({ length: this.size }, (_, at) => ({
+      position: this.#points.positionAt(at) / CIRCLE,
+      node: this.#ids[this.#points.ownerAt(at)]!,
+    }));
+  }
+
+  /** The position of a key as a share of the circle in [0, 1). */
+  positionOf(key: string): number {
+    return hashWords(key, KEY_SEED, scratch) / CIRCLE;
+  }
+
   describe(): HashDescription {
     return { kind: this.kind, version: this.version, nodes: this.nodes, virtualNodes: this.virtualNodes };
   }

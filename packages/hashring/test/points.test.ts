@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { INDEX_SPAN, Points } from '../src/points.js';
+import { Ring } from '../src/ring.js';
 
 const POSITION_MAX = 2 ** 32 - 1;
 const position = fc.oneof(fc.nat(POSITION_MAX), fc.nat(40), fc.constantFrom(0, 1, 2 ** 31 - 1, 2 ** 31, POSITION_MAX));
@@ -27,4 +28,14 @@ test('the point found is the first at or after the position, for any points, own
       },
     ),
   );
+});
+
+test("a key belongs to the first of a ring's listed points at or after its position", () => {
+  const ring = new Ring([{ id: 'a' }, { id: 'b' }, { id: 'c' }], { virtualNodes: 5 });
+  const points = ring.points();
+  expect(points).toHaveLength(15);
+  for (let at = 0; at < 500; at++) {
+    const point = points.find(({ position }) => position >= ring.positionOf(`key-${at}`)) ?? points[0]!;
+    expect(point.node).toBe(ring.locate(`key-${at}`));
+  }
 });
