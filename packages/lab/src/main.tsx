@@ -1,3 +1,4 @@
 import { render } from 'preact';
+import { App } from './ui/app.js';
 
-render(<h1>Reknit lab</h1>, document.body);
+render(<App />, document.body);

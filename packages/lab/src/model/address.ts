@@ -1,0 +1,105 @@
+// The part of the address after `#` names a whole run and a moment in it: `scene=free&seed=7&faults=300.crash.1,350.write&t=420`.
+// Everything in it is bounded, so that no address can keep the page busy.
+import { type Fault, type FaultKind, formatFault, inOrder, parseFault, type Script } from './faults.js';
+import { MEMBERS } from './lane-view.js';
+import { RING_MEMBERS } from './ring.js';
+import { SCENE_NAMES, SCENE_SEED, SCENES, type Scene, type SceneName } from './scenes.js';
+
+/** A run of this length with this many faults is computed in a fraction of a second. */
+export const TIME_MS_MAX = 10_000;
+export const FAULTS_MAX = 100;
+export const SEED_MAX = 999_999;
+/** The longest valid address has half of this, even with escaped commas. */
+export const ADDRESS_LENGTH_MAX = 5000;
+/** A run goes on for this long after the user's last fault, so that its effects can be seen. */
+const AFTERMATH_MS = 500;
+const QUOTE_LENGTH_MAX = 40;
+
+export interface Address {
+  readonly scene: SceneName;
+  readonly seed: number;
+  readonly faults: readonly Fault[];
+  readonly time: number;
+}
+
+export interface AddressProblem {
+  readonly problem: 'length' | 'field' | 'scene' | 'seed' | 'time' | 'fault' | 'faults';
+  /** The beginning of the offending part. */
+  readonly quote: string;
+}
+
+export const startOf = (scene: SceneName): Address => ({ scene, seed: SCENE_SEED, faults: SCENES[scene].faults, time: 0 });
+
+const textOf = (faults: readonly Fault[]): string => faults.map(formatFault).join(',');
+
+const hasOwnFaults = ({ scene, faults }: Address): boolean => textOf(faults) !== textOf(SCENES[scene].faults);
+
+/** Whether the run is still the one that the scene's guide describes. */
+export const isGuided = (address: Address): boolean => address.seed === SCENE_SEED && !hasOwnFaults(address);
+
+export function scriptOf(address: Address): Script {
+  const { scene, seed, faults } = address;
+  const needed = hasOwnFaults(address) ? (faults.at(-1)?.at ?? 0) + AFTERMATH_MS : 0;
+  return { seed, faults, duration: Math.min(TIME_MS_MAX, Math.max(SCENES[scene].duration, needed)) };
+}
+
+export function formatAddress(address: Address): string {
+  const { scene, seed, faults, time } = address;
+  const parts = [`scene=${scene}`];
+  if (seed !== SCENE_SEED) parts.push(`seed=${seed}`);
+  if (hasOwnFaults(address)) parts.push(`faults=${textOf(faults)}`);
+  if (time >= 1) parts.push(`t=${Math.floor(time)}`);
+  return `#${parts.join('&')}`;
+}
+
+const refuse = (problem: AddressProblem['problem'], text: string): AddressProblem => ({
+  problem,
+  quote: text.length > QUOTE_LENGTH_MAX ? `${text.slice(0, QUOTE_LENGTH_MAX)}…` : text,
+});
+
+const isWhole = (text: string, most: number): boolean => /^\d{1,9}$/.test(text) && Number(text) <= most;
+
+export function parseAddress(hash: string): Address | AddressProblem {
+  if (hash.length > ADDRESS_LENGTH_MAX) return refuse('length', hash);
+  const fields = new Map<string, string>();
+  for (const part of hash.replace(/^#/, '').split('&').filter(Boolean)) {
+    const [, name, value = ''] = /^(scene|seed|faults|t)=(.*)$/s.exec(part) ?? [];
+    if (name === undefined || fields.has(name)) return refuse('field', part);
+    fields.set(name, value);
+  }
+  const { scene: word = 'election', seed = `${SCENE_SEED}`, t = '0', faults: list } = Object.fromEntries(fields);
+  const scene = SCENE_NAMES.find((name) => name === word);
+  if (scene === undefined) return refuse('scene', word);
+  if (!isWhole(seed, SEED_MAX)) return refuse('seed', seed);
+  if (!isWhole(t, TIME_MS_MAX)) return refuse('time', t);
+  const faults = list === undefined ? SCENES[scene].faults : parseFaults(list, SCENES[scene].model);
+  if ('problem' in faults) return faults;
+  return withinRun({ scene, seed: Number(seed), faults, time: Number(t) });
+}
+
+export const withinRun = (address: Address): Address => ({
+  ...address,
+  time: Math.max(0, Math.min(address.time, scriptOf(address).duration)),
+});
+
+function parseFaults(list: string, model: Scene['model']): readonly Fault[] | AddressProblem {
+  // Some programs escape the commas of a link.
+  const texts = list.split(/,|%2C/i).filter(Boolean);
+  if (texts.length > FAULTS_MAX) return refuse('faults', `${texts.length}`);
+  const faults: Fault[] = [];
+  for (const text of texts) {
+    const fault = parseFault(text);
+    if (fault === undefined || fault.at > TIME_MS_MAX || !fits(fault, model)) return refuse('fault', text);
+    faults.push(fault);
+  }
+  return inOrder(faults);
+}
+
+const RING_KINDS: readonly FaultKind[] = ['join', 'leave'];
+const PHI_FAULTS = ['freeze 1', 'resume 1', 'drop 1,2'];
+
+function fits({ kind, members }: Fault, model: Scene['model']): boolean {
+  if (model === 'phi') return PHI_FAULTS.includes(`${kind} ${members}`);
+  const known = model === 'ring' ? RING_MEMBERS : MEMBERS;
+  return RING_KINDS.includes(kind) === (model === 'ring') && members.every((member) => known.includes(member));
+}
