@@ -21,6 +21,7 @@ import { promisify } from 'node:util';
 import { build } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startCluster } from '../../packages/cli/src/index.js';
+import { launchBrowser, openPage } from '../support/browser.js';
 import { testAuthority } from '../support/certificates.js';
 import { freePorts } from '../support/ports.js';
 
@@ -238,6 +239,14 @@ describe('the tarball', () => {
     const file = join(example, 'reknit.yaml');
     writeFileSync(file, readFileSync(file, 'utf8').replace('7811', `${port}`));
     expect(await run(example, process.execPath, '--test-reporter=tap', 'driver.test.mjs')).toContain('# pass 4\n');
+  });
+
+  test('its lab runs in a browser', async () => {
+    const { url } = JSON.parse(await reknit(project, 'lab', '--out', 'lab', '--json'));
+    await using browser = await launchBrowser();
+    const { page, problems } = await openPage(browser, `${url}#scene=election&t=133`);
+    await page.getByText('n1 leads epoch 1').waitFor();
+    expect(problems).toEqual([]);
   });
 
   test("it names git's origin without credentials, and packing leaves the checkout unchanged", async () => {

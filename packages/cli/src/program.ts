@@ -16,6 +16,7 @@ import { addDashboard } from './commands/declare-dashboard.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
 import { addInstances } from './commands/declare-instances.js';
 import { addKeyspace } from './commands/declare-keyspace.js';
+import { addLab } from './commands/declare-lab.js';
 import { addMachines } from './commands/declare-machines.js';
 import { addMember, addProtocol } from './commands/declare-membership.js';
 import { addMove } from './commands/declare-move.js';
@@ -102,6 +103,7 @@ export function createProgram(onExit: (code: number) => void): ReknitCommand {
   addDrill(program);
   addSimulate(program);
   addRing(program);
+  addLab(program);
   addCompletion(program);
   addHelp(program);
   groupCommands(program);

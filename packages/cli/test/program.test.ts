@@ -43,6 +43,7 @@ test.each([
   'demo',
   'drill',
   'simulate',
+  'lab',
   'member',
   'protocol',
 ])('%s --help shows examples', async (command) => {
