@@ -63,9 +63,9 @@ async function fill(client, count, putOf) {
     while (next < count) {
       const first = next;
       next += BATCH;
-      await client.kv.txn({
-        success: Array.from({ length: Math.min(BATCH, count - first) }, (_, at) => ({ put: putOf(first + at) })),
-      });
+      const batch = { success: Array.from({ length: Math.min(BATCH, count - first) }, (_, at) => ({ put: putOf(first + at) })) };
+      // An election may interrupt a write, and these can be repeated.
+      await client.kv.txn(batch).catch(() => sleep(2000).then(() => client.kv.txn(batch)));
     }
   };
   await Promise.all([write(), write(), write(), write()]);

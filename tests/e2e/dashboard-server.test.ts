@@ -242,6 +242,17 @@ test('incidents come in pages, and each has the log lines around it', async () =
   expect((await page.ask('GET /api/incident', { id: crash!.id })).logs).not.toEqual([]);
 });
 
+test('a record with missing parts does not hide the other incidents', async () => {
+  const secret = readFileSync(bench.path('c/secret'));
+  await using records = createClient({ endpoints: `127.0.0.1:${clientPort}`, keyspace: '_system', secret });
+  const broken = { format: 1, id: 'n3-broken-00000000', subject: 'n3', change: 1, phase: { kind: 'resolved' } };
+  const key = `reknit/incidents/${broken.id}`;
+  await records.kv.put({ key, value: JSON.stringify(broken) });
+  const listed = () => page.ask('GET /api/incidents', { subject: 'n3' });
+  await expect.poll(listed, WITHIN).toMatchObject({ source: 'store', total: 2, incidents: [{ verdict: 'crash' }] });
+  await records.kv.deleteRange({ key });
+});
+
 test('the charts have every member, although no page has asked for them', async () => {
   const { members } = await page.ask('GET /api/store/charts');
   expect(members.map(({ name }) => name)).toEqual(['n1', 'n2', 'n3']);

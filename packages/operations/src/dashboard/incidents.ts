@@ -45,7 +45,7 @@ export class Incidents {
       (engine.evidence()?.hosts ?? []).flatMap(({ report }) => report?.alarms.map(({ incident }) => incident) ?? []);
     const stored = config.gossip === undefined ? undefined : await this.#usableRecords()?.open(paged, OTHERS_WITHIN_MS);
     const all = this.#withJournal([...own, ...(stored ?? [])]).filter((incident) => !isFinal(incident));
-    return all.map(rowOf).sort(newestFirst);
+    return rowsOf(all).sort(newestFirst);
   }
 
   async page(wanted: WantedPage): Promise<IncidentPage> {
@@ -95,7 +95,7 @@ export class Incidents {
     return {
       source: records === undefined ? 'agent' : 'store',
       total: matching.length,
-      incidents: found.map(rowOf).sort((left, right) => ids.indexOf(left.id) - ids.indexOf(right.id)),
+      incidents: rowsOf(found).sort((left, right) => ids.indexOf(left.id) - ids.indexOf(right.id)),
       next: older.length > limit ? ids.at(-1) : undefined,
     };
   }
@@ -112,6 +112,9 @@ export class Incidents {
 /** The subject of an incident is an instance, a member, or the id of a condition. */
 const isAbout = ({ subject }: Entry, name: string): boolean =>
   subject === name || subject.replace(/-\d+$/, '') === name || subject.endsWith(`/${name}`);
+
+/** Whoever can write to the store can leave a record with missing parts, which must not hide the others. */
+const rowsOf = (incidents: readonly Incident[]): IncidentRow[] => incidents.flatMap((each) => orElse(() => [rowOf(each)], []));
 
 function rowOf(incident: Incident): IncidentRow {
   const { id, subject, change, phase, times, request, moments, diagnosis, cause } = incident;

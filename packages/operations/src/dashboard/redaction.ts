@@ -1,4 +1,5 @@
 // Removes secrets from all that the dashboard sends, by the rules of `reknit bundle`.
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createRedactor } from '@reknit/base';
 import type { DashboardSources } from '@reknit/host/agent';
 import { secretsOf } from '../bundle/secrets.js';
@@ -51,6 +52,8 @@ export class Redaction {
   }
 
   async #read(): Promise<Redact> {
+    // The caller may be the engine, in the middle of a repair.
+    await nextTurn();
     // Logs are sent line by line, so each line of a secret counts as one.
     for (const secret of await secretsOf(this.#sources.config.dataDir))
       for (const part of [secret, ...secret.split(/\r?\n/)]) this.#known.add(part);
