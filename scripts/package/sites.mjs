@@ -50,6 +50,8 @@ async function buildSite(name) {
       cssCodeSplit: false,
       modulePreload: false,
       rolldownOptions: {
+        // A busy machine is no reason for a warning.
+        checks: { bundlerTimings: false },
         output: {
           format: 'iife',
           entryFileNames: 'app.js',

@@ -79,9 +79,14 @@ function Navigation({ route }: { route: Route }): JSX.Element {
       {waiting > 0 && <span class="tag warn">{waiting}</span>}
     </a>
   );
+  const bar = useRef<HTMLElement>(null);
+  // On a phone the links scroll sideways.
+  useEffect(() => {
+    bar.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
+  }, [route.view, route.name]);
   const components = overview.conditions.filter(({ kind }) => kind === 'component');
   return (
-    <nav>
+    <nav ref={bar}>
       {link('overview', 'Overview')}
       {link('incidents', 'Incidents', overview.open.length)}
       {link('approvals', 'Approvals', approvalsOf(overview).length)}

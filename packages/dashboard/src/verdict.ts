@@ -45,5 +45,6 @@ export function incidentOf({ open, hosts }: Overview, { id, kind, name }: Health
     .filter(({ component }) => (kind === 'store' ? component === undefined : kind === 'component' && component === name))
     .map(({ subject }) => subject);
   if (kind === 'member') subjects.push(name);
+  if (kind === 'keyspace') subjects.push('shards');
   return open.find(({ subject }) => subjects.includes(subject)) ?? open.find(({ subject }) => subject === id);
 }

@@ -4,6 +4,7 @@ import { tokenIn } from '../src/api/client.js';
 import { componentLink, parseRoute, withQuery } from '../src/route.js';
 import { CHINESE } from '../src/text/chinese.js';
 import { duration, size } from '../src/text/format.js';
+import { readLogLine } from '../src/text/log-line.js';
 import { t } from '../src/text/translate.js';
 
 // Node.js 20 has no `navigator`.
@@ -11,7 +12,11 @@ vi.hoisted(() => vi.stubGlobal('navigator', { language: 'en-US' }));
 
 test.each(['web', 'a/b?c=d#e', '100%', '<b>名</b> &'])('the name %s survives an address', (name) => {
   expect(parseRoute(componentLink(name))).toEqual({ view: 'component', name, query: {} });
-  expect(parseRoute(withQuery('#/keys', { prefix: name, after: undefined }))).toEqual({ view: 'keys', name: '', query: { prefix: name } });
+  expect(parseRoute(withQuery('#/keys', { prefix: name, after: undefined }))).toEqual({
+    view: 'keys',
+    name: '',
+    query: { prefix: name },
+  });
 });
 
 test('a malformed address is still a route', () => {
@@ -31,6 +36,12 @@ test('each translation has the placeholders of its text', () => {
 
 test('a value that looks like a placeholder is inserted as it is', () => {
   expect(t('Restart {name}?', { name: '$& {name}' })).toBe('Restart $& {name}?');
+});
+
+test('a JSON log line is shown as its message and fields, and any other line as it is', () => {
+  const line = '{"level":"warn","ts":"2026-01-01T00:00:00Z","peer":"n2","lag":{"entries":3},"msg":"slow"}';
+  expect(readLogLine(line)).toEqual({ message: 'slow', level: 'warn', fields: 'peer=n2 lag={"entries":3}' });
+  for (const text of ['plain', '{"cut', '{"msg":{"type":"img"}}', '{}']) expect(readLogLine(text)).toEqual({ message: text });
 });
 
 test('durations and sizes get a unit that fits', () => {

@@ -102,7 +102,10 @@ export function Loaded<Value>({
     <>
       {failure && (
         <Notice tone="warn">
-          {failure.message} {value !== undefined && t('This is the last answer.')}
+          {failure.code === 'unavailable'
+            ? t('The store does not answer ({reason}).', { reason: failure.message })
+            : failure.message}{' '}
+          {value !== undefined && t('This is the last answer.')}
         </Notice>
       )}
       {value === undefined ? !failure && <p class="empty">{t('Loading…')}</p> : children(value)}

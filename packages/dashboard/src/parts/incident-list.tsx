@@ -14,14 +14,18 @@ export function IncidentList({ incidents }: { incidents: readonly IncidentRow[] 
         <li key={id}>
           <div class="grow">
             <a href={incidentLink(id)}>{[subject, verdict ?? request?.action].filter(Boolean).join(' · ')}</a>
-            <p class="muted">{evidence}</p>
-            {next !== undefined && phase.kind !== 'resolved' && <Command text={next} />}
+            <p class="muted clamped">{evidence.replace(`${subject}: `, '')}</p>
           </div>
           <div class="when muted">
             <Ago at={onset} />
             {times.mttr !== undefined && <p>{t('took {time}', { time: duration(times.mttr) })}</p>}
           </div>
           <Badge look={PHASES[phase.kind]} />
+          {next !== undefined && phase.kind !== 'resolved' && (
+            <div class="whole">
+              <Command text={next} />
+            </div>
+          )}
         </li>
       ))}
     </ul>

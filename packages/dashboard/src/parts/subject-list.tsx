@@ -2,6 +2,7 @@
 import type { HostView, SubjectView } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { componentLink } from '../route.js';
+import { capitalised, withoutCommand } from '../text/format.js';
 import { ACTIVITIES, CONDITIONS } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { Badge } from './basics.js';
@@ -27,7 +28,7 @@ export function SubjectList({ host }: { host: HostView }): JSX.Element {
               {one.isLeader && host.isReporting && <span class="tag busy">{t('Leader')}</span>}
               {one.isPaused && <span class="tag warn">{t('Paused')}</span>}
             </div>
-            <p class="muted">{one.problem ?? details(one)}</p>
+            <p class="muted">{capitalised(withoutCommand(one.problem ?? details(one)))}</p>
           </div>
           <Badge look={host.isReporting ? ACTIVITIES[one.activity] : CONDITIONS.unknown} />
         </li>

@@ -35,3 +35,10 @@ export const clock = (at: number): string => new Date(at).toTimeString().slice(0
 
 export const dateAndClock = (at: number): string =>
   `${new Date(at).toLocaleDateString(language(), { dateStyle: 'medium' })} ${clock(at)}`;
+
+/** A reason may hold a command, which the page shows in a place of its own. */
+export const withoutCommand = (reason: string): string => reason.replace(/, reknit approve \S+ --plan \w+/g, '');
+
+/** The agent's phrases begin in lower case. Those that begin with a name must stay so. */
+export const capitalised = (phrase: string): string =>
+  phrase.replace(/^(its?|at|the|no|all|mode|there) /, (word) => word[0]!.toUpperCase() + word.slice(1));

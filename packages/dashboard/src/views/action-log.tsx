@@ -22,7 +22,7 @@ export function ActionLog(): JSX.Element {
             actions.length === 0 ? (
               <Empty icon="actions" title={t('None so far')} />
             ) : (
-              <ul class="rows">
+              <ul class="rows incidents">
                 {actions.map(({ at, by, action, outcome, message }, index) => (
                   <li key={index}>
                     <div class="grow">

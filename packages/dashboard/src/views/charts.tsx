@@ -73,16 +73,16 @@ function optionsOf(
     padding: [8, 24, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, sync: { key: 'store' } },
-    scales: { y: { range: (_, __, max) => [0, max > 0 ? max * 1.15 : 1] } },
+    scales: { y: { range: (_, __, max) => [0, Math.max(4, max * 1.15)] } },
     axes: [
       {
         ...axis,
         size: 28,
-        space: 90,
+        space: 66,
         grid: { show: false },
         values: (_, times, __, ___, stepMs) => times.map((at) => clock(at).slice(0, stepMs < 60_000 ? 8 : 5)),
       },
-      { ...axis, size: 64, space: 40, grid, values: (_, values) => values.map(format) },
+      { ...axis, size: 58, space: 36, grid, values: (_, values) => values.map(format) },
     ],
     series: [
       {},
@@ -118,7 +118,7 @@ function Chart({ charts, measure, theme }: { charts: Charts; measure: Measure; t
           {charts.members.map(({ name, [measure.field]: values }, index) => (
             <li key={name}>
               <i style={{ background: seriesColour(index) }} />
-              {name} <strong>{typeof values[shown] === 'number' ? measure.format(values[shown]) : '–'}</strong>
+              {name}: <strong>{typeof values[shown] === 'number' ? measure.format(values[shown]) : '–'}</strong>
             </li>
           ))}
         </ul>

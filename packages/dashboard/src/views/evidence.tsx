@@ -6,23 +6,36 @@ import { t } from '../text/translate.js';
 
 type Hypothesis = NonNullable<Incident['diagnosis']>['hypotheses'][number];
 
+const SHOWN = 3;
+
 export function Evidence({ incident: { diagnosis, kept = [] } }: { incident: Incident }): JSX.Element {
+  // The rivals that something speaks for are those that a reader would think of.
+  const rank = ({ fault, for: supports, against }: Hypothesis): number =>
+    fault === diagnosis?.verdict ? 0 : supports.length > 0 ? 1 : against.length > 0 ? 2 : 3;
+  const ranked = (diagnosis?.hypotheses ?? []).toSorted((a, b) => rank(a) - rank(b));
+  const weighed = (hypothesis: Hypothesis, index: number): JSX.Element => (
+    <details key={hypothesis.fault} open={index < SHOWN}>
+      <summary>
+        <strong>{hypothesis.fault}</strong>
+        {hypothesis.fault === diagnosis?.verdict ? (
+          <span class="tag busy">{t('Verdict')}</span>
+        ) : (
+          <span class="muted">{t(hypothesis.ruledOut ? 'Ruled out' : 'Not proven')}</span>
+        )}
+      </summary>
+      <Findings {...hypothesis} />
+    </details>
+  );
   return (
     <Card title={t('Evidence')}>
       {diagnosis === undefined && <p class="body muted">{t('There is no diagnosis.')}</p>}
-      {diagnosis?.hypotheses.map((hypothesis, index) => (
-        <details key={hypothesis.fault} open={index === 0}>
-          <summary>
-            <strong>{hypothesis.fault}</strong>
-            {hypothesis.fault === diagnosis.verdict ? (
-              <span class="tag busy">{t('Verdict')}</span>
-            ) : (
-              <span class="muted">{t(hypothesis.ruledOut ? 'Ruled out' : 'Not proven')}</span>
-            )}
-          </summary>
-          <Findings {...hypothesis} />
+      {ranked.slice(0, SHOWN).map(weighed)}
+      {ranked.length > SHOWN && (
+        <details class="others">
+          <summary class="muted">{t('Other faults that were considered: {n}', { n: ranked.length - SHOWN })}</summary>
+          {ranked.slice(SHOWN).map((hypothesis, index) => weighed(hypothesis, index + SHOWN))}
         </details>
-      ))}
+      )}
       {diagnosis?.missing?.map(({ text }) => (
         <p key={text} class="body muted">
           {t('Missing evidence: {text}', { text })}

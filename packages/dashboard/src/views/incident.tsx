@@ -69,7 +69,7 @@ function Detail({ incident, next, logs }: IncidentDetail): JSX.Element {
         </div>
       </div>
       <Card title={t('Log lines around the onset')}>
-        <Log lines={logs} />
+        <Log lines={logs} onset={moments.onset} />
       </Card>
     </>
   );

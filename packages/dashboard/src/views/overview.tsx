@@ -8,7 +8,7 @@ import { Badge, Card, Empty, Loaded, Notice } from '../parts/basics.js';
 import { IncidentList } from '../parts/incident-list.js';
 import { SubjectList } from '../parts/subject-list.js';
 import type { Text } from '../text/chinese.js';
-import { clock } from '../text/format.js';
+import { capitalised, clock, withoutCommand } from '../text/format.js';
 import { CONDITIONS } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { Rollout } from './rollout.js';
@@ -25,7 +25,7 @@ export function OverviewView(): JSX.Element {
       <Summary />
       {overview.warnings.map((warning) => (
         <Notice key={warning} tone="warn">
-          {warning}
+          {capitalised(warning)}
         </Notice>
       ))}
       {overview.pauses.map(({ subject, by, until }) => (
@@ -77,10 +77,12 @@ function Tile({ title, kinds, none }: { title: Text; kinds: readonly HealthCondi
   const [worst] = conditions.toSorted((a, b) => WORST_FIRST.indexOf(a.state) - WORST_FIRST.indexOf(b.state));
   const good = conditions.filter(({ state }) => state === 'ok').length;
   const describe = ({ kind, reason }: HealthCondition): string =>
-    kind === 'component' ? t('{good} of {all} are OK', { good, all: conditions.length }) : reason;
+    kind === 'component' ? t('{good} of {all} OK', { good, all: conditions.length }) : capitalised(withoutCommand(reason));
   return (
     <Card title={t(title)} aside={<Badge look={worst ? CONDITIONS[worst.state] : ['plain', 'None']} />}>
-      <p class="muted">{worst ? describe(worst) : t(none)}</p>
+      <p class="muted clamped" title={worst?.reason}>
+        {worst ? describe(worst) : t(none)}
+      </p>
     </Card>
   );
 }
@@ -119,8 +121,8 @@ function Events(): JSX.Element | null {
         {events.map(({ sequence, at, subject, text }) => (
           <li key={sequence}>
             <time>{clock(at)}</time>
-            <span>
-              <strong>{subject}</strong> {text}
+            <span class="clamped" title={text}>
+              <strong>{subject}</strong> {text.replace(`${subject}: `, '')}
             </span>
           </li>
         ))}

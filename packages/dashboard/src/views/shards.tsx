@@ -2,6 +2,7 @@
 import type { KeyspaceView, ShardView } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { useAnswer } from '../api/use-answer.js';
+import { useFleet } from '../fleet.js';
 import { Badge, Card, Command, Empty, Heading, Loaded, Notice, Scroller, seriesColour } from '../parts/basics.js';
 import { withQuery } from '../route.js';
 import { count, size } from '../text/format.js';
@@ -48,9 +49,10 @@ function lookOf({ error, leader, unavailable, move }: ShardView): Look {
 
 function Keyspace({ keyspace }: { keyspace: KeyspaceView }): JSX.Element {
   const { name, shards } = keyspace;
-  const members = [...new Set(shards.flatMap(({ members, move }) => [...members, move?.from ?? [], move?.to ?? []].flat()))].sort(
-    (a, b) => a.localeCompare(b, 'en', { numeric: true }),
-  );
+  // A member that holds nothing yet has a track too, so that tracks and colours stay when it gets a replica.
+  const known = useFleet().overview.conditions.flatMap(({ kind, name }) => (kind === 'member' ? name : []));
+  const holders = shards.flatMap(({ members, move }) => [...members, move?.from ?? [], move?.to ?? []].flat());
+  const members = [...new Set([...known, ...holders])].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   return (
     <Card
       title={t('Keyspace {name}', { name })}
@@ -63,7 +65,7 @@ function Keyspace({ keyspace }: { keyspace: KeyspaceView }): JSX.Element {
             {members.map((member, index) => (
               <li key={member}>
                 <i style={{ background: seriesColour(index) }} />
-                {member} <strong>{shards.filter((shard) => shard.members.includes(member)).length}</strong>
+                {member}: <strong>{shards.filter((shard) => shard.members.includes(member)).length}</strong>
               </li>
             ))}
           </ul>
@@ -100,7 +102,7 @@ function Row(shard: ShardView): JSX.Element {
         <Badge look={lookOf(shard)} /> {move && `${move.from ?? ''} → ${move.to ?? ''}`}
       </td>
       <td>
-        {members.map((member) =>
+        {members.toSorted().map((member) =>
           unavailable.includes(member) ? (
             <s key={member} class="tag bad" title={t('Down')}>
               {member}

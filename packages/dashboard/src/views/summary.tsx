@@ -5,7 +5,7 @@ import { useFleet } from '../fleet.js';
 import { Ago, Badge, Command, Fact } from '../parts/basics.js';
 import { Icon } from '../parts/icon.js';
 import { incidentLink } from '../route.js';
-import { clock } from '../text/format.js';
+import { capitalised, clock, withoutCommand } from '../text/format.js';
 import { CONDITIONS, WORK } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { incidentOf, nameOf, problemsOf, verdictOf } from '../verdict.js';
@@ -23,8 +23,8 @@ export function Summary(): JSX.Element {
           <h1>{title}</h1>
           <p>
             {first === undefined
-              ? t('Checks that pass: {n}. Nothing needs your attention.', { n: overview.conditions.length })
-              : first.reason}
+              ? t('All {n} checks pass.', { n: overview.conditions.length })
+              : capitalised(withoutCommand(first.reason))}
           </p>
         </div>
       </div>
@@ -34,7 +34,7 @@ export function Summary(): JSX.Element {
           {others.map((other) => (
             <li key={other.id}>
               <p class="grow">
-                <strong>{nameOf(other)}</strong> <span class="muted">{other.reason}</span>
+                <strong>{nameOf(other)}</strong> <span class="muted">· {withoutCommand(other.reason)}</span>
               </p>
               {other.next !== null && other.next !== first?.next && <Command text={other.next} host={other.nextOn} />}
               <Badge look={CONDITIONS[other.state]} />

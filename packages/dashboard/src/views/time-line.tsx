@@ -5,7 +5,7 @@ import { Card } from '../parts/basics.js';
 import { Icon } from '../parts/icon.js';
 import { incidentLink } from '../route.js';
 import type { Text } from '../text/chinese.js';
-import { clock, duration } from '../text/format.js';
+import { clock, duration, rounded } from '../text/format.js';
 import type { Tone } from '../text/states.js';
 import { t } from '../text/translate.js';
 
@@ -84,7 +84,7 @@ function Diagnosis({ diagnosis }: Incident): ComponentChildren {
     diagnosis && (
       <p>
         <strong>{diagnosis.verdict}</strong>{' '}
-        <span class="muted">{t('{n} % confidence', { n: Math.round(diagnosis.confidence * 100) })}</span>
+        <span class="muted">{t('{n} % confidence', { n: rounded(diagnosis.confidence * 100) })}</span>
       </p>
     )
   );
@@ -106,6 +106,7 @@ function Result({ tone, name, children }: { tone: Tone; name: string; children: 
 function Recovery({ runs, approval, phase }: Incident): JSX.Element {
   return (
     <>
+      {phase.kind === 'awaiting-approval' && <p>{t('Needs approval')}</p>}
       {approval && <p>{t('Approved by {user}', { user: approval.by })}</p>}
       {runs.slice(-RUNS_SHOWN).map(({ action, attempt, startedAt, endedAt, outcome, detail }) => (
         <Result
