@@ -51,7 +51,7 @@ test('a program is run without any file: killed, it is back; stopped, nothing is
   const running = bench.start('run', '--port', `${port}`, '--probe', probe, '--', process.execPath, bench.path('server.mjs'));
   await running.said(/Ctrl-C stops everything on this host/);
   const before = await pidAt(port);
-  expect(bench.run('status').output).toMatch(/healthy: every instance is running[\s\S]*app-1 +\d+ +living +http:/);
+  expect(bench.run('status').output).toMatch(/healthy: every instance is running[\s\S]*app-1 +\d+ +running +http:/);
   process.kill(before, 'SIGKILL');
   await running.said(/resolved +app-1/);
   const after = await pidAt(port);
@@ -126,7 +126,7 @@ test(
     await expect.poll(() => bench.processes('agent'), PATIENT).toEqual([]);
     writeFileSync(bench.path('mended'), '');
     const third = bench.start(...words);
-    await third.said(/app-1 +\d+ +living[\s\S]*Ctrl-C stops everything on this host/);
+    await third.said(/app-1 +\d+ +running[\s\S]*Ctrl-C stops everything on this host/);
     await stopInOrder(third);
     expect(bench.processes()).toEqual([]);
   },
@@ -178,7 +178,7 @@ test('nodes of the store and components stand under one agent', async () => {
   writeFileSync(bench.path('reknit.yaml'), file);
   expect(bench.run('config', 'check')).toMatchObject({
     code: 0,
-    output: expect.stringMatching(/is right: 1 node, 1 component\n {2}web × 2/),
+    output: expect.stringMatching(/is valid: 1 node, 1 component\n {2}web × 2/),
   });
   const running = bench.start('up', '-f', 'reknit.yaml');
   await running.said(/Ctrl-C stops the cluster/);

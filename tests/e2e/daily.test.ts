@@ -185,7 +185,9 @@ describe.concurrent('an operator', () => {
     const [web, db] = (await answer(site, 'status', 'status')).instances;
     expect([web.restarts, db.restarts, db.uptimeMs > web.uptimeMs]).toEqual([1, 0, true]);
     expect([db.memoryBytes > 200e6, db.cpuMs >= 290]).toEqual([true, true]);
-    expect((await site.command('status')).output).toMatch(/web-1 +\d+ +living +http:.* MiB\n +db-1 +\d+ +living +127.0.0.1:\d+ /);
+    expect((await site.command('status')).output).toMatch(
+      /web-1 +\d+ +running +http:.* MiB\n +db-1 +\d+ +running +127.0.0.1:\d+ /,
+    );
   });
 
   test('is warned of a reference in an env file, and has it expanded by a restart', async ({ site, expect }) => {

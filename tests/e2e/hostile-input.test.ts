@@ -36,7 +36,7 @@ test('expressions that backtrack without end hold up neither a repair nor the en
 `,
   );
   const running = bench.start('up', '-f', 'reknit.yaml');
-  const pid = Number(await running.said(/web-1 +(\d+) +living[\s\S]*Ctrl-C stops/));
+  const pid = Number(await running.said(/web-1 +(\d+) +running[\s\S]*Ctrl-C stops/));
   process.kill(pid, 'SIGKILL');
   await running.said(/resolved +web-1/);
   running.signal('SIGINT');

@@ -63,6 +63,6 @@ test('a page leads to the command that mends a program, beside a slow one that i
   expect(pages('outages')).toEqual(pages('all'));
 
   await running.said(/web-1 +is slow/);
-  expect(bench.run('status').output).toMatch(/web-1 +\d+ +living, slow/);
+  expect(bench.run('status').output).toMatch(/web-1 +\d+ +running, slow/);
   expect(bench.run('incidents').output).not.toContain('web-1');
 });

@@ -85,7 +85,7 @@ test('the protocol is chosen once: status names it in its own words, a restart k
   second.signal('SIGINT');
   await second.ended();
   const third = await up();
-  expect(third.output).toContain('began with zab and has been switched to raft');
+  expect(third.output).toContain('was created with zab and has been switched to raft');
   const after = bench.json<Status>('status').members;
   expect(after.map(({ replica }) => [replica.protocol, replica.roundName])).toEqual(Array(3).fill(['raft', 'term']));
   expect(await get('kept')).toBe('yes');

@@ -123,7 +123,7 @@ describe.concurrent('reknit up', () => {
     killQuietly(site.agent());
     await running.said(/the agent is back/);
     site.write('warm');
-    await running.said(/still waiting for .*dependant-1 .*Everything else runs[\s\S]*slow-1 +\d+ +living[\s\S]*Ctrl-C stops/);
+    await running.said(/still waiting for .*dependant-1 .*Everything else runs[\s\S]*slow-1 +\d+ +running[\s\S]*Ctrl-C stops/);
     expect([pids.map(isAlive), site.lines('events')]).toEqual([[true, true], []]);
     running.signal('SIGINT');
     expect(await running.ended()).toMatchObject({ code: 0, errors: '' });
@@ -265,7 +265,7 @@ describe.concurrent('reknit up', () => {
     await stop(await site.ready(undefined, 1));
     // By now the journal's latest start is one that failed.
     const running = await site.ready(undefined, 1);
-    expect(running.output).toMatch(/web-1 cannot start: .*It is started again/);
+    expect(running.output).toMatch(/web-1 cannot start: .*It will be retried/);
     site.write('database');
     await until(() => site.pids().length === 2);
     await stop(running);

@@ -45,7 +45,7 @@ test('a store that has lost two of three nodes with their data serves again afte
 
   await expect.poll(() => ofLoss()?.phase.kind, { timeout: OFFERED_WITHIN_MS, interval: 1000 }).toBe('awaiting-approval');
   const { id, plan, phase } = ofLoss()!;
-  expect(plan?.blastRadius).toMatch(/^n1 goes on as the only voter; n2, n3 are given up for good/);
+  expect(plan?.blastRadius).toMatch(/^n1 continues as the only voter; n2, n3 are removed permanently/);
   expect(plan?.expectedLoss).toMatch(
     /default: kept up to entry \d+ .*what only n2, n3 held after it is lost; n2: nobody listens/,
   );

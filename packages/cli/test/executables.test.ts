@@ -24,10 +24,10 @@ test.each(['serve', './bin/serve', 'bin/serve'])('%s is found as the kernel find
 });
 
 test.each([
-  ['server', /cannot run app: there is no program "server" in PATH; see how it is written/],
-  ['./serve', /cannot run app: there is no program .*\/serve; see how it is written/],
-  ['node server.js', /no program "node server.js" in PATH; name program and arguments as words of their own/],
-  ['notes', /bin\/notes is not executable; let it be with {2}chmod \+x/],
+  ['server', /cannot run app: there is no program "server" in PATH; check its spelling/],
+  ['./serve', /cannot run app: there is no program .*\/serve; check its spelling/],
+  ['node server.js', /no program "node server.js" in PATH; write the program and its arguments as separate words/],
+  ['notes', /bin\/notes is not executable; run {2}chmod \+x/],
   ['./bin', /there is no program .*\/bin; /],
 ])('%s is refused before anything is started', (command, says) => {
   expect(() => requireExecutables(given(command))).toThrow(says);

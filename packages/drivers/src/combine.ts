@@ -24,7 +24,7 @@ export function combineDrivers<Given extends Driver>(
   const current = followOwners(drivers);
   const of = (subject: string): Driver => {
     const owner = current().owners.get(subject);
-    if (owner === undefined) throw new Error(`nobody here looks after "${subject}"`);
+    if (owner === undefined) throw new Error(`this agent does not supervise "${subject}"`);
     return owner;
   };
   const [only, second] = drivers();

@@ -47,7 +47,7 @@ describe('drivers as one', () => {
     expect(both.endpoint('a-2')).toBe('a about a-2');
     expect(both.lastWords('b-1')).toBe('b about b-1');
     expect((await both.identify('b-2', 1))?.bootId).toBe('b about b-2');
-    expect(() => both.endpoint('c-1')).toThrow(/nobody here looks after "c-1"/);
+    expect(() => both.endpoint('c-1')).toThrow(/this agent does not supervise "c-1"/);
   });
 
   it('ask everybody about a process until one knows', () => {

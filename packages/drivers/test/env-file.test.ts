@@ -38,7 +38,7 @@ it.each([
 
 it('refuses what is no text file, without waiting for a named pipe', () => {
   spawnSync('mkfifo', [`${scratch.path}/pipe`]);
-  expect(() => readEnvFile(`${scratch.path}/pipe`)).toThrow('is no regular file');
+  expect(() => readEnvFile(`${scratch.path}/pipe`)).toThrow('is not a regular file');
   expect(() => readEnvFile(`${scratch.path}/none`)).toThrow('is not there');
   expect(() => read(Buffer.from('A=é', 'latin1'))).toThrow('save it as UTF-8');
   expect(() => read('#'.repeat(2 ** 20 + 1))).toThrow('1 MiB or less');

@@ -185,7 +185,7 @@ describe('the process driver', () => {
     });
     drivers.push(successor);
     expect(await successor.identify('web-1', 500)).toBeUndefined();
-    expect(said).toEqual([`web-2 still runs (pid ${leader.pid}), and is declared no more: end it with  kill ${leader.pid}`]);
+    expect(said).toEqual([`web-2 still runs (pid ${leader.pid}), and is no longer declared: stop it with  kill ${leader.pid}`]);
     expect(isAlive(leader.pid)).toBe(true);
   });
 

@@ -76,7 +76,7 @@ describe('what going on alone would come to', () => {
     const n2 = await member('n2', undefined);
     expect(await recoveryOf([n1, n2, GONE]).foresee(acting(n1))).toEqual({
       kind: 'possible',
-      blastRadius: expect.stringMatching(/^n1 goes on as the only voter; n2, n3 are given up for good/),
+      blastRadius: expect.stringMatching(/^n1 continues as the only voter; n2, n3 are removed permanently/),
       expectedLoss: 'default: kept up to entry 7; n2: it holds no data of a cluster; n3: nobody listens there',
       grounds: 'state of n1',
     });
@@ -84,7 +84,7 @@ describe('what going on alone would come to', () => {
 
   it.each([
     ['a leader that a majority confirms', [holdings('n1'), holdings('n2', { hasQuorum: true })]],
-    ['which is a majority: mend what is between them', [holdings('n1'), holdings('n2')]],
+    ['which is a majority: repair the network between them', [holdings('n1'), holdings('n2')]],
   ])('is refused where there is %s', async (reason, reports) => {
     const members = await Promise.all(reports.map((report) => member(report.name, report)));
     const foresight = await recoveryOf([...members, GONE]).foresee(acting(members[0]!));
@@ -131,7 +131,7 @@ describe('the order to go on alone', () => {
     const n1 = await member('n1', holdings('n1'));
     writeFileSync(`${scratch.path}/unsafe-recovery.json.done`, JSON.stringify({ fingerprint: 'state of old' }));
     const outcome = await recoveryOf([n1, GONE]).carryOut(acting(n1), order('state before'), false);
-    expect(outcome).toMatchObject({ kind: 'not-here', detail: expect.stringContaining('look at the loss again') });
+    expect(outcome).toMatchObject({ kind: 'not-here', detail: expect.stringContaining('review the loss again') });
     expect(given).toEqual([]);
   });
 

@@ -58,7 +58,7 @@ export function bucketAddress({
   if (endpoint && (url === undefined || !/^https?:$/.test(url.protocol) || url.href !== `${url.origin}/`))
     throw refuse('The S3 endpoint must be a URL without user or path, such as https://s3.example.com:9000.');
   const region = given || AMAZON_HOST.exec(url?.hostname ?? '')?.[1] || 'us-east-1';
-  if (!/^[\w-]+$/.test(region)) throw refuse(`"${region}" is no region. Give one such as eu-west-1.`);
+  if (!/^[\w-]+$/.test(region)) throw refuse(`"${region}" is not a valid region. Give one such as eu-west-1.`);
   if (url !== undefined) return { url: `${url.origin}/${bucket}`, region };
   const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
   // Amazon's certificate does not cover a host name with more dots, and the name of an old bucket may be no host name.

@@ -40,7 +40,7 @@ export async function configCheck(
 
 function verdict({ warnings, obstacles }: Readonly<Record<'warnings' | 'obstacles', readonly string[]>>): string {
   if (obstacles.length > 0) return 'is valid, but would not run on this machine';
-  return warnings.length === 0 ? 'is right' : `is valid, with ${plural(warnings.length, 'warning')}`;
+  return warnings.length === 0 ? 'is valid' : `is valid, with ${plural(warnings.length, 'warning')}`;
 }
 
 function describe(heading: string, { cluster, components, fleet, backup }: ReknitFile): void {

@@ -198,7 +198,7 @@ async function showReady(
   const data = readLastUp()?.dataDir === cluster.dataDir ? '' : ` --data ${shellWord(cluster.dataDir)}`;
   if (status.dashboardUrl !== undefined)
     terminal.line(`  Dashboard:  ${terminal.paint.cyan(status.dashboardUrl)}    log in with  reknit dashboard${data}`);
-  const how = agent === 'attached' ? 'was running already' : 'watches them';
+  const how = agent === 'attached' ? 'was running already' : 'is supervising them';
   if (isDetached === true) {
     terminal.line(`  The agent (pid ${status.process.pid}) ${how}, in the background.`);
     return terminal.line(`  Next:  reknit status${data}    reknit logs -f${data}    reknit down${data}`);

@@ -22,7 +22,7 @@ export async function history(options: JsonFlag & { readonly data?: string }): P
     OUTCOMES[each.outcome] ?? each.outcome,
     describeChanges(each),
   ]);
-  if (rows.length > 0) printTable(terminal, ['revision', 'began', 'by', 'outcome', ''], rows);
+  if (rows.length > 0) printTable(terminal, ['revision', 'started', 'by', 'outcome', ''], rows);
   else terminal.line(`  No history is recorded in ${found.dataDir}: its agent runs an older version.`);
   return EXIT.ok;
 }

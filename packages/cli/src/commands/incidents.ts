@@ -43,7 +43,7 @@ function changeTable(paint: Paint, changes: readonly Incident[]): readonly strin
     formatElapsed(change.times.mttr),
     change.id,
   ]);
-  return titledTable(paint, ['began', 'component', 'planned change', 'state', 'took', 'id'], rows);
+  return titledTable(paint, ['started', 'component', 'planned change', 'state', 'took', 'id'], rows);
 }
 
 function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
@@ -58,7 +58,7 @@ function table(paint: Paint, shown: readonly Incident[]): readonly string[] {
     formatElapsed(times.mttr),
     id,
   ]);
-  return titledTable(paint, ['began', 'component', 'cause', 'state', 'MTTD', 'MTTA', 'MTTM', 'MTTR', 'id'], rows);
+  return titledTable(paint, ['started', 'component', 'cause', 'state', 'MTTD', 'MTTA', 'MTTM', 'MTTR', 'id'], rows);
 }
 
 function paintPhase(paint: Paint, kind: Incident['phase']['kind']): string {

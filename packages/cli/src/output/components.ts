@@ -65,7 +65,7 @@ export function instanceTable(
 }
 
 function paintState(paint: Paint, { state, slow }: InstanceRow): string {
-  if (state === 'living') return paint.green(state) + (slow === undefined ? '' : paint.yellow(', slow'));
+  if (state === 'living') return paint.green('running') + (slow === undefined ? '' : paint.yellow(', slow'));
   return state === 'elsewhere' || state === 'finished' ? paint.dim(state) : paint.red(state);
 }
 
@@ -102,7 +102,7 @@ export function subjectLines(paint: Paint, status: AgentStatus['subjects'][numbe
   if (summary === undefined || (reason ?? heldBy ?? escalated) === undefined) return [];
   const isOnItsWay = state === 'elsewhere' || (state === 'starting' && escalated === undefined);
   const calm = state === 'retired' ? 'removed' : isOnItsWay && heldBy === undefined ? state : undefined;
-  const word = calm === undefined ? paint.red(process === undefined ? 'down' : 'unwell') : paint.dim(calm);
+  const word = calm === undefined ? paint.red(process === undefined ? 'down' : 'unhealthy') : paint.dim(calm);
   const text = summary.startsWith(`${state}: `) ? summary.slice(state.length + 2) : summary;
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];
 }

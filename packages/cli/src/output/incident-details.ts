@@ -30,7 +30,7 @@ export function describeIncident(terminal: Terminal, incident: Incident): void {
     'Verification',
     incident.readings.map((reading) => verification(paint, reading)),
   );
-  section(terminal, 'Course', [course(incident)]);
+  section(terminal, 'Timeline', [course(incident)]);
 }
 
 const LABEL_WIDTH = 14;

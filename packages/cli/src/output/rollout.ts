@@ -102,7 +102,7 @@ export function showOutcome({ line, paint }: Terminal, rollout: Rollout): void {
   const failures = steps.filter(({ outcome }) => outcome === 'failed');
   if (steps.length > 0) line();
   for (const { subject, lastWords = [] } of failures.filter((step) => step.lastWords?.length)) {
-    line(`  The last words of ${subject}:`);
+    line(`  The last log lines of ${subject}:`);
     for (const words of lastWords) line(`    ${words}`);
     line();
   }

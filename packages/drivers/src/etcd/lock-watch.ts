@@ -95,7 +95,7 @@ export class LockWatch {
       blastRadius: leaked
         .map(({ lock: { key, holder, waiters } }) => `${key} goes from ${holder} to the next of ${waiters}`)
         .join('; '),
-      expectedLoss: 'no data; should its holder wake up, two work at once, unless the token of the lock is checked',
+      expectedLoss: 'no data; but if its holder resumes, two may work at once, unless they check the fencing token',
       grounds: leaked.map(nameOf).join(),
     };
   }

@@ -92,8 +92,8 @@ let logs = 0;
 export async function tryOn(pattern: string, text: string): Promise<string> {
   new RegExp(pattern);
   const answer = await host.ask({ kind: 'text', pattern, text });
-  if ('lost' in answer) return `could not be held against (${answer.lost})`;
-  if (answer.passedOver > 0) return 'takes too long to be held against';
+  if ('lost' in answer) return `could not be matched against (${answer.lost})`;
+  if (answer.passedOver > 0) return 'takes too long to be matched against';
   return answer.matched > 0 ? 'matches' : 'does not match';
 }
 

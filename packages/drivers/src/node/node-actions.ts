@@ -96,11 +96,11 @@ export class NodeActions {
         const id = own.header?.memberId ?? 0n;
         if (own.leader !== id || id === 0n) return;
         const heir = await this.#transferTarget(client, clientUrl);
-        if (heir === undefined) throw new Error(`nobody else answers who could lead ${keyspace}`);
+        if (heir === undefined) throw new Error(`no other member that could lead ${keyspace} answers`);
         await client.maintenance.moveLeader(heir.id, clientUrl, { timeoutMs: CALL_TIMEOUT_MS });
         given.push(`${keyspace} to ${heir.name}`);
       });
-    return done(given.length === 0 ? 'it leads nothing' : `it gave the lead of ${given.join(', ')}`);
+    return done(given.length === 0 ? 'it leads nothing' : `it transferred the leadership of ${given.join(', ')}`);
   }
 
   async foresee(node: ActingNode, action: Action): Promise<Foresight | undefined> {
@@ -156,11 +156,11 @@ export class NodeActions {
     const key = `${incident}/${step}/${attempt}`;
     if (!this.#options.disk.exists(aside)) {
       if (this.#options.wall() > expiresAt)
-        return { kind: 'retry', detail: 'the order is too old: what it rests on may have changed' };
+        return { kind: 'retry', detail: 'the order is too old: the situation may have changed' };
       await this.#options.withClient('_system', (client) => replaceMember(client, { name: node.name, peerUrl, key }));
       setAside(this.#options.disk, node.dataDir, aside);
     }
-    return done(`its data are set aside in ${aside}; it joins anew, and has them from its peers`);
+    return done(`its data was moved to ${aside}; it rejoins and fetches the data from its peers`);
   }
 }
 

@@ -30,7 +30,7 @@ export async function replaceLostMember(disk: Disk, withClient: WithClient, node
     }
     setAside(disk, dataDir, aside);
   }
-  return { kind: 'done', detail: `${name} takes its place anew at ${peerUrl}, and has its data from its peers` };
+  return { kind: 'done', detail: `${name} rejoins at ${peerUrl}, and fetches its data from its peers` };
 }
 
 async function announce(client: Client, name: string, peerUrl: string, order: Order): Promise<void> {

@@ -72,15 +72,15 @@ export class UnsafeRecovery {
     const voters = own.members.filter(({ role }) => role === 'voter');
     const left = voters.filter(({ id }) => reports.some((report) => report.id === id));
     if (left.length * 2 > voters.length)
-      return refuse(`${namesOf(left)} live and hold their data, which is a majority: mend what is between them`);
+      return refuse(`${namesOf(left)} are running with their data, which is a majority: repair the network between them`);
     const choice = this.#options.resort.choose(reports);
     if (choice === undefined || choice.survivor.id !== own.id)
-      return refuse(`${choice?.survivor.name ?? 'somebody else'} holds as much or more: it is the one that can go on`);
+      return refuse(`${choice?.survivor.name ?? 'somebody else'} holds as much or more: continue from that one`);
     const lost = own.members.filter(({ id }) => id !== own.id);
     const missing = asked.filter(({ report }) => report === undefined).map((each) => `${each.name}: ${each.instead}`);
     return {
       kind: 'possible',
-      blastRadius: `${name} goes on as the only voter; ${namesOf(lost)} are given up for good, and can only join anew, with empty directories`,
+      blastRadius: `${name} continues as the only voter; ${namesOf(lost)} are removed permanently, and can only rejoin with empty directories`,
       expectedLoss: [...choice.losses, ...missing].join('; '),
       grounds: own.fingerprint,
     };
@@ -103,7 +103,7 @@ export class UnsafeRecovery {
     const { report, instead } = await this.#ask(node);
     if (report === undefined) return { kind: 'retry', detail: `${name} takes no order: ${instead}` };
     if (grounds !== report.fingerprint)
-      return { kind: 'not-here', detail: `what ${name} holds is not what the approved plan rests on: look at the loss again` };
+      return { kind: 'not-here', detail: `the data of ${name} has changed since the plan was approved: review the loss again` };
     const abandon = report.members.filter(({ id }) => id !== report.id).map(({ id }) => id);
     const order = { fingerprint: grounds, abandon, expiresAt };
     return this.#give(clientUrl, { ...order, proof: this.#options.resort.prove(order) });

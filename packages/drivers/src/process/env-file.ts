@@ -57,7 +57,7 @@ function readBounded(path: string): Buffer {
       code === 'ENOENT' ? 'is not there: create it, or name another' : `cannot be read (${code}): let the agent read it`;
     throw new Error(text, { cause });
   }
-  throw new Error('is no regular file of 1 MiB or less: name a file with NAME=value lines');
+  throw new Error('is not a regular file of 1 MiB or less: name a file with NAME=value lines');
 }
 
 /** Windows PowerShell writes UTF-16. The decoder drops a byte order mark. */

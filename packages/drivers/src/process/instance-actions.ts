@@ -78,7 +78,7 @@ export class InstanceActions {
   #rollBack(subject: string): ActOutcome {
     const { changes } = this.#managed(subject);
     if (!changes.canRollBack && changes.component === changes.declared)
-      return { kind: 'nowhere', detail: 'nothing is known that it ran well with before' };
+      return { kind: 'nowhere', detail: 'no earlier working declaration is known' };
     changes.rollBack();
     const { name, command } = changes.component;
     return { kind: 'done', detail: `${name} runs as before its last change: ${command.join(' ')}` };

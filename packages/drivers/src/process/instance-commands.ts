@@ -106,7 +106,7 @@ export class InstanceCommands {
 
   #refusal(subject: string, { expiresAt, process }: Order): ActOutcome | undefined {
     if (this.#runtime.clock.wall() > expiresAt)
-      return { kind: 'retry', detail: 'the order is too old: what it rests on may have changed' };
+      return { kind: 'retry', detail: 'the order is too old: the situation may have changed' };
     const current = this.#options.processOf(subject);
     if (process === undefined || current === undefined) return undefined;
     if (process.pid === current.pid && process.startTime === current.startTime) return undefined;

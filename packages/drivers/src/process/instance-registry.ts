@@ -197,7 +197,7 @@ export class InstanceRegistry {
       write();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#options.runtime.log.log('debug', `the declaration that ${subject} runs cannot be written down: ${error.message}`);
+      this.#options.runtime.log.log('debug', `the declaration that ${subject} runs cannot be saved: ${error.message}`);
     }
   }
 }

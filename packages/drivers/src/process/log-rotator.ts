@@ -63,7 +63,7 @@ export class LogRotator {
       return rotation ?? undefined;
     } catch (error) {
       const cause = error instanceof Error ? error.message : String(error);
-      const text = `the log ${path} cannot be rotated: ${cause}; see that this user can write to it and its directory`;
+      const text = `the log ${path} cannot be rotated: ${cause}; check that this user can write to it and its directory`;
       if (!signal.aborted && this.#failures.get(subject) !== cause) this.#options.runtime.log.log('warn', text, { subject });
       this.#failures.set(subject, cause);
       return undefined;

@@ -104,7 +104,7 @@ export class ProcessDriver implements Driver {
       trees,
       isHeld: (subject) => bySubject.has(subject),
       onStray: (subject, pid) =>
-        runtime.log.log('warn', `${subject} still runs (pid ${pid}), and is declared no more: end it with  kill ${pid}`, {
+        runtime.log.log('warn', `${subject} still runs (pid ${pid}), and is no longer declared: stop it with  kill ${pid}`, {
           subject,
         }),
     });
@@ -464,7 +464,7 @@ export class ProcessDriver implements Driver {
       if (!isSurplus) changes.ready(way);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#runtime.log.log('warn', `how ${subject} runs well cannot be written down: ${error.message}`, { subject });
+      this.#runtime.log.log('warn', `the working declaration of ${subject} cannot be saved: ${error.message}`, { subject });
     }
   }
 

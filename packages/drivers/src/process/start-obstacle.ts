@@ -44,14 +44,14 @@ export function findMissingProgram({ command, cwd, env, ids }: Program): Missing
   if (problems.length > 0) return problems.includes(undefined) ? undefined : problems[0];
   return {
     cause: isPath ? `there is no program ${resolve(cwd, command)}` : `there is no program "${command}" in PATH`,
-    cure: /\s/.test(command) ? 'name program and arguments as words of their own' : 'see how it is written, or name its path',
+    cure: /\s/.test(command) ? 'write the program and its arguments as separate words' : 'check its spelling, or give its path',
   };
 }
 
 function whyNotRunnable(name: string, cwd: string, ids: SpawnOptions['ids']): MissingProgram | undefined {
   const file = resolve(cwd, name);
   if (attempt(() => accessSync(file, constants.X_OK) ?? true) !== true)
-    return { cause: `${file} is not executable`, cure: `let it be with  chmod +x ${file}  or name what runs it` };
+    return { cause: `${file} is not executable`, cure: `run  chmod +x ${file}  or put its interpreter in the command` };
   // The working directory is entered before the user changes, so only an absolute name needs the directories above it.
   const closed = (isAbsolute(name) ? withAncestors(file) : [file]).find((each) => isClosedTo(ids?.uid ?? 0, statOf(each)));
   if (closed !== undefined)

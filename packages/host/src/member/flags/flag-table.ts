@@ -59,7 +59,7 @@ export const OWN_FLAGS: Readonly<Record<string, WorkingFlag>> = {
     'bytes a second',
   ),
   json: toggle('print the reason for a failed start as a JSON line, like the log'),
-  'fault-switches': toggle('for drills only: let whoever knows the secret inject faults into this member'),
+  'fault-switches': toggle('for drills only: allow fault injection by anyone who has the secret'),
 };
 
 export const FLAG_SECTIONS: readonly FlagSection[] = [
@@ -70,9 +70,19 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
       'data-dir': text('the data directory; default NAME.reknit'),
       'config-file': text("a YAML file in etcd's format, which replaces etcd's other flags and variables"),
       'heartbeat-interval': number('how often a leader sends heartbeats', MEMBER_DEFAULTS.heartbeatInterval, [10, 10_000], 'ms'),
-      'election-timeout': number('how long a leader may be silent', MEMBER_DEFAULTS.electionTimeout, [50, 60_000], 'ms'),
-      'snapshot-count': number('how often the log is shortened', MEMBER_DEFAULTS.snapshotCount, [0, 1e9], 'entries'),
-      'snapshot-catchup-entries': number('the least log kept for followers', MEMBER_DEFAULTS.catchupEntries, [0, 1e9], 'entries'),
+      'election-timeout': number(
+        'how long followers wait for a silent leader before an election',
+        MEMBER_DEFAULTS.electionTimeout,
+        [50, 60_000],
+        'ms',
+      ),
+      'snapshot-count': number('truncate the log after this many entries', MEMBER_DEFAULTS.snapshotCount, [0, 1e9], 'entries'),
+      'snapshot-catchup-entries': number(
+        'the minimum number of entries kept for slow followers',
+        MEMBER_DEFAULTS.catchupEntries,
+        [0, 1e9],
+        'entries',
+      ),
       'max-request-bytes': number('the largest request, 6 MiB at most', MEMBER_DEFAULTS.requestBytesMax, [1024, ANY], 'bytes'),
       'max-txn-ops': number('the largest transaction', MEMBER_DEFAULTS.transactionOperationsMax, [1, 100_000], 'operations'),
       'watch-progress-notify-interval': duration('how often idle watchers can get a progress report; 100ms at least', '10m'),
@@ -91,7 +101,7 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
       'enable-grpc-gateway': toggle('serve the API as JSON under /v3/', true),
       cors: list('the origins from which browsers may call the gateway, or * for all'),
       'host-whitelist': list('the Host headers that are accepted without TLS', '*'),
-      'max-concurrent-streams': number('the most calls at once on one connection', 0, [0, UINT32_MAX], 'streams'),
+      'max-concurrent-streams': number('the maximum of concurrent calls on one connection', 0, [0, UINT32_MAX], 'streams'),
       'grpc-keepalive-min-time': duration('disconnect clients that ping more often than this', '0'),
       'grpc-keepalive-interval': duration('ping a connection that was idle this long; 0 turns it off', '2h'),
       'grpc-keepalive-timeout': duration('close a connection that leaves a ping unanswered this long', '20s'),
@@ -106,7 +116,7 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
       'initial-cluster-state': choice('whether the first start creates a cluster or joins one', ['new', 'existing']),
       'initial-cluster-token': text('distinguishes clusters that have the same URLs', MEMBER_DEFAULTS.token),
       'strict-reconfig-check': toggle('refuse changes of members that endanger the quorum', true),
-      'max-learners': number('the most learners in the cluster', 1, [0, 1000], 'members'),
+      'max-learners': number('the maximum number of learners', 1, [0, 1000], 'members'),
       'force-new-cluster': toggle('unsafe: give up all other members and continue alone with the data of this one'),
     },
   },
@@ -115,8 +125,8 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
     flags: {
       'cert-file': text('the certificate for client URLs'),
       'key-file': text('its private key'),
-      'trusted-ca-file': text('demand client certificates that these authorities have signed'),
-      'client-cert-auth': toggle('demand client certificates, and take their common name as the user'),
+      'trusted-ca-file': text('require client certificates that these authorities have signed'),
+      'client-cert-auth': toggle('require client certificates, and take their common name as the user'),
       'client-cert-allowed-hostname': list('client certificates must be valid for one of these names'),
       'client-crl-file': text('the revoked client certificates'),
       'auto-tls': toggle('generate a self-signed certificate for client URLs'),
@@ -125,7 +135,7 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
       'peer-client-cert-file': text('the certificate for connections to peers; default as --peer-cert-file'),
       'peer-client-key-file': text('its private key'),
       'peer-trusted-ca-file': text('the authorities that sign the certificates of peers'),
-      'peer-client-cert-auth': toggle('demand certificates from peers'),
+      'peer-client-cert-auth': toggle('require certificates from peers'),
       'peer-cert-allowed-cn': list('peer certificates must have one of these common names'),
       'peer-cert-allowed-hostname': list('peer certificates must be valid for one of these names'),
       'peer-crl-file': text('the revoked peer certificates'),
@@ -161,7 +171,7 @@ export const FLAG_SECTIONS: readonly FlagSection[] = [
   {
     title: 'Logs and metrics',
     flags: {
-      'log-level': choice('the least severe lines that are logged', ['info', 'debug', 'warn', 'error', 'panic', 'fatal']),
+      'log-level': choice('the minimum level of logged messages', ['info', 'debug', 'warn', 'error', 'panic', 'fatal']),
       'log-format': choice('JSON objects, or columns for people', ['json', 'console']),
       'log-outputs': list('stderr, stdout or files', 'default'),
       metrics: choice('extensive adds a histogram of the duration of each gRPC method', ['basic', 'extensive']),
