@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { startCluster } from 'reknit';
 import { guests, reserve } from './seats.mjs';
@@ -34,7 +35,7 @@ test('no seat is lost or sold twice while the leader dies', async () => {
 
 test('the program itself says who has the seat', async () => {
   const run = (...words) =>
-    promisify(execFile)(process.execPath, [new URL('main.mjs', import.meta.url).pathname, ...words], {
+    promisify(execFile)(process.execPath, [fileURLToPath(new URL('main.mjs', import.meta.url)), ...words], {
       env: { ...process.env, REKNIT_ENDPOINTS: cluster.endpoints.join() },
     });
   assert.equal((await run('C1', 'ada')).stdout, 'C1 is yours\n');

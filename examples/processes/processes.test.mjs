@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-test('one is killed, one hangs, one leaks: each is named and mended, and only requests under way fail', () => {
+test('one is killed, one hangs, one leaks: each is diagnosed and repaired, and only requests under way fail', () => {
   const main = fileURLToPath(new URL('main.mjs', import.meta.url));
   const { status, stdout, stderr } = spawnSync(process.execPath, [main], { encoding: 'utf8' });
   assert.equal(status, 0, `${stdout}\n${stderr}`);

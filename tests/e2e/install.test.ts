@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import {
+  chmodSync,
   cpSync,
   createReadStream,
   existsSync,
@@ -24,6 +25,7 @@ import { startCluster } from '../../packages/cli/src/index.js';
 import { launchBrowser, openPage } from '../support/browser.js';
 import { testAuthority } from '../support/certificates.js';
 import { freePorts } from '../support/ports.js';
+import { followTutorial } from '../support/tutorial.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const INSTALLED_MB_MAX = 40;
@@ -234,7 +236,7 @@ describe('the tarball', () => {
   test('the example of a custom driver passes the conformance suite', async () => {
     const example = join(project, 'custom-driver');
     const [port] = await freePorts(1);
-    cpSync(join(clone, 'examples/custom-driver'), example, { recursive: true });
+    cpSync(join(project, 'node_modules/reknit/examples/custom-driver'), example, { recursive: true });
     cpSync(join(clone, 'node_modules/valibot'), join(example, 'node_modules/valibot'), { recursive: true });
     const file = join(example, 'reknit.yaml');
     writeFileSync(file, readFileSync(file, 'utf8').replace('7811', `${port}`));
@@ -262,5 +264,45 @@ describe('the tarball', () => {
     expect(readFileSync(join(project, '.reknit/demo/agent/agent.log'), 'utf8')).toContain('npm install @opentelemetry/api');
     await reknit(project, 'simulate', '--seed', '1', '--seeds', '2', '--workers', '2', '--for', '1s', '--html', 'run.html');
     expect(existsSync(join(project, 'run.html'))).toBe(true);
+  });
+});
+
+describe('the manual in the tarball', () => {
+  const project = projects.tarball;
+  const installed = (path: string): string => join(project, 'node_modules/reknit', path);
+
+  test('a user who is not root follows the tutorial, and sees what it shows', async () => {
+    chmodSync(scratch, 0o755);
+    await followTutorial(project);
+  });
+
+  test('every page and schema that a help text names is there', () => {
+    const paths = readFileSync(installed('docs/commands.md'), 'utf8').match(/\b(?:docs|schemas)\/[\w./-]+\.(?:md|json)/g)!;
+    expect(paths.filter((path) => !existsSync(installed(path)))).toEqual([]);
+  });
+
+  test('the examples of the concept pages compile and run', async () => {
+    const pages = readdirSync(installed('docs/concepts')).filter((name) => name.endsWith('.md'));
+    const blocks = pages.flatMap((page) => [
+      ...readFileSync(installed(`docs/concepts/${page}`), 'utf8').matchAll(/^```ts\n(.*?)^```/gms),
+    ]);
+    const names = blocks.map((_, at) => `concept-${at}`);
+    for (const [at, [, code]] of blocks.entries()) writeFileSync(join(project, `${names[at]}.mts`), code);
+    writeFileSync(join(project, 'concepts.mts'), names.map((name) => `await import('./${name}.mjs');\n`).join(''));
+    await compile(project, 'nodenext', 'nodenext', ['concepts.mts']);
+    expect(names).not.toEqual([]);
+    // The examples assert what their pages claim.
+    await run(project, process.execPath, 'nodenext/concepts.mjs');
+  });
+
+  test.each(['embedded-cluster', 'processes'])('a copy of the example %s passes its tests', async (name) => {
+    cpSync(installed(`examples/${name}`), join(project, name), { recursive: true });
+    const file = join(project, name, 'reknit.yaml');
+    if (existsSync(file)) writeFileSync(file, readFileSync(file, 'utf8').replace('7801', `[${await freePorts(3)}]`));
+    expect(await run(join(project, name), process.execPath, '--test', '--test-reporter=tap')).toMatch(/^# pass [1-9]/m);
+  });
+
+  test('the example web-stack has the folders that its programs write to', () => {
+    expect(readdirSync(installed('examples/web-stack/var'))).toEqual(['app', 'nginx', 'postgres', 'redis']);
   });
 });
