@@ -212,7 +212,7 @@ describe('plans', () => {
 
   test('a seed always gives the same plan, and the seeds together give every step', () => {
     expect(drawPlan(7, 600_000)).toEqual(plans[7]);
-    expect(new Set(plans.flatMap(({ steps }) => steps.map(({ step }) => step.kind))).size).toBe(16);
+    expect(new Set(plans.flatMap(({ steps }) => steps.map(({ step }) => step.kind))).size).toBe(25);
   });
 
   test('a plan keeps to its duration, leaves one host running, and can be mended', () => {

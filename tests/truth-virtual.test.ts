@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { judge, transcriptOf } from './truth/judge.js';
 import { drawPlan, type Plan } from './truth/plan.js';
 import { runVirtual } from './truth/virtual/index.js';
+import type { History, Step } from './truth/world.js';
 
 async function expectTruth(plan: Plan) {
   const history = await runVirtual(plan);
@@ -27,8 +28,35 @@ test('an agent goes on diagnosing its member while the incident of the lost stor
   expect(pages.map(({ text }) => text)).toContain('b: a plan waits for an approval');
 });
 
+test('every command does what it reports, and none is paged', async () => {
+  const steps: readonly Step[] = [
+    { kind: 'apply', component: 'web', version: 'v2' },
+    { kind: 'rollback', component: 'web', version: 'v1' },
+    { kind: 'apply-broken', component: 'orders', how: 'crash' },
+    { kind: 'cancel', component: 'web', how: '503' },
+    { kind: 'restart', component: 'orders' },
+    { kind: 'stop', component: 'orders' },
+    { kind: 'scale-to-zero', component: 'web' },
+  ];
+  const history = await expectTruth({ seed: 1, store: 'external', steps: steps.map((step) => ({ step, holdMs: 3000 })) });
+  expect(history.pages).toEqual([]);
+  const textsOf = (changes: Partial<History>) =>
+    judge({ ...history, ...changes })
+      .map(({ text }) => text)
+      .join('\n');
+  const samples = history.samples.map((sample) => ({
+    ...sample,
+    serving: history.samples.at(-1)!.serving,
+    versions: { 'web-2': 'v1' },
+  }));
+  expect(textsOf({ steps: history.steps.map((made) => ({ ...made, succeeded: true })) })).toMatch(
+    /crash: it has reported a success/,
+  );
+  expect(textsOf({ samples })).toMatch(/web-2 served another version than v2.*orders-1 served afterwards/s);
+});
+
 // Seed 12 has a trial restore, 85 starts two hosts that have not heard the third yet, and 128 swaps the place before a verification.
 test.each([12, 85, 128])('the drawn plan of seed %i is reported truly', async (seed) => {
-  const { statuses } = await expectTruth(drawPlan(seed, 150_000));
+  const { statuses } = await expectTruth(drawPlan(seed, 150_000, 'faults only'));
   expect(statuses.length).toBeGreaterThan(9);
 });

@@ -12,6 +12,9 @@ export interface Faults {
   readonly isStoreLost: boolean;
   /** The hosts on which each program is broken. */
   readonly broken: Readonly<Record<Component, readonly Host[]>>;
+  /** The components that an operator has stopped, and those that one has scaled to 0. */
+  readonly halted: readonly Component[];
+  readonly scaledDown: readonly Component[];
   readonly backup: 'place' | 'key' | 'trial' | undefined;
 }
 
@@ -22,6 +25,8 @@ export const NO_FAULTS: Faults = {
   inMaintenance: [],
   isStoreLost: false,
   broken: { orders: [], web: [] },
+  halted: [],
+  scaledDown: [],
   backup: undefined,
 };
 
@@ -30,10 +35,27 @@ export const without = (hosts: readonly Host[], others: readonly Host[]): Host[]
 
 export const isRunning = ({ lost, stopped }: Faults, host: Host): boolean => !lost.includes(host) && !stopped.includes(host);
 
+/** An operator has turned the component off. */
+export const isOff = ({ halted, scaledDown }: Faults, component: Component): boolean =>
+  halted.includes(component) || scaledDown.includes(component);
+
 export function faultsAfter(faults: Faults, step: Step): Faults {
   switch (step.kind) {
     case 'nothing':
+    case 'restart':
+    case 'apply':
+    case 'apply-broken':
+    case 'cancel':
+    case 'rollback':
       return faults;
+    case 'stop':
+      return { ...faults, halted: [...faults.halted, step.component] };
+    case 'start':
+      return { ...faults, halted: faults.halted.filter((each) => each !== step.component) };
+    case 'scale-to-zero':
+      return { ...faults, scaledDown: [...faults.scaledDown, step.component] };
+    case 'scale-back':
+      return { ...faults, scaledDown: faults.scaledDown.filter((each) => each !== step.component) };
     case 'lose-hosts':
       return { ...faults, lost: [...faults.lost, ...step.hosts] };
     case 'kill-agent':
@@ -73,7 +95,17 @@ export function faultsAfter(faults: Faults, step: Step): Faults {
 const BACKUP_MENDS = { place: 'mend-place', key: 'restore-key', trial: 'remove-trial' } as const;
 
 /** The steps that end all faults. Hosts and the store come first, because the other steps need them. */
-export function mendsOf({ lost, cutOff, stopped, inMaintenance, isStoreLost, broken, backup }: Faults): Step[] {
+export function mendsOf({
+  lost,
+  cutOff,
+  stopped,
+  inMaintenance,
+  isStoreLost,
+  broken,
+  halted,
+  scaledDown,
+  backup,
+}: Faults): Step[] {
   const away = [...without(lost, cutOff), ...stopped];
   const steps: (Step | false)[] = [
     ...cutOff.map((host): Step => ({ kind: 'reconnect', host })),
@@ -82,6 +114,8 @@ export function mendsOf({ lost, cutOff, stopped, inMaintenance, isStoreLost, bro
     ...inMaintenance.map((host): Step => ({ kind: 'end-maintenance', host })),
     broken.orders.length > 0 && { kind: 'mend-program', component: 'orders' },
     broken.web.length > 0 && { kind: 'mend-program', component: 'web' },
+    ...halted.map((component): Step => ({ kind: 'start', component })),
+    ...scaledDown.map((component): Step => ({ kind: 'scale-back', component })),
     backup !== undefined && { kind: BACKUP_MENDS[backup] },
   ];
   return steps.filter((step) => step !== false);

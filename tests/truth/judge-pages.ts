@@ -1,5 +1,5 @@
 // Compares the pages with what was true: each outage has one, nothing else has, and each is resolved when its outage ends. Pure.
-import { type Faults, isRunning } from './faults.js';
+import { type Faults, isOff, isRunning } from './faults.js';
 import {
   BACKUP_LAG_MS,
   componentOf,
@@ -90,7 +90,7 @@ function dutiesOf(timeline: Timeline): Duty[] {
   return [...sampled, ...backup];
 }
 
-/** Whether maintenance, an orderly stop, a start, or the lost store that has a page of its own, may explain a failure. */
+/** Whether maintenance, an orderly stop, a start, a command, or the lost store that has a page of its own, may explain a failure. */
 function mayBePlanned(timeline: Timeline, id: string, moment: Moment): boolean {
   const isPlannedOn = (host: Host | undefined): boolean =>
     moment.faults.some(({ stopped, inMaintenance }) => [...stopped, ...inMaintenance].some((each) => each === host));
@@ -103,6 +103,7 @@ function mayBePlanned(timeline: Timeline, id: string, moment: Moment): boolean {
   // A quorum that is gone because of a stop and a loss is an outage: the stop alone would not have caused it.
   if (id === 'store') return HOSTS.filter(isPlannedOn).length >= 2 && timeline.history.store === 'members';
   if (kindOf(id) === 'member') return isPlannedOn(hostOf(id));
+  if (isCommanded(timeline, id, moment) || isDeployedBroken(timeline, id, moment)) return true;
   if (!moment.stored && moment.faults.some((faults) => causesOf(timeline, id, faults).includes('store'))) return true;
   if (!HOSTS.some(isPlannedOn)) return false;
   const missing = instancesOf(componentOf(id)).filter((instance) => !(instance in moment.serving));
@@ -110,6 +111,18 @@ function mayBePlanned(timeline: Timeline, id: string, moment: Moment): boolean {
   const mayHaveMoved = missing.length === 1 && moment.faults.some(({ broken }) => broken[componentOf(id)].some(isPlannedOn));
   return mayHaveMoved || missing.every((instance) => isPlannedOn(timeline.homeOf(instance, moment.from)));
 }
+
+const commandsAround = (timeline: Timeline, id: string, { from, to }: Moment) =>
+  timeline.commandsDuring({ from: from - DECLARED.startWithinMs, to }, componentOf(id));
+
+/** A broken version does fail, so it may be paged. It need not be, because the command tells the operator. */
+const isDeployedBroken = (timeline: Timeline, id: string, moment: Moment): boolean =>
+  commandsAround(timeline, id, moment).some((step) => 'how' in step);
+
+/** An operator has turned the component off, or replaces its processes with sound ones. */
+const isCommanded = (timeline: Timeline, id: string, moment: Moment): boolean =>
+  moment.faults.some((faults) => isOff(faults, componentOf(id))) ||
+  timeline.commandsDuring(moment, componentOf(id)).some((step) => !('how' in step));
 
 function judgeDuty({ history: { pages } }: Timeline, { from, to, ids, what }: Duty): Violation[] {
   const arrived = pages.filter(({ receivedAt, resolved }) => !resolved && receivedAt > from && receivedAt <= to);
@@ -143,7 +156,7 @@ function deservesPage(timeline: Timeline, id: string, at: number): boolean {
   return lasted(0, 'page', (moment) => fails(moment) && moment.faults.some(({ broken }) => broken[componentOf(id)].length > 0));
 }
 
-/** Whether only maintenance or an orderly stop explains a failure. */
+/** Whether only maintenance, an orderly stop or a command explains a failure. */
 function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolean {
   // A host that was stopped in order is still expected while it starts again.
   const recent = timeline.faultsDuring({ from: moment.from - DECLARED.startWithinMs, to: moment.to });
@@ -153,6 +166,7 @@ function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolea
       moment.faults.every(({ inMaintenance }) => inMaintenance.includes(host)));
   if (id === 'store') return false;
   if (kindOf(id) === 'member') return isPlannedOn(hostOf(id));
+  if (isCommanded(timeline, id, moment)) return true;
   const component = componentOf(id);
   const missing = instancesOf(component).filter((instance) => !(instance in moment.serving));
   const mayHaveMoved = recent.some(({ broken, lost }) => [...broken[component], ...lost].some((host) => !isPlannedOn(host)));

@@ -1,5 +1,15 @@
 // Compares each status with what was true. Pure.
-import { BACKUP_LAG_MS, hostOf, isWhole, kindOf, lagOf, seconds, type Timeline, type Violation } from './timeline.js';
+import {
+  BACKUP_LAG_MS,
+  componentOf,
+  hostOf,
+  isWhole,
+  kindOf,
+  lagOf,
+  seconds,
+  type Timeline,
+  type Violation,
+} from './timeline.js';
 import { DECLARED, type History, HOSTS } from './world.js';
 
 type Asked = History['statuses'][number];
@@ -35,6 +45,11 @@ function judgeConditions(timeline: Timeline, { from, to, host, status }: Asked):
     // An agent learns of the member of another host from that host.
     const isHostUnknown = status.conditions.some((each) => each.id === `host/${hostOf(id)}` && each.state === 'unknown');
     if (condition === undefined && kindOf(id) === 'member' && isHostUnknown) continue;
+    const scaled = timeline
+      .faultsDuring({ from: from - lagOf(id), to })
+      .map(({ scaledDown }) => scaledDown.includes(componentOf(id)));
+    if (!scaled.includes(false) && (condition?.state ?? 'ok') !== 'ok') add('false-condition', `${says}, but it is scaled to 0`);
+    if (scaled.includes(true)) continue;
     if (condition === undefined) add('false-condition', `has no condition ${id}`);
     else if (condition.state === 'ok' && failing.includes(id)) add('false-condition', `${says}, but it is not`);
     else if (condition.state === 'degraded' && kindOf(id) === 'component' && stayed(id, ['down']))

@@ -1,5 +1,6 @@
 // Decides whether Reknit told the truth in a recorded run. Pure. docs/truth-checker.md lists the rules.
 import { describeStep } from './faults.js';
+import { judgeCommands } from './judge-commands.js';
 import { judgePages } from './judge-pages.js';
 import { judgeStatuses } from './judge-status.js';
 import { seconds, Timeline, type Violation } from './timeline.js';
@@ -7,7 +8,9 @@ import type { History } from './world.js';
 
 export function judge(history: History): Violation[] {
   const timeline = new Timeline(history);
-  return [...judgeStatuses(timeline), ...judgePages(timeline)].toSorted((left, right) => left.at - right.at);
+  return [...judgeStatuses(timeline), ...judgePages(timeline), ...judgeCommands(timeline)].toSorted(
+    (left, right) => left.at - right.at,
+  );
 }
 
 /** The steps, changes of reality, pages and violations of a run, one a line in the order of time. */

@@ -1,7 +1,16 @@
-// Draws the faults and mistakes of one run from its seed. Pure.
+// Draws the faults, mistakes and commands of one run from its seed. Pure.
 import { Prng } from '@reknit/runtime/simulated';
-import { type Faults, faultsAfter, isRunning, mendsOf, NO_FAULTS, without } from './faults.js';
-import { COMPONENTS, HOSTS, type Step, type StoreKind } from './world.js';
+import { type Faults, faultsAfter, isOff, isRunning, mendsOf, NO_FAULTS, without } from './faults.js';
+import {
+  COMPONENTS,
+  type CommandStep,
+  type Component,
+  FIRST_VERSIONS,
+  HOSTS,
+  isCommand,
+  type Step,
+  type StoreKind,
+} from './world.js';
 
 export interface PlannedStep {
   readonly step: Step;
@@ -21,11 +30,15 @@ const HOLDS_MS = [3000, 35_000, 35_000, 35_000, 80_000, 80_000, 80_000, 125_000,
 /** The backup's condition may lag by a minute, so a shorter fault proves nothing. */
 const BACKUP_HOLDS_MS = [70_000, 125_000];
 const FAULTS_AT_ONCE_MAX = 3;
+/** This share of the new steps are commands, where one can be given. */
+const COMMAND_SHARE = 0.55;
+/** What a command leaves behind shows at once. */
+const COMMAND_HOLDS_MS = [3000, 35_000];
 
 const pick = <Item>(random: Prng, items: readonly Item[]): Item => items[random.below(items.length)]!;
 
-/** The holds add up to `durationMs` at most. */
-export function drawPlan(seed: number, durationMs: number): Plan {
+/** The holds add up to `durationMs` at most. Commands take their own time on top. */
+export function drawPlan(seed: number, durationMs: number, kinds: 'all' | 'faults only' = 'all'): Plan {
   const random = new Prng(`truth plan ${seed}`);
   const store = pick<StoreKind>(random, ['members', 'external', 'members']);
   const steps: PlannedStep[] = [];
@@ -34,13 +47,45 @@ export function drawPlan(seed: number, durationMs: number): Plan {
     const mends = mendsOf(faults);
     const possible = mends.filter((mend) => isPossible(mend, faults, store));
     const isMending = random.next() < mends.length / FAULTS_AT_ONCE_MAX + (mends.length > 0 ? 0.15 : 0);
-    const step = pick(random, isMending ? possible : drawFaults(random, faults, store));
-    const holds = ['break-place', 'change-key'].includes(step.kind) ? BACKUP_HOLDS_MS : HOLDS_MS;
-    const fitting = holds.filter((ms) => ms <= leftMs);
+    const commands = kinds === 'all' && !isMending && random.next() < COMMAND_SHARE ? drawCommands(random, faults, steps) : [];
+    const step = pick(random, isMending ? possible : commands.length > 0 ? commands : drawFaults(random, faults, store));
+    const fitting = holdsAfter(step).filter((ms) => ms <= leftMs);
     steps.push({ step, holdMs: fitting.length === 0 ? leftMs : pick(random, fitting) });
     faults = faultsAfter(faults, step);
   }
   return { seed, store, steps };
+}
+
+function holdsAfter(step: Step): readonly number[] {
+  if (step.kind === 'break-place' || step.kind === 'change-key') return BACKUP_HOLDS_MS;
+  return isCommand(step) && step.kind !== 'stop' && step.kind !== 'scale-to-zero' ? COMMAND_HOLDS_MS : HOLDS_MS;
+}
+
+/** A command for the whole fleet needs every host and the store, and a pause refuses it. */
+const takesCommands = ({ lost, stopped, inMaintenance, isStoreLost }: Faults): boolean =>
+  lost.length + stopped.length + inMaintenance.length === 0 && !isStoreLost;
+
+/** One candidate of each kind that can be given now. */
+function drawCommands(random: Prng, faults: Faults, earlier: readonly PlannedStep[]): CommandStep[] {
+  const component = pick(random, COMPONENTS);
+  if (!takesCommands(faults) || faults.broken[component].length > 0 || isOff(faults, component)) return [];
+  const given = earlier.map(({ step }) => step).filter(isCommand);
+  const versionOf = (name: Component): string =>
+    given.flatMap((step) => (step.component === name && 'version' in step ? [step.version] : [])).at(-1) ?? FIRST_VERSIONS[name];
+  const other = (name: Component): string => (versionOf(name) === 'v1' ? 'v2' : 'v1');
+  const simple = (['stop', 'scale-to-zero', 'restart'] as const).map((kind) => ({ kind, component }));
+  // The file would bring back a component that is scaled to 0.
+  if (faults.scaledDown.length > 0) return simple;
+  const last = given.findLast(({ kind }) => !['stop', 'start', 'restart'].includes(kind));
+  if (last?.kind === 'apply' && last.component === component && random.chance(0.6))
+    return [{ kind: 'rollback', component, version: other(component) }];
+  return [
+    ...simple,
+    { kind: 'apply', component, version: other(component) },
+    { kind: 'apply', component, version: other(component) },
+    { kind: 'apply-broken', component, how: pick(random, ['crash', '503', 'hang'] as const) },
+    { kind: 'cancel', component, how: pick(random, ['503', 'hang'] as const) },
+  ];
 }
 
 const hasStore = (faults: Faults, store: StoreKind): boolean =>
@@ -48,6 +93,7 @@ const hasStore = (faults: Faults, store: StoreKind): boolean =>
 
 /** An operator's command needs its host and the store. */
 function isPossible(mend: Step, faults: Faults, store: StoreKind): boolean {
+  if (isCommand(mend)) return takesCommands(faults);
   if (mend.kind === 'end-maintenance') return isRunning(faults, mend.host) && hasStore(faults, store);
   return mend.kind !== 'mend-program' || hasStore(faults, store);
 }
@@ -58,9 +104,12 @@ function drawFaults(random: Prng, faults: Faults, store: StoreKind): Step[] {
   const host = pick(random, running);
   const component = pick(random, COMPONENTS);
   const isStoreUp = hasStore(faults, store);
+  // `reknit up -f` would undo a `scale`.
+  const mayLeave = faults.scaledDown.length === 0;
   const isBackupSound = store === 'members' && faults.backup === undefined;
   const breakProgram = (hosts: typeof running): Step | false =>
-    faults.broken[component].length === 0 && {
+    faults.broken[component].length === 0 &&
+    !isOff(faults, component) && {
       kind: 'break-program',
       component,
       hosts,
@@ -70,9 +119,9 @@ function drawFaults(random: Prng, faults: Faults, store: StoreKind): Step[] {
     isBackupSound && { kind: 'break-place', how: pick(random, ['remove', 'swap', 'fill', 'damage'] as const) };
   const candidates: (Step | false)[] = [
     { kind: 'nothing' },
-    running.length > 1 && { kind: 'lose-hosts', hosts: [host] },
-    running.length === 3 && { kind: 'stop-host', host },
-    running.length === 3 && store === 'members' && { kind: 'lose-hosts', hosts: without(running, [host]) },
+    mayLeave && running.length > 1 && { kind: 'lose-hosts', hosts: [host] },
+    mayLeave && running.length === 3 && { kind: 'stop-host', host },
+    mayLeave && running.length === 3 && store === 'members' && { kind: 'lose-hosts', hosts: without(running, [host]) },
     isStoreUp && store === 'external' && { kind: 'lose-store' },
     breakProgram([host]),
     breakProgram([...HOSTS]),

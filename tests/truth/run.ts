@@ -1,8 +1,9 @@
 // Carries out a plan in a world, and records what was true, what was reported and what was paged.
-import { type Faults, faultsAfter, isRunning, mendsOf, NO_FAULTS } from './faults.js';
+import { type Faults, faultsAfter, isOff, isRunning, mendsOf, NO_FAULTS } from './faults.js';
+import { Operator } from './operator.js';
 import type { Plan } from './plan.js';
-import { isWhole, openPages } from './timeline.js';
-import { type History, HOSTS, type Span, type Step, type World } from './world.js';
+import { instancesOf, isWhole, openPages } from './timeline.js';
+import { type CommandStep, type History, HOSTS, isCommand, type Span, type Step, type World } from './world.js';
 
 const SAMPLE_EVERY_MS = 1000;
 /** The first inspection after a step comes once the conditions must show it. */
@@ -11,6 +12,8 @@ const INSPECT_EVERY_MS = 45_000;
 /** The fleet gets this long to become healthy: at the start, and once all is mended. It covers a back-off and a verification. */
 const SETTLE_MS = 180_000;
 const SETTLE_POLL_MS = 5000;
+/** The hosts are also asked while a command runs. */
+const ASK_DURING_COMMAND_MS = 12_000;
 
 type Recording = { -readonly [Key in 'steps' | 'samples' | 'statuses' | 'restores']: History[Key][number][] };
 
@@ -39,11 +42,13 @@ class Run {
   readonly recording: Recording = { steps: [], samples: [], statuses: [], restores: [] };
   faults: Faults = NO_FAULTS;
   readonly #world: World;
+  readonly #operator: Operator;
   readonly #hasBackup: boolean;
   #isEnded = false;
 
   constructor(world: World, hasBackup: boolean) {
     this.#world = world;
+    this.#operator = new Operator(world);
     this.#hasBackup = hasBackup;
   }
 
@@ -72,8 +77,10 @@ class Run {
 
   async hold(step: Step, holdMs: number): Promise<void> {
     const world = this.#world;
-    const { from, to } = await this.#timed(() => world.apply(step));
-    this.recording.steps.push({ from, to, step });
+    if (isCommand(step)) await this.#awaitCalm(step);
+    const make = async () => (isCommand(step) ? await this.#command(step) : void (await world.apply(step)));
+    const { from, to, result: succeeded } = await this.#timed(make);
+    this.recording.steps.push({ from, to, step, succeeded });
     const isBackupStep = faultsAfter(this.faults, step).backup !== this.faults.backup;
     this.faults = faultsAfter(this.faults, step);
     if (holdMs < INSPECT_FIRST_MS) return world.wait(holdMs);
@@ -105,6 +112,27 @@ class Run {
     }
     await this.#askHosts();
     return false;
+  }
+
+  /** Waits until what earlier faults have left is over, so that the outcome of a command is certain. */
+  async #awaitCalm({ component }: CommandStep): Promise<void> {
+    const world = this.#world;
+    const instances = isOff(this.faults, component) ? [] : instancesOf(component);
+    const matters = (id: string): boolean =>
+      id === 'store' || id.startsWith('host/') || (instances.length > 0 && id === `component/${component}`);
+    for (const deadline = world.now() + SETTLE_MS; world.now() < deadline; await world.wait(SETTLE_POLL_MS)) {
+      const { stored, serving } = this.recording.samples.at(-1)!;
+      if (!stored || !instances.every((instance) => instance in serving)) continue;
+      const conditions = (await this.#askHosts()).flatMap(({ status }) => status.conditions ?? []);
+      if (conditions.every(({ id, state }) => state === 'ok' || !matters(id))) return;
+    }
+  }
+
+  async #command(step: CommandStep): Promise<boolean> {
+    const outcome = this.#operator.carryOut(step);
+    const isOver = outcome.then(() => true);
+    while (!(await Promise.race([isOver, this.#world.wait(ASK_DURING_COMMAND_MS)]))) await this.#askHosts();
+    return await outcome;
   }
 
   async #askHosts(): Promise<Recording['statuses']> {

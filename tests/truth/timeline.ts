@@ -3,12 +3,14 @@
 import { type Faults, faultsAfter, NO_FAULTS } from './faults.js';
 import {
   COMPONENTS,
+  type CommandStep,
   type Component,
   DECLARED,
   type History,
   HOSTS,
   type Host,
   INSTANCES,
+  isCommand,
   type ReceivedPage,
   type Sample,
   type Span,
@@ -35,6 +37,7 @@ export interface Violation {
     | 'duplicate-page'
     | 'false-resolved'
     | 'missing-resolved'
+    | 'false-outcome'
     | 'not-recovered';
   readonly at: number;
   readonly text: string;
@@ -110,7 +113,13 @@ export class Timeline {
     return this.#faults.slice(steps.filter((step) => step.to < from).length, steps.filter((step) => step.from <= to).length + 1);
   }
 
-  /** A host is `changing` while it is being ended or started. */
+  /** The commands about a component that may have been running during a span. */
+  commandsDuring({ from, to }: Span, component: Component): readonly CommandStep[] {
+    const steps = this.history.steps.filter((made) => made.to >= from && made.from <= to).map(({ step }) => step);
+    return steps.filter(isCommand).filter((step) => step.component === component);
+  }
+
+  /** A host is `changing` while it is being ended or started, and a component while it may be scaled to 0. */
   stateOf(id: string, moment: Moment): 'ok' | 'degraded' | 'down' | 'changing' {
     if (id === 'store') return moment.stored ? 'ok' : 'down';
     if (kindOf(id) === 'member') return moment.stored && moment.members.includes(hostOf(id)) ? 'ok' : 'down';
@@ -118,6 +127,7 @@ export class Timeline {
       const away = moment.faults.filter(({ lost, stopped }) => [...lost, ...stopped].includes(hostOf(id)));
       return away.length === 0 ? 'ok' : away.length === moment.faults.length ? 'down' : 'changing';
     }
+    if (moment.faults.some(({ scaledDown }) => scaledDown.includes(componentOf(id)))) return 'changing';
     const instances = instancesOf(componentOf(id));
     const serving = instances.filter((instance) => instance in moment.serving);
     return serving.length === instances.length ? 'ok' : serving.length === 0 ? 'down' : 'degraded';

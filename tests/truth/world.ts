@@ -33,7 +33,41 @@ export type Breakage = 'crash' | '503' | 'hang';
  */
 export type PlaceFault = 'remove' | 'swap' | 'fill' | 'damage';
 
-export type Step =
+/** The value of the program's variable VERSION. A version with the name of a breakage is broken in that way on every host. */
+export type Versions = Readonly<Record<Component, string>>;
+export const FIRST_VERSIONS: Versions = { orders: 'v1', web: 'v1' };
+
+/** What an operator types on one host. `apply` reads reknit.yaml, and `cancel` is `apply --cancel`. */
+export type Command =
+  | { readonly name: 'stop' | 'start' | 'restart'; readonly component: Component }
+  | { readonly name: 'scale'; readonly component: Component; readonly instances: number }
+  | { readonly name: 'apply' | 'cancel' | 'rollback' };
+
+/** Commands for the whole fleet. operator.ts types them on each host. */
+export type CommandStep = { readonly component: Component } & (
+  | { readonly kind: 'stop' | 'start' | 'restart' | 'scale-to-zero' | 'scale-back' }
+  /** The version is the one that must run afterwards. */
+  | { readonly kind: 'apply' | 'rollback'; readonly version: string }
+  /** Both apply a broken version. Reknit must undo it, by itself or when it is told to. */
+  | { readonly kind: 'apply-broken' | 'cancel'; readonly how: Breakage }
+);
+
+const COMMAND_KINDS: readonly Step['kind'][] = [
+  'stop',
+  'start',
+  'restart',
+  'scale-to-zero',
+  'scale-back',
+  'apply',
+  'rollback',
+  'apply-broken',
+  'cancel',
+];
+export const isCommand = (step: Step): step is CommandStep => COMMAND_KINDS.includes(step.kind);
+
+export type Step = FaultStep | CommandStep;
+
+export type FaultStep =
   | { readonly kind: 'nothing' }
   /** Kills every process of these hosts at once. Their disks stay. */
   | { readonly kind: 'lose-hosts'; readonly hosts: readonly Host[] }
@@ -71,6 +105,8 @@ export type Step =
 export interface Reality {
   /** The hosts on which each instance that answers with 200 runs, by instance: `{ 'web-1': 'a' }`. */
   readonly serving: Readonly<Record<string, Host>>;
+  /** The version with which each of them answers. */
+  readonly versions?: Readonly<Record<string, string>>;
   /** The hosts whose member answers a request. It is empty with an external store. */
   readonly members: readonly Host[];
 }
@@ -111,7 +147,11 @@ export interface ReceivedPage {
 export interface World {
   now(): number;
   wait(ms: number): Promise<void>;
-  apply(step: Step): Promise<void>;
+  apply(step: FaultStep): Promise<void>;
+  /** Changes reknit.yaml on all hosts. */
+  writeFile(versions: Versions): void;
+  /** Resolves when the command exits, with whether it has succeeded for this host. */
+  command(host: Host, command: Command): Promise<boolean>;
   /** It gives up on a request after the probe's timeout. */
   look(): Promise<Reality>;
   /** Puts a key for this number and reads it linearizably. It returns false unless both succeed within about 2 s. */
@@ -137,7 +177,8 @@ export interface Sample extends Span, Reality {
 
 export interface History {
   readonly store: StoreKind;
-  readonly steps: readonly (Span & { readonly step: Step })[];
+  /** `succeeded` is what a command has reported. */
+  readonly steps: readonly (Span & { readonly step: Step; readonly succeeded?: boolean | undefined })[];
   readonly samples: readonly Sample[];
   readonly statuses: readonly (Span & { readonly host: Host; readonly status: Status })[];
   readonly restores: readonly (Span & { readonly restored: Restored })[];

@@ -10,13 +10,15 @@ import type { Plan } from '../plan.js';
 import { instancesOf } from '../timeline.js';
 import {
   COMPONENTS,
+  type Command,
+  type FaultStep,
+  type Versions,
   HOSTS,
   type Host,
   type Reality,
   type ReceivedPage,
   type Restored,
   type Status,
-  type Step,
   type World,
 } from '../world.js';
 import { Machines } from './machines.js';
@@ -30,6 +32,12 @@ const WRITE_MS = 2000;
 /** What the operator reads in `reknit status --json`, besides what is judged. */
 interface FullStatus extends Status {
   readonly openIncidents?: readonly { readonly subject: string; readonly phase: string }[];
+}
+
+function wordsOf(command: Command): readonly string[] {
+  if (command.name === 'scale') return ['scale', command.component, `${command.instances}`];
+  if ('component' in command) return [command.name, command.component];
+  return { apply: ['apply', '-f', 'reknit.yaml'], cancel: ['apply', '--cancel'], rollback: ['rollback'] }[command.name];
 }
 
 export class RealWorld implements World {
@@ -99,15 +107,17 @@ export class RealWorld implements World {
     const site = this.#site;
     const instances = COMPONENTS.flatMap(instancesOf);
     const members = this.#plan.store === 'members' ? HOSTS : [];
-    const [hosts, versions] = await Promise.all([
+    const [answers, memberAnswers] = await Promise.all([
       Promise.all(instances.map((instance) => answerOf(site.instanceUrl(instance)))),
       Promise.all(members.map((host) => answerOf(`${site.clientUrl(host)}/version`))),
     ]);
+    const served = instances.flatMap((instance, at) =>
+      answers[at] === undefined ? [] : [[instance, ...answers[at].split(' ')]],
+    );
     return {
-      serving: Object.fromEntries(
-        instances.flatMap((instance, at) => (hosts[at] === undefined ? [] : [[instance, hosts[at] as Host]])),
-      ),
-      members: members.filter((_, at) => versions[at] !== undefined),
+      serving: Object.fromEntries(served.map(([instance, host]) => [instance, host])),
+      versions: Object.fromEntries(served.map(([instance, , version]) => [instance, version])),
+      members: members.filter((_, at) => memberAnswers[at] !== undefined),
     };
   }
 
@@ -123,7 +133,7 @@ export class RealWorld implements World {
     return false;
   }
 
-  async apply(step: Step): Promise<void> {
+  async apply(step: FaultStep): Promise<void> {
     this.#faults = faultsAfter(this.#faults, step);
     const site = this.#site;
     switch (step.kind) {
@@ -167,6 +177,18 @@ export class RealWorld implements World {
       case 'reconnect':
         throw new Error(`only the virtual world can make the step ${step.kind}`);
     }
+  }
+
+  writeFile(versions: Versions): void {
+    this.#site.writeVersions(versions);
+  }
+
+  async command(host: Host, command: Command): Promise<boolean> {
+    const { code, output } = await this.#machines.run(host, [...wordsOf(command), '--json']);
+    if ((command.name !== 'stop' && command.name !== 'start') || output === '') return code === 0;
+    // Both exit with 1 if an instance is on another host, where the operator types them too.
+    const { instances }: { readonly instances: readonly { readonly outcome: string }[] } = JSON.parse(output);
+    return instances.every(({ outcome }) => outcome !== 'failed');
   }
 
   async #command(host: Host, ...words: readonly string[]): Promise<void> {

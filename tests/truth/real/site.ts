@@ -6,22 +6,34 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePortBlock } from '../../support/ports.js';
 import { instancesOf } from '../timeline.js';
-import { COMPONENTS, type Component, DECLARED, HOSTS, type Host, INSTANCES, type StoreKind } from '../world.js';
+import {
+  COMPONENTS,
+  type Component,
+  DECLARED,
+  FIRST_VERSIONS,
+  HOSTS,
+  type Host,
+  INSTANCES,
+  type StoreKind,
+  type Versions,
+} from '../world.js';
 
 const MACHINES = [...HOSTS, 'store', 'trial', 'restored', 'services'] as const;
 type Machine = (typeof MACHINES)[number];
 
-/** It answers with its host's name, unless the file broken/COMPONENT-HOST says how to fail. */
+/** It answers with its host's name and its version, unless that version or the file broken/COMPONENT-HOST says how to fail. */
 const SERVICE = `
 const { readFileSync } = require('node:fs');
 const [component, address] = process.argv.slice(2);
 const host = require('node:path').basename(process.env.TRUTH_MACHINE);
-const breakage = () => { try { return readFileSync('broken/' + component + '-' + host, 'utf8'); } catch { return ''; } };
+const version = process.env.VERSION;
+const inborn = version.startsWith('v') ? '' : version;
+const breakage = () => { try { return readFileSync('broken/' + component + '-' + host, 'utf8'); } catch { return inborn; } };
 const crashIfBroken = () => { if (breakage() === 'crash') { console.error('broken on purpose'); process.exit(1); } };
 crashIfBroken();
 setInterval(crashIfBroken, 200);
 const server = require('node:http').createServer((_, response) => {
-  if (breakage() !== 'hang') response.writeHead(breakage() === '' ? 200 : 503).end(host);
+  if (breakage() !== 'hang') response.writeHead(breakage() === '' ? 200 : 503).end(host + ' ' + version);
 });
 const listen = () => server.listen(Number(process.env.PORT), address);
 // The hosts share this address, so a second copy of an instance waits for the port.
@@ -37,6 +49,8 @@ export class Site {
   readonly keyFile: string = this.path('backup.key');
   readonly #network = `127.${randomInt(1, 255)}.${randomInt(256)}`;
   readonly #firstPort: number;
+  /** All of reknit.yaml but the components. */
+  #sections: object = {};
 
   static async create(): Promise<Site> {
     return new Site(await freePortBlock(10));
@@ -77,18 +91,22 @@ export class Site {
   writeFiles(store: StoreKind, pagesUrl: string): void {
     const hosts = Object.fromEntries(HOSTS.map((host) => [host, `${this.addressOf(host)}:${this.agentPort}`]));
     const fleet = { name: 'shop', hosts, secret: 'secret' };
-    const file = {
+    this.#sections = {
       ...(store === 'members'
         ? { fleet, cluster: { nodes: 'per-host', clientPort: this.#firstPort }, backup: this.#backup() }
         : { fleet: { ...fleet, store: [new URL(this.clientUrl('store')).host] } }),
-      components: { orders: this.#component('orders', 'stop'), web: this.#component('web', 'run') },
       pages: [{ webhook: pagesUrl, resolved: true }],
     };
     mkdirSync(this.path('broken'));
     writeFileSync(this.path('service.cjs'), SERVICE);
     writeFileSync(this.path('secret'), randomBytes(32), { mode: 0o600 });
     writeFileSync(this.keyFile, newKey(), { mode: 0o600 });
-    writeFileSync(this.path('reknit.yaml'), JSON.stringify(file, null, 2));
+    this.writeVersions(FIRST_VERSIONS);
+  }
+
+  writeVersions({ orders, web }: Versions): void {
+    const components = { orders: this.#component('orders', 'stop', orders), web: this.#component('web', 'run', web) };
+    writeFileSync(this.path('reknit.yaml'), JSON.stringify({ ...this.#sections, components }, null, 2));
   }
 
   /** The copy of production's file that an operator makes for a trial: one member, and the same backup. */
@@ -106,12 +124,13 @@ export class Site {
     return { to: this.place, keyFile: this.keyFile, verifyEvery: `${DECLARED.verifyEveryMs}ms` };
   }
 
-  #component(name: Component, whenCutOff: 'stop' | 'run'): object {
+  #component(name: Component, whenCutOff: 'stop' | 'run', version: string): object {
     const { everyMs, timeoutMs, failures } = DECLARED.probe;
     const address = this.addressOf('services');
     return {
       driver: 'process',
       command: [process.execPath, 'service.cjs', name, address],
+      env: { VERSION: version },
       instances: INSTANCES[name],
       ports: this.#portOf(`${name}-1`),
       whenCutOff,

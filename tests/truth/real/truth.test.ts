@@ -11,7 +11,7 @@ const RELEASED = releasedLauncher('cdf68679');
 const LAUNCHER = fileURLToPath(new URL('../../../packages/cli/bin/reknit.mjs', import.meta.url));
 
 test.for([19, 20])('the drawn plan of seed %i is reported truly', async (seed, { expect }) => {
-  const history = await runReal(drawPlan(seed, 80_000), { launcher: LAUNCHER });
+  const history = await runReal(drawPlan(seed, 80_000, 'faults only'), { launcher: LAUNCHER });
   const violations = judge(history);
   expect(
     violations.map(({ text }) => text),

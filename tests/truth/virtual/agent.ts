@@ -1,11 +1,14 @@
-// One process of an agent: the production engine, drivers, gossip and backup duty, wired as `runAgent` wires them.
+// One process of an agent: the production engine, rollouts, drivers, gossip and backup duty, wired as `runAgent` wires them.
 import { createEtcdStoreClient } from '@reknit/drivers';
-import { Engine, healthOf, Journal, type PageChannel } from '@reknit/recovery';
+import { ENGINE_DEFAULTS, Engine, healthOf, Journal, type PageChannel } from '@reknit/recovery';
+import { RolloutExecutor, reportingExits } from '@reknit/recovery/rollout';
 import type { Logger, Runtime } from '@reknit/runtime';
 import { createAgentDriver, otherUrlsOf } from '../../../packages/host/src/agent/agent-driver.js';
 import { BackupDuty } from '../../../packages/host/src/agent/backup/duty.js';
+import { COMPONENT_RULES } from '../../../packages/host/src/agent/desired/rollout.js';
+import { Specification } from '../../../packages/host/src/agent/desired/specification.js';
 import { healthOptionsOf } from '../../../packages/host/src/agent/health-evidence.js';
-import type { Status, StoreKind } from '../world.js';
+import type { Status, StoreKind, Versions } from '../world.js';
 import type { Backups } from './backups.js';
 import { configOf } from './config.js';
 import type { HostMachine } from './machine.js';
@@ -19,6 +22,7 @@ const PROBE_EVERY_MS = 1000;
 export interface AgentSurroundings {
   readonly host: HostMachine;
   readonly storeKind: StoreKind;
+  readonly versions: Versions;
   readonly store: ModelStore;
   readonly backups: Backups;
   readonly channel: PageChannel;
@@ -28,6 +32,8 @@ export interface AgentSurroundings {
 
 export interface Agent {
   readonly engine: Engine;
+  readonly rollouts: RolloutExecutor;
+  readonly specification: Specification;
   /** As `reknit status`, but without its own questions to the members. */
   status(): Promise<Status>;
   /** As `reknit down`. */
@@ -36,15 +42,15 @@ export interface Agent {
 
 /** Boots the host, unless it runs. Resolves once the agent takes commands. */
 export async function startAgent(surroundings: AgentSurroundings): Promise<Agent> {
-  const { host, storeKind, store, backups, channel, log, onFatal } = surroundings;
+  const { host, storeKind, versions, store, backups, channel, log, onFatal } = surroundings;
   const ended = new AbortController();
   const booted = host.machine.boot({ log, onFatal, onEnd: () => ended.abort() });
   const runtime: Runtime = { ...booted, processes: host.tracking(booted.processes) };
   const { clock } = runtime;
-  const config = configOf(host.name, storeKind);
+  const config = configOf(host.name, storeKind, versions);
   const machine = platformsOf(host, store, runtime);
   const client = createEtcdStoreClient(store.endpoints, { transport: machine.nodes.transport! });
-  const running: { engine?: Engine; duty?: BackupDuty } = {};
+  const running: { engine?: Engine; rollouts?: RolloutExecutor; duty?: BackupDuty } = {};
   const runsHere = (subject: string): boolean => running.engine?.runsHere(subject) ?? false;
   const report = () => running.engine?.hostReport();
   const journal = Journal.open(runtime, '/data/agent');
@@ -52,7 +58,7 @@ export async function startAgent(surroundings: AgentSurroundings): Promise<Agent
   const observer = config.observer!;
   const engine = new Engine({
     runtime,
-    driver: drivers.driver,
+    driver: reportingExits(drivers.driver, (subject, exit) => running.rollouts?.noteExit(subject, exit)),
     store: client,
     journal,
     observer,
@@ -64,7 +70,18 @@ export async function startAgent(surroundings: AgentSurroundings): Promise<Agent
     health: healthOptionsOf(config, { clock, fleet: drivers.gossip, backup: () => running.duty?.report() }),
     onEvent: ({ text }) => log.log('info', text),
   });
+  const specification = new Specification(config, undefined);
+  const { soakMs } = ENGINE_DEFAULTS.verification;
+  const rollouts = new RolloutExecutor({
+    runtime,
+    engine,
+    journal: specification,
+    rules: COMPONENT_RULES,
+    driver: drivers.processDriver,
+    soakMs,
+  });
   running.engine = engine;
+  running.rollouts = rollouts;
   await engine.start();
   const launch = backups.launchAt({
     name: host.name,
@@ -79,6 +96,8 @@ export async function startAgent(surroundings: AgentSurroundings): Promise<Agent
   running.duty = duty;
   return {
     engine,
+    rollouts,
+    specification,
     status: async () => {
       await engine.freshEvidence();
       const conditions = engine.conditions();
@@ -87,6 +106,7 @@ export async function startAgent(surroundings: AgentSurroundings): Promise<Agent
     },
     stop: async () => {
       await engine.stopAll('operator');
+      rollouts.end();
       const told = engine.stop();
       drivers.end();
       journal.close();

@@ -1,17 +1,20 @@
 // The fleet's reknit.yaml, and the configuration that `reknit up` would give each agent.
 import type { AgentConfig } from '../../../packages/host/src/agent/agent-config.js';
 import { parseReknitFile } from '../../../packages/host/src/components.js';
-import { DECLARED, HOSTS, type Host, INSTANCES, type StoreKind } from '../world.js';
+import { COMPONENTS, type Component, DECLARED, HOSTS, type Host, INSTANCES, type StoreKind, type Versions } from '../world.js';
 import { MEMBER_COMMAND } from './machine.js';
 import { EXTERNAL_URL, memberUrl } from './store.js';
 
 const gossipAddress = (host: Host): string => `${host}:7400`;
 
-function readComponents(): NonNullable<AgentConfig['components']> {
+type Components = NonNullable<AgentConfig['components']>;
+
+function readComponents(version: string): Components {
   const { everyMs, timeoutMs, failures } = DECLARED.probe;
-  const common = (name: keyof typeof INSTANCES): string => `
+  const common = (name: Component): string => `
     driver: process
     command: [${name}, "\${subject}"]
+    env: { VERSION: "${version}" }
     instances: ${INSTANCES[name]}
     start: { within: ${DECLARED.startWithinMs}ms }
     detect: [{ http: "http://127.0.0.1:\${port}/", every: ${everyMs}ms, timeout: ${timeoutMs}ms, failures: ${failures} }]`;
@@ -35,10 +38,17 @@ components:
   return read.file.components;
 }
 
-/** The file is read once, because its digests take 100 ms. */
-const COMPONENTS = readComponents();
+/** Each version is read once, because its digests take 100 ms. */
+const byVersion: Map<string, Components> = new Map();
 
-export function configOf(host: Host, store: StoreKind): AgentConfig {
+export const componentsOf = (versions: Versions): Components =>
+  COMPONENTS.flatMap((name) => {
+    const version = versions[name];
+    if (!byVersion.has(version)) byVersion.set(version, readComponents(version));
+    return byVersion.get(version)!.filter((each) => each.name === name);
+  });
+
+export function configOf(host: Host, store: StoreKind, versions: Versions): AgentConfig {
   const member = {
     name: host,
     command: MEMBER_COMMAND,
@@ -52,7 +62,7 @@ export function configOf(host: Host, store: StoreKind): AgentConfig {
     nodes: store === 'members' ? [member] : [],
     clientEndpoints: store === 'members' ? HOSTS.map(memberUrl) : [],
     ...(store === 'external' && { store: { endpoints: [EXTERNAL_URL], prefix: '' } }),
-    components: COMPONENTS,
+    components: componentsOf(versions),
     secretFile: '/secret',
     observer: `agent of ${host}`,
     gossip: {

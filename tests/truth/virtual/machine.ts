@@ -45,11 +45,11 @@ export class HostMachine {
     return undefined;
   }
 
-  /** The instances that answer with 200. */
-  get serving(): readonly string[] {
+  /** The instances that answer with 200, each with its version. */
+  get serving(): readonly (readonly [instance: string, version: string])[] {
     return [...this.#running.values()]
-      .filter(({ command, listens }) => listens && command !== MEMBER_COMMAND && !this.#broken.has(command))
-      .map(({ subject }) => subject);
+      .filter((each) => each.listens && each.command !== MEMBER_COMMAND && this.#breakageOf(each) === undefined)
+      .map(({ subject, env }) => [subject, env.VERSION!]);
   }
 
   setProgram(component: Component, how: Breakage | 'sound'): void {
@@ -64,7 +64,7 @@ export class HostMachine {
     const server = [...this.#running.values()].find(({ env, listens }) => listens && address.includes(`:${env.PORT}`));
     if (server === undefined) return { outcome: 'refused', detail: 'connection refused' };
     if (probe.kind === 'tcp') return { outcome: 'good', detail: 'accepted' };
-    const how = this.#broken.get(server.command);
+    const how = this.#breakageOf(server);
     if (how === 'hang') return undefined;
     return how === '503' ? { outcome: 'bad', detail: '503 Service Unavailable' } : { outcome: 'good', detail: '200 OK' };
   }
@@ -140,8 +140,12 @@ export class HostMachine {
     return identity;
   }
 
-  #crashIfBroken({ command, process }: Running): void {
-    if (this.#broken.get(command) === 'crash') process.end({ code: 1, signal: undefined }, 'ended');
+  #breakageOf({ command, env }: Running): Breakage | undefined {
+    return this.#broken.get(command) ?? (['crash', '503', 'hang'] as const).find((how) => how === env.VERSION);
+  }
+
+  #crashIfBroken(running: Running): void {
+    if (this.#breakageOf(running) === 'crash') running.process.end({ code: 1, signal: undefined }, 'ended');
   }
 
   #marked(name: string): ReadonlyMap<string, readonly MarkedProcess[]> {

@@ -8,19 +8,24 @@ import { without } from '../faults.js';
 import type { Plan } from '../plan.js';
 import { instancesOf } from '../timeline.js';
 import {
+  type Command,
   type Component,
+  type FaultStep,
+  FIRST_VERSIONS,
+  type Versions,
   HOSTS,
   type Host,
   type Reality,
   type ReceivedPage,
   type Restored,
   type Status,
-  type Step,
   type StoreKind,
   type World,
 } from '../world.js';
 import { type Agent, startAgent } from './agent.js';
 import { Backups, WRITE_PREFIX } from './backups.js';
+import { runCommand, type Terminal } from './commands.js';
+import { componentsOf } from './config.js';
 import { HostMachine } from './machine.js';
 import { type Caller, ModelStore } from './store.js';
 import { VirtualTime } from './time.js';
@@ -48,6 +53,8 @@ export class VirtualWorld implements World {
   readonly #cutOff: Set<Caller | 'external'> = new Set();
   readonly #pages: ReceivedPage[] = [];
   readonly #onLog: LogListener | undefined;
+  readonly #earlier: Readonly<Record<Host, Terminal['earlier']>> = { a: [], b: [], c: [] };
+  #versions: Versions = FIRST_VERSIONS;
 
   constructor({ seed, store }: Pick<Plan, 'seed' | 'store'>, onLog?: LogListener) {
     const simulation = createWorld({ seed });
@@ -81,7 +88,7 @@ export class VirtualWorld implements World {
     return sleep(this.#clock, ms);
   }
 
-  async apply(step: Step): Promise<void> {
+  async apply(step: FaultStep): Promise<void> {
     switch (step.kind) {
       case 'nothing':
         return;
@@ -133,10 +140,25 @@ export class VirtualWorld implements World {
     }
   }
 
+  writeFile(versions: Versions): void {
+    this.#versions = versions;
+  }
+
+  command(host: Host, command: Command): Promise<boolean> {
+    const files = { file: componentsOf(this.#versions), earlier: this.#earlier[host] };
+    const log = (text: string): void => this.#onLog?.(this.now(), host, text);
+    return runCommand({ ...files, agent: this.#agents.get(host)!, wait: (ms) => this.wait(ms), log }, command);
+  }
+
   async look(): Promise<Reality> {
     const hosts = HOSTS.filter((host) => this.#reaches('outside', host));
-    const serving = hosts.flatMap((host) => this.#hosts[host].serving.map((instance) => [instance, host] as const));
-    return { serving: Object.fromEntries(serving), members: hosts.filter((host) => this.#hosts[host].member !== undefined) };
+    const serving = hosts.flatMap((host) => this.#hosts[host].serving.map(([instance]) => [instance, host] as const));
+    const versions = Object.fromEntries(hosts.flatMap((host) => this.#hosts[host].serving));
+    return {
+      serving: Object.fromEntries(serving),
+      versions,
+      members: hosts.filter((host) => this.#hosts[host].member !== undefined),
+    };
   }
 
   /** The one member has applied a write that it acknowledges, so no read is needed. */
@@ -177,7 +199,7 @@ export class VirtualWorld implements World {
     const onFatal = (reason: string, cause: unknown): void =>
       this.time.fail(new Error(`the agent of ${name} has ended: ${reason}: ${(cause as Error | undefined)?.stack}`));
     const surroundings = { storeKind: this.#storeKind, store: this.#store, backups: this.#backups, channel, log, onFatal };
-    this.#agents.set(name, await startAgent({ host: this.#hosts[name], ...surroundings }));
+    this.#agents.set(name, await startAgent({ host: this.#hosts[name], versions: this.#versions, ...surroundings }));
   }
 
   #lose(host: Host): void {
